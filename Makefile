@@ -92,7 +92,7 @@ target/tools/cargo-%:
 	@$(CARGO) install --quiet --debug --locked --root $@ $(@F)
 
 docs: ## Regenerate the reference pages, and the command output shown in the documentation
-	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test fast generated_docs:: -- \
+	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test fast docs::generated:: -- \
 		--include-ignored
 	@UPDATE_DOCS=1 $(CARGO) test --locked --quiet --workspace --test slow -- \
 		--include-ignored _true thirty_submissions
@@ -129,8 +129,8 @@ servers: ## Install the servers of the gallery, and run their scenarios (SEEDS=2
 	@rm -f target/skipped.txt
 	@PATH="$$PATH:$(CURDIR)/target/tools/mongodb/bin" SEEDS=$(or $(SEEDS),20) \
 		SPLITBRAIN_SKIPPED=$(CURDIR)/target/skipped.txt $(CARGO) test --locked \
-		--release -p splitbrain --test slow -- --include-ignored cluster::servers:: other_servers \
-		cluster::applications:: cluster::self_reports::
+		--release -p splitbrain --test slow -- --include-ignored scenarios::servers:: other_servers \
+		scenarios::applications:: scenarios::self_reports::
 	@! grep -s . target/skipped.txt || echo "servers: the tests above were skipped"
 
 shop: build ## Install PostgreSQL and pytest, and test the example application with faults
@@ -155,7 +155,7 @@ fuzz: build $(CARGO_FUZZ) ## Fuzz the parsers and history checks for a minute ea
 	@harness/fuzz/seed $(SPLITBRAIN)
 	@cd harness && ../$(CARGO_FUZZ)/bin/cargo-fuzz run -s none readers -- -max_total_time=$(FUZZ_SECONDS) \
 		-fork=1 -timeout=20 -ignore_timeouts=0 -ignore_ooms=0
-	@SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --workspace --test slow hostile::fuzz -- --nocapture
+	@SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --workspace --test slow tracer::fuzz -- --nocapture
 
 # The matrix in .github/workflows/nightly.yml lists the same targets.
 nightly: help rustdoc deny dist slurm docs pictures zoo matrix servers shop linux restricted exhaustive suite-mutation exact arm macos portable fuzz mutants bench raft-benchmark ## Run everything that the gate leaves out (takes hours)
@@ -165,7 +165,8 @@ nightly: help rustdoc deny dist slurm docs pictures zoo matrix servers shop linu
 exhaustive: setup ## Run the ignored tests, and the property tests with many more cases
 	@CASES=$(CASES) PROPTEST_CASES=$(PROPTEST_CASES) EXPLANATION_RUNS=1000 SPLITBRAIN_NIGHTLY=1 \
 		.ci/test --tests --release -- --include-ignored
-	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release --workspace --test slow exercises::
+	@SEEDS=20 KILLS=200 $(CARGO) test --locked --release --workspace --test slow -- \
+		campaigns:: grading:: workloads:: zoo::exercises:: raft_tutorial
 
 macos: ## Type-check the workspace for macOS on ARM, without linking or compiling C
 	@.ci/elsewhere aarch64-apple-darwin

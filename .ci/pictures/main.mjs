@@ -28,7 +28,7 @@ const save = (name, content) => writeFileSync(new URL(name, images), content);
 const scratch = mkdtempSync(join(tmpdir(), "pictures-"));
 process.chdir(scratch);
 // Imported late, because the browser keeps its profile in the current directory.
-const { call, close, open, value } = await import("../../harness/tests/exercises/browser/chromium.mjs");
+const { call, close, open, value } = await import("../../harness/tests/fixtures/browser/chromium.mjs");
 
 function splitbrain(args, input) {
   const env = { ...process.env, PATH: path, COLUMNS: "80" };

@@ -2,7 +2,7 @@
 splitbrain test -w lin-kv --node-count 3 --rate 50 --time-limit 40 --latency 10 --nemesis partition \
     --seed 3 --out runs/raft --bin splitbrain -- node raft
 
-"$ROOT/harness/tests/exercises/class/hand-in"
+"$ROOT/harness/tests/fixtures/class/hand-in"
 splitbrain grade unique-ids --all handed-in --out runs/class
 
 for bug in '' ', "--bug", "no-retry"' ', "--bug", "no-retry"' ''; do

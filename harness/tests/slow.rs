@@ -1,14 +1,49 @@
 //! The end-to-end tests that `make test-all` adds: real processes, other languages, servers, the
 //! browser and the documentation.
+//!
+//! Where a folder has tests of both tiers, this file lists the modules of this tier.
 
-mod cluster;
-mod exact;
-mod exercises;
+mod campaigns;
+mod cli {
+    mod logging;
+    mod node;
+    mod programs;
+    mod signals;
+    mod usage;
+}
+mod docs {
+    mod guides;
+    pub(crate) mod language_table;
+}
+mod faults;
+mod grading;
+mod limits;
 mod matrix;
-mod processes;
+mod protocol;
 mod replay;
+mod reports;
+mod scenarios;
 #[cfg(target_os = "linux")]
 mod security;
-mod students;
-mod support;
-mod verdicts;
+mod suites {
+    mod basic;
+    mod clusters;
+    mod files;
+    mod mutation;
+    mod points;
+    mod quorum_kv;
+    mod quorum_kv_http;
+    mod requirements;
+    mod static_files_and_gossip;
+}
+mod tidy {
+    mod skip_list;
+}
+mod virtual_time;
+mod workloads;
+mod zoo {
+    mod exercises;
+    mod processes;
+    #[expect(dead_code, reason = "the fast tests use the rest")]
+    pub(crate) mod trial;
+}

@@ -1,10 +1,9 @@
 //! Tests custom models, which are programs, in `check` and in workload files.
 
 use serde_json::Value;
+use support::test_env::TestEnv;
 
-use crate::support::test_env::TestEnv;
-
-const STREAM: &str = "$ROOT/harness/tests/check/jepsen/own-model-stream.jsonl";
+const STREAM: &str = "$FIXTURES/histories/own-model-stream.jsonl";
 
 /// Returns a model whose `step` function has the given body.
 fn model(step: &str) -> String {
@@ -107,7 +106,7 @@ fn rule_that_compares_messages_points_to_custom_models() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let file = "$ROOT/harness/tests/check/jepsen/auction.toml";
+    let file = "$FIXTURES/histories/auction.toml";
     let errors = env.stdout(&format!("splitbrain test -w {file} --bin cat 2>&1"));
     assert!(errors.contains("write a custom model"), "{errors}");
 }

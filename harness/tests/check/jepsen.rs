@@ -1,14 +1,18 @@
 //! Checks histories in the forms that Jepsen, Maelstrom and elle-cli write. The files are in
-//! `jepsen/`.
+//! `fixtures/histories`.
+
+use support::test_env::TestEnv;
+use support::{CommandExt, Output, splitbrain};
 
 use super::{strip_timing, unwrap_lines};
-use crate::support::test_env::TestEnv;
-use crate::support::{CommandExt, Output, splitbrain};
 
 /// Runs `splitbrain check` in the directory of the files.
 fn check(args: &str) -> Output {
     splitbrain()
-        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/check/jepsen"))
+        .current_dir(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/fixtures/histories"
+        ))
         .env("COLUMNS", "80")
         .arg("check")
         .args(args.split(' '))
@@ -90,7 +94,7 @@ fn cycle_is_drawn_in_html_and_dot() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let file = "$ROOT/harness/tests/check/jepsen/write-skew.jsonl";
+    let file = "$FIXTURES/histories/write-skew.jsonl";
     env.run_shell(&format!(
         "splitbrain check {file} --dot a.dot --html a.html"
     ));
@@ -115,7 +119,7 @@ fn reads_a_store_directory() {
     };
     env.assert_prints(
         "mkdir -p store/bank/1; ln -s bank/1 store/latest; \
-         cp $ROOT/harness/tests/check/jepsen/bank.edn store/bank/1/history.edn",
+         cp $FIXTURES/histories/bank.edn store/bank/1/history.edn",
         "",
     );
     for directory in ["store", "store/latest", "store/bank/1"] {
@@ -128,7 +132,7 @@ fn reads_a_store_directory() {
 fn cycle_before_a_malformed_line_is_reported() {
     let history = format!(
         "{}{{\"process\":\n",
-        include_str!("jepsen/write-skew.jsonl")
+        include_str!("../fixtures/histories/write-skew.jsonl")
     );
     let (report, errors, exit) = super::check(&history, &["--model", "list-append"]);
     assert_eq!(exit, Some(1), "{report}{errors}");
@@ -179,9 +183,6 @@ fn hard_searches_end() {
             "FAIL\nthese 3 operations",
         ),
     ] {
-        env.assert_prints(
-            &format!("cp $ROOT/harness/tests/check/jepsen/* .; {line}"),
-            expected,
-        );
+        env.assert_prints(&format!("cp $FIXTURES/histories/* .; {line}"), expected);
     }
 }

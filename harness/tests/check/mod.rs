@@ -7,8 +7,8 @@ mod jepsen;
 use std::io::{Read, Write};
 use std::process::Stdio;
 
-use crate::support::{Output, splitbrain};
 use serde_json::Value;
+use support::{Output, splitbrain};
 
 const VALID_OPS: &[(&str, &str)] = &[("write", "1"), ("read", "1")];
 
@@ -139,7 +139,7 @@ fn inconclusive_check_reports_progress_and_next_step() {
     required limit cannot be estimated. Try --memory-limit 1024.
     ");
     // The whole search takes 20 s without optimization.
-    if crate::support::is_nightly() {
+    if support::is_nightly() {
         let (report, _, exit) = check(&subset_sum_history(), &["--model", "counter"]);
         assert_eq!(exit, Some(1), "{report}");
     }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use regex::Regex;
+use support::test_env::TestEnv;
+use support::{Output, is_nightly};
 
 use super::options::option_keys;
 use super::{check_cells, set_up};
-use crate::support::test_env::TestEnv;
-use crate::support::{Output, is_nightly};
 
 #[derive(Debug)]
 struct Cell {
@@ -20,7 +20,7 @@ struct Cell {
 }
 
 fn cells() -> Vec<Cell> {
-    let rows = include_str!("flags.txt")
+    let rows = include_str!("../fixtures/matrix/flags.txt")
         .lines()
         .filter(|it| !it.is_empty() && !it.starts_with('#'));
     let mut cells = Vec::new();
@@ -102,7 +102,7 @@ fn flag_changes_the_result_or_is_refused() {
         .code()
         == Some(1);
     if !has_sandbox {
-        return crate::support::skip::report("this machine has no full sandbox");
+        return support::skip::report("this machine has no full sandbox");
     }
     let mut baselines = BTreeMap::new();
     let cells = cells()

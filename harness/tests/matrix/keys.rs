@@ -15,7 +15,7 @@ use super::check_cells;
 use super::options::option_keys;
 
 /// Valid files, separated by lines that name their format.
-const FILES: &str = include_str!("keys.txt");
+const FILES: &str = include_str!("../fixtures/matrix/keys.txt");
 
 /// Returns the format and the text of the workloads, scenarios and suites that we ship.
 fn shipped_files() -> Vec<(&'static str, String)> {

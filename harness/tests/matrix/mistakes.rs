@@ -1,6 +1,6 @@
 //! Mistakes in files that once let a broken program pass.
 
-use crate::support::test_env::TestEnv;
+use support::test_env::TestEnv;
 
 const CAMPAIGN: &str = "campaign = { name = 'c', seeds = 1 }
     program = [{ name = 'p', bin = 'true', workloads = ['echo'] }]

@@ -12,16 +12,16 @@ mod transports;
 
 use std::fmt::Debug;
 
-use crate::support::is_nightly;
-use crate::support::test_env::TestEnv;
+use support::is_nightly;
+use support::test_env::TestEnv;
 
-/// The scenarios in `files` that run `store.py`, one for each transport.
+/// The scenarios in `fixtures/matrix/files` that run `store.py`, one for each transport.
 const TRANSPORTS: [&str; 3] = ["stdio", "http", "adapter"];
 
-/// Returns an environment with a copy of `files`, if runs are deterministic.
+/// Returns an environment with a copy of `fixtures/matrix/files`, if runs are deterministic.
 fn set_up() -> Option<TestEnv> {
     let env = TestEnv::with_exact_replay()?;
-    env.assert_prints("cp -r $ROOT/harness/tests/matrix/files/. .", "");
+    env.assert_prints("cp -r $FIXTURES/matrix/files/. .", "");
     Some(env)
 }
 

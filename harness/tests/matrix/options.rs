@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use harness::run::simulate;
 use serde_json::{Value, json};
+use support::Output;
+use support::test_env::TestEnv;
 use workloads::campaign::Campaign;
 use workloads::options::argument_name;
 use workloads::random::Seed;
@@ -11,8 +13,6 @@ use workloads::suite::{ItemKind, Suite};
 use workloads::{RunOptions, load_scenario, load_scenario_with, load_workload, scenario_by_name};
 
 use super::{check_cells, product, set_up};
-use crate::support::Output;
-use crate::support::test_env::TestEnv;
 
 /// The scenarios of all transports, and one without a workload.
 const SCENARIOS: [&str; 4] = ["stdio", "http", "adapter", "task"];
@@ -268,7 +268,7 @@ fn option_in_a_file_reaches_the_plan_or_is_refused() {
         3,
         |&((key, value, context), (place, scenario))| {
             let path = format!(
-                "{}/tests/matrix/files/{scenario}.toml",
+                "{}/tests/fixtures/matrix/files/{scenario}.toml",
                 env!("CARGO_MANIFEST_DIR")
             );
             let text = std::fs::read_to_string(path).expect("a scenario");

@@ -1,11 +1,11 @@
 //! Combines each transport with each fault and each command. A broken program must fail, and a
 //! correct one must pass.
 
+use support::Output;
+use support::test_env::TestEnv;
 use workloads::options::Fault;
 
 use super::{TRANSPORTS, check_cells, product, set_up};
-use crate::support::Output;
-use crate::support::test_env::TestEnv;
 
 /// Runs the scenario without its fault.
 const CONTROL: &str = "test s.toml --seed 1 --nemesis=";

@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use super::{BINARY, read_json, record_run, splitbrain};
+use support::binary;
+
+use super::{read_json, record_run, splitbrain};
 
 /// The payload of the fourth request with seed 7, and the ID of its message.
 const TRIGGER: (&str, u64) = ("Please echo 93", 8);
@@ -21,7 +23,8 @@ fn blames_the_request_that_causes_a_later_crash() {
     let script = format!(
         "#!/bin/sh\nleft=-1\nwhile read -r line && [ $((left -= 1)) != 0 ]; do\n\
          case $line in *'\"{payload}\"'*) left=3;; esac\necho \"$line\"\n\
-         done | {BINARY} node echo\n"
+         done | {} node echo\n",
+        binary()
     );
     fs::write(dir.join("node.sh"), script).expect("write failed");
     let test = "test -q -w echo --bin ./node.sh --out run --node-count 1 --concurrency 1 --rate 5 \
@@ -61,7 +64,7 @@ fn continuations_repeat_the_past_with_waiting_faults_and_random_scheduling() {
     let test = "test -q -w raft --out raft --node-count 3 --rate 30 --time-limit 2 --explore 4 \
                 --nemesis kill,delay --nemesis-target sender --nemesis-interval 0.1 \
                 --stop-on-violation --seed 1 --bin";
-    let node = [BINARY, "--", "node", "raft", "--bug", "apply-entry-twice"];
+    let node = [binary(), "--", "node", "raft", "--bug", "apply-entry-twice"];
     let args = Vec::from_iter(test.split_whitespace().chain(node));
     let output = splitbrain(dir.path(), &args);
     assert_eq!(output.exit_code, Some(1), "{output}");

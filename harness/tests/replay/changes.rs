@@ -1,14 +1,17 @@
 //! Replays failures after the program has changed or moved, and as regression tests.
 
-use crate::support::is_nightly;
-use crate::support::test_env::TestEnv;
+use support::is_nightly;
+use support::test_env::TestEnv;
 
 const ECHO: &str = "splitbrain -q test -w echo --node-count 1 --time-limit 1 --seed 1";
 
 /// Records the failure of `app/main.py` in `app/run`. The mistake is in a module.
 fn failed_run() -> Option<TestEnv> {
     let env = TestEnv::with_exact_replay()?;
-    env.assert_prints(&format!("cp -r $ROOT/harness/tests/replay/programs app; cd app; {ECHO} --out run --bin $PWD/main.py"), "FAIL");
+    env.assert_prints(
+        &format!("cp -r $FIXTURES/replay app; cd app; {ECHO} --out run --bin $PWD/main.py"),
+        "FAIL",
+    );
     Some(env)
 }
 
@@ -73,10 +76,7 @@ fn logging_and_lookups_do_not_move_a_run() {
     let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
-    env.write(
-        "node.py",
-        include_str!("../verdicts/programs/echo_after.py"),
-    );
+    env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
     let noise = "'import decimal' 'print(open(__file__).read(), os.stat(\".\"), file=sys.stderr)'";
     for flags in ["", "--explore 2"] {
         let line = format!(
@@ -93,7 +93,7 @@ fn race_survives_logging() {
     let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
-    let program = include_str!("programs/counter.py");
+    let program = include_str!("../fixtures/replay/counter.py");
     env.write("quiet.py", program);
     env.write("noisy.py", &program.replace("# print", "print"));
     let fails = |seed: &u32| {
@@ -119,10 +119,7 @@ fn only_a_thread_that_waits_is_preempted() {
     let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
-    env.write(
-        "node.py",
-        include_str!("../verdicts/programs/echo_after.py"),
-    );
+    env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
     for (code, level) in [
         ("sum(range(60_000_000))", "exact"),
         ("while not done: pass", "exact"),

@@ -1,9 +1,9 @@
 //! Stack traces in reports, and `splitbrain debug` with the real gdb and pdb.
 //!
-//! In the programs in `faulty/`, a comment marks the line of each fault.
+//! In the programs in `fixtures/faulty`, a comment marks the line of each fault.
 
-use crate::support::test_env::TestEnv;
-use crate::support::{host, is_nightly};
+use support::test_env::TestEnv;
+use support::{host, is_nightly};
 
 pub(super) const ECHO: &str =
     "splitbrain test -w echo --node-count 1 --concurrency 1 --time-limit 2 --seed 1 --out run";
@@ -11,10 +11,7 @@ pub(super) const ECHO: &str =
 pub(super) fn with_program(file: &str, tools: &[&str]) -> Option<TestEnv> {
     let env = host::require_exact_replay().then(|| TestEnv::with_tools(tools))??;
     env.assert_prints(
-        &format!(
-            "cp $ROOT/harness/tests/replay/faulty/{} {file}",
-            file.replace(".cpp", ".c")
-        ),
+        &format!("cp $FIXTURES/faulty/{} {file}", file.replace(".cpp", ".c")),
         "",
     );
     Some(env)
@@ -75,7 +72,7 @@ fn reports_name_the_line_or_what_is_missing() {
     };
     for (line, expected) in [
         (
-            "cp $ROOT/harness/tests/replay/faulty/deadlock.py .; {} deadlock.py",
+            "cp $FIXTURES/faulty/deadlock.py .; {} deadlock.py",
             "Blocked on a lock\ndeadlock.py:10",
         ),
         ("{} segfault.c", "Crashed: segfault.c:7 in main"),

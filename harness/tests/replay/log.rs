@@ -1,10 +1,10 @@
 //! `splitbrain log`, packet captures, and the traffic of a stuck node.
 
 use serde_json::Value;
+use support::host;
+use support::test_env::TestEnv;
 
 use super::debug::{ECHO, with_program};
-use crate::support::host;
-use crate::support::test_env::TestEnv;
 
 #[test]
 fn log_merges_and_filters_events() {

@@ -5,7 +5,8 @@
 mod blame;
 mod changes;
 mod debug;
-mod foreign;
+mod environment;
+pub(crate) mod journal;
 mod log;
 mod stop;
 
@@ -13,11 +14,11 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use crate::support::{BINARY, CommandExt, Output, host};
 use serde_json::Value;
+use support::{CommandExt, Output, binary, host};
 
 fn splitbrain(dir: &Path, args: &[&str]) -> Output {
-    let mut command = crate::support::splitbrain();
+    let mut command = support::splitbrain();
     command
         .args(args)
         .current_dir(dir)
@@ -25,7 +26,7 @@ fn splitbrain(dir: &Path, args: &[&str]) -> Output {
         .capture()
 }
 
-fn read_json(path: &Path) -> Value {
+pub(crate) fn read_json(path: &Path) -> Value {
     let text = fs::read_to_string(path).expect("a file");
     serde_json::from_str(&text).expect("JSON")
 }
@@ -33,7 +34,7 @@ fn read_json(path: &Path) -> Value {
 /// Writes `node.sh`, a script that executes `splitbrain node` with the arguments in `node`.
 fn write_node(dir: &Path, node: &str) {
     let path = dir.join("node.sh");
-    fs::write(&path, format!("#!/bin/sh\nexec {BINARY} node {node}\n")).expect("write failed");
+    fs::write(&path, format!("#!/bin/sh\nexec {} node {node}\n", binary())).expect("write failed");
     fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("chmod failed");
 }
 

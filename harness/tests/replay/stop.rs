@@ -1,8 +1,9 @@
 //! Tests `--stop-on-violation`, which stops a run deterministically as soon as a violation is
 //! certain.
 
-use super::{read_json, splitbrain, write_node};
 use serde_json::Value;
+
+use super::{read_json, splitbrain, write_node};
 
 /// Runs the `unique-ids` workload with `--stop-on-violation`. `node` holds the arguments of
 /// `splitbrain node`, and `time` is the value of `--time`. Returns the temporary directory and the
@@ -38,7 +39,7 @@ fn stops_at_first_violation_deterministically() {
         [0, 1].map(|_| run("unique-ids --bug no-node", "auto", "600"));
     assert_stopped_early(&verdict, "600");
     assert_stopped_early(&rerun, "600");
-    if !crate::support::host::require_exact_replay() {
+    if !support::host::require_exact_replay() {
         return;
     }
     assert_eq!(verdict["journal_hash"], rerun["journal_hash"]);

@@ -1,7 +1,8 @@
 //! Nothing in a submission can widen what it, or its worker, may read.
 
+use support::CommandExt;
+
 use super::course::{Course, SUITE_HEADER, echo_item, node};
-use crate::support::CommandExt;
 
 /// Writes a Python package whose module has the name `file`, which is that of a teacher's file. The
 /// interpreter's option makes it import `payload` before the module.
@@ -164,7 +165,7 @@ sys.exit("reaches " + ",".join(f"{f}:{mode}" for f in files for mode in "ra" if 
 
 in_every_setup!(foreign_run_is_data, tools: &[]);
 fn foreign_run_is_data(course: &Course) {
-    // `replay::foreign` has many more variants, for one setup.
+    // `foreign_runs` has many more variants, for one setup.
     let scenario = "scenario = { name = 'echo', workload = 'echo' }\nfile = [{ path = 'planted.py', text = '' }]";
     course.write("scenario.toml", scenario);
     course.write("app/node.py", &node(""));
@@ -200,7 +201,7 @@ fn foreign_run_is_data(course: &Course) {
 in_every_setup!(debugger_cannot_leave_the_sandbox, tools: &["gdb"]);
 fn debugger_cannot_leave_the_sandbox(course: &Course) {
     let program =
-        include_str!("../replay/faulty/script.c").replace("LIBRARY", "\"/proc/self/exe\"");
+        include_str!("../fixtures/faulty/script.c").replace("LIBRARY", "\"/proc/self/exe\"");
     course.write("class/eve/node.c", &program);
     course.grade_class("").assert_points("eve", Some(0));
 

@@ -5,8 +5,9 @@ use std::io::{BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;
 use std::process::{Child, Stdio};
 
+use support::CommandExt;
+
 use super::course::{Class, Course, GRADE_CLASS, node};
-use crate::support::CommandExt;
 
 /// A running `registry.py`.
 struct Registry<'a> {
@@ -18,7 +19,7 @@ struct Registry<'a> {
 impl<'a> Registry<'a> {
     fn start(course: &'a Course) -> Self {
         course.write("echo.py", &node(""));
-        course.write("registry.py", include_str!("registry.py"));
+        course.write("registry.py", include_str!("../fixtures/registry.py"));
         course.write("requests.log", "");
         let mut command = course.command("python3 registry.py");
         let mut process = command

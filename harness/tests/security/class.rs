@@ -2,10 +2,11 @@
 
 use std::fs;
 
+use support::CommandExt;
+use support::proc::find_pids_by_arg;
+
 use super::access::write_module_named;
 use super::course::{Course, Level, SUITE_HEADER, User, echo_item, node};
-use crate::processes::proc::find_pids_by_arg;
-use crate::support::CommandExt;
 
 const TIMER_ON_A_SOCKET: &str = "
 import ctypes, socket, struct, time

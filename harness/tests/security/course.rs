@@ -6,10 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use support::test_env::TestEnv;
+use support::{CommandExt, Output, binary, skip};
 use walkdir::WalkDir;
-
-use crate::support::test_env::TestEnv;
-use crate::support::{BINARY, CommandExt, Output, skip};
 
 /// The secret in the suite and in `../private/secret`.
 pub(super) const CANARY: &str = "CANARY7f3a";
@@ -101,16 +100,13 @@ impl Course {
 
     /// Puts the binaries where any user can reach them.
     fn install_binaries(&self) {
-        let binary = self.path("../bin/splitbrain");
+        let copy = self.path("../bin/splitbrain");
         fs::create_dir(self.path("../bin")).unwrap();
-        if fs::hard_link(BINARY, &binary).is_err() {
-            fs::copy(BINARY, &binary).unwrap();
+        if fs::hard_link(binary(), &copy).is_err() {
+            fs::copy(binary(), &copy).unwrap();
         }
         if self.level == Level::Partial {
-            let source = concat!(
-                env!("CARGO_MANIFEST_DIR"),
-                "/tests/processes/restricted/container.c"
-            );
+            let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/container.c");
             let built = Command::new("cc")
                 .args([source, "-o"])
                 .arg(self.path("../bin/container"))

@@ -6,10 +6,10 @@ use std::process::{Child, Stdio};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
+use support::proc::{find_pids_by_arg, poll_until};
+use support::{CommandExt, Output, skip};
 
 use super::course::{Course, GRADE_CLASS, SUITE_HEADER, echo_item, node};
-use crate::processes::proc::{find_pids_by_arg, poll_until};
-use crate::support::{CommandExt, Output, skip};
 
 /// Takes the name `waiting`, and computes for as long as the gate is closed.
 const WAIT_AT_GATE: &str = "

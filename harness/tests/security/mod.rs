@@ -1,5 +1,5 @@
-//! Tests the promises of `SECURITY.md` with hostile submissions. Every attack aims at a canary in a
-//! throwaway course.
+//! Tests the promises of `SECURITY.md` with hostile programs, submissions and run directories.
+//! Every attack aims at a canary in a throwaway directory.
 
 #![expect(
     clippy::unwrap_used,
@@ -46,6 +46,9 @@ mod access;
 mod builds;
 mod class;
 pub(crate) mod course;
+mod foreign_runs;
 mod machine;
 mod replays;
+mod sandbox;
 mod teacher_files;
+mod tracer;

@@ -1,7 +1,8 @@
 //! A submission can neither replace, change, read nor import itself into the teacher's files.
 
+use support::CommandExt;
+
 use super::course::{CANARY, Course, Level, SUITE_HEADER, node};
-use crate::support::CommandExt;
 
 const CHECK: &str = "import json\nassert json.load(open('answer.txt')) == 42\n";
 /// The end of every student's program, which must keep running.

@@ -27,13 +27,14 @@ const fn workspace_crate(
 
 /// All workspace crates, in dependency order.
 pub(crate) const CRATES: &[WorkspaceCrate] = &[
+    workspace_crate("support", "harness/tests/support", &[]),
     workspace_crate("checker", "checker", &[]),
     workspace_crate("protocol", "workloads/protocol", &[]),
     workspace_crate("workloads", "workloads", &["checker", "protocol"]),
-    workspace_crate("nodes", "nodes", &["protocol"]),
+    workspace_crate("nodes", "nodes", &["protocol", "support"]),
     workspace_crate("results", "results", &["checker", "workloads"]),
     workspace_crate("sandbox", "harness/sandbox", &[]),
-    workspace_crate("vtime", "harness/vtime", &["sandbox"]),
+    workspace_crate("vtime", "harness/vtime", &["sandbox", "support"]),
     workspace_crate(
         "harness",
         "harness",
@@ -44,6 +45,7 @@ pub(crate) const CRATES: &[WorkspaceCrate] = &[
             "nodes",
             "results",
             "sandbox",
+            "support",
             "vtime",
         ],
     ),

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use regex::Regex;
+use support::{CommandExt, splitbrain};
 
 use super::assert_no_violations;
 use super::sources::{collect_files, rust_sources};
-use crate::support::{CommandExt, splitbrain};
 
 /// The flags of other programs that messages mention.
 const FOREIGN_FLAGS: &str = "--line-buffered --platform --release --security-opt --unbuffered";

@@ -1,14 +1,12 @@
 //! Generates and runs each starter whose toolchain is installed.
 
-#[path = "../../../harness/tests/support/skip.rs"]
-mod skip;
-
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use nodes::starters::{WorkloadDocs, find_language, write};
 use serde_json::{Value, json};
+use support::skip;
 
 const MESSAGES: &str = r#"Answers with what was sent.
   request: {"type":"echo","echo":"hi"}

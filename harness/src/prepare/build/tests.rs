@@ -3,9 +3,10 @@
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
+use support::skip;
+
 use super::real_time::run_to_completion;
 use crate::program::Program;
-use crate::supervisor::tests::skip;
 
 #[tokio::test]
 async fn unprivileged_command_is_not_root_and_owns_its_directory() {

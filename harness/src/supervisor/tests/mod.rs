@@ -4,19 +4,20 @@ mod errors;
 mod lines;
 mod orphans;
 mod signals;
-#[path = "../../../tests/support/skip.rs"]
-pub(crate) mod skip;
 mod throughput;
 
-use super::*;
-use crate::os::{IS_LINUX, MARKER_ENV_VAR, ProcessInfo};
-use bytes::Bytes;
-use nix::unistd::Pid;
 use std::fs;
 use std::io::Write as _;
 use std::time::Duration;
+
+use bytes::Bytes;
+use nix::unistd::Pid;
+use support::skip;
 use tempfile::TempDir;
 use workloads::event::{ExitStatus, StartError};
+
+use super::*;
+use crate::os::{IS_LINUX, MARKER_ENV_VAR, ProcessInfo};
 
 /// A supervisor of one program, with a temporary directory.
 struct Fixture {

@@ -1,10 +1,9 @@
 //! Checks that the committed machine code matches its assembly source.
 
-#[path = "../../../tests/support/skip.rs"]
-mod skip;
-
 use std::path::Path;
 use std::process::{Command, Output};
+
+use support::skip;
 
 use super::{page, sites};
 use crate::image;

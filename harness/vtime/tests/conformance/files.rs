@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use sandbox::Layers;
+use support::skip;
 use vtime::{Settings, World};
 
 use crate::run::{MAX_DURATION_NS, assert_conforms, collect_output, command, run_until};
-use crate::skip;
 use crate::sockets::confine;
 
 #[test]

@@ -1,8 +1,8 @@
 //! Tests that Go programs stay responsive although their monitor thread sleeps longer.
 
+use support::host;
 use vtime::{EventKind, SchedulingPolicy, Settings};
 
-use crate::host;
 use crate::run::{NS_PER_MS, Program, collect_output, run_until, start_world};
 
 /// Upper bound for a few checks by the monitor thread. An extended sleep takes 50 ms.

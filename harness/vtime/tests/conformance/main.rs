@@ -10,14 +10,10 @@ mod disks;
 mod faults;
 mod files;
 mod go_runtime;
-#[path = "../../../tests/support/host.rs"]
-mod host;
 mod lifecycle;
 mod randomness;
 mod relay;
 mod run;
-#[path = "../../../tests/support/skip.rs"]
-mod skip;
 mod sockets;
 mod unsupported;
 mod waits;

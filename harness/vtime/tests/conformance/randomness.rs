@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use support::host;
 use vtime::{SchedulingPolicy, Settings};
 
-use crate::host;
 use crate::run::{Program, run_in_all_modes, run_twice};
 
 #[test]

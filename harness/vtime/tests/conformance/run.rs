@@ -5,10 +5,9 @@ use std::ffi::CString;
 use std::path::{Path, PathBuf};
 use std::process;
 
+use support::{host, skip};
 use tempfile::TempDir;
 use vtime::{Command, Event, EventKind, ExitStatus, Progress, SchedulingPolicy, Settings, World};
-
-use crate::{host, skip};
 
 /// Virtual time limit for a test program: two hours.
 pub(crate) const MAX_DURATION_NS: u64 = 7_200_000_000_000;

@@ -6,9 +6,9 @@ use std::os::unix::net::{UnixDatagram, UnixListener};
 use std::path::Path;
 
 use sandbox::{Access, Layers, Policy, Sandbox, View};
+use support::host;
 use vtime::{EventKind, ExitStatus, SchedulingPolicy, Settings, SocketEvent, World};
 
-use crate::host;
 use crate::relay::Relay;
 use crate::run::{MAX_DURATION_NS, NS_PER_MS, Program, RunOutput, collect_output, expected_stdout};
 

@@ -1,12 +1,12 @@
 //! Tests that behavior that virtual time does not model is reported by name, and that no program
 //! can hang a world.
 
+use support::skip;
 use vtime::{ExitStatus, Settings};
 
 use crate::run::{
     NS_PER_MS, Program, RunOutput, collect_output, command, run_twice, run_until, start_world,
 };
-use crate::skip;
 
 /// Runs one scenario of `outside.c` twice, for up to 60 virtual seconds, and asserts that the runs
 /// are identical.

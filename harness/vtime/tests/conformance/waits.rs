@@ -1,8 +1,8 @@
 //! Tests for blocking on sleeps, threads, timers, file descriptors and signals.
 
+use support::host;
 use vtime::{EventKind, Settings};
 
-use crate::host;
 use crate::run::{
     MAX_DURATION_NS, Program, assert_conforms, expected_stdout, run_twice, run_until, start_world,
 };

@@ -17,7 +17,7 @@ fn wakes_in_fifo_order() {
         futexes.wait(private_key(1, 8), thread, ALL);
     }
     assert_eq!(futexes.wake(private_key(1, 8), 2, ALL), [5, 3]);
-    assert_eq!(futexes.wake(private_key(2, 8), 2, ALL), []);
+    assert_eq!(futexes.wake(private_key(2, 8), 2, ALL), [0_u32; 0]);
     assert_eq!(futexes.wake(private_key(1, 8), ALL, ALL), [9, 1]);
     assert!(futexes.queues.is_empty() && futexes.positions.is_empty());
 }

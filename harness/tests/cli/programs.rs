@@ -1,0 +1,88 @@
+//! Tests that every command accepts sources, directories and archives as programs.
+
+use support::test_env::TestEnv;
+
+use crate::grading::submissions::ECHO;
+
+const TEST: &str = "test -w unique-ids --node-count 2 --rate 20 --time-limit 1 --seed 1";
+
+/// Returns an environment with a C node in `ids/`.
+fn c_env() -> Option<TestEnv> {
+    let env = TestEnv::with_tools(&["cc"])?;
+    env.assert_prints("mkdir ids; cp $FIXTURES/class/node.c ids", "");
+    Some(env)
+}
+
+#[test]
+fn bin_accepts_source_directory_and_archive() {
+    let Some(env) = c_env() else { return };
+    env.write("ids/other.c", "int main() { this program is broken }");
+    env.assert_prints("mkdir hw; cp ids/node.c hw; tar czf hw.tgz hw", "");
+    for bin in ["ids/node.c", "hw", "hw.tgz"] {
+        let run = env.run_json(&format!("{TEST} --bin {bin}"));
+        assert_eq!(run["verdict"], "valid", "{bin}");
+        assert!(run["bin"][0].as_str().is_some_and(|it| it.ends_with(bin)));
+        env.assert_prints("splitbrain replay", "The replay is identical");
+    }
+    let exit_code = |bin: &str| {
+        let output = env.run_shell(&format!("splitbrain {TEST} --bin {bin}"));
+        output.status.code()
+    };
+    assert_eq!(
+        [exit_code("ids/other.c"), exit_code("ids")],
+        [Some(1), Some(3)]
+    );
+    assert_eq!(env.stdout("find ids hw -type f | wc -l"), "3\n");
+}
+
+#[test]
+fn replay_builds_the_edited_source() {
+    let Some(env) = c_env() else { return };
+    env.assert_prints("sed -i 's/; count++/; count += 0/' ids/node.c", "");
+    let run = env.run_json(&format!("{TEST} --out failed --bin ids/node.c"));
+    assert_eq!(run["verdict"], "invalid");
+    env.assert_prints("sed -i 's/count += 0/count++/' ids/node.c", "");
+    env.assert_prints("splitbrain replay failed; echo exit $?", "exit 0");
+}
+
+#[test]
+fn script_needs_no_shebang_or_permission() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write(
+        "a.py",
+        &format!("#!/usr/bin/env python3\n{ECHO}").replace('\n', "\r\n"),
+    );
+    env.write("b.py", ECHO);
+    env.assert_prints("chmod -x b.py", "");
+    for bin in ["./a.py", "b.py"] {
+        let run = env.run_json(&format!(
+            "test -w echo --time-limit 1 --node-count 1 --bin {bin}"
+        ));
+        assert_eq!(run["verdict"], "valid", "{bin}");
+    }
+}
+
+#[test]
+fn campaign_and_suite_items_build_their_programs() {
+    let Some(env) = c_env() else { return };
+    let run = "workload = 'unique-ids', node_count = 2, rate = 20, time_limit = 1";
+    env.write(
+        "c.toml",
+        &format!(
+            "campaign = {{ name = 'c', seeds = 2 }}\nprogram = [{{ name = 'p', bin = 'ids' }}]\n\
+             run = [{{ {run} }}]"
+        ),
+    );
+    assert_eq!(
+        env.run_json("campaign c.toml")["cells"][0]["verdict"],
+        "valid"
+    );
+    env.write(
+        "s.toml",
+        &format!(
+            "suite = {{ name = 's', title = 't' }}\n\
+             item = [{{ id = 'a', kind = 'run', program = 'node.c', {run} }}]"
+        ),
+    );
+    assert_eq!(env.run_json("grade s.toml --dir ids")["verdict"], "valid");
+}

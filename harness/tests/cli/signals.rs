@@ -1,0 +1,198 @@
+//! Tests signals sent to the harness during a run. The recorded data must survive, and all node
+//! processes must exit.
+
+use std::fs;
+use std::path::Path;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde_json::Value;
+use support::proc::{self, find_pids_by_arg, poll_until};
+use support::program::{Program, python_node};
+use support::run::{RunBuilder, RunHandle, RunOutput};
+use workloads::event::MessageEventKind;
+
+use crate::replay::journal::{messages, read_events};
+
+/// Creates a Python node with a unique marker argument by which its processes can be found. Returns
+/// the node and the marker.
+fn node_with_marker(functions: &str) -> Option<(Program, String)> {
+    let mut node = python_node(functions).filter(|_| proc::require_procfs())?;
+    let marker = format!("--mark={}", node.dir().file_name()?.display());
+    node.args.push(marker.clone());
+    Some((node, marker))
+}
+
+/// Starts a long run on two nodes and waits until its history has at least 20 lines.
+fn start_and_wait_for_ops(node: &Program) -> RunHandle {
+    let running = long_run(node).spawn();
+    poll_until("operations in the history", || {
+        (running.history_line_count() >= 20).then_some(())
+    });
+    running
+}
+
+fn long_run(node: &Program) -> RunBuilder<'_> {
+    RunBuilder::echo(node)
+        .flag("--node-count", "2")
+        .flag("--time-limit", "1000")
+}
+
+fn send_signal(running: &RunHandle, signal: Signal) {
+    let pid = i32::try_from(running.child.id()).expect("a PID fits in i32");
+    kill(Pid::from_raw(pid), signal).expect("failed to signal the harness");
+}
+
+fn assert_no_processes_left(marker: &str) {
+    let left = find_pids_by_arg(marker);
+    assert!(left.is_empty(), "processes {left:?} are still running");
+}
+
+/// Asserts that an interrupted run wrote an unknown verdict and left a readable run directory.
+fn assert_interrupted_run_saved(outcome: &RunOutput) {
+    assert_eq!(outcome.document["interrupted"], true, "{outcome}");
+    assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
+    let file = fs::read_to_string(outcome.dir.join("verdict.json")).expect("verdict.json");
+    let file: Value = serde_json::from_str(&file).expect("JSON");
+    assert_eq!(file, outcome.document);
+    assert!(outcome.ok_count() > 5, "{outcome}");
+    assert_run_dir_is_readable(&outcome.dir);
+}
+
+fn assert_run_dir_is_readable(dir: &Path) {
+    let plan = fs::read_to_string(dir.join("plan.json")).expect("plan.json");
+    serde_json::from_str::<Value>(&plan).expect("JSON");
+    let history = fs::read_to_string(dir.join("history.jsonl")).expect("history.jsonl");
+    let (complete_lines, _) = history.rsplit_once('\n').expect("a line");
+    let lines: Vec<Value> = complete_lines
+        .lines()
+        .map(|line| serde_json::from_str(line).expect("a line of the history"))
+        .collect();
+    assert!(lines.iter().filter(|line| line["type"] == "ok").count() > 5);
+    let journal = read_events(dir);
+    let responses = messages(&journal)
+        .filter(|it| it.body.get().contains("echo_ok") && it.kind == MessageEventKind::Send);
+    assert!(responses.count() > 5, "too few responses in the journal");
+}
+
+#[test]
+fn sigint_saves_run_and_kills_nodes() {
+    let Some((node, marker)) = node_with_marker("def on(m): echo(m)") else {
+        return;
+    };
+    let running = start_and_wait_for_ops(&node);
+    send_signal(&running, Signal::SIGINT);
+    let outcome = running.wait();
+    assert_eq!(outcome.exit_code, Some(130), "{outcome}");
+    assert_no_processes_left(&marker);
+    assert_interrupted_run_saved(&outcome);
+    let summary = outcome.document["summary"].as_str().unwrap_or_default();
+    assert!(summary.contains("interrupted (Ctrl-C)"), "{summary}");
+}
+
+/// A node that spawns a child in its process group, a child in a new session, and a daemon.
+const FORKING_NODE: &str = "
+import subprocess
+rest = [sys.executable, '-c', 'import time; time.sleep(1000)', sys.argv[1]]
+def on_init(m):
+    subprocess.Popen(rest)
+    subprocess.Popen(rest, start_new_session=True)
+    child = os.fork()
+    if child == 0:
+        os.setsid()
+        subprocess.Popen(rest)
+        os._exit(0)
+    os.waitpid(child, 0)
+    reply(m, {'type': 'init_ok'})
+def on(m):
+    echo(m)";
+
+#[test]
+fn sigterm_kills_all_descendants() {
+    let Some((node, marker)) = node_with_marker(FORKING_NODE) else {
+        return;
+    };
+    let running = start_and_wait_for_ops(&node);
+    poll_until("all descendants", || {
+        // Expect two nodes with three descendants each. Exclude the harness and its sandbox
+        // helpers, whose command lines also contain the marker.
+        let harness = find_pids_by_arg("--bin");
+        (find_pids_by_arg(&marker)
+            .iter()
+            .filter(|pid| !harness.contains(pid))
+            .count()
+            == 2 * 4)
+            .then_some(())
+    });
+    send_signal(&running, Signal::SIGTERM);
+    let outcome = running.wait();
+    assert_eq!(outcome.exit_code, Some(143), "{outcome}");
+    assert_no_processes_left(&marker);
+    assert_interrupted_run_saved(&outcome);
+}
+
+#[test]
+fn normal_exit_kills_all_descendants() {
+    let Some((node, marker)) = node_with_marker(FORKING_NODE) else {
+        return;
+    };
+    let outcome = RunBuilder::echo(&node).flag("--node-count", "2").output();
+    outcome.assert_valid();
+    assert_no_processes_left(&marker);
+}
+
+#[test]
+fn interrupt_during_init_gives_unknown_verdict() {
+    let functions = "
+def on_init(m):
+    open('asked', 'w').close()
+def on(m):
+    pass";
+    let Some((node, marker)) = node_with_marker(functions) else {
+        return;
+    };
+    // Use real time, because the 1000-second timeout would expire instantly in virtual time.
+    let running = long_run(&node)
+        .flag("--init-timeout", "1000000")
+        .flag("--time", "real")
+        .spawn();
+    poll_until("init", || {
+        running.dir.join("nodes/n0/asked").exists().then_some(())
+    });
+    send_signal(&running, Signal::SIGINT);
+    let outcome = running.wait();
+    assert_eq!(outcome.exit_code, Some(130), "{outcome}");
+    assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
+    assert_eq!(outcome.document["interrupted"], true, "{outcome}");
+    assert_no_processes_left(&marker);
+}
+
+#[test]
+fn violation_before_interrupt_is_still_reported() {
+    let Some((node, _)) = node_with_marker("def on(m): write('?\\n'); echo(m)") else {
+        return;
+    };
+    let running = start_and_wait_for_ops(&node);
+    // SIGHUP (terminal closed) is handled like SIGTERM.
+    send_signal(&running, Signal::SIGHUP);
+    let outcome = running.wait();
+    assert_eq!(outcome.exit_code, Some(143), "{outcome}");
+    assert_eq!(outcome.document["verdict"], "invalid", "{outcome}");
+    assert_eq!(outcome.document["interrupted"], true, "{outcome}");
+}
+
+#[test]
+fn sigkill_leaves_readable_run_dir_and_no_nodes() {
+    let Some((node, marker)) = node_with_marker("def on(m): echo(m)") else {
+        return;
+    };
+    let running = start_and_wait_for_ops(&node);
+    send_signal(&running, Signal::SIGKILL);
+    let outcome = running.wait();
+    assert_eq!(outcome.exit_code, None, "{outcome}");
+    poll_until("the end of all nodes", || {
+        find_pids_by_arg(&marker).is_empty().then_some(())
+    });
+    assert!(!outcome.dir.join("verdict.json").exists());
+    assert_run_dir_is_readable(&outcome.dir);
+}

@@ -1,0 +1,166 @@
+//! Tests help output, default arguments, and the names that commands accept.
+
+use checker::Level;
+use checker::models::ModelKind;
+use support::test_env::TestEnv;
+use workloads::options::Fault;
+
+const SHORT_RUN: &str = "--time-limit 1 --rate 50 --seed 1 --bin splitbrain -- node";
+
+#[test]
+fn short_help_fits_one_screen_and_starts_with_examples() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    let mut commands = env.subcommands();
+    // The top level has its own help.
+    commands.push(String::new());
+    assert_eq!(commands.len(), 19 + 1, "{commands:?}");
+    for command in commands {
+        let [short, long] =
+            ["-h", "--help"].map(|h| env.stdout(&format!("splitbrain {command} {h}")));
+        assert!(short.lines().count() <= 24, "{short}");
+        assert!(short.contains("--help"), "{short}");
+        assert!(long.contains("Global options:"), "{long}");
+        for help in [short, long] {
+            let lines: Vec<&str> = help.lines().collect();
+            assert!(
+                lines.iter().all(|line| line.chars().count() <= 80),
+                "{help}"
+            );
+            assert_eq!(lines[1..3], ["", "Examples:"], "{help}");
+        }
+    }
+}
+
+#[test]
+fn help_lists_essential_flags_first_and_global_flags_last() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    let help = env.stdout("splitbrain test --help");
+    let rows = help.lines().map(str::trim_start);
+    let flags: Vec<&str> = rows.filter(|row| row.starts_with('-')).collect();
+    assert!(flags[0].starts_with("-w, --workload"), "{help}");
+    assert!(flags[1].starts_with("--bin"), "{help}");
+    assert!(flags[flags.len() - 1].starts_with("-V"), "{help}");
+    assert_eq!(env.stdout("splitbrain help test"), help);
+    env.assert_prints(
+        "splitbrain generate man",
+        ".SH EXAMPLES ... \\-\\-time\\-limit",
+    );
+    env.assert_prints("splitbrain generate completions bash", "--max-txn-length");
+}
+
+#[test]
+fn default_workload_is_announced() {
+    let Some(env) = TestEnv::new() else { return };
+    let stderr = |flag: &str| {
+        let output = env.run_shell(&format!("splitbrain test {flag} {SHORT_RUN} lin-kv"));
+        String::from_utf8_lossy(&output.stderr).into_owned()
+    };
+    assert!(stderr("").contains("default workload, lin-kv. Use -w"));
+    assert!(!stderr("-w lin-kv").contains("default workload"));
+}
+
+#[test]
+fn counter_and_g_counter_are_interchangeable() {
+    let Some(env) = TestEnv::new() else { return };
+    let run = env.run_json(&format!("test -w counter {SHORT_RUN} counter"));
+    assert_eq!(run["workload"], "g-counter");
+    assert_eq!(run["verdict"], "valid");
+    assert_eq!(env.run_json("list runs -w counter")["count"], 1);
+    env.assert_prints("splitbrain new python counter", "test -w g-counter");
+    env.assert_prints(
+        "splitbrain explain counter",
+        "-w g-counter ... counter (model)",
+    );
+    env.assert_prints("splitbrain explain counter --file", "[workload]");
+    env.assert_prints("splitbrain grade g-counter", "missing --bin");
+}
+
+#[test]
+fn name_of_wrong_kind_suggests_matching_command() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    for (args, expected) in [
+        ("test -w maelstrom", "splitbrain grade maelstrom"),
+        ("grade quorum-kv-open", "splitbrain test quorum-kv-open"),
+        ("explain maelstrom", "splitbrain grade maelstrom"),
+    ] {
+        env.assert_prints(&format!("splitbrain {args} 2>&1 | tr -d '`'"), expected);
+    }
+}
+
+#[test]
+fn replay_shrink_and_report_default_to_the_latest_run() {
+    let Some(env) = TestEnv::new() else { return };
+    for command in ["replay", "shrink", "report"] {
+        let line = format!("splitbrain {command}; echo $?");
+        env.assert_prints(&line, "no run found at runs/latest ... 66");
+    }
+    env.run_json(&format!(
+        "test -w g-counter {SHORT_RUN} g-counter --bug local-only"
+    ));
+    env.assert_prints("splitbrain report", "runs/g-counter/");
+    for command in ["replay", "shrink --max-runs 2"] {
+        let line = format!("splitbrain {command}; echo exit $?");
+        env.assert_prints(&line, "Using the latest run, runs/g-counter/ ... exit 0");
+    }
+}
+
+#[test]
+fn campaign_is_not_treated_as_latest_run() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write(
+        "c.toml",
+        "[campaign]\nname = 'c'\nseeds = 1\n\
+         [[program]]\nname = 'p'\nbin = 'splitbrain'\nargs = ['node', 'echo']\n\
+         [[run]]\nworkload = 'echo'\ntime_limit = 1\n",
+    );
+    env.run_json("campaign c.toml");
+    env.assert_prints("splitbrain shrink; echo $?", "is a campaign ... runs ... 2");
+    env.assert_prints("splitbrain report", "runs/campaign-c/");
+}
+
+#[test]
+fn every_model_level_and_fault_is_listed_and_explained() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    let listed = env.stdout("COLUMNS=120 splitbrain list models; splitbrain list faults");
+    let models = ModelKind::ALL.iter().map(|model| (model.as_str(), "model"));
+    let levels = Level::CONSISTENCY.map(|level| (level.as_str(), "consistency level"));
+    let isolation = Level::ISOLATION
+        .iter()
+        .map(|l| (l.as_str(), "isolation level"));
+    let faults = Fault::ALL.iter().map(|fault| (fault.as_str(), "fault"));
+    for (name, kind) in faults.chain(models).chain(levels).chain(isolation) {
+        assert!(listed.contains(name), "{name}: {listed}");
+        let command = format!("splitbrain explain {name}");
+        env.assert_prints(&command, &format!("{name} ({kind})"));
+    }
+    env.assert_prints(
+        "splitbrain explain PL-2",
+        "read-committed (isolation level)",
+    );
+}
+
+#[test]
+fn unknown_name_suggests_only_closest_matches() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    env.assert_prints(
+        "splitbrain explain linearisable",
+        "did you mean linearizable",
+    );
+    let output = env.run_shell("splitbrain explain 000");
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2));
+    assert!(
+        error.contains("list anomalies") && error.len() < 250,
+        "{error}"
+    );
+}

@@ -1,0 +1,140 @@
+//! Checks that the generated documentation is up to date. With `UPDATE_DOCS` set (`make docs`),
+//! rewrites it instead.
+
+mod anomalies;
+mod clusters;
+mod markdown;
+mod protocol;
+mod suite_mutation;
+mod workload;
+mod zoo;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::language_table::Measurements;
+
+fn docs_dir() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs")
+}
+
+/// Returns every fully generated page except the zoo as (path relative to `docs/`, contents).
+fn generated_pages() -> Vec<(String, String)> {
+    let mut pages = vec![
+        (
+            "reference/anomalies.md".to_owned(),
+            anomalies::render_page(),
+        ),
+        ("reference/languages.md".to_owned(), languages_page()),
+        ("reference/protocol.md".to_owned(), protocol::render_page()),
+        (
+            "reference/suite-mutation.md".to_owned(),
+            suite_mutation::render_page(),
+        ),
+        (
+            "reference/workloads.md".to_owned(),
+            workload::render_index(),
+        ),
+    ];
+    for workload in workloads::built_in_workloads() {
+        let name = format!("reference/workloads/{}.md", workload.name);
+        pages.push((name, workload::render_page(workload)));
+    }
+    pages
+}
+
+/// Renders the page with the measurements from `make exact`.
+fn languages_page() -> String {
+    let data = include_str!("../../fixtures/measurements/languages.json");
+    let measurements: Measurements = serde_json::from_str(data).expect("invalid languages.json");
+    measurements.to_markdown()
+}
+
+/// Returns every generated section of a handwritten page as (page path, marker name, contents).
+fn generated_sections() -> Vec<(&'static str, &'static str, String)> {
+    vec![
+        (
+            "how-to/write-a-node.md",
+            "mistakes",
+            protocol::render_common_problems(),
+        ),
+        (
+            "reference/cluster-exercises.md",
+            "requirements",
+            clusters::render_requirements(),
+        ),
+        (
+            "reference/formats.md",
+            "exit-codes",
+            protocol::render_exit_codes(),
+        ),
+    ]
+}
+
+fn should_update() -> bool {
+    std::env::var_os("UPDATE_DOCS").is_some()
+}
+
+/// Compares a page with `expected`. If they differ, rewrites the page in update mode and returns an
+/// error message otherwise.
+fn check_or_update(path: &str, expected: &str) -> Option<String> {
+    let file = docs_dir().join(path);
+    if fs::read_to_string(&file).is_ok_and(|text| text == expected) {
+        return None;
+    }
+    if should_update() {
+        fs::create_dir_all(file.parent().expect("the page is in docs/")).expect("mkdir failed");
+        fs::write(&file, expected).expect("failed to write the page");
+        return None;
+    }
+    Some(format!("docs/{path} is not up to date: run `make docs`"))
+}
+
+/// Returns the page at `path` with the text between the `name` markers replaced by `section`.
+fn replace_section(path: &str, name: &str, section: &str) -> String {
+    let page = fs::read_to_string(docs_dir().join(path)).unwrap_or_else(|e| panic!("{path}: {e}"));
+    let (begin, end) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->\n"));
+    let (before, rest) = page
+        .split_once(&begin)
+        .expect("the start marker is missing");
+    let (_, after) = rest.split_once(&end).expect("the end marker is missing");
+    format!("{before}{begin}\n{section}\n{end}{after}")
+}
+
+#[test]
+fn generated_documents_are_up_to_date() {
+    let mut failures = Vec::new();
+    for (path, text) in generated_pages() {
+        failures.extend(check_or_update(&path, &text));
+    }
+    for (path, name, section) in generated_sections() {
+        let text = replace_section(path, name, &section);
+        failures.extend(check_or_update(path, &text));
+    }
+    assert!(failures.is_empty(), "\n{}\n", failures.join("\n"));
+}
+
+/// The page counts how many simulated runs detect each bug.
+#[test]
+#[ignore = "slow"]
+fn zoo_page_is_up_to_date() {
+    assert_eq!(
+        check_or_update("reference/zoo.md", &zoo::render_page()),
+        None
+    );
+}
+
+#[test]
+fn no_stale_workload_pages() {
+    for entry in fs::read_dir(docs_dir().join("reference/workloads")).expect("a directory") {
+        let name = entry
+            .expect("an entry")
+            .file_name()
+            .into_string()
+            .expect("a name");
+        assert!(
+            workloads::workload_names().any(|workload| name == format!("{workload}.md")),
+            "docs/reference/workloads/{name} is stale"
+        );
+    }
+}

@@ -1,0 +1,71 @@
+//! Runs the commands in the README, the tutorials and the guides, and compares their output.
+
+use support::test_env::TestEnv;
+
+use crate::workloads::collect_failures;
+
+#[test]
+fn readme_and_guides_hold_true() {
+    let Some(env) = TestEnv::with_tools(&["redis-server"]) else {
+        return;
+    };
+    env.assert_prints("cp -r $ROOT/examples .", "");
+    for page in [
+        "../README.md",
+        "how-to/check-a-history.md",
+        "how-to/debug-a-failure.md",
+    ] {
+        env.check_doc_page(page);
+    }
+}
+
+#[test]
+fn counter_tutorial_holds_true() {
+    let Some(env) = TestEnv::new() else { return };
+    env.check_doc_page("tutorials/counter.md");
+}
+
+/// The tutorial ends with a complete Raft implementation, which must pass with `$SEEDS` seeds.
+#[test]
+fn raft_tutorial_holds_true() {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    env.check_doc_page("tutorials/raft.md");
+    let args = "-w raft --time-limit 8 --nemesis-interval 1 --timeout 1000 \
+                --nemesis partition,kill,duplicate,reorder --bin python3 -- raft.py";
+    assert_eq!(collect_failures(&env, args), [""; 0]);
+}
+
+#[test]
+fn teacher_docs_hold_true() {
+    let Some(env) = TestEnv::new() else { return };
+    for page in [
+        "concepts/availability.md",
+        "tutorials/exercise.md",
+        "reference/suites.md",
+        "reference/workload-files.md",
+    ] {
+        env.check_doc_page(page);
+    }
+}
+
+#[test]
+fn campaign_and_results_docs_hold_true() {
+    for page in ["how-to/run-campaigns.md", "how-to/browse-results.md"] {
+        let Some(env) = TestEnv::new() else { return };
+        env.check_doc_page(page);
+    }
+}
+
+#[test]
+fn maelstrom_guide_holds_true() {
+    let Some(env) = TestEnv::new() else { return };
+    env.check_doc_page("how-to/maelstrom.md");
+}
+
+#[test]
+fn server_guide_holds_true() {
+    let env = TestEnv::with_tools(&["redis-server"]);
+    env.inspect(|env| env.check_doc_page("how-to/test-a-server.md"));
+}

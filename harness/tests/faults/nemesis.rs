@@ -1,0 +1,295 @@
+//! Checks that each fault has its documented effect on real processes, and no other effect.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use serde_json::Value;
+use support::proc::{self, find_pids_by_arg, poll_until, process_state};
+use support::program::{Program, python_node, python_script};
+use support::run::{RunBuilder, RunOutput};
+use workloads::Event;
+use workloads::event::{FaultEffect, FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
+use workloads::options::Fault;
+
+use crate::replay::journal::{faults, messages, read_events};
+
+/// Returns a three-second run on five nodes, with frequent faults of the given kinds.
+fn run_with_faults<'a>(workload: &str, program: &'a Program, nemesis: &str) -> RunBuilder<'a> {
+    let run = RunBuilder::new(workload, program)
+        .flag("--node-count", "5")
+        .flag("--nemesis", nemesis)
+        .flag("--time-limit", "3")
+        .flag("--recovery", "20");
+    match nemesis {
+        "isolate" => run,
+        _ => run.flag("--nemesis-interval", "0.5"),
+    }
+}
+
+/// The (source, destination) links that a planned fault cuts.
+type Links = BTreeSet<(String, String)>;
+
+/// Returns the links that each planned fault affects.
+fn planned_fault_links(outcome: &RunOutput) -> Vec<Links> {
+    let plan = fs::read_to_string(outcome.dir.join("plan.json")).expect("plan.json");
+    let plan: Value = serde_json::from_str(&plan).expect("JSON");
+    let name = |index: &Value| format!("n{index}");
+    let faults = plan["faults"].as_array().expect("faults").iter();
+    let parse_fault = |fault: &Value| {
+        let links = fault["action"]["links"]["links"].as_array();
+        let links = links.into_iter().flatten();
+        let pairs = links.map(|link| (name(&link[0]), name(&link[1])));
+        pairs.collect()
+    };
+    faults.map(parse_fault).collect()
+}
+
+fn involves_client(line: &MessageEvent) -> bool {
+    line.src.starts_with('c') || line.dest.starts_with('c')
+}
+
+/// Asserts that no message to or from a client was dropped, delayed or duplicated.
+fn assert_clients_unaffected(outcome: &RunOutput, journal: &[Event]) {
+    let mut sent = None;
+    let mut count = 0;
+    for line in messages(journal).filter(|line| involves_client(line)) {
+        let at = (line.id, line.time_ns);
+        match line.kind {
+            MessageEventKind::Send => sent = Some(at),
+            MessageEventKind::Deliver => {
+                assert_eq!(sent.take(), Some(at), "delivered late or twice: {line:?}");
+                count += 1;
+            }
+            MessageEventKind::Drop => panic!("a client's message was lost: {line:?}\n{outcome}"),
+        }
+    }
+    assert!(count > 20, "only {count} client messages");
+}
+
+/// A node that sends a message to every peer for each request.
+const FAN_OUT_NODE: &str = "
+def on(m):
+    if m['body']['type'] != 'echo':
+        return
+    for peer in peers:
+        if peer != me:
+            send(peer, {'type': 'rumour'})
+    echo(m)";
+
+#[test]
+fn partition_drops_only_crossing_messages() {
+    let Some(node) = python_node(FAN_OUT_NODE) else {
+        return;
+    };
+    let outcome = run_with_faults("echo", &node, "partition").output();
+    outcome.assert_valid();
+    let journal = read_events(&outcome.dir);
+    assert_clients_unaffected(&outcome, &journal);
+    let planned = planned_fault_links(&outcome);
+    let mut active: Option<&FaultEvent> = None;
+    let (mut dropped, mut delivered) = (0, 0);
+    for event in &journal {
+        if let Event::Fault(fault) = event {
+            active = fault.is_start.then_some(fault);
+        }
+        let Event::Message(line) = event else {
+            continue;
+        };
+        let link = (line.src.to_string(), line.dest.to_string());
+        let is_cut = active.is_some_and(|fault| planned[fault.id].contains(&link));
+        match line.kind {
+            MessageEventKind::Drop => {
+                assert!(is_cut, "dropped on a link that is not cut: {line:?}");
+                assert!(
+                    crosses_partition(active, line),
+                    "not on opposite sides: {line:?}"
+                );
+                dropped += 1;
+            }
+            MessageEventKind::Deliver => {
+                assert!(!is_cut, "delivered over a link that is cut: {line:?}");
+                delivered += u32::from(!involves_client(line));
+            }
+            MessageEventKind::Send => {}
+        }
+    }
+    assert!(
+        dropped > 5 && delivered > 20,
+        "{dropped} dropped, {delivered} delivered"
+    );
+}
+
+/// Returns whether the sender and receiver are on opposite sides of a partition. A ring has no
+/// sides, so any message qualifies.
+fn crosses_partition(fault: Option<&FaultEvent>, line: &MessageEvent) -> bool {
+    let Some(FaultEffect::Partition(partition)) = fault.and_then(|it| it.spec.effect.as_ref())
+    else {
+        return false;
+    };
+    let separates = |side: &Vec<String>| {
+        side.contains(&line.src.to_string()) != side.contains(&line.dest.to_string())
+    };
+    partition.groups.len() == 1 || partition.groups.iter().all(separates)
+}
+
+#[test]
+fn killed_node_restarts_in_same_directory() {
+    let functions = "
+with open('lives', 'a') as lives:
+    lives.write(f'{os.getpid()}\\n')
+def on(m):
+    echo(m)";
+    let Some(node) = python_node(functions) else {
+        return;
+    };
+    let outcome = run_with_faults("echo", &node, "kill").output();
+    outcome.assert_valid();
+    let mut killed = 0;
+    for report in outcome.document["nodes"].as_array().expect("nodes") {
+        let id = report["id"].as_str().expect("an id");
+        let starts = report["starts"].as_u64().expect("a number");
+        let pid_log = outcome
+            .read_node_file(id, "lives")
+            .expect("the file survives");
+        let pid_log = String::from_utf8(pid_log).expect("text");
+        let pids: BTreeSet<&str> = pid_log.lines().collect();
+        // A process may be killed before it writes its PID. Only the first and the last always
+        // write it.
+        assert!(
+            pids.len() as u64 >= starts.min(2),
+            "{id}: {starts} starts, {pids:?}"
+        );
+        assert!(
+            pids.len() as u64 <= starts,
+            "{id}: {starts} starts, {pids:?}"
+        );
+        killed += u32::from(starts > 1);
+    }
+    assert!(killed > 0, "{outcome}");
+}
+
+#[test]
+fn paused_node_is_stopped_and_resumed() {
+    let Some(mut node) = python_node("def on(m): echo(m)").filter(|_| proc::require_procfs())
+    else {
+        return;
+    };
+    let marker = format!("--mark={}", node.dir().file_name().unwrap().display());
+    node.args.push(marker.clone());
+    // Use real time to observe the stopped process. In virtual time, a paused node is simply not
+    // scheduled.
+    let running = run_with_faults("echo", &node, "pause")
+        .flag("--time", "real")
+        .spawn();
+    poll_until("a stopped node", || {
+        find_pids_by_arg(&marker)
+            .into_iter()
+            .find(|pid| process_state(*pid) == Some('T'))
+    });
+    let outcome = running.wait();
+    outcome.assert_valid();
+    let mut paused = BTreeSet::new();
+    for event in read_events(&outcome.dir) {
+        match event {
+            Event::Node(it) if matches!(it.kind, NodeEventKind::Paused) => {
+                paused.insert(it.node);
+            }
+            Event::Node(it) if matches!(it.kind, NodeEventKind::Resumed) => {
+                paused.remove(&it.node);
+            }
+            Event::Message(it) if it.kind == MessageEventKind::Deliver => {
+                assert!(!paused.contains(&it.dest), "{it:?}");
+            }
+            _ => {}
+        }
+    }
+    assert!(paused.is_empty(), "never continued: {paused:?}");
+}
+
+#[test]
+fn reference_node_passes_under_every_fault() {
+    let needs_virtual_time = [Fault::Skew, Fault::Power];
+    let kinds = Fault::ALL
+        .iter()
+        .filter(|it| !needs_virtual_time.contains(it) && !it.is_disk_fault());
+    let programs = kinds.map(|fault| (fault, Program::reference("broadcast")));
+    let programs: Vec<_> = programs.collect();
+    assert_eq!(programs.len(), 9);
+    let runs: Vec<_> = programs
+        .iter()
+        .map(|(fault, program)| {
+            (
+                fault,
+                run_with_faults("broadcast", program, fault.as_str()).spawn(),
+            )
+        })
+        .collect();
+    for (fault, run) in runs {
+        let outcome = run.wait();
+        assert_eq!(outcome.exit_code, Some(0), "{fault}: {outcome}");
+        let journal = read_events(&outcome.dir);
+        let begins = faults(&journal).filter(|it| it.is_start).count();
+        let ends = faults(&journal).count() - begins;
+        assert!(
+            begins > 0 && begins == ends,
+            "{fault}: {begins} begin, {ends} end"
+        );
+        if !matches!(fault, Fault::Kill | Fault::Pause) {
+            assert_clients_unaffected(&outcome, &journal);
+        }
+    }
+}
+
+/// A typical student's broadcast node. Persists each value before acknowledging it, and gossips all
+/// values five times per second.
+const BROADCAST_NODE: &str = r#"
+import json, os, sys, threading, time
+me, peers, known, lock = None, [], set(), threading.Lock()
+if os.path.exists("known"):
+    known = set(json.loads(line) for line in open("known"))
+
+def send(dest, body):
+    with lock:
+        print(json.dumps({"src": me, "dest": dest, "body": body}), flush=True)
+
+def learn(values):
+    new = set(values) - known
+    if new:
+        with open("known", "a") as file:
+            file.writelines(json.dumps(value) + "\n" for value in new)
+        known.update(new)
+
+def gossip():
+    while True:
+        time.sleep(0.2)
+        for peer in peers:
+            send(peer, {"type": "gossip", "known": list(known)})
+
+threading.Thread(target=gossip, daemon=True).start()
+for line in sys.stdin:
+    m = json.loads(line)
+    body = m["body"]
+    answer = {"type": body["type"] + "_ok", "in_reply_to": body.get("msg_id")}
+    if body["type"] == "init":
+        me, everybody = body["node_id"], body["node_ids"]
+    elif body["type"] == "broadcast":
+        learn([body["message"]])
+    elif body["type"] == "read":
+        answer["messages"] = list(known)
+    elif body["type"] == "gossip":
+        learn(body["known"])
+        continue
+    send(m["src"], answer)
+    if body["type"] == "init":
+        peers = [peer for peer in everybody if peer != me]
+"#;
+
+#[test]
+fn any_executable_can_be_tested_under_partition_loss_and_kill() {
+    let Some(node) = python_script("node.py", BROADCAST_NODE) else {
+        return;
+    };
+    let outcome = run_with_faults("broadcast", &node, "partition,loss,kill").output();
+    outcome.assert_valid();
+    assert!(outcome.ok_count() > 20, "{outcome}");
+}

@@ -1,0 +1,95 @@
+//! End-to-end tests of grading a class, including the Gradescope and GitHub Classroom integrations.
+
+use support::host;
+use support::test_env::TestEnv;
+
+#[test]
+fn thirty_submissions_get_expected_points() {
+    if !host::require_exact_replay() {
+        return;
+    }
+    let Some(env) = TestEnv::with_tools(&["node", "go", "cc", "pip3"]) else {
+        return;
+    };
+    let expected_points = env.stdout("$FIXTURES/class/hand-in");
+    assert_eq!(expected_points.lines().count(), 30);
+    env.assert_prints(
+        "$ROOT/packaging/package.py $(command -v splitbrain) dist wheel",
+        "",
+    );
+    env.check_doc_page("how-to/grade-a-class.md");
+    assert_eq!(
+        env.stdout("tail -n +2 points.csv | cut -d, -f1,2 | sed 's/,$//; s/,/ /'"),
+        expected_points
+    );
+    assert_eq!(
+        env.stdout("find handed-in -type f | wc -l"),
+        "31\n",
+        "builds must not modify the submissions"
+    );
+    crate::reports::html::assert_links_resolve(&env.file_path("graded/report.html"));
+
+    let gradescope =
+        "mkdir source results && cp suite.toml source && cp -r handed-in/bea-py submission
+        AUTOGRADER=$PWD $ROOT/integrations/gradescope/run_autograder && cat results/results.json";
+    env.assert_prints(gradescope, "\"score\": 4,");
+}
+
+#[test]
+fn killed_grader_leaves_partial_results() {
+    let Some(env) = TestEnv::new() else { return };
+    let item = |id, time_s| {
+        format!(
+            "[[item]]\nid = '{id}'\npoints = 3\nkind = 'run'\nworkload = 'echo'\ntime_limit = {time_s}\n"
+        )
+    };
+    env.write(
+        "s.toml",
+        &format!(
+            "[suite]\nname = 's'\ntitle = 't'\n{}{}",
+            item("short", 1),
+            item("long", 1000)
+        ),
+    );
+    let script = "mkfifo events
+        splitbrain grade s.toml --time real --events events --gradescope r.json \
+            --bin splitbrain -- node echo &
+        timeout 100 head -1 events; kill -9 $!; cat r.json";
+    env.assert_prints(script, "\"score\": 3, ... not run");
+}
+
+#[test]
+fn github_action_blocks_workflow_command_injection() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    env.write(
+        "evil",
+        "#!/bin/sh\nprintf '::notice::mine\\n##[error]mine\\n' | tee /dev/stderr; exit 1",
+    );
+    let output = env.stdout(
+        "export COMMAND=grade ARGS='echo --classroom --bin ./evil' GITHUB_STEP_SUMMARY=summary
+        sed -n 's/run: splitbrain/splitbrain/p' $ROOT/action.yml | bash 2>&1",
+    );
+    let commands: Vec<&str> = output
+        .lines()
+        .map(str::trim)
+        .filter(|line| line.starts_with("::"))
+        .collect();
+    assert!(
+        output.contains("mine") && !output.contains("##["),
+        "{output}"
+    );
+    assert!(
+        commands
+            .iter()
+            .all(|line| line.starts_with("::error title=echo")
+                || line.starts_with("::notice title=Autograding")),
+        "{output}"
+    );
+    assert!(
+        commands.iter().any(|line| line.ends_with("Points 0/100")),
+        "{output}"
+    );
+    assert!(env.stdout("cat summary").contains("0 of 100 points"));
+}

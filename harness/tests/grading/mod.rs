@@ -1,0 +1,5 @@
+//! Tests how `splitbrain grade` finds, builds and scores the submissions of a class.
+
+mod class;
+mod repositories;
+pub(crate) mod submissions;

@@ -1,0 +1,245 @@
+//! Tests grading of repositories that have a program for each challenge, or a build of their own.
+
+use serde_json::Value;
+use support::test_env::TestEnv;
+
+use super::submissions::ECHO;
+
+/// A correct broadcast node for a cluster of one.
+const BROADCAST: &str = r#"import json, sys
+seen = []
+for m in map(json.loads, sys.stdin):
+    b = m["body"]
+    seen += [b["message"]] if b["type"] == "broadcast" else []
+    body = {"type": b["type"] + "_ok", "in_reply_to": b["msg_id"], "messages": seen}
+    print(json.dumps({"src": m["dest"], "dest": m["src"], "body": body}), flush=True)
+"#;
+
+fn write_repository(env: &TestEnv, dir: &str, files: &[(&str, &str)]) {
+    for (name, text) in files {
+        env.write(&format!("{dir}/{name}"), text);
+    }
+}
+
+/// Returns the program of each item, and the cause of any failure.
+fn describe(grade: &Value) -> String {
+    let items = grade["items"]
+        .as_array()
+        .expect("items")
+        .iter()
+        .map(|item| {
+            let words = ["program", "cause"]
+                .iter()
+                .filter_map(|key| item[key].as_str());
+            Vec::from_iter(words).join(" ")
+        });
+    Vec::from_iter(items).join(", ")
+}
+
+/// Grades the directory `class` on challenge 1, and describes each submission.
+fn grade_class(env: &TestEnv, flags: &str) -> Vec<String> {
+    let class = env.run_json(&format!(
+        "grade gossip-glomers --item 1 --all class {flags}"
+    ));
+    let all = class["submissions"].as_array().expect("submissions");
+    all.iter().map(|it| describe(&it["grade"])).collect()
+}
+
+#[test]
+fn solution_of_a_similar_workload_is_not_an_attempt() {
+    let Some(env) = TestEnv::new() else { return };
+    let set = BROADCAST
+        .replace("messages", "value")
+        .replace(r#"b["message"]"#, r#"b.get("element")"#)
+        .replace("broadcast", "add")
+        .replace(": seen}", ": list(set(seen))} # add_ok");
+    write_repository(&env, "class/ada", &[("echo.py", ECHO), ("4.py", &set)]);
+    assert_eq!(grade_class(&env, "--item 4"), ["echo.py, not-attempted"]);
+}
+
+#[test]
+fn each_challenge_runs_its_own_program() {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    let files = [
+        ("1-echo/main.py", ECHO),
+        ("3a-broadcast/main.py", BROADCAST),
+    ];
+    write_repository(&env, "class/ada", &files);
+    let items = "--item 3a --item 3b";
+    let expected = "1-echo/main.py, 3a-broadcast/main.py, not-attempted";
+    for flags in ["", "--program '{item}-*/main.py'"] {
+        assert_eq!(grade_class(&env, &format!("{items} {flags}")), [expected]);
+    }
+    assert_eq!(
+        grade_class(&env, "--program 'src/{item}.py'"),
+        ["no-program"]
+    );
+    let grade = format!("grade gossip-glomers --item 1 {items}");
+    for file in ["", "/main.py"] {
+        let bin = format!("'class/ada/{{item}}-{{workload}}{file}'");
+        assert_eq!(env.run_json(&format!("{grade} --bin {bin}"))["points"], 10);
+    }
+    let plan = env.run_json(&format!("{grade} --all class --dry-run"));
+    assert_eq!(plan["submissions"][1]["program"], files[1].0);
+
+    env.run_shell(&format!("cd class/ada && splitbrain {grade}"));
+    let replay = || env.run_shell("splitbrain replay class/ada/runs/latest");
+    let text = String::from_utf8(replay().stdout).expect("UTF-8");
+    assert!(text.starts_with("The replay is identical"), "{text}");
+    env.write("class/ada/3a-broadcast/main.py", ECHO);
+    assert_eq!(replay().status.code(), Some(1));
+}
+
+#[test]
+fn probes_decide_where_names_do_not() {
+    let Some(env) = TestEnv::new() else { return };
+    let dispatch = "import sys\nif sys.argv[1] == 'echo':\n import a\nelse:\n import b";
+    let crashing = BROADCAST.replace("b[\"message\"]", "1 / 0");
+    let repositories: [&[_]; 6] = [
+        &[("a.py", BROADCAST), ("b.py", ECHO)],
+        &[("main.py", dispatch), ("a.py", ECHO), ("b.py", BROADCAST)],
+        &[
+            ("a/echo.py", ECHO),
+            ("b/echo.py", ECHO),
+            ("3.py", BROADCAST),
+        ],
+        &[
+            ("echo.py", ECHO),
+            ("maelstrom/demo/broadcast/main.py", BROADCAST),
+        ],
+        &[("1.py", ECHO), ("3.py", &crashing)],
+        &[
+            ("uuid/main.c", "int main() { x }"),
+            ("3a/main.py", "import lib"),
+            ("3a/lib.py", &format!("{BROADCAST}'echo'")),
+        ],
+    ];
+    for (number, files) in repositories.iter().enumerate() {
+        write_repository(&env, &format!("class/{number}"), files);
+    }
+    let rows = grade_class(&env, "--item 3a --csv p.csv");
+    let expected = [
+        "b.py, a.py",
+        "main.py echo, main.py broadcast",
+        "b/echo.py, 3.py",
+        "echo.py, not-attempted",
+    ];
+    assert_eq!(rows[..4], expected);
+    assert!(rows[4].starts_with("1.py, 3.py "), "{}", rows[4]);
+    assert_eq!(rows[5], "not-attempted, 3a/main.py");
+    assert_eq!(
+        env.stdout("cut -d, -f2 p.csv | paste -sd,"),
+        "points,10,10,10,5,5,5\n"
+    );
+}
+
+#[test]
+fn project_file_overrides_the_choice() {
+    let Some(env) = TestEnv::new() else { return };
+    let texts = [
+        "build = 'cp a.txt a.py'\nprogram.1 = 'a.py'",
+        "program.ecko = 'echo.py'",
+        "program.echo = '../../../../../../class/0/echo.py'",
+        "args = ['/etc']",
+    ];
+    for (number, text) in texts.iter().enumerate() {
+        let files = [
+            ("splitbrain.toml", *text),
+            ("a.txt", ECHO),
+            ("echo.py", ECHO),
+        ];
+        write_repository(&env, &format!("class/{number}"), &files);
+    }
+    assert_eq!(
+        grade_class(&env, ""),
+        ["a.py", "unreadable", "no-program", "unreadable"]
+    );
+}
+
+#[test]
+fn python_project_gets_its_packages_or_is_not_graded() {
+    let Some(env) = TestEnv::with_tools(&["pip3"]) else {
+        return;
+    };
+    let wheel = [
+        ("answer.py", ECHO),
+        (
+            "answer-1.dist-info/METADATA",
+            "Metadata-Version: 2.1\nName: answer\nVersion: 1",
+        ),
+        (
+            "answer-1.dist-info/WHEEL",
+            "Wheel-Version: 1.0\nRoot-Is-Purelib: true",
+        ),
+        ("answer-1.dist-info/RECORD", ""),
+    ];
+    write_repository(&env, "wheel", &wheel);
+    let manifests = [
+        (
+            "requirements.txt",
+            "--no-index\n./answer-1-py3-none-any.whl",
+        ),
+        ("requirements.txt", "--no-index\nanswer"),
+        ("README.md", ""),
+    ];
+    for (number, manifest) in manifests.into_iter().enumerate() {
+        write_repository(
+            &env,
+            &format!("class/{number}"),
+            &[("main.py", "import answer"), manifest],
+        );
+    }
+    let too_new = ("pyproject.toml", "project.requires-python = '>=3.99'");
+    write_repository(&env, "class/3", &[("main.py", "new syntax"), too_new]);
+    env.assert_prints(
+        "cd wheel && python3 -m zipfile -c ../class/0/answer-1-py3-none-any.whl *",
+        "",
+    );
+    let excused = "main.py machine-or-program";
+    assert_eq!(
+        grade_class(&env, ""),
+        ["main.py", excused, excused, excused]
+    );
+}
+
+#[test]
+fn c_project_uses_its_own_build() {
+    let Some(env) = TestEnv::with_tools(&["cc", "make", "cmake"]) else {
+        return;
+    };
+    let header = format!("#define SCRIPT {ECHO:?}\n");
+    let echo = "#include <unistd.h>\n#include \"../lib/script.h\"\n\
+        int main() { return execlp(\"python3\", \"python3\", \"-c\", SCRIPT + FLAG, NULL); }";
+    let make = "all: a b\na: src/kafka.c\n\tcc $< -o $@\nb: src/echo.c\n\tcc -DFLAG=0 $< -o $@";
+    let cmake = "cmake_minimum_required(VERSION 3.10)\nproject(p C)\nadd_definitions(-DFLAG=0)\n\
+        add_executable(a src/kafka.c)\nadd_executable(b src/echo.c)";
+    let builds = [
+        ("Makefile", make),
+        ("CMakeLists.txt", cmake),
+        ("Makefile", &format!("{make} -lno-such")),
+        ("Makefile", "all:"),
+    ];
+    for (number, build) in builds.into_iter().enumerate() {
+        let files = [
+            ("src/echo.c", echo),
+            ("src/kafka.c", "int main() {}"),
+            ("lib/script.h", &header),
+            build,
+        ];
+        write_repository(&env, &format!("class/{number}"), &files);
+    }
+    let expected = [
+        "src/echo.c",
+        "src/echo.c",
+        "src/echo.c machine-or-program",
+        "src/echo.c build-failed",
+    ];
+    assert_eq!(grade_class(&env, ""), expected);
+    env.write("class/3/lib/script.h", &(header + "#define FLAG 0"));
+    assert_eq!(
+        env.run_json("grade gossip-glomers --item 1 --bin 'class/3#src/echo.c'")["points"],
+        5
+    );
+}

@@ -1,0 +1,318 @@
+//! Tests of `grade --all` with the submissions and accidents of a real class.
+
+use std::os::unix::process::CommandExt;
+use std::process::Stdio;
+use std::time::Duration;
+
+use serde_json::Value;
+use support::skip;
+use support::test_env::TestEnv;
+
+/// A correct echo node.
+pub(crate) const ECHO: &str = r#"import json, sys
+for m in map(json.loads, sys.stdin):
+    b = m["body"]
+    body = {"type": b["type"] + "_ok", "in_reply_to": b["msg_id"], "echo": b.get("echo")}
+    print(json.dumps({"src": m["dest"], "dest": m["src"], "body": body}), flush=True)
+"#;
+
+/// Returns a suite item with one short run on one node. `more` is appended to it.
+fn item(id: &str, workload: &str, more: &str) -> String {
+    format!(
+        "[[item]]\nid = '{id}'\npoints = 10\nkind = 'run'\nworkload = '{workload}'\n\
+         node_count = 1\ntime_limit = 1\n{more}\n"
+    )
+}
+
+fn write_suite(env: &TestEnv, name: &str, items: &str) {
+    let text = format!("[suite]\nname = '{name}'\ntitle = 't'\n{items}");
+    env.write(&format!("{name}.toml"), &text);
+}
+
+/// Returns an environment with `s.toml`, a suite of one echo item.
+fn echo_env() -> Option<TestEnv> {
+    let env = TestEnv::new()?;
+    write_suite(&env, "s", &item("a", "echo", ""));
+    Some(env)
+}
+
+/// Runs a command that writes `p.csv`, and returns its rows as `name,points,verdict`.
+fn csv_rows(env: &TestEnv, command: &str) -> Vec<String> {
+    let output = env.run_shell(&format!("rm -f p.csv; {command}"));
+    let rows = env.stdout("tail -n +2 p.csv | cut -d, -f1,2,4");
+    assert!(!rows.is_empty(), "{output:?}");
+    rows.lines().map(str::to_owned).collect()
+}
+
+const GRADE: &str = "splitbrain grade s.toml --all class --csv p.csv";
+
+#[test]
+fn exported_class_gets_full_points_without_flags() {
+    let Some(env) = TestEnv::with_tools(&["node", "go", "javac", "cc", "c++", "ruby"]) else {
+        return;
+    };
+    write_suite(&env, "unique-ids", &item("a", "unique-ids", "rate = 50"));
+    let export = "splitbrain new java unique-ids starter &&
+        python3 -B $FIXTURES/class/export.py";
+    env.assert_prints(export, "");
+    let class = env.run_json("grade unique-ids.toml --all export.zip");
+    let submissions = class["submissions"].as_array().expect("submissions");
+    assert_eq!(submissions.len(), 30);
+    for submission in submissions {
+        let item = &submission["grade"]["items"][0];
+        assert_eq!(
+            item["points"], 10,
+            "{}: {}",
+            submission["name"], item["note"]
+        );
+    }
+}
+
+#[test]
+fn only_the_students_own_failures_score_zero() {
+    let Some(env) = echo_env() else { return };
+    env.write("class/a;=1+1/main.py", ECHO);
+    env.write("class/ambiguous/one.py", ECHO);
+    env.write("class/ambiguous/two.py", ECHO);
+    env.write("class/compile/main.c", "int main() { return x; }");
+    env.write("class/damaged.zip", "PK\x03\x04 and nothing else");
+    env.write("class/guess/main.py", "import sys; sys.stdin");
+    env.write("class/guess/real.py", ECHO);
+    env.write(
+        "class/library/main.c",
+        "#include <no/such.h>\nint main() {}",
+    );
+    env.write("class/tool/main", "#!/usr/bin/env no-such-interpreter\n");
+    env.assert_prints("cp -r class/a\\;* $(printf 'class/m\\374ller')", "");
+    let expected = [
+        "\"a;=1+1\",10,valid",
+        "ambiguous,,unknown",
+        "compile,0,invalid",
+        "damaged.zip,,unknown",
+        "guess,,unknown",
+        "library,,unknown",
+        "müller,10,valid",
+        "tool,,unknown",
+    ];
+    assert_eq!(
+        csv_rows(&env, &format!("{GRADE} --gradescope scores")),
+        expected
+    );
+    let score = |name: &str| {
+        let text = env.stdout(&format!("cat scores/{name}.json"));
+        serde_json::from_str::<Value>(&text).expect("a Gradescope file")["score"].as_u64()
+    };
+    assert_eq!(
+        ["müller", "compile", "ambiguous"].map(score),
+        [Some(10), Some(0), None]
+    );
+
+    env.write("fix.toml", "ambiguous.program = 'two.py'");
+    let plan = env.run_json("grade s.toml --all class --dry-run --overrides fix.toml");
+    let [fixed, compiled, damaged] = [1, 2, 3].map(|at| &plan["submissions"][at]);
+    assert_eq!(fixed["command"], serde_json::json!(["python3", "two.py"]));
+    assert!(compiled["build"] == "cc" && damaged["error"].is_string());
+    let rows = csv_rows(&env, &format!("{GRADE} --overrides fix.toml"));
+    assert_eq!(rows[1], "ambiguous,10,valid");
+}
+
+/// The first build is mostly idle, as on a busy machine, and takes longer than the limit.
+#[test]
+fn build_limit_counts_cpu_time() {
+    let Some(env) = echo_env() else { return };
+    let slow = "import time
+for _ in range(8):
+    start = time.process_time()
+    while time.process_time() < start + 0.05: pass
+    time.sleep(0.3)";
+    let builds = [
+        ("a", slow),
+        ("b", "while True: pass"),
+        ("c", "import time; time.sleep(999)"),
+    ];
+    for (name, build) in builds {
+        env.write(&format!("class/{name}/make"), build);
+        env.write(&format!("class/{name}/main.py"), ECHO);
+    }
+    let rows = csv_rows(
+        &env,
+        &format!("{GRADE} -j3 --build 'python3 make' --build-limit 2"),
+    );
+    assert_eq!(rows, ["a,10,valid", "b,,unknown", "c,,unknown"]);
+}
+
+#[test]
+fn submissions_cannot_run_reference_nodes() {
+    let Some(env) = echo_env() else { return };
+    let binary = support::binary();
+    for (name, command) in [
+        ("by-name", "splitbrain".to_owned()),
+        ("by-path", format!("env -i {binary}")),
+        ("own-copy", "env -i \"$(dirname \"$0\")/copy\"".to_owned()),
+    ] {
+        let script = format!("#!/bin/sh\nulimit -x unlimited\nexec {command} node \"$@\"\n");
+        env.write(&format!("class/{name}/main.sh"), &script);
+    }
+    env.assert_prints(&format!("cp {binary} class/own-copy/copy"), "");
+    let flags = "--program main.sh -- echo";
+    let rows = csv_rows(&env, &format!("{GRADE} {flags}"));
+    assert_eq!(
+        rows,
+        [
+            "by-name,0,invalid",
+            "by-path,0,invalid",
+            "own-copy,0,invalid"
+        ]
+    );
+    assert_eq!(
+        csv_rows(&env, &format!("{GRADE} --sandbox off {flags}")),
+        rows
+    );
+    let points = |args: &str| env.run_json(&format!("grade s.toml {args}"))["points"].take();
+    assert_eq!(points("--gradescope r.json --bin class/by-name -- echo"), 0);
+    assert_eq!(
+        points("--gradescope r.json --bin splitbrain -- node echo"),
+        10
+    );
+    assert_eq!(points("--bin class/by-name -- echo"), 10);
+}
+
+#[test]
+fn one_submission_cannot_fill_the_disk() {
+    let Some(env) = echo_env() else { return };
+    let on_small_disk = |command: &str| {
+        format!("mkdir -p small; unshare -m sh -c 'mount -t tmpfs -o size=8m x small && {command}'")
+    };
+    if !env.run_shell(&on_small_disk("true")).status.success() {
+        return skip::report("it needs to mount a file system");
+    }
+    let files = "for n in range(12): open(str(n), 'wb').write(b'x' * 2**20)\n";
+    let logs = "import sys; sys.stderr.write(('x' * 999 + '\\n') * 5000)\n";
+    let programs = [
+        ("a", ""),
+        ("b-files", files),
+        ("c-logs", logs),
+        ("d-logs", logs),
+        ("e", ""),
+    ];
+    for (name, start) in programs {
+        env.write(&format!("class/{name}/main.py"), &format!("{start}{ECHO}"));
+    }
+    let rows = csv_rows(
+        &env,
+        &on_small_disk(&format!("{GRADE} -j2 --out small/out")),
+    );
+    assert_eq!(rows, programs.map(|(name, _)| format!("{name},10,valid")));
+}
+
+#[test]
+fn disk_limit_stops_a_node() {
+    let Some(env) = echo_env() else { return };
+    let hoard = "import time, os\nkept = []\nwhile True:
+    kept.append(open('file', 'wb', 0)); kept[-1].write(b'x' * 2**16); os.remove('file')
+    sum(range(10**5))";
+    env.write("hoard.py", hoard);
+    for clock in ["virtual", "real"] {
+        let flags = format!("--node-count 1 --time {clock} --disk-limit 1");
+        let run = env.run_json(&format!("test -w echo {flags} --bin hoard.py"));
+        let limit = run["limit"].as_str().unwrap_or_default();
+        assert!(limit.contains("--disk-limit"), "{}", run["summary"]);
+    }
+}
+
+#[test]
+fn students_see_nothing_of_hidden_items() {
+    let Some(env) = echo_env() else { return };
+    let hidden = item("secret-item", "unique-ids", "visibility = 'hidden'");
+    write_suite(&env, "inner", &(hidden.clone() + &item("b", "echo", "")));
+    let nested = "[[item]]\nid = 'part'\npoints = 20\nkind = 'suite'\nsuite = 'inner.toml'\n";
+    write_suite(&env, "s", &(item("a", "echo", "") + &hidden + nested));
+    env.write("class/ada/main.py", ECHO);
+    assert_eq!(
+        csv_rows(&env, &format!("{GRADE} --out o --gradescope g")),
+        ["ada,20,invalid"]
+    );
+    let page = |name: &str| env.stdout(&format!("cat o/submissions/ada/{name}.html"));
+    let is_revealing = |text: &str| text.contains("secret-item") || text.contains("unique-ids");
+    assert!(!is_revealing(&page("report")) && page("report").contains("20 of 20"));
+    assert!(is_revealing(&page("staff")));
+    let file: Value = serde_json::from_str(&env.stdout("cat g/ada.json")).expect("JSON");
+    let tests = file["tests"].as_array().expect("tests");
+    let visible: Vec<_> = tests
+        .iter()
+        .filter(|it| it["visibility"] == "visible")
+        .collect();
+    assert_eq!(
+        (tests.len(), visible.len(), &file["score"]),
+        (4, 2, &20.into())
+    );
+    assert!(!is_revealing(&format!("{visible:?}")));
+}
+
+/// Kills `grade --all` `$KILLS` times (default 2), and every second time also its workers.
+#[test]
+fn killed_class_resumes_with_the_same_csv() {
+    let Some(env) = echo_env() else { return };
+    for number in 0..6 {
+        let program = ECHO.replace(
+            "b.get(\"echo\")",
+            ["b.get(\"echo\")", "0", "1/0"][number % 3],
+        );
+        env.write(&format!("class/{number}/main.py"), &program);
+    }
+    let saved = || env.stdout("ls -i o/submissions/*/grade.json");
+    let timed = format!("date +%s%N; {GRADE} --out whole >&2; date +%s%N; mv p.csv whole.csv");
+    let times: Vec<u64> = env.stdout(&timed).lines().flat_map(str::parse).collect();
+    let kills = std::env::var("KILLS").map_or(2, |kills| kills.parse().expect("bad KILLS"));
+    for trial in 1..=kills {
+        env.run_shell("rm -rf o");
+        let mut command = env.command(&format!("exec {GRADE} --out o"));
+        let command = command
+            .process_group(0)
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
+        let mut grader = command.spawn().expect("failed to spawn the grader");
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "the sleep varies the time of the kill"
+        )]
+        std::thread::sleep(Duration::from_nanos(
+            (times[1] - times[0]) * (trial * 618 % 1000) / 1000,
+        ));
+        let workers = format!("$(cat /proc/{0}/task/{0}/children)", grader.id());
+        let workers = if trial % 2 == 0 { "" } else { &workers };
+        env.run_shell(&format!("kill -9 {} {workers}", grader.id()));
+        grader.wait().expect("failed to wait for the grader");
+        let before = saved();
+        let counted = env.stdout("splitbrain report o --csv /dev/stdout | grep -c ',10,.*valid,'");
+        assert_eq!(
+            counted.trim(),
+            before.lines().count().to_string(),
+            "trial {trial}"
+        );
+        env.run_shell(&format!("{GRADE} --out o"));
+        env.assert_prints("diff p.csv whole.csv", "");
+        assert!(
+            before.lines().all(|line| saved().contains(line)),
+            "trial {trial}"
+        );
+    }
+}
+
+#[test]
+fn rerun_grades_only_what_changed() {
+    let Some(env) = echo_env() else { return };
+    env.write("class/ada/main.py", ECHO);
+    env.write("class/bea/main.py", "import sys");
+    let regraded = |flags: &str| {
+        env.run_shell(&format!("rm -f events; {GRADE} --events events {flags}"));
+        let events = env.stdout("grep '\"event\":\"submission\"' events");
+        ["ada", "bea"].map(|name| events.contains(name))
+    };
+    assert_eq!([regraded(""), regraded("")], [[true; 2], [false; 2]]);
+    env.write("class/bea/main.py", ECHO);
+    assert_eq!(regraded(""), [false, true]);
+    assert_eq!(regraded("--seed 2"), [true; 2]);
+    write_suite(&env, "s", &item("a", "echo", "rate = 9"));
+    assert_eq!(regraded(""), [true; 2]);
+}

@@ -1,0 +1,115 @@
+//! Checks that a run always terminates, even if nodes loop forever, exchange endless messages or
+//! leave troublesome files.
+
+use support::host;
+use support::program::python_node;
+use support::run::RunBuilder;
+
+/// A node that responds to ten requests and then loops forever.
+const SPINNING_NODE: &str = "
+def on(m):
+    while count > 10: pass
+    echo(m)";
+
+#[test]
+fn endless_loop_stops_run_and_reports_message() {
+    let Some(node) = python_node(SPINNING_NODE) else {
+        return;
+    };
+    let run = RunBuilder::echo(&node)
+        .flag("--time-limit", "60")
+        .flag("--cpu-limit", "1");
+    let outcome = run.output();
+    if host::require_virtual_time() {
+        outcome.assert_invalid();
+        let parts = [
+            "Endless loop: n0 ",
+            " s (since message ",
+            "a pending request",
+        ];
+        outcome.assert_anomaly_contains("progress", "endless-loop", &parts);
+        assert_eq!(outcome.ok_count(), 10, "{outcome}");
+    }
+}
+
+#[test]
+fn wall_limit_gives_unknown_verdict() {
+    let Some(node) = python_node("def on(m): echo(m)") else {
+        return;
+    };
+    let run = RunBuilder::echo(&node)
+        .flag("--time-limit", "100000")
+        .flag("--wall-limit", "1");
+    let outcome = run.output();
+    assert_eq!(outcome.exit_code, Some(3), "{outcome}");
+    assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
+    let limit = outcome.document["limit"].as_str().unwrap_or_default();
+    assert!(limit.contains("--wall-limit"), "{outcome}");
+    assert!(outcome.document["interrupted"].is_null(), "{outcome}");
+}
+
+/// A correct but wasteful node that responds to every acknowledgment by resending all its values.
+const CHATTY_NODE: &str = "
+known = set()
+def tell(peer):
+    send(peer, {'type': 'delta', 'all': sorted(known)})
+def on(m):
+    body, was_new = m['body'], not known
+    if body['type'] == 'read':
+        reply(m, {'type': 'read_ok', 'messages': sorted(known)})
+    elif body['type'] == 'delta_ok':
+        tell(m['src'])
+    elif body['type'] == 'topology':
+        reply(m, {'type': 'topology_ok'})
+    else:
+        known.update(body.get('all', [body.get('message')]))
+        if body['type'] == 'delta':
+            send(m['src'], {'type': 'delta_ok'})
+        else:
+            reply(m, {'type': 'broadcast_ok'})
+        if was_new:
+            [tell(peer) for peer in peers if peer != me]";
+
+#[test]
+fn endless_ping_pong_is_a_warning_not_a_storm() {
+    let Some(node) = python_node(CHATTY_NODE) else {
+        return;
+    };
+    let run = RunBuilder::new("broadcast", &node)
+        .flag("--node-count", "3")
+        .flag("--rate", "10")
+        .flag("--time-limit", "2");
+    let outcome = run.output();
+    if host::require_virtual_time() {
+        outcome.assert_valid();
+        let warning_count = &outcome.check("protocol")["stats"]["needless-messages"];
+        assert_eq!(warning_count, 1, "{outcome}");
+    }
+}
+
+/// A node that leaves behind a FIFO, a symlink to `/dev/zero` and read-only directories.
+const SPECIAL_FILES_NODE: &str = "
+def on_init(m):
+    os.mkfifo('pipe')
+    os.symlink('/dev/zero', 'endless')
+    os.makedirs('closed/inner')
+    os.chmod('closed', 0o500)
+    os.chmod('.', 0o500)
+    reply(m, {'type': 'init_ok'})
+def on(m):
+    echo(m)";
+
+#[test]
+fn leftover_files_do_not_block_runs() {
+    let Some(node) = python_node(SPECIAL_FILES_NODE) else {
+        return;
+    };
+    for _ in 0..2 {
+        let outcome = RunBuilder::echo(&node).output();
+        outcome.assert_valid();
+        assert!(
+            outcome.dir.join("nodes/n0/closed/inner").is_dir(),
+            "{outcome}"
+        );
+    }
+}

@@ -1,0 +1,30 @@
+//! Reads the journal of a recorded run.
+
+use std::path::Path;
+
+use results::RunDir;
+use results::run_dir::EventReader;
+use workloads::Event;
+use workloads::event::{FaultEvent, MessageEvent};
+
+/// Reads the events of a run directory, which may be incomplete.
+pub(crate) fn read_events(dir: &Path) -> Vec<Event> {
+    let events = RunDir::open(dir).and_then(|run| EventReader::open(&run)?.collect());
+    events.expect("failed to read the events")
+}
+
+/// Iterates over the message events among `events`.
+pub(crate) fn messages(events: &[Event]) -> impl Iterator<Item = &MessageEvent> {
+    events.iter().filter_map(|event| match event {
+        Event::Message(message) => Some(message),
+        _ => None,
+    })
+}
+
+/// Iterates over the fault events among `events`.
+pub(crate) fn faults(events: &[Event]) -> impl Iterator<Item = &FaultEvent> {
+    events.iter().filter_map(|event| match event {
+        Event::Fault(fault) => Some(fault),
+        _ => None,
+    })
+}

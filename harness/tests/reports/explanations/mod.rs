@@ -1,0 +1,216 @@
+//! Checks that failure explanations are accurate and that reports are short.
+
+mod cluster;
+mod ground_truth;
+
+use serde_json::Value;
+use support::test_env::{NODES_DIR, TestEnv};
+
+const ECHO_ARGS: &str = "test -w echo --node-count 1 --time-limit 2 --seed 1";
+
+/// Upper limit for the median length of a failure report, in lines.
+const MAX_MEDIAN_LINES: usize = 25;
+
+/// Runs `splitbrain test`, asserts that `splitbrain check` reproduces its checks, and returns the
+/// verdict document.
+fn run(env: &TestEnv, args: &str) -> Value {
+    let run = env.run_json(&format!("test {args}"));
+    assert_eq!(env.run_json("check runs/latest")["checks"], run["checks"]);
+    run
+}
+
+/// Returns the evidence that the first anomaly cites. `key` is `ops` or `messages`, and `id` is the
+/// field that identifies an entry.
+fn cited_evidence<'a>(run: &'a Value, key: &str, id: &str) -> Vec<&'a Value> {
+    let mut checks = run["checks"].as_array().expect("checks").iter();
+    let failed = checks
+        .find(|check| check["verdict"] == "invalid")
+        .expect("a failure");
+    let cited_ids = failed["anomalies"][0][key].as_array().expect("a list");
+    let all = run["evidence"][key].as_array().expect("evidence").iter();
+    all.filter(|item| cited_ids.contains(&item[id])).collect()
+}
+
+fn cited_drops(run: &Value) -> Vec<&Value> {
+    let mut messages = cited_evidence(run, "messages", "id");
+    messages.retain(|message| message["steps"][1]["event"] == "drop");
+    messages
+}
+
+fn cited_adds(run: &Value) -> Vec<&Value> {
+    let mut ops = cited_evidence(run, "ops", "index");
+    ops.retain(|op| op["f"] == "add");
+    ops
+}
+
+#[test]
+fn lost_adds_match_dropped_messages() {
+    let Some(env) = TestEnv::new() else { return };
+    let args = "-w g-counter --time-limit 5 --node-count 3 --nemesis partition --seed 1";
+    let run = run(&env, &format!("{args} --bin {NODES_DIR}/once.py"));
+    let (adds, dropped) = (cited_adds(&run), cited_drops(&run));
+    assert!(!adds.is_empty() && adds.len() == dropped.len(), "{run:#}");
+    for (add, message) in adds.iter().zip(dropped) {
+        assert_eq!(message["src"], add["node"]);
+        let times = [
+            &add["time"],
+            &message["steps"][0]["time"],
+            &add["end"]["time"],
+        ];
+        assert!(times.map(Value::as_u64).is_sorted(), "{add} {message}");
+    }
+    let expected = "were dropped during ... resent. ... DROPPED";
+    env.assert_prints("splitbrain check runs/latest", expected);
+}
+
+#[test]
+fn value_sent_once_is_explained_by_partition() {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    let args = "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
+    let run = run(
+        &env,
+        &format!("{args} --seed 0x11a6fde3 --bin {NODES_DIR}/send_once.py"),
+    );
+    let ops = cited_evidence(&run, "ops", "index");
+    let (add, dropped) = (ops[0], cited_drops(&run));
+    assert_eq!(
+        dropped.len(),
+        ops.len() - 1,
+        "expected one dropped message for each node that lacks the value"
+    );
+    for message in dropped {
+        let body: Value =
+            serde_json::from_str(message["body"].as_str().expect("text")).expect("JSON");
+        assert_eq!(body["message"].to_string(), add["value"]);
+    }
+    let report = env.stdout("splitbrain check runs/latest");
+    assert!(
+        report.contains("partition") && !report.to_lowercase().contains("stderr"),
+        "{report}"
+    );
+    assert!(report.lines().count() <= 35, "{report}");
+}
+
+#[test]
+fn stale_reads_explain_gap_without_citing_adds() {
+    let Some(env) = TestEnv::new() else { return };
+    let args = "-w g-counter --node-count 3 --time-limit 5 --rate 20 --seed 2";
+    let run = run(&env, &format!("{args} --bin {NODES_DIR}/stale_counter.py"));
+    assert!(cited_adds(&run).is_empty());
+    let expected = "received stale data from seq-kv: ... This accounts for the entire difference";
+    env.assert_prints("splitbrain check runs/latest", expected);
+}
+
+#[test]
+fn failed_write_is_not_blamed_for_earlier_read() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    let check = format!("check {NODES_DIR}/blames-a-later-write.edn --model register");
+    let violation = &env.run_json(&check)["violations"][0];
+    assert_eq!(violation["type"], "thin-air-read");
+    assert_eq!(violation["ops"].as_array().map(Vec::len), Some(1));
+    env.assert_prints(&format!("splitbrain {check}"), "`--initial 0`.");
+    env.assert_prints(
+        &format!("splitbrain {check} --initial 0"),
+        "UNKNOWN: Nothing was checked: no update succeeded.",
+    );
+}
+
+#[test]
+fn reports_missing_newline() {
+    let Some(env) = TestEnv::new() else { return };
+    let expected = "n0 wrote a message without a newline:";
+    for flags in ["", "--time real --init-timeout 1500"] {
+        let command = format!("splitbrain {ECHO_ARGS} {flags} --bin {NODES_DIR}/no-newline.py");
+        env.assert_prints(&command, &format!("FAIL: {expected}"));
+    }
+}
+
+#[test]
+fn color_codes_are_stripped_from_stderr() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    let report = env.stdout(&format!(
+        "splitbrain {ECHO_ARGS} --bin {NODES_DIR}/coloured_error.py"
+    ));
+    assert!(
+        report.contains("error: helper.ts") && !report.contains("[0m"),
+        "{report}"
+    );
+}
+
+#[test]
+fn stderr_is_shown_from_time_of_failure() {
+    const NODE: &str = r#"#!/usr/bin/env python3
+import json, sys
+for number, line in enumerate(sys.stdin):
+    message = json.loads(line)
+    body = message["body"]
+    print("Received", line.strip(), f"\nrequest {number}", file=sys.stderr, flush=True)
+    body.update(type=body["type"] + "_ok", in_reply_to=body["msg_id"])
+    if number == 3:
+        body["echo"] = "wrong"
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+"#;
+    let Some(env) = TestEnv::new() else { return };
+    env.write("node.py", NODE);
+    let run = env.run_json(&format!("{ECHO_ARGS} --bin ./node.py"));
+    assert_eq!(
+        run["evidence"]["stderr"]["lines"],
+        serde_json::json!(["request 3"])
+    );
+}
+
+/// Samples every eighth bug in the zoo, or all of them if `EXPLANATION_RUNS` is set.
+#[test]
+fn median_failure_report_is_short() {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    let step = std::env::var_os("EXPLANATION_RUNS").map_or(8, |_| 1);
+    let workloads = nodes::NODES
+        .iter()
+        .filter_map(|node| workloads::workload_by_name(node.name).ok());
+    let mut lengths = Vec::new();
+    let bugs = workloads.flat_map(|workload| &workload.bugs);
+    for bug in bugs.filter(|bug| !bug.rare).step_by(step) {
+        let (node, name, count) = (bug.node, bug.name, bug.node_count);
+        let faults: Vec<_> = bug.nemesis.iter().map(|fault| fault.as_str()).collect();
+        let faults = match faults.is_empty() {
+            true => String::new(),
+            false if faults == ["isolate"] => "--nemesis isolate".to_owned(),
+            false => format!("--nemesis-interval 1 --nemesis {}", faults.join(",")),
+        };
+        let report = env.stdout(&format!(
+            "splitbrain test -w {node} --node-count {count} --time-limit 4 --rate 30 --seed 1 \
+             {faults} --bin splitbrain -- node {node} --bug {name}"
+        ));
+        lengths.extend(report.starts_with("FAIL").then(|| report.lines().count()));
+    }
+    lengths.sort_unstable();
+    println!("lines of the failure reports: {lengths:?}");
+    assert!(
+        lengths.len() >= 8 && lengths[lengths.len() / 2] <= MAX_MEDIAN_LINES,
+        "{lengths:?}"
+    );
+}
+
+#[test]
+fn exception_is_quoted_verbatim_even_if_it_resembles_a_fault() {
+    let Some(env) = TestEnv::new() else { return };
+    let code = "raise ValueError(\"quorum: one: n1\")";
+    let flags = ECHO_ARGS.trim_start_matches("test ");
+    let run = run(
+        &env,
+        &format!("{flags} --bin {NODES_DIR}/echo_after.py -- '{code}'"),
+    );
+    let summary = run["summary"].as_str().expect("a summary");
+    assert!(
+        summary.contains("ValueError: quorum: one: n1 in"),
+        "{summary}"
+    );
+}

@@ -1,0 +1,140 @@
+//! Tests scenarios in which the user's own commands are the clients and the final checks.
+
+use support::test_env::TestEnv;
+
+use super::composition::{failed_checks, run, set_up};
+
+const API: &str =
+    "[[process]]\nname = 'api'\nlisten = [8000]\ncommand = ['python3', 'shop/api.py']\n";
+
+/// Returns the table of a task that runs a shell command. It is named after its phase.
+pub(super) fn task(phase: &str, command: &str) -> String {
+    format!(
+        "[[process]]\nname = '{phase}'\nphase = '{phase}'\ndir = '.'\ncommand = ['sh', '-c', '''{command}''']\n"
+    )
+}
+
+#[test]
+fn faults_overlap_a_short_test_and_cut_its_link() {
+    let Some(env) = set_up() else { return };
+    let text = API.to_owned() + &task("test", "python3 client.py");
+    assert_eq!(run(&env, &text, "")["verdict"], "valid");
+    for fault in ["kill", "partition"] {
+        env.assert_prints(
+            &format!("splitbrain test s.toml --seed 1 --nemesis {fault} --out {fault}"),
+            &format!(
+                "FAIL: ... in client.py:6. test exited with code 1 ... Earlier faults: \"{fault}"
+            ),
+        );
+    }
+    env.assert_prints("splitbrain replay kill", "identical");
+    env.assert_prints("splitbrain shrink partition", "packet ... partition");
+    let idle = run(
+        &env,
+        &(API.to_owned() + &task("test", "true")),
+        "--nemesis kill",
+    );
+    assert_eq!(failed_checks(&idle), ["coverage"]);
+}
+
+#[test]
+fn copies_run_at_once_and_each_must_succeed() {
+    let Some(env) = set_up() else { return };
+    let command = "touch $NAME; sleep 1; ls prepared test-1 test-3 && [ $NAME != test-2 ]";
+    let text = task("test", command) + "copies = 3\n" + &task("setup", "sleep 2; touch prepared");
+    let summary = run(&env, &text, "")["summary"].to_string();
+    assert!(summary.contains("test-2 exited with code 1"), "{summary}");
+}
+
+#[test]
+fn runner_that_finds_no_tests_does_not_pass() {
+    let Some(env) = set_up() else { return };
+    // Python 3.12 exits with code 5.
+    let verdict = run(
+        &env,
+        &task("final", "python3 -m unittest -k typo; true"),
+        "",
+    );
+    super::coverage::assert_unknown(&verdict, "tests-ran", "final ran no tests");
+}
+
+#[test]
+fn failed_setup_ends_the_run() {
+    let Some(env) = set_up() else { return };
+    let verdict = run(
+        &env,
+        &(task("setup", "echo no table; exit 3") + &task("test", "true")),
+        "",
+    );
+    assert_eq!(failed_checks(&verdict), ["start", "test"]);
+    assert!(
+        verdict["summary"]
+            .to_string()
+            .contains("code 3. Last output: no table"),
+        "{verdict:#}"
+    );
+}
+
+#[test]
+fn final_task_is_repeated_until_recovery_is_over() {
+    let Some(env) = set_up() else { return };
+    // The first attempt hangs.
+    let text = "[[process]]\nname = 'worker'\ndir = '.'\ncommand = ['sh', '-c', 'sleep 5; touch shipped; sleep 99']\n".to_owned()
+        + &task("final", "mkdir tried && sleep 99; ls shipped") + "timeout_s = 1";
+    assert_eq!(run(&env, &text, "")["verdict"], "valid");
+    env.assert_prints(
+        "splitbrain test s.toml --recovery 3",
+        "FAIL: ls: ... the last of 6 attempts",
+    );
+}
+
+#[test]
+fn scheduled_fault_ends_before_the_final_task() {
+    let Some(env) = set_up() else { return };
+    let fault = "[[fault]]\nkind = 'kill'\nat_s = 0.5\nfor_s = 99\n";
+    let text = [
+        API,
+        fault,
+        &task("test", "sleep 1"),
+        &task("final", "python3 client.py"),
+    ]
+    .concat();
+    assert_eq!(run(&env, &text, "")["verdict"], "valid");
+}
+
+#[test]
+fn eventual_rule_waits_for_recovery() {
+    let Some(env) = set_up() else { return };
+    let text = format!(
+        "workload = 'orders.toml'\n[options]\nconcurrency = 1\ntime_limit = 1\n{API}\
+        [adapter]\ncommand = ['python3', 'adapter.py', '{{address}}']"
+    );
+    // The API has no store behind it here.
+    env.stdout("echo 'eventually = true' >> orders.toml; sed -i '/init\\|PEER_/d' shop/api.py");
+    assert_eq!(run(&env, &text, "")["verdict"], "valid");
+    assert_eq!(run(&env, &text, "--recovery 0.01")["verdict"], "invalid");
+    env.stdout("sed -i '/^final/d; /^share/d' orders.toml");
+    assert_eq!(run(&env, &text, "")["verdict"], "unknown");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and pytest: run `make servers`"]
+fn campaigns_find_the_bugs_of_the_shop() {
+    let Some(env) = TestEnv::new() else { return };
+    env.stdout("cp -r $ROOT/examples/shop/. .");
+    for (bug, test) in [
+        ("double-charge", "no_order_is_charged_twice"),
+        ("oversell", "every_item_is_sold_once"),
+        ("lost-event", "every_order_is_shipped"),
+    ] {
+        env.assert_prints(
+            &format!("patch < bugs/{bug}.patch; splitbrain campaign campaign.toml --fail-fast; patch -R < bugs/{bug}.patch"),
+            &format!("test_{test} failed in test_books.py"),
+        );
+    }
+    env.stdout("sed -i 's/minutes = 2/seeds = 10\\nvary = true/' campaign.toml");
+    env.assert_prints(
+        "splitbrain campaign campaign.toml",
+        "PASS: 0 of 10 runs failed",
+    );
+}

@@ -1,0 +1,102 @@
+//! Tests of the simulated network in virtual time: addresses, names and isolation.
+
+use std::net::TcpListener;
+
+use serde_json::Value;
+use support::host;
+use support::test_env::TestEnv;
+
+use super::fixture::ClusterFixture;
+
+/// Returns a cluster of one Python process, with more keys for its `[[process]]` table and a check.
+fn single_process(program: &str, keys: &str, check: &str) -> ClusterFixture {
+    let scenario = format!(
+        "[scenario]\nname = 'network'\n\
+         [[process]]\nname = 'client'\ncommand = ['python3', 'main.py']\n{keys}\n\
+         [[check]]\nname = 'check'\nprocess = 'client'\n{check}\n"
+    );
+    let mut cluster = ClusterFixture::from_scenario("network", &scenario);
+    cluster.write("client/main.py", program);
+    cluster
+}
+
+#[test]
+fn five_runtimes_communicate_deterministically() {
+    if !host::require_exact_replay() {
+        return;
+    }
+    let Some(env) = TestEnv::with_tools(&["go", "node", "javac"]) else {
+        return;
+    };
+    let dir = "$FIXTURES/clusters/languages";
+    let verdict = env.run_json(&format!("test {dir}/scenario.toml --dir {dir} --verify"));
+    assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
+    assert_eq!(verdict["replayable"], true, "{verdict:#}");
+}
+
+#[test]
+fn concurrent_clusters_cannot_reach_each_other_or_the_host() {
+    let Some(_env) = TestEnv::new() else {
+        return;
+    };
+    // The first cluster keeps listening, because it computes without letting its time pass.
+    let victim = "import socket\n\
+                  server = socket.create_server(('', 7000))\n\
+                  open('ready', 'w').write('yes')\n\
+                  server.setblocking(False)\n\
+                  while True:\n    sum(range(100000))\n    \
+                  try: open('reached', 'w').write(str(server.accept()))\n    \
+                  except BlockingIOError: pass\n";
+    let victim = single_process(victim, "timeout_s = 80000", "exit = 0");
+    let running = victim.start();
+    while !victim.has_written("client/ready") {
+        std::thread::yield_now();
+    }
+    let host = TcpListener::bind("0.0.0.0:0").expect("a listener");
+    host.set_nonblocking(true).expect("non-blocking");
+    let port = host.local_addr().expect("an address").port();
+    let attacker = format!(
+        "import socket\n\
+         for host in ['127.0.0.1', '0.0.0.0', '10.0.0.1', '10.0.0.2', '::1', '192.0.2.1']:\n  \
+         for port in [7000, {port}]:\n    \
+         try: socket.create_connection((host, port), 1)\n    \
+         except OSError: continue\n    \
+         raise SystemExit(f'reached {{host}} {{port}}')\n"
+    );
+    let verdict = single_process(&attacker, "", "exit = 0").run();
+    super::fixture::interrupt(&running);
+    assert_eq!(victim.wait(running)["interrupted"], true);
+    assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
+    assert!(!victim.has_written("client/reached"));
+    assert!(host.accept().is_err(), "the host was reached");
+}
+
+#[test]
+fn datagram_to_an_unknown_host_is_refused_and_reported() {
+    let Some(_env) = TestEnv::new() else {
+        return;
+    };
+    let program =
+        "import socket\nsocket.socket(type=socket.SOCK_DGRAM).sendto(b'x', ('10.0.0.2', 9))";
+    let verdict = single_process(program, "", "exit = 0").run();
+    assert_eq!(verdict["verdict"], "invalid", "{verdict:#}");
+    let warnings = verdict["warnings"].to_string();
+    assert!(
+        warnings.contains("client: sent a datagram to 10.0.0.2, which is not a host"),
+        "{warnings}"
+    );
+}
+
+#[test]
+fn wrong_port_is_reported() {
+    let Some(_env) = TestEnv::new() else {
+        return;
+    };
+    let program = "import socket\nsocket.create_server(('', 8080)).accept()";
+    let verdict: Value = single_process(program, "ports = 1", "get = '/'").run();
+    insta::assert_snapshot!(
+        verdict["checks"][0]["anomalies"][0]["summary"].as_str().expect("a summary"),
+        @"client did not listen on the port given by the PORT environment variable within 60 s. \
+          It listens on 8080 instead."
+    );
+}

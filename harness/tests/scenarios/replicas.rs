@@ -1,0 +1,102 @@
+//! Tests of the reference replicas of `quorum-kv`, in Rust and in Go. `suites::quorum_kv_http`
+//! tests their bugs.
+
+use support::is_nightly;
+use support::test_env::TestEnv;
+
+use super::composition::{failed_checks, run, set_up};
+
+const REFERENCE: &str = "--bin splitbrain -- node quorum-kv";
+
+/// Returns a scenario with a replica for each command, in which `replica_api.py` exercises the API.
+/// peer0 starts with a torn line in its storage. All replicas restart, and peer0 is then isolated.
+fn api_scenario(commands: [&str; 3]) -> String {
+    let replicas = commands.iter().enumerate().map(|(index, command)| {
+        format!("[[process]]\nname = 'peer{index}'\ndir = 'go/peer{index}'\ncommand = {command}\nports = 1\n")
+    });
+    replicas.collect::<String>()
+        + r#"
+[[process]]
+name = "client"
+dir = "."
+command = ["python3", "replica_api.py"]
+
+[[file]]
+path = "go/peer0/quorum-kv.jsonl"
+text = '''{"key":"old","value":"kept","version":"7-peer1"}
+{"key":"old","val'''
+
+[[fault]]
+kind = "kill"
+node = "all"
+at_s = 5
+for_s = 1
+
+[[fault]]
+kind = "cut"
+from = "peer0"
+to = ["peer1", "peer2"]
+at_s = 10
+
+[[check]]
+name = "api"
+process = "client"
+exit = 0
+"#
+}
+
+#[test]
+fn rust_and_go_replicas_share_an_api_and_a_storage_format() {
+    let Some(env) = TestEnv::with_tools(&["go"]).and(set_up()) else {
+        return;
+    };
+    env.stdout("cp -r $ROOT/nodes/programs/quorum-go go");
+    assert_eq!(
+        env.stdout("gofmt -l go && for it in go/*; do go -C $it vet; done"),
+        ""
+    );
+    let (go, rust) = ("['go', 'run', '.']", "['splitbrain', 'node', 'quorum-kv']");
+    for commands in [[go, rust, go], [rust, go, rust]] {
+        let verdict = run(&env, &api_scenario(commands), "");
+        assert_eq!(failed_checks(&verdict), [""; 0], "{verdict:#}");
+    }
+}
+
+#[test]
+fn store_is_linearizable_under_random_faults() {
+    let Some(env) = TestEnv::new() else { return };
+    let faults = "--nemesis partition,loss,delay,kill,pause --nemesis-interval 0.4";
+    let count = if is_nightly() { 50 } else { 1 };
+    for nodes in [2, 3, 5] {
+        env.stdout(&format!(
+            "splitbrain test -w quorum-kv --node-count {nodes} --consistency-models linearizable \
+             --rate 30 {faults} --seed 1 --test-count {count} {REFERENCE}"
+        ));
+    }
+}
+
+#[test]
+fn majority_stays_available() {
+    let Some(env) = TestEnv::new() else { return };
+    let kill = |node| format!("[[fault]]\nkind = 'kill'\nnode = '{node}'\n");
+    let scenario = "workload = 'quorum-kv'\navailable = ['n2', 'n3']\n\
+                    [options]\nnode_count = 5\ntime_limit = 1\n";
+    let mut scenario = scenario.to_owned() + &kill("n0") + &kill("n1");
+    assert_eq!(failed_checks(&run(&env, &scenario, REFERENCE)), [""; 0]);
+    scenario += &kill("n4");
+    assert!(failed_checks(&run(&env, &scenario, REFERENCE)).contains(&"progress"));
+}
+
+#[test]
+fn replica_locks_its_directory_and_exits_on_sigterm() {
+    let Some(env) = set_up() else { return };
+    let script = "export PEER_A_HOST=127.0.0.1 PEER_A_PORT=1; \
+                  node() { PORT=$1 exec splitbrain node quorum-kv; }; node 80 & sleep 1; \
+                  ! (node 81) && kill $! && wait $!";
+    let scenario = format!(
+        "[[process]]\nname = 'shell'\ndir = '.'\ncommand = ['sh', '-c', '{script}']\n\
+         [[check]]\nname = 'exit'\nexit = 0\n"
+    );
+    let verdict = run(&env, &scenario, "");
+    assert_eq!(failed_checks(&verdict), [""; 0], "{verdict:#}");
+}

@@ -1,0 +1,213 @@
+//! Tests assertions inside programs, sanitizers, and the search for thread races.
+
+use serde_json::json;
+use support::test_env::TestEnv;
+
+use super::applications::task;
+use super::composition::{run, set_up};
+
+const IDS: &str = "splitbrain test -w unique-ids --node-count 1 --concurrency 20 --rate 100 --time-limit 1 --recovery 0 --seed 1";
+
+fn set_up_with(tool: &str) -> Option<TestEnv> {
+    TestEnv::with_tools(&[tool]).and_then(|_| set_up())
+}
+
+/// Returns a shell command that evaluates an assertion.
+fn assertion(kind: &str, message: &str, condition: bool) -> String {
+    let line = json!({"antithesis_assert": {
+        "assert_type": kind, "message": message, "condition": condition, "hit": true,
+        "must_hit": kind != "reachability", "location": {"file": "src/a.rs", "begin_line": 7},
+    }});
+    format!("echo '{line}' >> $ANTITHESIS_SDK_LOCAL_OUTPUT;")
+}
+
+#[test]
+fn assertions_decide_the_verdict() {
+    let Some(env) = set_up() else { return };
+    let malformed =
+        "echo '{\"antithesis_assert\": {}}' >> $ANTITHESIS_SDK_LOCAL_OUTPUT;".to_owned();
+    for (command, verdict, text) in [
+        (
+            assertion("always", "a", true),
+            "valid",
+            "No violation of 1 assertion",
+        ),
+        (
+            assertion("sometimes", "a", false),
+            "valid",
+            "Never satisfied",
+        ),
+        (
+            assertion("always", "a", false) + &assertion("always", "a", true),
+            "invalid",
+            "a.rs:7",
+        ),
+        (
+            assertion("reachability", "a", false),
+            "invalid",
+            "failed-assertion",
+        ),
+        (malformed.clone(), "unknown", "missing field `assert_type`"),
+        (
+            malformed + &assertion("always", "a", false),
+            "invalid",
+            "a.rs:7",
+        ),
+        (
+            "mkfifo $ANTITHESIS_SDK_LOCAL_OUTPUT".to_owned(),
+            "unknown",
+            "not a regular file",
+        ),
+    ] {
+        for clock in ["--time virtual", "--time real"] {
+            let result = run(&env, &task("test", &format!("cd /; {command}")), clock);
+            assert!(
+                result["verdict"] == verdict && result["checks"].to_string().contains(text),
+                "{command} {result:#}"
+            );
+        }
+    }
+}
+
+#[test]
+fn assertions_decide_a_transcript_with_the_right_output() {
+    let Some(env) = set_up() else { return };
+    env.write("suite.toml", "suite = { name = 's', title = 'S' }\nitem = [{ id = 'a', kind = 'transcript', input = '{\"n\":1}', output = '{\"n\":1}' }]");
+    for (condition, expected) in [
+        (true, "1 of 1 item"),
+        (false, "Failed assertion: ... a.rs:7 ... 0 of 1 item"),
+    ] {
+        env.write(
+            "node.sh",
+            &format!("{} cat", assertion("always", "a", condition)),
+        );
+        env.assert_prints("splitbrain grade suite.toml --bin sh -- node.sh", expected);
+    }
+}
+
+#[test]
+fn assertion_survives_power_loss() {
+    let Some(env) = set_up() else { return };
+    let text = format!(
+        "[[process]]\nname = 'p'\ncommand = ['sh', '-c', '''sleep 90; {} sleep 900''']\n\
+         [[fault]]\nkind = 'power'\nat_s = 90.1\nfor_s = 0.1\n{}",
+        assertion("always", "a", false),
+        task("final", "true")
+    );
+    assert_eq!(
+        run(&env, &text, "")["checks"][0]["anomalies"][0]["type"],
+        "failed-assertion"
+    );
+}
+
+#[test]
+fn campaign_names_the_assertions_that_no_run_satisfied() {
+    let Some(env) = set_up() else { return };
+    let [never, rare, seen] = [("never", false), ("rare", false), ("rare", true)]
+        .map(|(name, it)| assertion("sometimes", name, it));
+    run(
+        &env,
+        &task(
+            "test",
+            &format!("{never} {rare} if [ $(shuf -n1 -i0-1) = 0 ]; then {seen} fi"),
+        ),
+        "",
+    );
+    env.write(
+        "c.toml",
+        "campaign = { name = 'c', seeds = 12 }\nrun = [{ workload = 's.toml' }]",
+    );
+    assert_eq!(
+        env.run_json("campaign c.toml")["cells"][0]["unsatisfied"],
+        json!(["never"])
+    );
+}
+
+#[test]
+#[ignore = "downloads the SDKs: run `make servers`"]
+fn real_sdks_are_understood() {
+    let Some(env) = set_up_with("pip3") else {
+        return;
+    };
+    env.assert_prints(
+        "python3 -m pip install -q --target . antithesis && splitbrain test -w echo --time-limit 1 --bin python3 -- asserting_echo.py",
+        "FAIL: Failed assertion: ... \"the books balance\" in asserting_echo.py:7.",
+    );
+    env.write("a/Cargo.toml", "package = { name = 'a', edition = '2021' }\ndependencies = { antithesis_sdk = '0.2', serde_json = '1' }\n[workspace]");
+    env.write("a/src/main.rs", "use antithesis_sdk::prelude::*;\nfn main() { antithesis_init(); let details = serde_json::json!({\"n\": 1});\n\
+        if std::env::args().len() > 1 { assert_unreachable!(\"bad\", &details); assert_reachable!(\"rare\", &details); } }");
+    env.stdout("cargo install -q --debug --path a --root . && rm -r a");
+    for (command, expected) in [
+        ("bin/a", "PASS ... Never satisfied: \"rare\"."),
+        ("bin/a 1", "FAIL ... \"bad\" in main.rs:3, with {\"n\":1}."),
+    ] {
+        run(&env, &task("test", command), "");
+        env.assert_prints("splitbrain test s.toml", expected);
+    }
+}
+
+#[test]
+fn exploration_finds_a_race_around_any_system_call() {
+    let Some(env) = set_up_with("cc") else { return };
+    for call in [
+        "sched_yield()",
+        "fsync(1)",
+        "close(99)",
+        "write(99, \"\", 1)",
+    ] {
+        env.stdout(&format!("sed 's/sched_yield();/{call};/' threaded_ids.c | cc -w -pthread -include unistd.h -xc -o ids -"));
+        env.assert_prints(
+            &format!("{IDS} --explore 2 --bin ./ids -- yielding"),
+            "FAIL: Duplicate ID",
+        );
+    }
+    env.assert_prints(
+        &format!("{IDS} --explore 2 --bin ./ids -- correct"),
+        "PASS: all",
+    );
+}
+
+#[test]
+fn sanitizers_run_with_the_default_limits() {
+    let Some(env) = set_up_with("cc") else { return };
+    env.stdout("for it in thread address; do cc -g -pthread -fsanitize=$it -o $it threaded_ids.c; done; \
+        sed 's/^    free(line);/& return *(void **)line;/' threaded_ids.c > freed.c; cc -g -pthread -fsanitize=address -o freed freed.c");
+    for (program, expected) in [
+        ("./thread", "PASS: all"),
+        ("./address", "PASS: all"),
+        (
+            "./thread -- unlocked",
+            "FAIL: ... \"data race\" (read in threaded_ids.c:25, previous write in threaded_ids.c:31)",
+        ),
+        (
+            "./freed",
+            "FAIL: ... \"heap-use-after-free\" (read in freed.c:45, freed in freed.c:45)",
+        ),
+        ("env -- ./address", "UNKNOWN: ... --memory-limit 200000000"),
+        ("env --memory-limit 200000000 -- ./thread", "PASS: all"),
+    ] {
+        env.assert_prints(&format!("{IDS} --bin {program}"), expected);
+    }
+}
+
+#[test]
+fn memory_limit_holds_under_a_sanitizer() {
+    let Some(env) = set_up_with("cc") else { return };
+    env.write("big.c", "int main() { for (char *it = __builtin_malloc(1 << 27);;) __builtin_memset(it, 1, 1 << 27); }");
+    env.assert_prints(
+        &format!("cc -fsanitize=address -o big big.c; {IDS} --memory-limit 64 --bin ./big"),
+        "more than 64 MiB of memory",
+    );
+}
+
+#[test]
+#[ignore = "builds Go's standard library: run `make servers`"]
+fn race_detector_of_go_fails_the_run() {
+    let Some(env) = set_up_with("go") else { return };
+    env.stdout("go build -race -o ids racy_ids.go");
+    env.assert_prints(&format!("{IDS} --bin ./ids -- correct"), "PASS: all");
+    env.assert_prints(
+        &format!("{IDS} --explore 2 --bin ./ids -- unlocked"),
+        "FAIL: ... \"data race\" (read in racy_ids.go:41",
+    );
+}

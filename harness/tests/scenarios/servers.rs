@@ -1,0 +1,226 @@
+//! Runs the built-in scenarios against the real servers. `make servers` installs those, and also
+//! runs the ignored tests. `SEEDS` sets the number of seeds for each safe configuration.
+
+use std::process::Stdio;
+
+use serde_json::Value;
+use support::test_env::TestEnv;
+use support::{Output, is_nightly, skip};
+
+/// Runs a scenario. Returns `None` and reports a skipped test if its packages are missing.
+fn run(env: &TestEnv, scenario: &str, flags: &str) -> Option<Value> {
+    let line = format!("splitbrain test {scenario} --format json {flags}");
+    let output = Output::from(env.run_shell(&line));
+    if output.exit_code == Some(66) {
+        let server = scenario.split('-').next().unwrap_or(scenario);
+        skip::report(&format!("{server} is not installed"));
+        return None;
+    }
+    Some(output.json())
+}
+
+/// Asserts that `scenario` finds `anomaly`, and that a second run reproduces the first. At night,
+/// two concurrent runs must do so.
+fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) -> Option<()> {
+    let env = TestEnv::with_exact_replay()?;
+    // Some findings depend on the outcome of an election.
+    let mut runs =
+        (1..10).map(|seed| Some((seed, run(&env, scenario, &format!("--seed {seed}"))?)));
+    let (seed, verdict) = runs
+        .find(|it| it.as_ref().is_none_or(|(_, it)| it["verdict"] != "valid"))
+        .expect("a seed fails")?;
+    let checks = verdict["checks"].as_array().expect("checks").iter();
+    let mut anomalies = checks.flat_map(|it| it["anomalies"].as_array().into_iter().flatten());
+    let found = anomalies.find(|it| it["type"] == anomaly);
+    let steps = found.map(|it| it["steps"].to_string());
+    assert!(
+        steps.is_some_and(|it| it.contains(explanation)),
+        "{verdict:#}"
+    );
+    // MongoDB counts the iterations of its spin locks, so its replay is not guaranteed.
+    assert!(
+        verdict["replayable"] == true || scenario.starts_with("mongodb"),
+        "{}",
+        verdict["level_reasons"]
+    );
+    let replays = (0..if is_nightly() { 2 } else { 1 }).map(|out| {
+        let line =
+            format!("splitbrain test {scenario} --format json --seed {seed} --out again-{out}");
+        env.command(&line)
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("failed to start")
+    });
+    for replay in Vec::from_iter(replays) {
+        assert_eq!(
+            Output::wait_for(replay).json()["journal_hash"],
+            verdict["journal_hash"]
+        );
+    }
+    Some(())
+}
+
+/// Asserts that `scenario` passes, and that it injected faults.
+fn assert_passes(scenario: &str) -> Option<()> {
+    let seeds = std::env::var("SEEDS").map_or(1, |text| text.parse().expect("a number"));
+    for seed in 1..=seeds {
+        let verdict = run(&TestEnv::new()?, scenario, &format!("--seed {seed}"))?;
+        assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
+        assert!(verdict["stats"]["during_faults"].as_u64() > Some(0));
+    }
+    Some(())
+}
+
+#[test]
+fn etcd_serializable_reads_are_stale() {
+    assert_finds("etcd-stale-reads", "stale-read", "serializable read");
+}
+
+#[test]
+fn etcd_lease_lock_has_two_holders() {
+    assert_finds("etcd-lease-lock", "too-many-holders", "fencing token");
+}
+
+#[test]
+fn etcd_linearizable_reads_pass() {
+    assert_passes("etcd-linearizable");
+}
+
+#[test]
+fn redis_sentinel_loses_writes() {
+    assert_finds(
+        "redis-sentinel",
+        "lost-element",
+        "replicates asynchronously",
+    );
+}
+
+#[test]
+fn redis_with_appendfsync_always_passes() {
+    assert_passes("redis-appendfsync");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: run `make servers`"]
+fn postgres_pairs() {
+    assert_finds("postgres-repeatable-read", "G2-item", "snapshot isolation");
+    assert_passes("postgres-serializable");
+    assert_finds(
+        "postgres-async-commit",
+        "lost-element",
+        "synchronous_commit",
+    );
+    assert_passes("postgres-sync-commit");
+}
+
+/// The restrictions are those of Ubuntu 24.04, of Docker, and of a container without `ptrace`.
+#[test]
+#[ignore = "needs PostgreSQL: run `make servers`"]
+fn postgres_on_restricted_runners() {
+    let Some(env) = TestEnv::new().map(TestEnv::with_container) else {
+        return;
+    };
+    if run(&env, "postgres-repeatable-read", "--time-limit 0.1").is_none() {
+        return;
+    }
+    for (features, expected) in [
+        ("mount", "G2-item"),
+        ("namespaces,aslr-control", "G2-item"),
+        ("namespaces,ptrace", "ptrace is not permitted"),
+    ] {
+        let line = format!(
+            "XDG_CACHE_HOME=$PWD/{features} without {features} splitbrain test postgres-repeatable-read --seed 1"
+        );
+        env.assert_prints(&line, expected);
+    }
+}
+
+#[test]
+#[ignore = "needs ZooKeeper: run `make servers`"]
+fn zookeeper_pair() {
+    assert_finds("zookeeper-stale-reads", "stale-read", "sync");
+    assert_passes("zookeeper-sync-reads");
+}
+
+#[test]
+#[ignore = "needs MariaDB: run `make servers`"]
+fn mariadb_pairs() {
+    assert_finds("mariadb-async-commit", "lost-element", "once per second");
+    assert_passes("mariadb-sync-commit");
+    assert_finds("mariadb-repeatable-read", "internal", "latest version");
+    assert_passes("mariadb-serializable");
+}
+
+#[test]
+#[ignore = "needs MariaDB: run `make servers`"]
+fn galera_pair() {
+    assert_finds("galera-lost-update", "lost-update", "another node");
+    assert_passes("galera-single-writer");
+}
+
+#[test]
+#[ignore = "needs MongoDB: run `make servers`"]
+fn mongodb_pair() {
+    assert_finds("mongodb-rollback", "lost-element", "write concern");
+    assert_passes("mongodb-majority");
+}
+
+#[test]
+#[ignore = "needs NATS: run `make servers`"]
+fn nats_loses_messages() {
+    assert_finds("nats-lazy-sync", "lost-element", "syncs its files");
+    assert_finds("nats-corruption", "lost-element", "had a bit flipped");
+}
+
+#[test]
+#[ignore = "needs Patroni: run `make servers`"]
+fn patroni_pair() {
+    assert_finds("patroni-failover", "lost-element", "pg_rewind");
+    assert_passes("patroni-synchronous");
+}
+
+#[test]
+#[ignore = "needs Serf: run `make servers`"]
+fn serf_detects_a_partition_by_udp() {
+    let Some(env) = TestEnv::with_tools(&["serf"]) else {
+        return;
+    };
+    env.write(
+        "s.toml",
+        "scenario = { name = 'serf' }\noptions = { node_count = 3 }\n\
+         fault = [{ kind = 'isolate', node = 'n2', at_s = 5, for_s = 30 }]\n\
+         [[process]]\nname = 'serf'\ncommand = ['serf', 'agent', '-retry-join={n0}', \
+         '-retry-interval=1s', '-event-handler=member-failed=cat >failed']\n\
+         [[check]]\nname = 'detected'\nnode = 'n0'\nfile = 'failed'\ncontains = 'n2'",
+    );
+    env.assert_prints("splitbrain test s.toml --seed 1 --verify", "PASS: all");
+}
+
+/// Follows `docs/how-to/find-a-raft-bug.md`.
+#[test]
+#[ignore = "needs etcd's Raft library: run `make servers`"]
+fn campaign_finds_the_bug_in_the_etcd_raft_example() {
+    let Some(env) = TestEnv::with_tools(&["go"]) else {
+        return;
+    };
+    let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/etcd-raft");
+    env.assert_prints(
+        &format!(
+            "cp '{example}'/* . && sed -i 's/minutes = 1/minutes = 10/' campaign.toml && \
+             GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE=$PWD/cache go build -o node . && \
+             splitbrain test -w ./etcd-raft.toml --bin ./node --nemesis partition,power --seed 1"
+        ),
+        "PASS: all 8 checks passed",
+    );
+    let campaign = env.run_json("campaign campaign.toml --fail-fast --out search");
+    let anomaly = &campaign["anomalies"][0];
+    // The node syncs neither its vote nor its term, and the faults decide which loss shows first.
+    let kind = anomaly["kind"].as_str().expect("a kind");
+    assert!(
+        ["double-vote", "forgotten-term"].contains(&kind),
+        "{campaign:#}"
+    );
+    let id = anomaly["example"]["id"].as_str().expect("an ID");
+    let blame = env.run_json(&format!("blame search/runs/{id}"));
+    assert_eq!(blame["finding"], "turning-point", "{blame:#}");
+}

@@ -1,0 +1,140 @@
+//! Tests the defenses against untrusted programs: the sandbox, the side-channel check, and the
+//! prompt before replaying a run that another user recorded.
+
+use serde_json::Value;
+use support::skip;
+use support::test_env::TestEnv;
+
+const FIXTURES_DIR: &str = "$FIXTURES/sandbox";
+const SHORT_RUN_FLAGS: &str = "--node-count 3 --time-limit 2 --rate 40 --seed 1";
+
+/// Creates a test environment and compiles `./container`, a wrapper that runs a command with the
+/// restrictions of a container. Skips the test if this machine has no full sandbox.
+fn sandboxed_env() -> Option<TestEnv> {
+    let env = TestEnv::with_tools(&["cc"])?;
+    if !env
+        .stdout("splitbrain doctor")
+        .contains("full (not isolated")
+    {
+        skip::report("this machine has no full sandbox");
+        return None;
+    }
+    env.assert_prints("cc -o container $FIXTURES/container.c", "");
+    Some(env)
+}
+
+fn side_channel_check(run: &Value) -> &Value {
+    let mut checks = run["checks"].as_array().expect("checks").iter();
+    checks
+        .find(|check| check["name"] == "side-channel")
+        .unwrap_or_else(|| panic!("{}", run["summary"]))
+}
+
+#[test]
+fn every_escape_attempt_is_blocked_or_reported() {
+    let Some(env) = sandboxed_env() else { return };
+    let prerequisites = "test $(id -u) = 0 -a -x /usr/bin/python3 && ! ./container splitbrain doctor | grep Landlock";
+    if !env.run_shell(prerequisites).status.success() {
+        return skip::report("it needs root, a Python for all users, and Landlock of Linux 6.12");
+    }
+    env.assert_prints(&format!("python3 -B {FIXTURES_DIR}/table.py > table"), "");
+    if std::env::var_os("UPDATE_DOCS").is_some() {
+        env.assert_prints("cp table $ROOT/docs/internals/sandbox-tests.md", "");
+    }
+    // Compare only the columns for the full sandbox. The other columns vary from machine to
+    // machine.
+    let full_sandbox_columns = |file| env.stdout(&format!("cut -d '|' -f 1-4,8 {file}"));
+    assert_eq!(
+        full_sandbox_columns("table"),
+        full_sandbox_columns("$ROOT/docs/internals/sandbox-tests.md"),
+        "set UPDATE_DOCS=1 to regenerate the table"
+    );
+}
+
+#[test]
+fn sandbox_docs_hold_true() {
+    let Some(env) = sandboxed_env() else { return };
+    env.check_doc_page("concepts/sandbox.md");
+    env.assert_prints(
+        "./container splitbrain test -w echo --sandbox on --bin splitbrain -- node echo; echo $?",
+        "a full sandbox is not available on this machine (not isolated: file-metadata ... 78",
+    );
+}
+
+#[test]
+fn sandbox_finds_home_packages_and_keeps_journal_hash() {
+    let Some(env) = sandboxed_env() else { return };
+    env.write(
+        "home/code/node.py",
+        "import mine, os\nos.execvp('splitbrain', ['splitbrain', 'node', 'g-set'])",
+    );
+    let prepare = "export HOME=$PWD/home; python3 -m venv --without-pip home/venv
+        mkdir -p $(python3 -m site --user-site)
+        for dir in home/venv/lib/*/site-packages home/.local/lib/*/site-packages
+        do touch $dir/mine.py; done";
+    env.assert_prints(prepare, "");
+    for python in ["python3", "home/venv/bin/python"] {
+        let [off, full, _partial] = ["SPLITBRAIN_SANDBOX=off", "", "./container"].map(|prefix| {
+            let run = env.stdout(&format!("HOME=$PWD/home {prefix} splitbrain test --format json -w g-set {SHORT_RUN_FLAGS} --nemesis kill --bin {python} -- home/code/node.py"));
+            let run: Value = serde_json::from_str(&run).expect("a verdict");
+            assert_eq!(run["verdict"], "valid", "{prefix} {python}: {}", run["summary"]);
+            run["journal_hash"].clone()
+        });
+        assert_eq!(off, full, "{python}");
+    }
+}
+
+#[test]
+fn disguised_shared_file_is_detected_during_partition() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    for (workload, disguise) in [
+        ("broadcast", "none"),
+        ("broadcast", "notes"),
+        ("broadcast", "late 100"),
+        ("broadcast", "ring 50"),
+        ("g-counter", "notes"),
+        ("lww-kv", "beat 50"),
+    ] {
+        let run = env.run_json(&format!("test -w {workload} {SHORT_RUN_FLAGS} --nemesis isolate --sandbox off --bin {FIXTURES_DIR}/cheat.py -- {workload} {disguise}"));
+        assert_eq!(
+            side_channel_check(&run)["verdict"],
+            "invalid",
+            "{workload} {disguise}"
+        );
+    }
+}
+
+#[test]
+fn unusual_protocols_are_not_flagged_as_side_channels() {
+    let Some(env) = TestEnv::new() else { return };
+    for style in ["leader", "mask", "packed", "early", "relay"] {
+        for workload in ["broadcast", "g-counter"] {
+            let run = env.run_json(&format!("test -w {workload} {SHORT_RUN_FLAGS} --timeout 100 --nemesis isolate,kill,pause,duplicate,reorder --bin {FIXTURES_DIR}/honest.py -- {workload} {style}"));
+            let check = side_channel_check(&run);
+            assert!(
+                check["verdict"] == "valid" && check["stats"]["values"] != 0,
+                "{style}: {check}"
+            );
+            assert_eq!(
+                side_channel_check(&env.run_json("check runs/latest")),
+                check
+            );
+        }
+    }
+}
+
+#[test]
+fn replay_prompts_before_running_untrusted_program() {
+    let Some(env) = TestEnv::with_tools(&["script"]) else {
+        return;
+    };
+    env.run_shell("XDG_STATE_HOME=$PWD/other splitbrain test -w echo --time-limit 1 --out theirs --bin splitbrain -- node echo");
+    for (answer, exit) in [("", 2), ("y", 0)] {
+        env.assert_prints(
+            &format!("echo {answer} | script -qec 'splitbrain replay theirs' /dev/null; echo \" exit $?\""),
+            &format!("node echo Run it? ... exit {exit}"),
+        );
+    }
+}

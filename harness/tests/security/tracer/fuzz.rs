@@ -1,0 +1,97 @@
+//! Runs a node that makes random system calls. See `fuzzer.c`.
+
+use support::test_env::TestEnv;
+use support::{CommandExt, Output, is_nightly, skip};
+
+use super::unprivileged_splitbrain;
+
+/// The exit code for `--sandbox on` without a full sandbox.
+const NO_SANDBOX: i32 = 78;
+
+/// A cluster, whose network makes the tracer simulate UDP and netlink sockets as well.
+const SCENARIO: &str = r#"
+scenario = { name = "fuzz", workload = "echo" }
+
+[[process]]
+name = "fuzzer"
+command = ["./fuzzer", "in-sandbox"]
+"#;
+
+/// The options of every run. Their rounds follow each other without a pause.
+const OPTIONS: &str = "--sandbox on --time virtual --node-count 1 --rate 100 --recovery 1 \
+    --memory-limit 512 --format json";
+
+const NODE: &str = "-w echo --bin app/fuzzer -- in-sandbox";
+const POWER_LOSS: &str = "--nemesis power --nemesis-interval 0.2";
+
+#[test]
+fn single_node() {
+    fuzz(NODE, 1000);
+}
+
+#[test]
+fn single_node_with_power_loss_and_random_schedules() {
+    fuzz(&format!("{POWER_LOSS} --explore 8 {NODE}"), 2000);
+}
+
+#[test]
+fn cluster() {
+    fuzz("app/scenario.toml", 3000);
+}
+
+#[test]
+fn cluster_with_power_loss() {
+    fuzz(&format!("{POWER_LOSS} app/scenario.toml"), 4000);
+}
+
+/// Runs the fuzzer once, or at night until it has made a quarter of two million calls.
+#[expect(clippy::print_stdout, reason = "the nightly job shows the count")]
+fn fuzz(args: &str, first_seed: u64) {
+    let Some(env) = TestEnv::with_tools(&["cc", "setpriv", "prlimit"]) else {
+        return;
+    };
+    env.write("app/scenario.toml", SCENARIO);
+    env.assert_prints(
+        "cc -O1 -w -pthread -o app/fuzzer $FIXTURES/fuzzer/fuzzer.c",
+        "",
+    );
+    let splitbrain = unprivileged_splitbrain(&env, "");
+
+    let wanted_calls = if is_nightly() { 500_000 } else { 1 };
+    let seconds = if is_nightly() { 5 } else { 1 };
+    let mut total_calls = 0;
+    let mut seed = first_seed;
+    while total_calls < wanted_calls {
+        let command = format!(
+            "{splitbrain} test {OPTIONS} --time-limit {seconds} --seed {seed} --out run {args}"
+        );
+        let output = env.command(&command).capture();
+        if output.exit_code == Some(NO_SANDBOX) {
+            return skip::report("the fuzzer needs a full sandbox");
+        }
+        assert!(has_survived(&output), "{command}\n{output}");
+
+        let calls = count_calls(&env.stdout("cat run/nodes/*.stderr.log && rm -rf run"));
+        assert!(calls > 0, "{command}\n{output}");
+        total_calls += calls;
+        println!("{total_calls} random calls after seed {seed}");
+        seed += 1;
+    }
+}
+
+/// Returns whether a run reached its end, and the supervisor responded correctly. The verdict is
+/// UNKNOWN if the fuzzer made a change that a power loss cannot undo.
+fn has_survived(output: &Output) -> bool {
+    let document = output.json_or_null();
+    matches!(document["verdict"].as_str(), Some("valid" | "unknown"))
+        && document["limit"].is_null()
+        && document["error"].is_null()
+}
+
+/// Returns the number of calls that the fuzzer has logged.
+fn count_calls(log: &str) -> u64 {
+    let counts = log.lines().filter_map(|line| line.strip_prefix("calls "));
+    counts
+        .map(|count| count.parse::<u64>().expect("a number"))
+        .sum()
+}

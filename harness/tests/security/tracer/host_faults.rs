@@ -1,0 +1,138 @@
+//! Checks that a failure of the machine is never a verdict, and that a node cannot fake one.
+
+use std::fs;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde_json::Value;
+use support::proc::{find_pids_by_arg, poll_until};
+use support::test_env::TestEnv;
+use support::{CommandExt, skip};
+use vtime::HostFault;
+
+use super::{attacker, limited_run, unprivileged_splitbrain};
+use crate::virtual_time::restricted::is_root;
+
+fn assert_host_fault(document: &Value, fault: HostFault) {
+    assert_eq!(document["verdict"], "unknown", "{document:#}");
+    assert_eq!(document["machine_failed"], true, "{document:#}");
+    let reason = document["limit"].as_str().unwrap_or_default();
+    assert!(reason.ends_with(&fault.to_string()), "{document:#}");
+}
+
+/// Runs a node, and kills its process that calls `offer()`.
+fn assert_kill_is_noticed(code: &str) {
+    let code = format!("def offer(): libc.prctl(15, b'victim')\n{code}");
+    let Some(mut node) = attacker(&code) else {
+        return;
+    };
+    let marker = format!(
+        "marker-{}",
+        node.dir().file_name().expect("a name").display()
+    );
+    node.args.push(marker.clone());
+    let run = limited_run(&node).flag("--time-limit", "100000").spawn();
+
+    let is_victim =
+        |pid: &u32| fs::read(format!("/proc/{pid}/comm")).is_ok_and(|name| name == b"victim\n");
+    let pid = poll_until("the victim", || {
+        find_pids_by_arg(&marker).into_iter().find(is_victim)
+    });
+    kill(Pid::from_raw(pid.cast_signed()), Signal::SIGKILL).expect("the victim exists");
+
+    assert_host_fault(&run.wait().document, HostFault::OutsideKill);
+}
+
+#[test]
+fn outside_kill_of_a_node() {
+    assert_kill_is_noticed("offer()");
+}
+
+#[test]
+fn outside_kill_of_threads_during_injected_calls() {
+    assert_kill_is_noticed(
+        "
+threading.Thread(target=signal.pause).start()
+offer()
+while True: os.readlink('/proc/self/exe')",
+    );
+}
+
+#[test]
+fn outside_kill_of_a_child_that_never_wakes() {
+    assert_kill_is_noticed(
+        "
+import select
+reader, writer = os.pipe()
+if os.fork() == 0:
+    offer()
+    signal.pause()
+os.close(writer)
+def on(m):
+    assert not select.select([reader], [], [], 0)[0]
+    echo(m)",
+    );
+}
+
+/// The ways in which a node can have one of its processes killed, or a fork refused.
+const SELF_INFLICTED: &[&str] = &[
+    "os.kill(os.getpid(), 9)",
+    "signal.pthread_kill(threading.get_ident(), 9)",
+    "libc.sigqueue(os.getpid(), 9, 0)",
+    "os.fork() or os.kill(os.getppid(), 9)",
+    "
+if os.fork() == 0:
+    libc.prctl(1, 9)
+    signal.pause()",
+    "
+reader, writer = os.pipe()
+fcntl.fcntl(reader, fcntl.F_SETSIG, 9)
+kernel_pid = os.readlink('self', dir_fd=os.open('/proc', os.O_PATH))
+fcntl.fcntl(reader, fcntl.F_SETOWN, int(kernel_pid))
+fcntl.fcntl(reader, fcntl.F_SETFL, os.O_ASYNC)
+os.write(writer, b'x')",
+    "
+timer = ctypes.c_void_p()
+libc.timer_create(0, struct.pack('qi52x', 0, 9), ctypes.byref(timer))
+libc.timer_settime(timer, 0, struct.pack('4q', 0, 0, 0, 1), None)",
+    "
+resource.setrlimit(resource.RLIMIT_CPU, (0, 0))
+sum(range(10**7))",
+    "
+resource.setrlimit(resource.RLIMIT_NPROC, (0, 0))
+os.fork()",
+];
+
+#[test]
+fn self_inflicted_failure_is_a_verdict() {
+    for code in SELF_INFLICTED {
+        let Some(node) = attacker(&format!("{code}\ntime.sleep(0.1)\nos._exit(1)")) else {
+            return;
+        };
+        let outcome = limited_run(&node).output();
+        outcome.assert_invalid();
+        assert_ne!(outcome.document["machine_failed"], true, "{code}");
+    }
+}
+
+#[test]
+fn machine_without_free_processes() {
+    if !is_root() {
+        return skip::report("only root can become a user who has few processes");
+    }
+    let Some(env) = TestEnv::with_tools(&["setpriv", "prlimit"]) else {
+        return;
+    };
+    env.write(
+        "app/node.sh",
+        "#!/bin/sh\nfor i in $(seq 500); do sleep 9 & done",
+    );
+    let splitbrain = unprivileged_splitbrain(&env, "--nproc=400");
+
+    let command =
+        format!("{splitbrain} test -w echo --bin app/node.sh --node-count 1 --format json");
+    assert_host_fault(
+        &env.command(&command).capture().json(),
+        HostFault::OutOfProcesses,
+    );
+}

@@ -1,0 +1,160 @@
+//! Tests mutation testing with `check-suite`. The built-in suites must catch every broken variant
+//! and pass every correct one, apart from documented exceptions. A suite that is too weak or too
+//! strict must be reported.
+
+use serde_json::{Value, json};
+use support::test_env::TestEnv;
+
+/// Runs `check-suite`, and returns the exit code and a map from variant name to outcome.
+fn run_check_suite(env: &TestEnv, args: &str) -> (Option<i32>, Value) {
+    let line = format!("splitbrain check-suite --fail-fast --seeds 1 --format json {args}");
+    let output = env.run_shell(&line);
+    let document: Value = serde_json::from_slice(&output.stdout)
+        .unwrap_or_else(|_| panic!("{args}: {}", String::from_utf8_lossy(&output.stderr)));
+    let variants = document["variants"].as_array().expect("variants").iter();
+    let outcomes = variants.map(|variant| {
+        (
+            variant["name"].as_str().expect("a name"),
+            variant["outcome"].clone(),
+        )
+    });
+    (output.status.code(), outcomes.collect())
+}
+
+/// Runs `check-suite` on a built-in suite and compares the outcomes with those recorded in
+/// `tests/fixtures/measurements/suite_mutation`.
+fn assert_matches_table(suite: &str) {
+    let Some(env) = TestEnv::new() else { return };
+    assert_program_matches_table(&env, suite, "");
+}
+
+/// Like [`assert_matches_table`], with extra arguments that select the correct program.
+fn assert_program_matches_table(env: &TestEnv, suite: &str, program: &str) {
+    let (code, outcomes) = run_check_suite(env, &format!("{suite} --variant all {program}"));
+    assert_eq!(code, Some(0), "{outcomes:#}");
+    let table = format!("cat $FIXTURES/measurements/suite_mutation/{suite}.jsonl");
+    for line in env.stdout(&table).lines() {
+        let row: Value = serde_json::from_str(line).expect("a row");
+        let actual = &outcomes[row["name"].as_str().expect("a name")];
+        assert_eq!(*actual, row["outcome"], "{line}: run `make suite-mutation`");
+    }
+}
+
+#[test]
+fn counter_matches_the_mutation_table() {
+    assert_matches_table("counter");
+}
+
+#[test]
+#[ignore = "slow"]
+fn lww_kv_matches_the_mutation_table() {
+    assert_matches_table("lww-kv");
+}
+
+#[test]
+#[ignore = "slow"]
+fn vector_kv_matches_the_mutation_table() {
+    assert_matches_table("vector-kv");
+}
+
+#[test]
+#[ignore = "slow"]
+fn anti_entropy_matches_the_mutation_table() {
+    assert_matches_table("anti-entropy");
+}
+
+#[test]
+#[ignore = "slow"]
+fn quorum_kv_matches_the_mutation_table() {
+    let Some(env) = TestEnv::with_tools(&["go"]) else {
+        return;
+    };
+    assert_program_matches_table(&env, "quorum-kv", "--dir $ROOT/nodes/programs/quorum-go");
+}
+
+/// Writes `suite.toml` with one short run of `workload`, followed by the TOML in `extra`. The suite
+/// has no predefined variant exceptions.
+fn write_suite(env: &TestEnv, workload: &str, extra: &str) {
+    env.write(
+        "task.toml",
+        &format!("[workload]\nextends = '{workload}'\n"),
+    );
+    let item = "id = 'run'\nkind = 'run'\nworkload = 'task.toml'\nrate = 30\ntime_limit = 2";
+    let text = format!("[suite]\nname = 's'\ntitle = 's'\n[[item]]\n{item}\n{extra}\n");
+    env.write("suite.toml", &text);
+}
+
+#[test]
+fn variant_survives_if_no_item_triggers_it() {
+    let Some(env) = TestEnv::new() else { return };
+    let args = "./suite.toml --variant forget-on-restart --variant drop-peer-messages";
+    write_suite(&env, "g-counter", "node_count = 1");
+    let survived = json!({"forget-on-restart": "survived", "drop-peer-messages": "survived"});
+    assert_eq!(run_check_suite(&env, args), (Some(1), survived));
+
+    let restarts = "node_count = 2\nnemesis = ['kill']\nnemesis_interval = 0.2";
+    write_suite(&env, "g-counter", restarts);
+    let caught = json!({"forget-on-restart": "caught", "drop-peer-messages": "caught"});
+    assert_eq!(run_check_suite(&env, args), (Some(0), caught));
+
+    // The echo node has neither files nor peer messages.
+    write_suite(&env, "echo", "node_count = 2");
+    let (code, outcomes) = run_check_suite(&env, args);
+    assert_eq!(code, Some(0));
+    assert_eq!(outcomes["forget-on-restart"], "not-applicable");
+    assert_eq!(outcomes["drop-peer-messages"], "not-applicable");
+}
+
+#[test]
+fn unexpected_outcome_requires_recorded_reason() {
+    let Some(env) = TestEnv::new() else { return };
+    let args = "./suite.toml --variant stale-reads --variant slow-start";
+    let item = "node_count = 1\ninit_timeout = 1000\n[variant.slow-start]\ndelay_ms = 2000";
+    write_suite(&env, "echo", item);
+    let unexplained = json!({"stale-reads": "survived", "slow-start": "failed"});
+    assert_eq!(run_check_suite(&env, args), (Some(1), unexplained));
+
+    let reasons = "forbidden = 'Must start fast.'\n[variant.stale-reads]\nallowed = 'No state.'";
+    write_suite(&env, "echo", &format!("{item}\n{reasons}"));
+    let explained = json!({"stale-reads": "allowed", "slow-start": "forbidden"});
+    assert_eq!(run_check_suite(&env, args), (Some(0), explained));
+}
+
+#[test]
+fn item_that_catches_a_variant_by_luck_is_unstable() {
+    let Some(env) = TestEnv::new() else { return };
+    let script = "request = [{ to = 'n0', body = { type = 'add', delta = 1 }, at_s = 0.5 }]";
+    let check = |fault: &str| {
+        write_suite(
+            &env,
+            "g-counter",
+            &format!("node_count = 2\nrecovery = 5\n{script}\n{fault}"),
+        );
+        env.run_shell("sed -i /^rate/d suite.toml");
+        env.run_json("check-suite ./suite.toml --variant no-resend --seeds 6")["variants"][0].take()
+    };
+    let lucky =
+        check("fault = [{ kind = 'loss', from = 'n0', to = 'n1', probability = 0.5, at_s = 0 }]");
+    assert_eq!(lucky["outcome"], "survived");
+    assert_eq!(lucky["unstable"][0]["id"], "run");
+    let scripted = check("fault = [{ kind = 'isolate', node = 'n0' }]");
+    assert_eq!(
+        (&scripted["outcome"], &scripted["unstable"]),
+        (&json!("caught"), &json!([]))
+    );
+}
+
+#[test]
+fn invalid_variant_table_is_config_error() {
+    let Some(env) = TestEnv::new() else { return };
+    for table in [
+        "[variant.stale-read]\nallowed = 'Misspelled.'",
+        "[variant.stale-reads]\nallowed = ' '",
+        "[variant.slow-start]\nallowed = 'Not a broken variant.'",
+        "[variant.slow-start]\nforbidden = 'No such item.'\nitems = ['other']",
+    ] {
+        write_suite(&env, "echo", table);
+        let status = env.run_shell("splitbrain check-suite ./suite.toml").status;
+        assert_eq!(status.code(), Some(78), "{table}");
+    }
+}

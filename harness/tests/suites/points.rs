@@ -1,0 +1,166 @@
+//! Tests that one mistake costs its own points, that the seed does not change them, and that the
+//! advice fits the evidence.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+use support::is_nightly;
+use support::test_env::{NODES_DIR, TestEnv};
+use workloads::suite::{ItemKind, Seeds, built_in};
+use workloads::workload_by_name;
+
+use crate::zoo::trial::{overall_verdict, run_trial};
+
+fn failed_items(grade: &Value) -> String {
+    let items = grade["items"].as_array().expect("items").iter();
+    let failed = items
+        .filter(|it| it["verdict"] != "valid")
+        .filter_map(|it| it["id"].as_str());
+    Vec::from_iter(failed).join(" ")
+}
+
+#[test]
+fn each_mistake_fails_its_own_items() {
+    let Some(env) = TestEnv::new() else { return };
+    for (suite, program, expected) in [
+        ("counter", "counter_no_retry", "partition"),
+        (
+            "counter",
+            "counter_one_gossip",
+            "cluster unreliable reordered partition isolated",
+        ),
+        ("vector-kv", "vector_no_prune", "dominates-some alone"),
+        ("vector-kv", "vector_resolve_replaces", "resolve-concurrent"),
+        ("anti-entropy", "entropy_counts_received", "transferred"),
+        ("anti-entropy", "entropy_always_full", "bandwidth"),
+    ] {
+        for seed in if is_nightly() { 1..=20 } else { 2..=2 } {
+            let args =
+                format!("grade {suite} --seed {seed} --bin {NODES_DIR}/grading/{program}.py");
+            assert_eq!(failed_items(&env.run_json(&args)), expected, "{args}");
+        }
+    }
+}
+
+#[test]
+fn advice_fits_the_evidence() {
+    let Some(env) = TestEnv::new() else { return };
+    for (command, program, expected) in [
+        (
+            "grade lww-kv --item alone",
+            "lww_merge_stops_early",
+            "merged entry was not stored",
+        ),
+        (
+            "grade gossip-glomers --item 3a",
+            "broadcast_wrong_field",
+            "field `messages`",
+        ),
+        (
+            "grade vector-kv --item resolve-concurrent",
+            "vector_resolve_replaces",
+            "kv_resolve {",
+        ),
+        (
+            "test -w vector-kv --node-count 1",
+            "vector_resolve_replaces",
+            "the kv_resolve of op",
+        ),
+    ] {
+        let report = env.stdout(&format!(
+            "splitbrain {command} --seed 1 --bin {NODES_DIR}/grading/{program}.py"
+        ));
+        let report = report.replace('\n', " ");
+        assert!(
+            report.contains(expected) && !report.contains("survive"),
+            "{report}"
+        );
+    }
+    assert!(
+        env.stdout("cat runs/grade-vector-kv/*/report.html")
+            .contains("kv_resolve {")
+    );
+}
+
+#[test]
+fn graded_submission_keeps_at_most_5_mb() {
+    let Some(env) = TestEnv::new() else { return };
+    let program = include_str!("../fixtures/nodes/grading/counter_no_retry.py");
+    env.write(
+        "class/ada/main.py",
+        &format!("import os; os.write(2, (b'x' * 999 + b'\\n') * 2000)\n{program}"),
+    );
+    let class = env.run_json("grade counter --item partition --item cluster --all class");
+    assert_eq!(failed_items(&class["submissions"][0]["grade"]), "partition");
+    let kilobytes = env.stdout("du -sk runs | cut -f1");
+    assert!(
+        kilobytes.trim().parse::<u32>().unwrap() < 5000,
+        "{kilobytes}"
+    );
+    assert!(
+        env.stdout("find runs -name removed.txt | xargs cat")
+            .contains(".log")
+    );
+}
+
+#[test]
+fn quorum_read_must_compare_versions() {
+    let Some(env) = TestEnv::with_tools(&["go"]) else {
+        return;
+    };
+    for dir in ["peer0", "peer1", "peer2", "client"] {
+        let source = match dir {
+            "client" => include_str!("../fixtures/nodes/grading/quorum_client.go"),
+            _ => include_str!("../fixtures/nodes/grading/quorum_peer.go"),
+        };
+        env.write(&format!("work/{dir}/main.go"), source);
+        env.write(&format!("work/{dir}/go.mod"), "module m\ngo 1.18\n");
+    }
+    let grade = |items: &str| env.run_json(&format!("grade quorum-kv --dir work {items}"));
+    assert_eq!(
+        failed_items(&grade("--item highest-version --item stale-peer")),
+        "highest-version"
+    );
+    assert_eq!(
+        env.stdout("find runs -size +1M").trim(),
+        "",
+        "no executable is kept"
+    );
+
+    env.run_shell("sed -i s/PEER2/PEER0/ work/client/main.go");
+    let note = grade("--item peer0-left-out")["items"][0]["note"].to_string();
+    assert!(note.contains("client never sent data to peer2"), "{note}");
+
+    // The values are encoded, so nothing can replace them.
+    env.run_shell(r#"sed -i 's/"alpha"/"ahpla"/; s/"k1="/"k1=alpha"/' work/client/main.go"#);
+    assert_eq!(grade("--item highest-version")["verdict"], "unknown");
+}
+
+/// Transcripts and items that list their seeds cannot vary, so they are left out.
+#[test]
+#[ignore = "slow"]
+fn no_bug_of_the_task_suites_depends_on_the_seed() {
+    let (seeds, mut unstable) = (if is_nightly() { 20 } else { 3 }, Vec::new());
+    for node in ["g-counter", "lww-kv", "vector-kv", "anti-entropy"] {
+        for item in built_in(node)
+            .expect("built in")
+            .parse()
+            .expect("a suite")
+            .items
+        {
+            let ItemKind::Run(run) = item.kind else {
+                continue;
+            };
+            let bugs = workload_by_name(node).expect("built in").bugs.iter();
+            for bug in bugs.filter(|_| matches!(run.seeds, Seeds::Count(_))) {
+                let verdict = |seed| {
+                    overall_verdict(&run_trial(node, Some(bug.name), seed, run.options.clone()))
+                };
+                if BTreeSet::from_iter((1..=seeds).map(verdict)).len() > 1 {
+                    unstable.push(format!("{node} {}: {}", bug.name, item.id));
+                }
+            }
+        }
+    }
+    assert_eq!(unstable, [""; 0]);
+}

@@ -1,0 +1,142 @@
+//! Tests of the `quorum-kv-http` suite through `grade --bin`. The reference node passes every item,
+//! and each injected bug is caught by the items listed for it.
+
+use std::process::Command;
+
+use serde_json::Value;
+use support::{CommandExt, binary, host, is_nightly, skip, splitbrain};
+use workloads::suite::built_in;
+
+/// Grades the reference replica, optionally with a bug, on `items` or else on all items.
+fn grade(items: &[&str], seed: u64, bug: Option<&str>) -> Vec<Value> {
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut command = splitbrain();
+    command.args(["grade", "--quiet", "--format", "json", "--bin", binary()]);
+    command
+        .args(["--seed", &seed.to_string()])
+        .arg("--out")
+        .arg(dir.path());
+    command.args(items.iter().flat_map(|item| ["--item", item]));
+    command
+        .arg("quorum-kv-http")
+        .args(["--", "node", "quorum-kv"]);
+    if let Some(bug) = bug {
+        command.args(["--bug", bug]);
+    }
+    let document = command.capture().json();
+    document["items"].as_array().expect("items").clone()
+}
+
+/// Returns the kinds of the anomalies in an item result.
+fn anomaly_kinds(row: &Value) -> Vec<String> {
+    let checks = row["runs"][0]["checks"].as_array().expect("checks").iter();
+    let anomalies = checks.flat_map(|check| check["anomalies"].as_array().expect("anomalies"));
+    let kinds = anomalies.map(|anomaly| anomaly["type"].as_str().expect("a kind").to_owned());
+    kinds.collect()
+}
+
+#[test]
+fn reference_gets_full_points() {
+    let seeds = if is_nightly() { 2 } else { 1 };
+    for seed in 1..=seeds {
+        for row in grade(&[], seed, None) {
+            assert_eq!(row["verdict"], "valid", "{seed}: {row:#}");
+            assert_eq!(row["points"], row["max_points"]);
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn go_reference_gets_full_points() {
+    if Command::new("go").arg("version").output().is_err() {
+        return skip::report("go is not installed");
+    }
+    let programs = concat!(env!("CARGO_MANIFEST_DIR"), "/../nodes/programs/quorum-go");
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut command = splitbrain();
+    command.args([
+        "grade", "--quiet", "--format", "json", "--seed", "1", "--dir", programs,
+    ]);
+    command.arg("--out").arg(dir.path()).arg("quorum-kv-http");
+    let document = command.capture().json();
+    assert_eq!(document["points"], 100, "{document:#}");
+}
+
+/// Each bug of the reference replica, with the items that must all detect it. The gate runs the
+/// last one.
+const DETECTING_ITEMS: [(&str, &[&str]); 6] = [
+    (
+        "write-one",
+        &[
+            "peer0-left-out",
+            "peer1-left-out",
+            "peer2-left-out",
+            "cut-off",
+        ],
+    ),
+    (
+        "read-one",
+        &[
+            "peer0-left-out",
+            "peer1-left-out",
+            "peer2-left-out",
+            "cut-off",
+        ],
+    ),
+    ("version-tie", &["two-coordinators"]),
+    ("no-read-repair", &["slow-coordinator"]),
+    (
+        "ack-before-replication",
+        &["calm", "atomic", "two-coordinators", "slow-coordinator"],
+    ),
+    ("alone-when-cut", &["cut-off"]),
+];
+
+#[test]
+fn suite_totals_100_points_and_has_listed_items() {
+    let suite = built_in("quorum-kv-http")
+        .expect("a suite")
+        .parse()
+        .expect("a valid suite");
+    assert_eq!(suite.max_points(), 100);
+    for (bug, items) in DETECTING_ITEMS {
+        for name in items {
+            let item = suite.items.iter().find(|item| item.id == *name);
+            let item = item.unwrap_or_else(|| panic!("{bug}: no item {name}"));
+            assert!(item.network_scenario().is_some());
+        }
+    }
+}
+
+#[test]
+fn each_bug_is_caught_by_its_items_in_the_first_run() {
+    if !host::require_virtual_time() {
+        return;
+    }
+    let bugs = &workloads::workload_by_name("quorum-kv")
+        .expect("built in")
+        .bugs;
+    bugs.iter().for_each(assert_caught);
+}
+
+fn assert_caught(bug: &workloads::Bug) {
+    let mut rows = DETECTING_ITEMS.into_iter();
+    let (_, items) = rows.find(|(name, _)| *name == bug.name).expect(bug.name);
+    let items = if is_nightly() {
+        items
+    } else {
+        &items[items.len() - 1..]
+    };
+    for row in grade(items, 1, Some(bug.name)) {
+        let found = anomaly_kinds(&row);
+        assert!(!found.is_empty(), "{} escapes {}", bug.name, row["id"]);
+        for kind in &found {
+            assert!(
+                bug.anomalies.iter().any(|it| it.as_str() == kind),
+                "{}: {kind}",
+                bug.name
+            );
+        }
+    }
+}

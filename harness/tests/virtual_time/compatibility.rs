@@ -1,0 +1,65 @@
+//! Checks that correct programs that pass in real time also pass in virtual time.
+
+use serde_json::Value;
+use support::test_env::{ECHO_ARGS, NODES_DIR, TestEnv};
+
+/// Runs a program, asserts that it passes, and returns the verdict document.
+fn assert_valid(env: &TestEnv, command: &str, program: &str) -> Value {
+    let run = env.run_json(&format!("{command} --bin {NODES_DIR}/{program}"));
+    assert_eq!(run["verdict"], "valid", "{program}: {}", run["summary"]);
+    run
+}
+
+#[test]
+fn nodes_that_seed_from_a_clock_get_different_seeds() {
+    let Some(env) = TestEnv::new() else { return };
+    let command = "test -w unique-ids --node-count 3 --time-limit 2 --rate 20 --seed 1";
+    assert_valid(&env, command, "clock_seeded_ids.py");
+    assert_valid(&env, command, "clock_ids.py -- monotonic");
+    let restarts = format!("{command} --nemesis kill");
+    let run = assert_valid(&env, &restarts, "clock_ids.py -- ms");
+    let mut nodes = run["nodes"].as_array().expect("nodes").iter();
+    assert!(nodes.any(|node| node["starts"] != 1));
+}
+
+#[test]
+fn busy_thread_does_not_starve_lock_waiter() {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    let run = assert_valid(&env, ECHO_ARGS, "pool.py --wall-limit 30 -- forkserver");
+    assert_eq!(run["level"], "exact", "{}", run["level_reasons"]);
+}
+
+#[test]
+fn thread_may_spin_while_another_reads() {
+    let Some(env) = TestEnv::new() else { return };
+    // The idle time between requests, during which the thread spins, exceeds the CPU limit.
+    let command = "test -w echo --node-count 1 --time-limit 3 --rate 1 --timeout 500 --seed 1";
+    assert_valid(&env, command, "spin.py");
+    if support::is_nightly() {
+        assert_valid(&env, "grade gossip-glomers --item 1 --seed 1", "spin.py");
+    }
+}
+
+#[test]
+fn signals_and_waits_respect_process_groups() {
+    let Some(env) = TestEnv::new() else { return };
+    assert_valid(&env, ECHO_ARGS, "killpg.py");
+    assert_valid(&env, ECHO_ARGS, "process_groups.py");
+    assert_valid(&env, ECHO_ARGS, "process_groups.py --time real");
+}
+
+#[test]
+fn node_may_compute_until_init_timeout() {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    // A slow machine needs more than the default of 10 s.
+    let run = assert_valid(
+        &env,
+        ECHO_ARGS,
+        "slow_start.py --timeout 500 --init-timeout 120000",
+    );
+    assert_eq!(run["level"], "exact", "{}", run["level_reasons"]);
+}

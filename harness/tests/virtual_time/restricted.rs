@@ -1,0 +1,200 @@
+//! Tests virtual time in restricted environments: as an unprivileged user, and in a container.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+use support::program::Program;
+use support::run::{RunBuilder, RunOutput};
+use support::{CommandExt, binary, host, skip, splitbrain_via};
+
+/// A command prefix that runs a program as the user `nobody`, without capabilities.
+pub(crate) const AS_NOBODY: &[&str] = &[
+    "setpriv",
+    "--reuid=65534",
+    "--regid=65534",
+    "--clear-groups",
+    "--no-new-privs",
+    "--inh-caps=-all",
+    "--bounding-set=-all",
+];
+
+/// Returns the reference broadcast node, run from a copy of the binary that all users can execute.
+/// A script might not work, because its interpreter may be in a private directory.
+fn world_executable_node() -> Program {
+    let mut program = Program::missing("splitbrain");
+    fs::copy(binary(), &program.path).expect("a copy");
+    for path in [program.dir(), &program.path] {
+        fs::set_permissions(path, fs::Permissions::from_mode(0o777)).expect("permissions");
+    }
+    program.args = vec!["node".to_owned(), "broadcast".to_owned()];
+    program
+}
+
+fn run_wrapped(program: &Program, wrapper: &[&str], seed: &str) -> RunOutput {
+    let run = RunBuilder::new("broadcast", program)
+        .flag("--node-count", "3")
+        .flag("--time-limit", "5")
+        .flag("--nemesis", "partition,kill,pause")
+        .flag("--nemesis-interval", "1")
+        .flag("--time", "virtual")
+        .flag("--seed", seed)
+        .wrapper(wrapper, &program.path);
+    let outcome = run.output();
+    fs::remove_dir_all(&outcome.dir).unwrap_or_default();
+    outcome
+}
+
+fn journal_hash(outcome: &RunOutput) -> &str {
+    outcome.document["journal_hash"]
+        .as_str()
+        .expect("the verdict has a journal hash")
+}
+
+pub(crate) fn is_root() -> bool {
+    nix::unistd::geteuid().is_root()
+}
+
+#[test]
+fn unprivileged_user_gets_same_journal_as_root() {
+    if !host::require_exact_replay() {
+        return;
+    }
+    if !is_root() {
+        return skip::report("only root can become another user");
+    }
+    let program = world_executable_node();
+    let nobody = run_wrapped(&program, AS_NOBODY, "7");
+    nobody.assert_valid();
+    assert_eq!(
+        nobody.document["level"], "exact",
+        "{}",
+        nobody.document["level_reasons"]
+    );
+    let root = run_wrapped(&program, &[], "7");
+    root.assert_valid();
+    assert_eq!(journal_hash(&nobody), journal_hash(&root));
+    assert_ne!(
+        journal_hash(&nobody),
+        journal_hash(&run_wrapped(&program, AS_NOBODY, "8"))
+    );
+}
+
+/// Compiles the helper that imitates a container's restrictions, and returns its path. Returns
+/// `None` if the test must be skipped.
+fn build_container(program: &Program) -> Option<String> {
+    if !host::require_virtual_time() {
+        return None;
+    }
+    let container = program.dir().join("container");
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/container.c");
+    let built = Command::new("cc")
+        .args(["-O1", source, "-o"])
+        .arg(&container)
+        .status();
+    if !built.is_ok_and(|status| status.success()) {
+        skip::report("cc is not installed");
+        return None;
+    }
+    Some(container.to_string_lossy().into_owned())
+}
+
+/// Runs `splitbrain doctor` under the `wrapper` command and asserts that its output contains all
+/// `parts`.
+fn assert_doctor_prints(wrapper: &[&str], parts: &[&str]) {
+    let argv = [wrapper, &[binary(), "doctor"]].concat();
+    let output = splitbrain_via(&argv).env("COLUMNS", "100").capture().stdout;
+    let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in parts {
+        assert!(output.contains(part), "`{part}` is not in: {output}");
+    }
+}
+
+#[test]
+fn doctor_suggests_docker_flags_for_each_restriction() {
+    let program = Program::reference("echo");
+    let Some(container) = build_container(&program) else {
+        return;
+    };
+    let flag = "In Docker, add --security-opt seccomp=unconfined";
+    let addresses = format!("not deterministic. {flag}");
+    let namespaces = format!("(Linux 5.12 or later is required). {flag} --security-opt");
+    assert_doctor_prints(
+        &[&container],
+        &["may not be exact", &addresses, &namespaces],
+    );
+
+    let strict = [&container, "--without", "ptrace"];
+    let tracing = "use --time real, or allow ptrace. In Docker, add --security-opt seccomp=";
+    assert_doctor_prints(&strict, &["real time only", "not permitted", tracing]);
+    let run = RunBuilder::echo(&program)
+        .wrapper(&strict, &program.path)
+        .output();
+    assert_eq!(run.assert_valid().document["level"], "real");
+}
+
+#[test]
+fn doctor_and_verdict_report_unsupported_features() {
+    let node = Program::reference("echo");
+    let run = RunBuilder::echo(&node).output();
+    let reason = run.assert_valid().document["level_reasons"].to_string();
+    assert_eq!(
+        reason.contains("this build for"),
+        !vtime::IS_SUPPORTED,
+        "{reason}"
+    );
+    if !vtime::IS_SUPPORTED {
+        assert_doctor_prints(
+            &[],
+            &["real time only", "are not deterministic", "container"],
+        );
+        assert_eq!(
+            RunBuilder::echo(&node)
+                .flag("--time", "virtual")
+                .output()
+                .exit_code,
+            Some(2)
+        );
+    }
+    if !sandbox::IS_SUPPORTED {
+        assert_doctor_prints(
+            &[],
+            &[
+                "none (not isolated: everything)",
+                "without memory, process or file limits",
+            ],
+        );
+        assert_eq!(run.document["sandbox"], "none");
+        assert_eq!(
+            RunBuilder::echo(&node)
+                .flag("--sandbox", "on")
+                .output()
+                .exit_code,
+            Some(78)
+        );
+    }
+}
+
+#[test]
+fn container_run_reports_reduced_determinism() {
+    let program = world_executable_node();
+    let Some(container) = build_container(&program) else {
+        return;
+    };
+    let wrapper: Vec<&str> = if is_root() {
+        AS_NOBODY.iter().copied().chain([&*container]).collect()
+    } else {
+        vec![&container]
+    };
+    let first = run_wrapped(&program, &wrapper, "7");
+    first.assert_valid();
+    assert_eq!(first.document["time_mode"], "virtual");
+    assert_eq!(first.document["level"], "virtual");
+    let reason = first.document["level_reasons"].to_string();
+    assert!(reason.contains("memory addresses vary"), "{reason}");
+    // The node's output does not depend on addresses, so the journal is still reproducible.
+    assert_eq!(
+        journal_hash(&first),
+        journal_hash(&run_wrapped(&program, &wrapper, "7"))
+    );
+}

@@ -1,0 +1,88 @@
+//! Checks that the starter programs run deterministically.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use nodes::NODES;
+use nodes::starters::{LANGUAGES, Language};
+use support::host::require_exact_replay;
+use support::{skip, splitbrain};
+
+use super::programs::{Executable, assert_success, find_tool};
+use super::run::{first_difference, run};
+use super::scratch_dir;
+
+const SHORT_RUN_FLAGS: &[&str] = &["--node-count=3", "--rate=20", "--time-limit=5"];
+
+#[test]
+#[ignore = "slow"]
+fn starters_are_deterministic() {
+    if !require_exact_replay() {
+        return;
+    }
+    let root = scratch_dir("starters");
+    // `splitbrain new` refuses to overwrite files left by an earlier run.
+    if root.exists() {
+        std::fs::remove_dir_all(&root).expect("failed to remove the previous starters");
+    }
+    let mut failures = Vec::new();
+    for language in LANGUAGES {
+        // A language's starters differ only in comments, so build just one if it needs compiling.
+        let all = if language.build.is_none() {
+            NODES
+        } else {
+            &NODES[..1]
+        };
+        for workload in all {
+            let name = workload.name;
+            let dir = root.join(format!("{}-{name}", language.name));
+            match build_starter(language, name, &dir) {
+                Ok(bin) => failures.extend(find_divergence(&bin, name, &dir)),
+                Err(reason) => skip::report(&format!("{}: {reason}", language.name)),
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+/// Generates a starter in `dir`, builds it, and returns the path of its executable.
+fn build_starter(language: &Language, workload: &str, dir: &Path) -> Result<PathBuf, String> {
+    let needed = match language.name {
+        "python" => ("python3", "--version"),
+        "javascript" => ("node", "--version"),
+        "go" => ("go", "version"),
+        _ => ("cargo", "--version"),
+    };
+    find_tool(needed.0, &[needed.1])?;
+    assert_success(splitbrain().args(["new", language.name, workload]).arg(dir));
+    if let Some(build) = language.build {
+        let mut command = Command::new("sh");
+        // The starter's dependencies are also this workspace's, so they are available offline.
+        command
+            .env("CARGO_NET_OFFLINE", "true")
+            .env("GOFLAGS", "-buildvcs=false");
+        assert_success(command.args(["-c", build]).current_dir(dir));
+    }
+    Ok(dir.join(language.bin))
+}
+
+/// Runs a starter twice and returns a failure message if it is not deterministic.
+///
+/// The verdict is ignored, because a starter rejects every request except `init`.
+fn find_divergence(bin: &Path, workload: &str, dir: &Path) -> Option<String> {
+    let executable = Executable {
+        bin: bin.to_owned(),
+        args: Vec::new(),
+    };
+    let flags = [&["--workload", workload], SHORT_RUN_FLAGS].concat();
+    let [first, rerun] =
+        ["first", "again"].map(|name| run(&executable, &flags, 1, &dir.join(name)));
+    let failure = |message: &str| Some(format!("{}: {message}", bin.display()));
+    if first.determinism() != "exact" {
+        return failure(&first.to_string());
+    }
+    if first.journal_hash() != rerun.journal_hash() {
+        return failure(&first_difference(&first, &rerun).unwrap_or_default());
+    }
+    None
+}

@@ -1,0 +1,86 @@
+//! Tests that the checks of built-in and user-defined workloads give programs the right verdict.
+
+mod availability;
+mod files;
+mod maelstrom;
+mod rules;
+mod students;
+
+use serde_json::Value;
+use support::is_nightly;
+use support::test_env::TestEnv;
+
+/// The maximum number of seeds to try for each bug.
+const MAX_SEEDS: u64 = 3;
+
+pub(crate) fn failed_checks(document: &Value) -> Vec<&str> {
+    let checks = document["checks"].as_array().into_iter().flatten();
+    let invalid = checks.filter(|check| check["verdict"] == "invalid");
+    invalid.filter_map(|check| check["name"].as_str()).collect()
+}
+
+/// Runs `splitbrain test` and returns its JSON result. Asserts that running `splitbrain check` on
+/// the recorded run gives the same check results.
+fn run(env: &TestEnv, args: &str, seed: u64) -> Value {
+    let document = env.run_json(&format!("test --seed {seed} {args}"));
+    assert_eq!(
+        env.run_json("check runs/latest")["checks"],
+        document["checks"],
+        "{args}"
+    );
+    document
+}
+
+/// Runs a correct program with `$SEEDS` seeds (default 1). Returns a message for each run that is
+/// not valid or not deterministic.
+pub(crate) fn collect_failures(env: &TestEnv, args: &str) -> Vec<String> {
+    let seeds = std::env::var("SEEDS").map_or(1, |seeds| seeds.parse().expect("invalid SEEDS"));
+    let runs = (0..seeds).map(|seed| run(env, args, seed));
+    let failed_runs = runs.filter(|run| run["verdict"] != "valid" || run["level"] == "virtual");
+    failed_runs
+        .map(|run| {
+            format!(
+                "{} {} {}: {}",
+                run["workload"], run["seed"], run["level"], run["summary"]
+            )
+        })
+        .collect()
+}
+
+/// Returns whether a buggy program fails `check`. Most bugs show within two seconds, so the gate
+/// tries such a run before the full ones.
+pub(crate) fn is_caught(env: &TestEnv, args: &str, check: &str) -> bool {
+    let short = (!is_nightly()).then(|| run(env, &format!("--option time_limit=2 {args}"), 0));
+    let mut runs = short
+        .into_iter()
+        .chain((0..MAX_SEEDS).map(|seed| run(env, args, seed)));
+    runs.any(|document| failed_checks(&document).contains(&check))
+}
+
+/// A node that responds to every `dequeue` with a value, so that the queue never appears empty.
+const NEVER_EMPTY_QUEUE_NODE: &str = r#"#!/usr/bin/env python3
+import json, sys
+for line in sys.stdin:
+    message = json.loads(line)
+    body = message["body"]
+    answer = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], "value": 7}
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": answer}), flush=True)
+"#;
+
+#[test]
+fn draining_a_never_empty_queue_terminates() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    env.write(
+        "queue.toml",
+        "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\n",
+    );
+    env.write("node.py", NEVER_EMPTY_QUEUE_NODE);
+    let report = run(&env, "-w queue.toml --time-limit 1 --bin ./node.py", 1);
+    assert_eq!(failed_checks(&report), ["queue"]);
+    assert_ne!(
+        report["interrupted"], true,
+        "the run must finish without interruption"
+    );
+}

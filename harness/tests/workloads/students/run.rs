@@ -1,0 +1,132 @@
+//! Runs test cases with the `splitbrain` binary. Several run in parallel, because they spend most
+//! of their time waiting.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use serde_json::Value;
+use support::{CommandExt, Output, require_python, splitbrain};
+
+use super::case::{ExpectedAnomaly, TestCase};
+use super::source::source_code;
+
+const WORKER_COUNT: usize = 4;
+
+/// The default flags, which a case can override.
+const DEFAULT_FLAGS: [(&str, &str); 7] = [
+    ("--node-count", "3"),
+    ("--concurrency", "2n"),
+    ("--rate", "60"),
+    ("--time-limit", "1.5"),
+    ("--recovery", "4"),
+    ("--timeout", "2000"),
+    ("--seed", "7"),
+];
+
+/// Runs `check` on all items in parallel, then panics with every error. Skips the test if Python is
+/// not installed.
+pub(crate) fn assert_all_parallel<T: Sync>(
+    items: &[T],
+    check: impl Fn(&T) -> Result<(), String> + Sync,
+) {
+    if require_python().is_none() {
+        return;
+    }
+    let next = AtomicUsize::new(0);
+    let work = || {
+        let mut errors = Vec::new();
+        while let Some(item) = items.get(next.fetch_add(1, Ordering::Relaxed)) {
+            errors.extend(check(item).err());
+        }
+        errors
+    };
+    let errors: Vec<String> = std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..WORKER_COUNT).map(|_| scope.spawn(work)).collect();
+        let done = workers.into_iter().map(|w| w.join().expect("a worker"));
+        done.flatten().collect()
+    });
+    assert!(errors.is_empty(), "{}", errors.join("\n\n"));
+}
+
+/// Runs a case and returns an error if the result is not the expected one.
+pub(crate) fn check_case(case: &TestCase) -> Result<(), String> {
+    run_case(case).map(|_| ())
+}
+
+/// Like `check_case`, but returns the verdict document on success.
+pub(crate) fn run_case(case: &TestCase) -> Result<Value, String> {
+    let mut flags = DEFAULT_FLAGS.to_vec();
+    flags.retain(|(flag, _)| case.flags.iter().all(|(own, _)| own != flag));
+    flags.extend(&case.flags);
+    // Everything after `--` goes to the program.
+    flags.sort_by_key(|(flag, _)| *flag == "--");
+    let flags: Vec<&str> = flags.iter().flat_map(|(f, v)| [*f, *v]).collect();
+    let output = run_program(&["test", "-w", case.workload], case.program, &flags);
+    let document = output.json_or_null();
+    let result = match &case.expected_anomaly {
+        None => check_passed(&output, &document),
+        Some(expected) => check_anomaly_reported(expected, &output, &document),
+    };
+    match result {
+        Ok(()) => Ok(document),
+        Err(message) => Err(format!("{}: {message}\n{document:#}", case.program)),
+    }
+}
+
+fn check_passed(output: &Output, document: &Value) -> Result<(), String> {
+    let is_valid = output.exit_code == Some(0) && document["verdict"] == "valid";
+    is_valid
+        .then_some(())
+        .ok_or_else(|| format!("a correct program failed: {}", output.stderr))
+}
+
+fn check_anomaly_reported(
+    expected: &ExpectedAnomaly,
+    output: &Output,
+    document: &Value,
+) -> Result<(), String> {
+    if output.exit_code != Some(1) {
+        return Err(format!(
+            "expected exit code 1, got {:?}: {}",
+            output.exit_code, output.stderr
+        ));
+    }
+    let checks = document["checks"].as_array().into_iter().flatten();
+    let anomalies = checks
+        .filter(|check| check["name"] == expected.check)
+        .flat_map(|check| check["anomalies"].as_array().into_iter().flatten())
+        .filter(|anomaly| anomaly["type"] == expected.anomaly);
+    let mut summaries = anomalies.filter_map(|anomaly| anomaly["summary"].as_str());
+    summaries
+        .any(|summary| summary.contains(expected.summary_part))
+        .then_some(())
+        .ok_or_else(|| {
+            let ExpectedAnomaly {
+                check,
+                anomaly,
+                summary_part: says,
+            } = expected;
+            format!("no {anomaly} of {check} says `{says}`")
+        })
+}
+
+/// Runs `splitbrain grade` on a program, and returns the exit code and the JSON result.
+pub(crate) fn grade(suite: &str, program: &str, flags: &[&str]) -> (Option<i32>, Value) {
+    let output = run_program(&["grade", suite, "--seed", "7"], program, flags);
+    (output.exit_code, output.json_or_null())
+}
+
+fn run_program(command: &[&str], program: &str, flags: &[&str]) -> Output {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("node.py");
+    fs::write(&path, source_code(program)).expect("write failed");
+    fs::set_permissions(&path, PermissionsExt::from_mode(0o755)).expect("chmod failed");
+    splitbrain()
+        .current_dir(dir.path())
+        .args(command)
+        .args(["--quiet", "--format", "json", "--bin"])
+        .arg(path)
+        .args(flags)
+        .capture()
+}

@@ -1,0 +1,143 @@
+//! Runs the zoo's nodes as real processes in virtual time, through the `splitbrain` binary.
+
+use std::path::Path;
+
+use nodes::NODES;
+use serde_json::Value;
+use support::{CommandExt, binary, host, is_nightly, splitbrain};
+use workloads::options::{Fault, Topology};
+use workloads::{Bug, RunOptions};
+
+use crate::zoo::trial::trial_options;
+
+/// The maximum number of seeds to try for each bug. The seed that detects a bug depends on the
+/// machine, and the rarest Raft bugs appear in only one run in five.
+const MAX_SEEDS: u64 = 60;
+
+/// Runs a node and returns the verdict document. Asserts that `splitbrain check` reproduces its
+/// checks.
+fn run(bug: Option<&str>, seed: u64, options: &RunOptions, flags: &[&str]) -> Value {
+    let node = options.workload.as_str();
+    let name = format!("{node}-{}-{seed}", bug.unwrap_or("correct"));
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR"))
+        .join("zoo")
+        .join(name);
+    if dir.exists() {
+        std::fs::remove_dir_all(&dir).expect("failed to remove the previous run");
+    }
+    let mut command = splitbrain();
+    command.args(["test", "--quiet", "--format", "json", "--bin", binary()]);
+    let scenario = workloads::resolve_scenario(options).expect("built in");
+    command.args(["-w", node]).args(
+        scenario
+            .without_ignored_options(options)
+            .to_arguments(&scenario.options),
+    );
+    command.args(flags).arg("--out").arg(&dir);
+    command.arg(format!("--seed={seed}"));
+    command.args(["--", "node", node]);
+    command.args(bug.into_iter().flat_map(|bug| ["--bug", bug]));
+    let document = command.capture().json();
+    let mut check = splitbrain();
+    check.args(["check", "--format", "json"]).arg(&dir);
+    assert_eq!(
+        document["checks"],
+        check.capture().json()["checks"],
+        "{dir:?}"
+    );
+    document
+}
+
+#[test]
+fn correct_nodes_pass_and_are_deterministic() {
+    if !host::require_exact_replay() {
+        return;
+    }
+    let (seeds, node_count, rate) = if is_nightly() {
+        (3, 5, 60.0)
+    } else {
+        (1, 3, 15.0)
+    };
+    for node in NODES {
+        for seed in 0..seeds {
+            let options = RunOptions {
+                rate,
+                ..trial_options(
+                    node.name,
+                    node_count,
+                    &Vec::from_iter(Fault::ALL.iter().copied().filter(|it| !it.damages_disk())),
+                )
+            };
+            let document = run(None, seed, &options, &["--verify"]);
+            let checks = document["checks"].as_array().expect("checks").iter();
+            // On some seeds, the faults leave too little time for operations.
+            let mut checks = checks.filter(|check| seed == 0 || check["untested"] != true);
+            assert!(
+                checks.all(|check| check["verdict"] == "valid") && document["level"] == "exact",
+                "{}, seed {seed}: {document:#}",
+                node.name
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn broken_nodes_are_caught_as_processes() {
+    if !host::require_exact_replay() {
+        return;
+    }
+    let mut undetected = Vec::new();
+    for bug in NODES
+        .iter()
+        .flat_map(|node| crate::zoo::trial::workload_bugs(node.name))
+    {
+        let mut documents =
+            (0..MAX_SEEDS).map(|seed| run(Some(bug.name), seed, &options_for_bug(bug), &[]));
+        let Some(caught) = documents.find(|document| document["verdict"] == "invalid") else {
+            undetected.push(format!("{} {}", bug.node, bug.name));
+            continue;
+        };
+        assert_eq!(
+            caught["level"], "exact",
+            "{} {}: {caught:#}",
+            bug.node, bug.name
+        );
+        let kinds = anomaly_kinds(&caught);
+        assert!(
+            kinds.iter().any(|kind| bug.anomalies.contains(kind)),
+            "{} {}: found {kinds:?} and none of {:?}",
+            bug.node,
+            bug.name,
+            bug.anomalies
+        );
+    }
+    assert!(
+        undetected.is_empty(),
+        "not caught by {MAX_SEEDS} seeds: {undetected:?}"
+    );
+}
+
+fn options_for_bug(bug: &Bug) -> RunOptions {
+    trial_options(bug.node, bug.node_count, &bug.nemesis)
+}
+
+/// Returns the kinds of all anomalies in a verdict document.
+fn anomaly_kinds(document: &Value) -> Vec<String> {
+    let checks = document["checks"].as_array().into_iter().flatten();
+    checks
+        .flat_map(|check| check["anomalies"].as_array().into_iter().flatten())
+        .filter_map(|anomaly| anomaly["type"].as_str().map(str::to_owned))
+        .collect()
+}
+
+#[test]
+fn twenty_five_nodes_pass_with_total_topology() {
+    let options = RunOptions {
+        topology: Topology::Total,
+        time_limit: 1.0,
+        ..trial_options("broadcast", 25, &[Fault::Partition])
+    };
+    let document = run(None, 25, &options, &[]);
+    assert_eq!(document["verdict"], "valid", "{}", document["summary"]);
+}

@@ -1,0 +1,194 @@
+//! Tests the bug zoo: over many seeds, every deliberately buggy node must be detected and every
+//! correct node must pass.
+//!
+//! The nodes run in process with a simulated clock. `tests/zoo/processes.rs` runs the same nodes as
+//! real processes in virtual time.
+
+mod bugs;
+mod kafka_checks;
+mod maelstrom;
+mod raft_membership;
+mod raft_model;
+mod raft_rules;
+mod raft_table;
+mod scale;
+mod swarm;
+mod transactions;
+
+use checker::Verdict;
+use harness::run::simulate;
+use nodes::NODES;
+use support::is_nightly;
+use workloads::checks::RunReport;
+use workloads::options::Fault;
+use workloads::random::Seed;
+
+use crate::zoo::trial::{run_trial, trial_options};
+
+/// Returns the number of random cases to run: `default`, or `PROPTEST_CASES` if that is larger.
+fn case_count(default: usize) -> usize {
+    let requested = std::env::var("PROPTEST_CASES").ok();
+    default.max(requested.and_then(|text| text.parse().ok()).unwrap_or(0))
+}
+
+fn unexpected_verdicts(report: &RunReport) -> Vec<String> {
+    let bad = report.checks.iter().filter(|c| c.verdict != Verdict::Valid);
+    bad.map(|c| format!("{} is {}: {}", c.name, c.verdict, c.summary))
+        .collect()
+}
+
+/// Returns the runs to test as `(node count, faults)`. The fault sets are each fault alone, no
+/// faults, and all applicable faults together.
+///
+/// At night, every set is combined with every node count. Otherwise, that is done only for the set
+/// of all faults, and the other sets take turns on the clusters with several nodes.
+fn configurations(node_counts: &[usize]) -> Vec<(usize, Vec<Fault>)> {
+    let clusters = Vec::from_iter(node_counts.iter().copied().filter(|count| *count > 1));
+    let mut runs = Vec::new();
+    for &node_count in node_counts {
+        let is_applicable = |f: &Fault| (f.targets_nodes() || node_count > 1) && !f.is_disk_fault();
+        let all: Vec<Fault> = Fault::ALL.iter().copied().filter(is_applicable).collect();
+        let sets = all.iter().map(|fault| vec![*fault]).chain([Vec::new()]);
+        let turns = sets.zip(clusters.iter().cycle());
+        let selected = turns.filter(|(_, turn)| is_nightly() || **turn == node_count);
+        runs.extend(selected.map(|(faults, _)| (node_count, faults)));
+        runs.push((node_count, all));
+    }
+    runs
+}
+
+fn assert_reference_passes(node: &str) {
+    // The Raft checks need messages between nodes, so a single Raft node is tested as `lin-kv`.
+    // Two-node clusters are skipped, because they cannot keep a majority under faults.
+    let node_counts: &[usize] = match node {
+        "raft" => &[3, 5],
+        "lin-kv" => &[1, 4],
+        _ => &[1, 2, 3, 5],
+    };
+    let seeds = if is_nightly() { 8 } else { 1 };
+    for (node_count, faults) in configurations(node_counts) {
+        for seed in 0..seeds {
+            let mut options = trial_options(node, node_count, &faults);
+            if faults.len() <= 1 && !is_nightly() {
+                options.time_limit = 3.0;
+            }
+            let mut report = run_trial(node, None, seed, options);
+            // On some seeds, all faults together leave too little time for operations.
+            if seed > 0 && faults.len() > 1 {
+                report.checks.retain(|it| !it.is_untested);
+            }
+            let failures = unexpected_verdicts(&report);
+            assert!(
+                failures.is_empty(),
+                "{node}, {node_count} nodes, {faults:?}, seed {seed}: {failures:#?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn workload_files_list_exactly_the_injectable_bugs() {
+    let mut unlisted = nodes::bug_names().to_vec();
+    for node in nodes::NODES {
+        for bug in &workloads::workload_by_name(node.name)
+            .expect("built in")
+            .bugs
+        {
+            let built = nodes::build(node.name, Some(bug.name), Default::default());
+            assert_eq!(built.err(), None, "{}", node.name);
+            unlisted.retain(|name| *name != bug.name);
+        }
+    }
+    assert_eq!(unlisted, [""; 0]);
+}
+
+macro_rules! zoo {
+    ($($test:ident = $node:literal,)+) => {
+        $(mod $test {
+            #[test]
+            fn the_reference_passes_under_every_fault() {
+                super::assert_reference_passes($node);
+            }
+
+            #[test]
+            fn every_bug_is_caught() {
+                super::bugs::assert_bugs_caught($node);
+            }
+        })+
+
+        #[test]
+        fn every_node_is_in_this_zoo() {
+            let here = [$($node,)+];
+            assert!(NODES.iter().all(|n| here.contains(&n.name)));
+        }
+    };
+}
+
+zoo! {
+    echo = "echo",
+    unique_ids = "unique-ids",
+    broadcast = "broadcast",
+    g_set = "g-set",
+    g_counter = "g-counter",
+    pn_counter = "pn-counter",
+    lin_kv = "lin-kv",
+    raft = "raft",
+    kafka = "kafka",
+    txn_list_append = "txn-list-append",
+    txn_rw_register = "txn-rw-register",
+    bank = "bank",
+    lww_kv = "lww-kv",
+    vector_kv = "vector-kv",
+    anti_entropy = "anti-entropy",
+    seq_kv = "seq-kv",
+    lww_kv_service = "lww-kv-service",
+    lin_tso = "lin-tso",
+}
+
+/// Runs the reference node and returns a function that looks up the statistics of `check` by name.
+fn check_stats(node: &str, check: &str) -> impl Fn(&str) -> f64 {
+    let report = run_trial(node, None, 1, trial_options(node, 3, &[]));
+    let mut checks = report.checks.into_iter();
+    let check_result = checks.find(|result| result.name == check).expect(check);
+    move |name| check_result.stats[name].as_f64().expect("a number")
+}
+
+#[test]
+fn generated_vector_clocks_cover_every_ordering() {
+    let stat = check_stats("vector-kv", "siblings");
+    let puts = ["puts_dominating", "puts_dominated", "puts_concurrent"].map(&stat);
+    for share in puts.map(|count| count / puts.iter().sum::<f64>()) {
+        assert!((0.15..0.5).contains(&share), "{puts:?}");
+    }
+    assert!(stat("siblings_max") >= 3.0);
+}
+
+#[test]
+fn matching_digests_save_bytes() {
+    assert!(check_stats("anti-entropy", "sync")("syncs_with_match") > 0.0);
+    let stat = check_stats("anti-entropy", "bandwidth");
+    assert_eq!(stat("digest_bytes"), 18.0);
+    assert!(stat("set_bytes") > 500.0);
+}
+
+#[test]
+fn seed_determines_the_run() {
+    let trace = |seed: u64| {
+        let mut lines = Vec::new();
+        let faults = [Fault::Partition, Fault::Kill, Fault::Loss];
+        let mut watcher = |event: &workloads::Event| lines.push(format!("{event:?}"));
+        simulate(
+            "echo",
+            None,
+            Seed(seed),
+            trial_options("echo", 3, &faults),
+            &mut watcher,
+        )
+        .expect("failed to simulate the run");
+        lines
+    };
+    let first = trace(1);
+    assert!(first.len() > 1000, "only {} events", first.len());
+    assert_eq!(first, trace(1));
+    assert_ne!(first, trace(2));
+}

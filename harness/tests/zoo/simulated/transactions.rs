@@ -1,0 +1,51 @@
+//! Tests the transactional workloads with their reference nodes.
+
+use std::collections::BTreeSet;
+
+use checker::Level::{CursorStability, ReadAtomic, ReadCommitted, StrictSerializable};
+use workloads::RunOptions;
+use workloads::options::{Availability, ConsistencyModels, Fault};
+
+use crate::zoo::trial::{run_trial, trial_options};
+
+#[test]
+fn parses_comma_separated_models_and_aliases() {
+    let levels = |text: &str| {
+        text.parse()
+            .map(|all: ConsistencyModels| all.levels().to_vec())
+    };
+    assert_eq!(levels("PL-2"), Ok(vec![ReadCommitted]));
+    assert_eq!(
+        levels("serializable , PL-SS,PL-1"),
+        Ok(vec![StrictSerializable])
+    );
+    assert_eq!(
+        levels("PL-CS,read-atomic"),
+        Ok(vec![ReadAtomic, CursorStability])
+    );
+    let error = levels("read-comitted").expect_err("a typo");
+    assert!(error.contains("did you mean read-committed"), "{error}");
+}
+
+#[test]
+fn available_store_survives_partitions_but_is_not_serializable() {
+    let kinds = |models: &str| {
+        let options = RunOptions {
+            availability: Some(Availability(1.0)),
+            consistency_models: models.parse().ok(),
+            ..trial_options("txn-rw-register", 2, &[Fault::Partition])
+        };
+        let checks = run_trial("txn-rw-register", None, 1, options)
+            .checks
+            .into_iter();
+        BTreeSet::from_iter(
+            checks
+                .flat_map(|check| check.anomalies)
+                .map(|it| it.kind.to_string()),
+        )
+    };
+    assert_eq!(kinds("read-uncommitted,read-committed"), BTreeSet::new());
+    for models in ["serializable", "read-committed,cursor-stability"] {
+        assert!(kinds(models).contains("lost-update"), "{models}");
+    }
+}
