@@ -1,14 +1,14 @@
 //! The logic that all drivers share: stepping the engine and executing its outputs.
 
+use hardware::{ClockSkew, DiskFault, LostChange};
 use tracing::debug;
-use vtime::{LostChange, SocketCommand};
+use vtime::SocketCommand;
 use workloads::Event;
 use workloads::event::{ExitStatus, OutputTail, SelfReport};
 
 use super::spec::RunFiles;
 use crate::diagnose::{assertions, describe_failed_test, find_empty_test_run, summarize_exit};
 use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
-use crate::plan::{ClockSkew, DiskFault};
 use crate::supervisor::StderrLog;
 
 const MIN_POLL_INTERVAL_NS: TimeNs = 10_000_000;

@@ -4,14 +4,14 @@
 //! as an operator would do. Otherwise it has found lasting damage, and stays down.
 
 use checker::history::ErrorCause;
-use workloads::event::{DiskHit, DropReason, NodeEventKind};
-use workloads::options::Fault;
+use hardware::{DiskFault, DiskHit};
+use workloads::event::{DropReason, NodeEventKind};
+use workloads::fault::Fault;
 use workloads::scenario::Role;
 
 use super::ids::FaultId;
 use super::node_state::NodeState;
 use super::{Engine, ExitInfo, Output};
-use crate::plan::{DiskFault, FaultAction};
 
 impl Engine<'_> {
     pub(super) fn set_disk_fault(
@@ -26,31 +26,16 @@ impl Engine<'_> {
         self.restart_after_disk_error(process);
     }
 
-    pub(super) fn on_disk_hit(
-        &mut self,
-        process: usize,
-        vtime::DiskHit {
-            fault,
-            path,
-            offset,
-        }: vtime::DiskHit,
-    ) {
-        let FaultAction::Disk { effect, .. } = &self.plan.faults[fault].action else {
-            unreachable!("only a disk fault hits a disk")
-        };
-        let (mode, layout) = (effect.mode, &self.plan.layout);
+    pub(super) fn on_disk_hit(&mut self, process: usize, hit: DiskHit) {
+        let kind = Fault::from_disk_mode(hit.mode);
+        let layout = &self.plan.layout;
         // The processes of a node share its files, and depend on each other.
         for index in layout.processes_on(layout.processes[process].host) {
             let node = &mut self.nodes[index];
-            node.has_damaged_disk |= mode.kind().damages_disk() && node.role != Role::Task;
-            node.has_seen_disk_error |= mode.kind() == Fault::DiskError;
+            node.has_damaged_disk |= kind.damages_disk() && node.role != Role::Task;
+            node.has_seen_disk_error |= kind.causes_disk_errors();
         }
-        let hit = DiskHit {
-            fault,
-            mode,
-            path: path.to_string_lossy().into_owned(),
-            offset,
-        };
+
         self.cx
             .record_node_event(process, NodeEventKind::DiskFault(Box::new(hit)));
     }

@@ -55,15 +55,16 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use checker::history::EndReason;
+use hardware::{ClockSkew, DiskFault, DiskHit, LostChange};
 use results::document::TrafficCounts;
 use serde::{Deserialize, Serialize};
-use vtime::{LostChange, SocketCommand, SocketEvent};
+use vtime::{SocketCommand, SocketEvent};
 use workloads::checks::RunReport;
 use workloads::event::{ExitSummary, Language, NodeEventKind, OutputTail, SelfReport, StartError};
 use workloads::suite::transcript::Case;
 use workloads::{Event, Scenario, Workload};
 
-use crate::plan::{ClockSkew, DiskFault, Plan};
+use crate::plan::Plan;
 use clients::Clients;
 use connections::{Connections, HttpFailure};
 use context::Context;
@@ -113,7 +114,7 @@ pub enum Input<'a> {
     /// The changes that [`Output::LosePower`] undid.
     ChangesLost(usize, Vec<LostChange>),
     /// A disk fault took effect.
-    DiskFault(usize, vtime::DiskHit),
+    DiskFault(usize, DiskHit),
     /// The contents of the file that [`Output::ReadFile`] asked for.
     File(std::io::Result<Vec<u8>>),
     /// Time has passed without any other event.

@@ -1,8 +1,8 @@
 //! Converts a planned fault, which refers to nodes by index, to the form that events record.
 
-use workloads::event::{FaultEffect, FaultSpec, Partition, Selection};
+use workloads::fault::{FaultEffect, FaultSpec, Partition, Selection};
 
-use super::{FaultAction, LinkEffect, Plan, PlannedFault, Trigger};
+use super::{Plan, PlannedFault, Trigger};
 
 impl Plan {
     /// Returns `fault` with the names of its targets.
@@ -24,7 +24,7 @@ impl Plan {
                 shape: *shape,
                 groups: groups.iter().map(|group| name_all(group)).collect(),
             })),
-            None => action_effect(&fault.action, &names),
+            None => FaultEffect::from_action(&fault.action, &names),
         };
         let nodes = name_all(&fault.action.nodes());
         // A process that is a node of its own is named once.
@@ -40,61 +40,14 @@ impl Plan {
     }
 }
 
-fn action_effect(action: &FaultAction, names: &[&str]) -> Option<FaultEffect> {
-    let name_link = |(from, to): &(usize, usize)| (names[*from].to_owned(), names[*to].to_owned());
-    Some(match action {
-        FaultAction::Kill(_) | FaultAction::Pause(_) | FaultAction::Power(_) => return None,
-        FaultAction::Links { links, effect } if effect.cut => FaultEffect::Cut {
-            links: links.iter().map(name_link).collect(),
-        },
-        FaultAction::Links { links, effect } => message_effect(*effect, links.len()),
-        FaultAction::Disk { effect, .. } => FaultEffect::Disk(effect.mode),
-        FaultAction::Hold(link) => FaultEffect::Hold {
-            link: name_link(link),
-        },
-        FaultAction::Skew { change, .. } => FaultEffect::Skew {
-            offset_ns: change.offset_ns,
-            drift_ppm: change.drift_ppm,
-        },
-        FaultAction::Connections { link, effect } => {
-            let ((from, to), effect) = (name_link(link), *effect);
-            FaultEffect::Connections { from, to, effect }
-        }
-    })
-}
-
-/// Returns the one effect that a fault has on the messages of links that it does not cut.
-fn message_effect(effect: LinkEffect, link_count: usize) -> FaultEffect {
-    match effect {
-        LinkEffect {
-            loss_percent: percent @ 1..,
-            ..
-        } => FaultEffect::Loss { percent },
-        LinkEffect {
-            duplicate_percent: percent @ 1..,
-            ..
-        } => FaultEffect::Duplicate { percent },
-        LinkEffect {
-            reorder_percent: percent @ 1..,
-            ..
-        } => FaultEffect::Reorder {
-            percent,
-            max_delay_ms: effect.reorder_ms,
-        },
-        _ => FaultEffect::Delay {
-            link_count,
-            delay_ms: effect.delay_ms,
-        },
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
     use std::mem::discriminant;
 
     use workloads::RunOptions;
-    use workloads::options::{Fault, NemesisTarget};
+    use workloads::fault::{Fault, NodeFault};
+    use workloads::options::NemesisTarget;
     use workloads::random::Seed;
 
     use super::*;
@@ -113,8 +66,8 @@ mod tests {
         let mut examples = BTreeMap::new();
         for fault in &plan.faults {
             let shape = fault.partition.as_ref().map(|it| discriminant(&it.shape));
-            let drifts =
-                matches!(fault.action, FaultAction::Skew { change, .. } if change.drift_ppm != 0);
+            let effect = fault.action.node_fault();
+            let drifts = matches!(effect, Some(NodeFault::Skew(skew)) if skew.drift_ppm != 0);
             let example = examples.entry((fault.fault, format!("{shape:?}"), drifts));
             example.or_insert_with(|| format!("{}\n", plan.fault_spec(fault)));
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use workloads::options::Fault;
+use workloads::fault::Fault;
 use workloads::random::Seed;
 
 use super::{Plan, PlanError, PlannedFault, Trigger};

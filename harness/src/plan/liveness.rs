@@ -3,10 +3,11 @@
 //! Healing every fault hides bugs in which a cluster only makes progress with the help of all its
 //! nodes. The idea is from the liveness mode of TigerBeetle's simulator (2023).
 
-use workloads::options::{Fault, Liveness};
+use workloads::fault::{Fault, FaultAction, NodeFault, Partition};
+use workloads::options::Liveness;
 use workloads::random::RandomStream;
 
-use super::{FaultAction, LinkEffect, Plan, PlannedFault, Trigger, Until, partition};
+use super::{Plan, PlannedFault, Trigger, Until};
 
 impl Plan {
     /// Returns the nodes in the random order in which they are chosen to fail for good, and the
@@ -29,29 +30,22 @@ impl Plan {
         let can_kill = self.options.nemesis.contains(&Fault::Kill);
         let to_fault = |&node: &usize| {
             let others = || (0..count).filter(|other| *other != node);
-            let cut = |links| FaultAction::Links {
-                links,
-                effect: LinkEffect {
-                    cut: true,
-                    ..LinkEffect::default()
-                },
-            };
             let (fault, action) = match random.below(3 + u64::from(can_kill)) {
-                0 => (Fault::Pause, FaultAction::Pause(vec![node])),
+                0 => (Fault::Pause, NodeFault::Pause.on(vec![node])),
                 1 => {
                     let links = others().map(|to| (node, to)).collect();
-                    (Fault::Oneway, cut(links))
+                    (Fault::Oneway, FaultAction::cut(links))
                 }
                 2 => {
                     let links = others().flat_map(|it| [(node, it), (it, node)]).collect();
-                    (Fault::Isolate, cut(links))
+                    (Fault::Isolate, FaultAction::cut(links))
                 }
-                _ => (Fault::Kill, FaultAction::Kill(vec![node])),
+                _ => (Fault::Kill, NodeFault::Kill.on(vec![node])),
             };
             PlannedFault {
                 trigger: Trigger::Recovery { node },
                 until: Until::RunEnds,
-                partition: (fault == Fault::Isolate).then(|| partition::isolating(vec![node])),
+                partition: (fault == Fault::Isolate).then(|| Partition::isolating(vec![node])),
                 ..PlannedFault::new(fault, action)
             }
         };

@@ -6,11 +6,9 @@ mod fork;
 mod liveness;
 mod nemesis;
 mod omitted_ops;
-mod partition;
 mod power;
 mod reduce;
 mod scenario;
-mod skew;
 mod targets;
 mod traffic;
 mod validate;
@@ -19,17 +17,16 @@ mod variation;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use workloads::options::{Fault, Liveness, NemesisTarget, OutOfRangeError};
+use workloads::fault::Fault;
+use workloads::options::{Liveness, NemesisTarget, OutOfRangeError};
 use workloads::random::Seed;
 
 use workloads::scenario::{Layout, ScenarioError};
 use workloads::{RunOptions, Scenario, resolve_scenario};
 
-pub use disk::DiskFault;
 pub use fork::Fork;
-pub use nemesis::{FaultAction, LinkEffect, PlannedFault, Trigger, Until};
+pub use nemesis::{PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
-pub use skew::ClockSkew;
 pub use targets::{Aim, RareMessage};
 
 /// The plan of a run: its seed, options and fault schedule.

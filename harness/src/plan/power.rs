@@ -1,10 +1,9 @@
 //! Plans power losses: random ones for `--nemesis power`, and the one of `power_at_sync`.
 
-use workloads::options::Fault;
+use workloads::fault::{Fault, NodeFault};
 use workloads::random::RandomStream;
 
-use super::partition::sample_nodes;
-use super::{FaultAction, Plan, PlannedFault, Trigger};
+use super::{Plan, PlannedFault, Trigger};
 
 /// The time for which the nodes stay down after the power loss of `power_at_sync`.
 const CRASH_POINT_DOWNTIME_NS: u64 = 100_000_000;
@@ -14,14 +13,6 @@ impl Plan {
     #[must_use]
     pub fn can_lose_power(&self) -> bool {
         self.faults.iter().any(|fault| fault.action.is_power())
-    }
-}
-
-impl FaultAction {
-    /// Returns whether the fault is a power loss.
-    #[must_use]
-    pub fn is_power(&self) -> bool {
-        matches!(self, Self::Power(_))
     }
 }
 
@@ -41,14 +32,8 @@ pub(super) fn crash_point(number: u64, ids: &[String]) -> PlannedFault {
             number,
             timeout_ns: None,
         },
-        ..PlannedFault::new(Fault::Power, FaultAction::Power(nodes))
+        ..PlannedFault::new(Fault::Power, NodeFault::Power.on(nodes))
     }
-}
-
-/// Samples one node, a majority or all nodes, with equal probability.
-pub(super) fn sample_victims(nodes: usize, random: &mut RandomStream) -> Vec<usize> {
-    let sizes = [1, nodes / 2 + 1, nodes];
-    sample_nodes(nodes, random, |it| sizes[it.between(0, 2) as usize])
 }
 
 /// Makes two of three power faults wait for one of the next few syncs of their nodes, which a

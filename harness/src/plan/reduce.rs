@@ -1,10 +1,11 @@
 //! Plan reductions for shrinking. Nothing is resampled, so the remaining parts of a plan do not
 //! change.
 
+use workloads::fault::FaultAction;
 use workloads::options::LatencyDist;
 use workloads::resolve_scenario;
 
-use super::{FaultAction, OmittedOps, Plan, PlannedFault};
+use super::{OmittedOps, Plan, PlannedFault};
 
 impl Plan {
     /// Returns a copy with `faults` as its fault schedule. Fault kinds that no longer occur are
@@ -128,28 +129,16 @@ impl PlannedFault {
 
     /// Restricts the fault to the first `count` nodes. Returns `None` if it affects none of them.
     fn restrict_to_nodes(&self, count: usize) -> Option<Self> {
-        let action = match &self.action {
-            FaultAction::Links { links, effect } => {
-                let inside = |(from, to): &&(usize, usize)| *from < count && *to < count;
-                FaultAction::Links {
-                    links: links.iter().filter(inside).copied().collect(),
-                    effect: *effect,
-                }
+        let mut action = self.action.clone();
+        match &mut action {
+            FaultAction::Links { links, .. } => {
+                links.retain(|&(from, to)| from < count && to < count);
             }
+            FaultAction::Nodes { nodes, .. } => nodes.retain(|&node| node < count),
             FaultAction::Hold(_) if count < 2 => return None,
-            FaultAction::Connections { .. } | FaultAction::Hold(_) => self.action.clone(),
-            FaultAction::Kill(nodes) => FaultAction::Kill(nodes_below(nodes, count)),
-            FaultAction::Power(nodes) => FaultAction::Power(nodes_below(nodes, count)),
-            FaultAction::Pause(nodes) => FaultAction::Pause(nodes_below(nodes, count)),
-            FaultAction::Disk { nodes, effect } => FaultAction::Disk {
-                nodes: nodes_below(nodes, count),
-                effect: effect.clone(),
-            },
-            FaultAction::Skew { nodes, change } => FaultAction::Skew {
-                nodes: nodes_below(nodes, count),
-                change: *change,
-            },
-        };
+            FaultAction::Connections { .. } | FaultAction::Hold(_) => {}
+        }
+
         let is_effective = !action.nodes().is_empty();
         // The remaining links of a partition no longer form its topology.
         let keeps_topology = action == self.action || self.aim.is_at_leader;
@@ -161,16 +150,12 @@ impl PlannedFault {
     }
 }
 
-fn nodes_below(nodes: &[usize], count: usize) -> Vec<usize> {
-    nodes.iter().copied().filter(|n| *n < count).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::plan::echo_options;
     use workloads::RunOptions;
-    use workloads::options::Fault;
+    use workloads::fault::Fault;
     use workloads::random::Seed;
 
     fn plan() -> Plan {

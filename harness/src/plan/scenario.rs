@@ -1,12 +1,12 @@
 //! Compiles the scheduled faults of a scenario to the faults of a plan.
 
-use workloads::options::Fault;
+use workloads::fault::{FaultAction, LinkFault};
 use workloads::random::RandomStream;
 use workloads::scenario::{
-    FaultEffect, FaultEnd, FaultStart, LinkFault, Scenario, ScheduledFault, TaskPhase,
+    FaultEnd, FaultRequest, FaultStart, Scenario, ScheduledFault, TaskPhase,
 };
 
-use super::{FaultAction, LinkEffect, Plan, PlanError, PlannedFault, Trigger, Until};
+use super::{Plan, PlanError, PlannedFault, Trigger, Until};
 
 /// Maximum number of repetitions of one `[[fault]]`.
 const MAX_REPETITIONS: u32 = 100_000;
@@ -97,18 +97,17 @@ impl Plan {
         random: &mut RandomStream,
     ) -> Result<Vec<PlannedFault>, String> {
         match &scheduled.effect {
-            FaultEffect::Nemesis(kind, target) => {
+            FaultRequest::Nemesis(kind, target) => {
                 let victim = self.layout.find_victim(*kind, target)?;
                 let mut fault = self.sample_fault(*kind, random);
                 self.retarget(&mut fault, &victim, random);
                 fault.aim.process.clone_from(&target.process);
-                if let FaultAction::Disk { effect, .. } = &mut fault.action {
-                    effect.mode = scheduled.disk_mode.unwrap_or(effect.mode);
-                    effect.file.clone_from(&scheduled.file);
+                if let FaultAction::Nodes { effect, .. } = &mut fault.action {
+                    effect.set_parameters(&scheduled.parameters);
                 }
                 Ok(vec![fault])
             }
-            FaultEffect::Links { from, to, fault } => {
+            FaultRequest::Links { from, to, fault } => {
                 let links = self.layout.find_links(from, to)?.into_iter();
                 Ok(links
                     .map(|link| self.compile_link_fault(link, *fault))
@@ -118,35 +117,21 @@ impl Plan {
     }
 
     fn compile_link_fault(&self, link: (usize, usize), fault: LinkFault) -> PlannedFault {
-        let kind = match fault {
-            LinkFault::Cut { .. } => Fault::Partition,
-            LinkFault::Delay { .. } | LinkFault::Slow { .. } => Fault::Delay,
-            LinkFault::Loss { .. } => Fault::Loss,
-        };
-        let mut effect = LinkEffect::default();
-        match fault {
-            _ if !self.layout.is_message_link(link.0, link.1) => {
-                return PlannedFault::new(
-                    kind,
-                    FaultAction::Connections {
-                        link,
-                        effect: fault,
-                    },
-                );
-            }
-            LinkFault::Cut { .. } => effect.cut = true,
-            LinkFault::Delay { latency_ms } => effect.delay_ms = latency_ms.ceil() as u64,
-            LinkFault::Loss { probability, .. } => {
-                effect.loss_percent = (probability * 100.0).round().max(1.0) as u64;
-            }
-            LinkFault::Slow { .. } => unreachable!("the scenario was validated against the layout"),
-        }
-        PlannedFault::new(
-            kind,
+        let (from, to) = link;
+        let action = if self.layout.is_message_link(from, to) {
+            let effect = fault
+                .message_effect()
+                .expect("the scenario was validated against the layout");
             FaultAction::Links {
                 links: vec![link],
                 effect,
-            },
-        )
+            }
+        } else {
+            FaultAction::Connections {
+                link,
+                effect: fault,
+            }
+        };
+        PlannedFault::new(fault.kind(), action)
     }
 }

@@ -2,14 +2,13 @@
 //! has just sent a rare message.
 
 use serde::{Deserialize, Serialize};
-use workloads::event::Selection;
-use workloads::options::{Fault, NemesisTarget};
+use workloads::fault::{FaultAction, Partition, Selection, sample_majority};
+use workloads::options::NemesisTarget;
 use workloads::random::RandomStream;
 use workloads::scenario::{Transport, Victim};
 
 use super::nemesis::delay_scale;
-use super::partition::sample_nodes;
-use super::{FaultAction, Plan, PlanError, PlannedFault, Trigger, partition};
+use super::{Plan, PlanError, PlannedFault, Trigger};
 
 /// The longest time between a rare message and its fault, at the default `nemesis_delay`.
 const MAX_REACTION_NS: f64 = 20e6;
@@ -70,7 +69,7 @@ impl Plan {
             let target = random
                 .choose(&choices)
                 .map_or(NemesisTarget::Node, |it| **it);
-            let takes_one = matches!(fault.fault, Fault::Kill | Fault::Pause)
+            let takes_one = fault.fault.can_target_process()
                 && target != NemesisTarget::Client
                 && self.layout.hosts().count() < self.layout.processes.len()
                 && random.random_ratio(1, 2);
@@ -109,9 +108,10 @@ impl Plan {
             },
             timeout_ns: interval_ns,
         });
-        match fault.fault {
-            Fault::Reorder => fault.action = FaultAction::Hold((0, 1)),
-            _ => self.retarget(fault, &Victim::Leader, random),
+        if fault.fault.can_hold_message() {
+            fault.action = FaultAction::Hold((0, 1));
+        } else {
+            self.retarget(fault, &Victim::Leader, random);
         }
     }
 
@@ -138,7 +138,7 @@ impl Plan {
             Victim::OneOf(hosts) if hosts.len() == 1 => hosts.clone(),
             Victim::OneOf(hosts) => vec![hosts[random.between(0, hosts.len() as u64 - 1) as usize]],
             Victim::Leader => vec![0],
-            Victim::Majority => sample_nodes(count, random, |_| count / 2 + 1),
+            Victim::Majority => sample_majority(count, random),
             Victim::All => (0..count).collect(),
         };
         fault.aim.is_at_leader = *victim == Victim::Leader;
@@ -150,13 +150,9 @@ impl Plan {
                     .flat_map(|a| hosts.iter().map(move |b| (*a, *b)));
                 let is_cut = |(a, b): &_| a != b && (targets.contains(a) || targets.contains(b));
                 *links = all.filter(is_cut).collect();
-                fault.partition = Some(partition::isolating(targets));
+                fault.partition = Some(Partition::isolating(targets));
             }
-            FaultAction::Kill(nodes)
-            | FaultAction::Power(nodes)
-            | FaultAction::Pause(nodes)
-            | FaultAction::Disk { nodes, .. }
-            | FaultAction::Skew { nodes, .. } => *nodes = targets,
+            FaultAction::Nodes { nodes, .. } => *nodes = targets,
             FaultAction::Connections { .. } | FaultAction::Hold(_) => {}
         }
     }
@@ -185,11 +181,7 @@ impl PlannedFault {
             FaultAction::Links { links, .. } => {
                 links.iter_mut().flat_map(|(a, b)| [a, b]).for_each(change);
             }
-            FaultAction::Kill(nodes)
-            | FaultAction::Power(nodes)
-            | FaultAction::Pause(nodes)
-            | FaultAction::Disk { nodes, .. }
-            | FaultAction::Skew { nodes, .. } => nodes.iter_mut().for_each(change),
+            FaultAction::Nodes { nodes, .. } => nodes.iter_mut().for_each(change),
             FaultAction::Connections { .. } | FaultAction::Hold(_) => {}
         }
     }

@@ -1,13 +1,11 @@
 //! Validation of plans that are read from a file, which may have been edited by hand.
 
 use workloads::Scenario;
-use workloads::event::DiskMode;
-use workloads::options::{Fault, MAX_DURATION_MS, MAX_DURATION_S};
+use workloads::fault::{Fault, VirtualTimeNeed};
+use workloads::options::{MAX_DURATION_MS, MAX_DURATION_S};
 use workloads::scenario::Layout;
 
-use super::{
-    ClockSkew, FaultAction, LinkEffect, Plan, PlanError, PlannedFault, Trigger, validate_options,
-};
+use super::{Plan, PlanError, PlannedFault, Trigger, validate_options};
 
 impl Plan {
     /// Checks that the plan is consistent and can be executed.
@@ -23,9 +21,9 @@ impl Plan {
         }
         scenario.script(&self.layout, &self.options, self.seed)?;
         for (n, fault) in self.faults.iter().enumerate() {
-            let targets = match fault.action.is_on_links() {
-                true => self.layout.endpoint_names().len(),
-                false => self.layout.ids.len(),
+            let targets = match fault.action.node_fault() {
+                Some(_) => self.layout.ids.len(),
+                None => self.layout.endpoint_names().len(),
             };
             if let Some(problem) = fault.validation_error(targets) {
                 let n = n + 1;
@@ -47,22 +45,41 @@ impl Plan {
         reason: &str,
     ) -> Result<(), PlanError> {
         let reason = reason.to_owned();
-        let has = |kind| {
-            self.options.nemesis.contains(&kind) || self.faults.iter().any(|it| it.fault == kind)
-        };
-        let (feature, remedy) = match find_need_for_addresses(scenario, &self.layout) {
-            Some(cause) => return Err(PlanError::AddressesInRealTime { cause, reason }),
-            None if has(Fault::Skew) => ("`--nemesis skew`", "Remove skew"),
-            None if has(Fault::Power) => ("Power loss", "Use `--nemesis kill` instead"),
-            None if self.simulates_disks() => ("A disk fault", "Remove it"),
-            None if self.options.explore.is_some() => ("--explore", "Remove it"),
-            None => return Ok(()),
-        };
-        Err(PlanError::NeedsVirtualTime {
-            feature,
-            remedy,
-            reason,
-        })
+        if let Some(cause) = find_need_for_addresses(scenario, &self.layout) {
+            return Err(PlanError::AddressesInRealTime { cause, reason });
+        }
+        if let Some(VirtualTimeNeed { feature, remedy }) = self.find_need_for_virtual_time() {
+            return Err(PlanError::NeedsVirtualTime {
+                feature,
+                remedy,
+                reason,
+            });
+        }
+        Ok(())
+    }
+
+    /// Returns the first fault or option that works only in virtual time.
+    fn find_need_for_virtual_time(&self) -> Option<VirtualTimeNeed> {
+        for &kind in Fault::ALL {
+            if let Some(need) = kind.definition().virtual_time
+                && self.has_fault(kind)
+            {
+                return Some(need);
+            }
+        }
+        if self.options.explore.is_some() {
+            return Some(VirtualTimeNeed {
+                feature: "--explore",
+                remedy: "Remove it",
+            });
+        }
+        None
+    }
+
+    /// Returns whether a fault of this kind is requested or planned.
+    fn has_fault(&self, kind: Fault) -> bool {
+        self.options.nemesis.contains(&kind)
+            || self.faults.iter().any(|planned| planned.fault == kind)
     }
 }
 
@@ -104,50 +121,22 @@ impl PlannedFault {
         if matches!(self.trigger, Trigger::Sync { .. }) && !self.action.is_power() {
             return Some("waits for a sync, but only a power fault can".to_owned());
         }
-        let is_valid = match &self.action {
-            FaultAction::Links { effect, .. } => effect.is_valid(),
-            FaultAction::Skew { change, .. } => change.is_valid(),
-            FaultAction::Hold(_)
-            | FaultAction::Connections { .. }
-            | FaultAction::Kill(_)
-            | FaultAction::Pause(_) => true,
-            FaultAction::Power(_) => true,
-            FaultAction::Disk { effect, .. } => {
-                effect.mode.kind() == self.fault
-                    && !matches!(effect.mode, DiskMode::Slow(ms) if ms > MAX_DURATION_MS)
-            }
+        let reacts_too_late = match self.trigger {
+            Trigger::Message(trigger) => trigger.reaction_ns > MAX_DURATION_NS,
+            _ => false,
         };
-        let is_valid = is_valid
-            && !matches!(self.trigger, Trigger::Message(it) if it.reaction_ns > MAX_DURATION_NS);
-        (!is_valid).then(|| "has a value that is out of range".to_owned())
-    }
-}
-
-impl LinkEffect {
-    fn is_valid(self) -> bool {
-        let percentages = [
-            self.loss_percent,
-            self.duplicate_percent,
-            self.reorder_percent,
-        ];
-        percentages.iter().all(|percent| *percent <= 100)
-            && self.reorder_ms.max(self.delay_ms) <= MAX_DURATION_MS
-    }
-}
-
-impl ClockSkew {
-    /// Returns true if the offset is in range, and the clock runs forward at less than twice the
-    /// normal rate.
-    fn is_valid(self) -> bool {
-        self.offset_ns.unsigned_abs() / 1_000_000 <= MAX_DURATION_MS
-            && self.drift_ppm.unsigned_abs() < 1_000_000
+        if reacts_too_late || !self.action.is_valid(self.fault, MAX_DURATION_MS) {
+            return Some("has a value that is out of range".to_owned());
+        }
+        None
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use hardware::ClockSkew;
     use workloads::RunOptions;
-    use workloads::options::Fault;
+    use workloads::fault::{Fault, NodeFault};
     use workloads::random::Seed;
 
     use super::*;
@@ -173,7 +162,7 @@ mod tests {
                 "the processes and clients do not match",
             ),
             (
-                |p| p.faults[0].action = FaultAction::Kill(vec![7]),
+                |p| p.faults[0].action = NodeFault::Kill.on(vec![7]),
                 "fault 1 targets node 7, but the highest node index is 4",
             ),
             (
@@ -186,8 +175,7 @@ mod tests {
                         offset_ns: i64::MIN,
                         drift_ppm: 0,
                     };
-                    let nodes = vec![0];
-                    p.faults[0].action = FaultAction::Skew { nodes, change };
+                    p.faults[0].action = NodeFault::Skew(change).on(vec![0]);
                 },
                 "fault 1 has a value that is out of range",
             ),

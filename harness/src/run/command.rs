@@ -111,7 +111,8 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
 #[cfg(test)]
 mod tests {
     use super::*;
-    use workloads::options::{Concurrency, Fault};
+    use workloads::fault::Fault;
+    use workloads::options::Concurrency;
 
     #[test]
     fn test_command_omits_default_options() {

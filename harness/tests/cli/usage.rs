@@ -3,7 +3,7 @@
 use checker::Level;
 use checker::models::ModelKind;
 use support::test_env::TestEnv;
-use workloads::options::Fault;
+use workloads::fault::Fault;
 
 const SHORT_RUN: &str = "--time-limit 1 --rate 50 --seed 1 --bin splitbrain -- node";
 

@@ -8,8 +8,8 @@ use support::proc::{self, find_pids_by_arg, poll_until, process_state};
 use support::program::{Program, python_node, python_script};
 use support::run::{RunBuilder, RunOutput};
 use workloads::Event;
-use workloads::event::{FaultEffect, FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
-use workloads::options::Fault;
+use workloads::event::{FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
+use workloads::fault::{Fault, FaultEffect};
 
 use crate::replay::journal::{faults, messages, read_events};
 
@@ -208,13 +208,12 @@ fn paused_node_is_stopped_and_resumed() {
 
 #[test]
 fn reference_node_passes_under_every_fault() {
-    let needs_virtual_time = [Fault::Skew, Fault::Power];
     let kinds = Fault::ALL
         .iter()
-        .filter(|it| !needs_virtual_time.contains(it) && !it.is_disk_fault());
+        .filter(|fault| !fault.needs_virtual_time());
     let programs = kinds.map(|fault| (fault, Program::reference("broadcast")));
     let programs: Vec<_> = programs.collect();
-    assert_eq!(programs.len(), 9);
+    assert!(programs.len() >= 9);
     let runs: Vec<_> = programs
         .iter()
         .map(|(fault, program)| {
@@ -234,7 +233,7 @@ fn reference_node_passes_under_every_fault() {
             begins > 0 && begins == ends,
             "{fault}: {begins} begin, {ends} end"
         );
-        if !matches!(fault, Fault::Kill | Fault::Pause) {
+        if !fault.targets_nodes() {
             assert_clients_unaffected(&outcome, &journal);
         }
     }

@@ -120,9 +120,10 @@ fn skew_faults(outcome: &RunOutput, journal: &[Event]) -> Vec<SkewFault> {
             .time_ns as i64
     };
     let parse_fault = |(id, fault): (usize, &Value)| {
-        let skew = fault["action"].get("skew")?;
-        let number = |name: &str| skew["change"][name].as_i64();
-        let nodes = skew["nodes"].as_array()?.iter();
+        let action = &fault["action"]["nodes"];
+        let skew = action["effect"].get("skew")?;
+        let number = |name: &str| skew[name].as_i64();
+        let nodes = action["nodes"].as_array()?.iter();
         Some(SkewFault {
             start_ns: event_time(id, true),
             end_ns: event_time(id, false),

@@ -3,7 +3,7 @@
 
 use support::Output;
 use support::test_env::TestEnv;
-use workloads::options::Fault;
+use workloads::fault::Fault;
 
 use super::{TRANSPORTS, check_cells, product, set_up};
 

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use checker::Verdict;
 use harness::run::simulate;
-use workloads::options::Fault;
+use workloads::fault::Fault;
 use workloads::random::Seed;
-use workloads::scenario::{FaultEffect, ScheduledFault};
+use workloads::scenario::{FaultRequest, ScheduledFault};
 use workloads::suite::{BUILT_IN, ItemKind, Suite};
 use workloads::{Bug, Requirement, RunOptions, Workload, built_in_workloads};
 
@@ -78,8 +78,8 @@ fn graded_runs(workload: &Workload, suites: &[Vec<RunOptions>]) -> Vec<RunOption
 fn can_expose(run: &RunOptions, check: &str, bug: &Bug) -> bool {
     let scheduled = &workloads::resolve_scenario(run).expect("a scenario").faults;
     let hits_node = |it: &ScheduledFault| match it.effect {
-        FaultEffect::Nemesis(kind, _) => kind.targets_nodes(),
-        FaultEffect::Links { .. } => false,
+        FaultRequest::Nemesis(kind, _) => kind.targets_nodes(),
+        FaultRequest::Links { .. } => false,
     };
     let is_scheduled = |fault: Fault| {
         scheduled

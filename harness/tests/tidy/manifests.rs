@@ -30,16 +30,26 @@ pub(crate) const CRATES: &[WorkspaceCrate] = &[
     workspace_crate("support", "harness/tests/support", &[]),
     workspace_crate("checker", "checker", &[]),
     workspace_crate("protocol", "workloads/protocol", &[]),
-    workspace_crate("workloads", "workloads", &["checker", "protocol"]),
+    workspace_crate("hardware", "workloads/hardware", &[]),
+    workspace_crate(
+        "workloads",
+        "workloads",
+        &["checker", "hardware", "protocol"],
+    ),
     workspace_crate("nodes", "nodes", &["protocol", "support"]),
     workspace_crate("results", "results", &["checker", "workloads"]),
     workspace_crate("sandbox", "harness/sandbox", &[]),
-    workspace_crate("vtime", "harness/vtime", &["sandbox", "support"]),
+    workspace_crate(
+        "vtime",
+        "harness/vtime",
+        &["hardware", "sandbox", "support"],
+    ),
     workspace_crate(
         "harness",
         "harness",
         &[
             "checker",
+            "hardware",
             "protocol",
             "workloads",
             "nodes",

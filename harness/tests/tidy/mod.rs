@@ -108,6 +108,7 @@ fn pure_modules_do_no_io() {
         let pure = [
             "checker/src",
             "workloads/src",
+            "workloads/hardware/src",
             "workloads/protocol/src",
             "harness/src/engine",
             "nodes/src/quorum",

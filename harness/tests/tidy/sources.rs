@@ -86,7 +86,12 @@ impl SourceFile {
 
     /// Returns the directory of the crate that contains the file.
     pub(crate) fn crate_dir(&self) -> &str {
-        const NESTED: [&str; 3] = ["workloads/protocol", "harness/sandbox", "harness/vtime"];
+        const NESTED: [&str; 4] = [
+            "workloads/hardware",
+            "workloads/protocol",
+            "harness/sandbox",
+            "harness/vtime",
+        ];
         let is_in = |dir: &&&str| Path::new(&self.path).starts_with(**dir);
         match NESTED.iter().find(is_in) {
             Some(dir) => dir,

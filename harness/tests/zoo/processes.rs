@@ -5,7 +5,8 @@ use std::path::Path;
 use nodes::NODES;
 use serde_json::Value;
 use support::{CommandExt, binary, host, is_nightly, splitbrain};
-use workloads::options::{Fault, Topology};
+use workloads::fault::Fault;
+use workloads::options::Topology;
 use workloads::{Bug, RunOptions};
 
 use crate::zoo::trial::trial_options;

@@ -3,7 +3,8 @@
 use checker::{Level, Verdict};
 use harness::run::simulate;
 use workloads::checks::RunReport;
-use workloads::options::{Concurrency, Fault, LatencyDist};
+use workloads::fault::Fault;
+use workloads::options::{Concurrency, LatencyDist};
 use workloads::random::Seed;
 use workloads::{Bug, RunOptions, workload_by_name};
 

@@ -6,6 +6,7 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use bytes::Bytes;
+use hardware::DiskHit;
 
 use crate::socket::SocketEvent;
 
@@ -84,16 +85,6 @@ pub struct Command {
     pub sandbox: Option<sandbox::Sandbox>,
 }
 
-/// Skew of a node's clocks relative to the world's clock.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct ClockSkew {
-    /// Offset added to the node's wall clock, in nanoseconds.
-    pub offset_ns: i64,
-    /// Drift of the wall and monotonic clocks, in microseconds per second. When the skew ends, the
-    /// wall clock is corrected, but monotonic clocks keep the accumulated drift.
-    pub drift_ppm: i64,
-}
-
 /// An event produced by a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
@@ -120,60 +111,6 @@ pub enum EventKind {
     DiskFault(DiskHit),
     /// The node's initial process exited. The rest of its process tree is killed.
     Exited(ExitStatus),
-}
-
-/// A fault of a node's disk. It affects only the files in the node's working directory.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DiskFault {
-    /// The effect.
-    pub mode: DiskMode,
-    /// A text that the relative path of an affected file must contain.
-    pub file: String,
-    /// The seed that chooses the file and the offset of a corruption.
-    pub seed: u64,
-}
-
-/// The effect of a [`DiskFault`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DiskMode {
-    /// Flips one bit in a file that the node has written.
-    Flip,
-    /// Cuts off the end of such a file.
-    Truncate,
-    /// Writes fail with `EIO`.
-    WriteError,
-    /// Syncs fail with `EIO`, and make nothing durable.
-    SyncError,
-    /// Calls that would make a file longer fail with `ENOSPC`.
-    Full,
-    /// Each sync takes this many nanoseconds longer.
-    Slow(TimeNs),
-}
-
-/// The place at which a [`DiskFault`] took effect.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DiskHit {
-    /// The ID that was passed to `World::set_disk_fault`.
-    pub fault: usize,
-    /// The file, relative to the working directory.
-    pub path: PathBuf,
-    /// The offset of the first corrupted byte, or 0 for other faults.
-    pub offset: u64,
-}
-
-/// An unsynced change that a power loss undid. Paths are relative to the working directory.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum LostChange {
-    /// This many bytes of a file were cut off or returned to their earlier values.
-    Bytes(PathBuf, u64),
-    /// The truncation of a file, and all later writes to it.
-    Truncation(PathBuf),
-    /// The creation of a file, directory or link.
-    Creation(PathBuf),
-    /// The removal of a file, directory or link.
-    Removal(PathBuf),
-    /// A rename from the first path to the second.
-    Rename(PathBuf, PathBuf),
 }
 
 /// Exit status of a process.

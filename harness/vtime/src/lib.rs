@@ -58,8 +58,7 @@ cfg_if::cfg_if! {
 pub use aliases::{HIDDEN_PREFIX, NODES_ROOT, PathAliases, relative_to_program};
 pub use capabilities::HostCapabilities;
 pub use command::{
-    ClockSkew, Command, DiskFault, DiskHit, DiskMode, Error, Event, EventKind, ExitStatus,
-    LostChange, Progress, SchedulingPolicy, Settings, TimeNs,
+    Command, Error, Event, EventKind, ExitStatus, Progress, SchedulingPolicy, Settings, TimeNs,
 };
 pub use debuggee::{Activity, Debuggee, Runtime};
 pub use failure::{Failure, HostFault, ProgramFault};

@@ -8,11 +8,11 @@ use std::env::consts::{ARCH, OS};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use hardware::{ClockSkew, DiskFault, LostChange};
+
 use crate::aliases::PathAliases;
 use crate::capabilities::HostCapabilities;
-use crate::command::{
-    ClockSkew, Command, DiskFault, Error, Event, LostChange, Progress, Settings, TimeNs,
-};
+use crate::command::{Command, Error, Event, Progress, Settings, TimeNs};
 use crate::debuggee::{Debuggee, Runtime};
 use crate::failure::Failure;
 use crate::model::determinism::{Determinism, Diagnostics};

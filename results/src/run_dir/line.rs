@@ -11,9 +11,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use workloads::Event;
 use workloads::event::{
-    CheckEvent, DropReason, Excerpt, FaultEvent, FaultSpec, MessageEvent, MessageEventKind,
-    MessageNote, NodeEvent, NodeEventKind, ProblemEvent,
+    CheckEvent, DropReason, Excerpt, FaultEvent, MessageEvent, MessageEventKind, MessageNote,
+    NodeEvent, NodeEventKind, ProblemEvent,
 };
+use workloads::fault::FaultSpec;
 
 /// The body of a message event whose line has none.
 static NO_BODY: LazyLock<Arc<RawValue>> = LazyLock::new(|| RawValue::NULL.to_owned().into());

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use checker::EventKind;
 use checker::report::{Anomaly, AnomalyKind};
 use serde::Serialize;
+use workloads::fault::ProcessState;
 
 use crate::document::BlameDocument;
 use crate::run_dir::{JournalEvent, OutputLine};
@@ -75,6 +76,8 @@ pub(crate) struct Fault {
     pub(crate) nodes: Vec<String>,
     /// The nodes on the smaller side of a two-sided partition.
     pub(crate) minority: Vec<String>,
+    /// The state of `nodes` during the fault.
+    pub(crate) process_state: ProcessState,
     pub(crate) begin_us: u64,
     pub(crate) end_us: Option<u64>,
 }
@@ -158,6 +161,7 @@ impl Trace {
             text: kind.to_owned(),
             nodes: Vec::new(),
             minority: Vec::new(),
+            process_state: ProcessState::Running,
             begin_us: start_ns / 1000,
             end_us: end_ns.map(|ns| ns / 1000),
         });

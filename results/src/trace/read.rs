@@ -233,6 +233,7 @@ impl Trace {
             text: abbreviate_description(&event.spec.to_string()),
             nodes: self.processes_on(&event.spec.nodes, event.spec.process.as_deref()),
             minority: self.processes_on(event.spec.minority(), None),
+            process_state: event.spec.kind.definition().process_state,
             begin_us: time_us,
             end_us: None,
         });

@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind};
-use crate::options::{DEFAULT_NEMESIS_DELAY_MS, Fault, NemesisTarget, RunOptions};
+use crate::fault::Fault;
+use crate::options::{DEFAULT_NEMESIS_DELAY_MS, NemesisTarget, RunOptions};
 
 /// The timing that suites and swarm testing are written for. With timeouts of 150 to 300 ms, the
 /// first of two followers starts an election after 200 ms on average.

@@ -10,7 +10,7 @@ use super::Timing;
 use super::plan::{MatrixCell, ProgramSpec};
 use crate::loader::registry::workload_by_name;
 use crate::loader::scenarios::{resolve_scenario, resolve_workload};
-use crate::options::{Fault, RunOptions};
+use crate::options::RunOptions;
 use crate::workload::{Bug, Workload};
 
 /// Number of runs of a known-bad control. At least one of them must fail.
@@ -93,7 +93,7 @@ fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> 
                 .nemesis
                 .iter()
                 .copied()
-                .filter(|it| *it != Fault::Power && !it.is_disk_fault())
+                .filter(|fault| !fault.needs_simulated_disks())
                 .collect(),
             ..given.clone()
         },

@@ -5,26 +5,13 @@
 //! a bug needs the right order of magnitude. `docs/benchmarks.md` has the results on a benchmark.
 
 use super::calibration::{Timing, round};
-use crate::options::{Concurrency, Fault, LatencyDist, Liveness, NemesisTarget, RunOptions};
+use crate::fault::Fault;
+use crate::options::{Concurrency, LatencyDist, Liveness, NemesisTarget, RunOptions};
 use crate::random::{RandomStream, Seed};
 use crate::workload::scenario::{Scenario, Transport, built_in};
 
 /// The shortest run that leaves time for several elections, at the nominal timing.
 const MIN_TIME_LIMIT_S: f64 = 4.0;
-
-/// The faults of a campaign that lists none. Clock skew is absent, because a correct program may
-/// rely on leases, and disk faults are, because it may rely on its disk.
-const DEFAULT_FAULTS: [Fault; 9] = [
-    Fault::Partition,
-    Fault::Oneway,
-    Fault::Loss,
-    Fault::Duplicate,
-    Fault::Reorder,
-    Fault::Delay,
-    Fault::Kill,
-    Fault::Pause,
-    Fault::Power,
-];
 
 /// Returns the default faults that can affect `scenario` if it has `node_count` nodes.
 pub(super) fn default_faults(scenario: &Scenario, node_count: usize) -> Vec<Fault> {
@@ -32,7 +19,12 @@ pub(super) fn default_faults(scenario: &Scenario, node_count: usize) -> Vec<Faul
         Fault::Duplicate if scenario.transport != Some(Transport::Stdio) => false,
         _ => scenario.has_faulty_links(node_count) || fault.targets_nodes(),
     };
-    DEFAULT_FAULTS.into_iter().filter(applies).collect()
+    Fault::ALL
+        .iter()
+        .copied()
+        .filter(|fault| fault.definition().is_campaign_default)
+        .filter(applies)
+        .collect()
 }
 
 /// Returns whether `scenario` is known to work with any cluster size, load and timeout. Servers and

@@ -10,6 +10,7 @@ use checker::formatting::{format_list, format_seconds, format_truncated_list};
 use checker::report::{CheckCategory, CheckResult, Step};
 
 use crate::event::{Event, NodeEventKind};
+use crate::fault::Fault;
 use crate::workload::scenario::Layout;
 
 /// Maximum number of effects of disk faults that an anomaly lists.
@@ -43,7 +44,7 @@ impl DiskDamage {
     pub(super) fn on_event(&mut self, event: &Event) {
         let (process, is_serving) = match event {
             Event::Node(it) => match &it.kind {
-                NodeEventKind::DiskFault(hit) if hit.mode.kind().damages_disk() => {
+                NodeEventKind::DiskFault(hit) if Fault::from_disk_mode(hit.mode).damages_disk() => {
                     self.hits.push(format!(
                         "{} {hit} ({})",
                         it.node,

@@ -10,10 +10,11 @@ use protocol::RawValue;
 
 use super::*;
 use crate::event::{
-    Excerpt, FaultEvent, FaultSpec, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind,
-    Problem, ProblemEvent, Symptom,
+    Excerpt, FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, Problem,
+    ProblemEvent, Symptom,
 };
-use crate::options::{Availability, Fault};
+use crate::fault::{Fault, FaultSpec};
+use crate::options::Availability;
 
 fn events(history: TestHistory) -> Vec<Event> {
     let steps = history.into_events().into_iter();

@@ -6,10 +6,8 @@
 
 mod check;
 mod describe;
-mod disk;
 mod excerpt;
 mod exit;
-mod fault;
 mod language;
 mod node;
 mod note;
@@ -21,15 +19,10 @@ mod storm;
 mod symptom;
 
 pub use check::{CheckEvent, CheckFailure, LineDifference, Mismatch, PartialResponse, TaskOutcome};
-pub use disk::{DiskHit, DiskMode};
 pub use excerpt::Excerpt;
 pub use exit::{BuildFailure, ExitStatus, ExitSummary, ResourceLimit, SandboxRestriction};
-pub use fault::{
-    FailureMode, FaultEffect, FaultEvent, FaultSpec, LinkFault, Partition, PartitionShape,
-    Selection, TriggerMessage,
-};
 pub use language::Language;
-pub use node::{LostChange, NodeEvent, NodeEventKind, ProblemEvent};
+pub use node::{NodeEvent, NodeEventKind, ProblemEvent};
 pub use note::{DropReason, MessageNote};
 pub use output::OutputTail;
 pub use problem::{Problem, ProblemCategory};
@@ -46,6 +39,8 @@ use checker::history::{Invocation, Operation};
 use protocol::RawValue;
 use serde::Deserialize;
 use serde_json::Value;
+
+use crate::fault::FaultSpec;
 
 /// An event in a run.
 #[derive(Debug, Clone)]
@@ -99,6 +94,19 @@ impl fmt::Display for Event {
             Self::Node(event) => write!(f, "{}: {}", event.node, event.describe()),
         }
     }
+}
+
+/// The start or the end of a fault.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FaultEvent {
+    /// The time of the event, in nanoseconds since the start of the run.
+    pub time_ns: u64,
+    /// The index of the fault in the plan. Its start and its end have the same ID.
+    pub id: usize,
+    /// `true` if the fault starts, and `false` if it is healed.
+    pub is_start: bool,
+    /// The fault.
+    pub spec: Box<FaultSpec>,
 }
 
 /// The sending, delivery or loss of a message.

@@ -1,12 +1,13 @@
 //! The lifecycle events of nodes.
 
-use std::fmt;
 use std::sync::Arc;
 
-use checker::formatting::{format_list, pluralize};
+use checker::formatting::format_list;
+use hardware::{DiskHit, LostChange};
 use serde::{Deserialize, Serialize};
 
-use super::{CheckEvent, DiskHit, ExitSummary, FaultSpec, Problem, SelfReport, Symptom};
+use super::{CheckEvent, ExitSummary, Problem, SelfReport, Symptom};
+use crate::fault::FaultSpec;
 
 /// A lifecycle change or a problem of one node.
 #[derive(Debug, Clone)]
@@ -107,37 +108,6 @@ impl NodeEvent {
                 total,
                 first,
             } => format!("Faults not tested: {count} of {total} never started (first: {first})."),
-        }
-    }
-}
-
-/// An unsynced change that a power loss undid. Paths are relative to the working directory.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-#[expect(missing_docs, reason = "the variants describe their fields")]
-pub enum LostChange {
-    /// `count` bytes of a file were cut off or returned to their earlier values.
-    Bytes { path: String, count: u64 },
-    /// The truncation of a file, and all later writes to it.
-    Truncation(String),
-    /// The creation of a file, directory or link.
-    Creation(String),
-    /// The removal of a file, directory or link.
-    Removal(String),
-    /// A rename.
-    Rename { from: String, to: String },
-}
-
-impl fmt::Display for LostChange {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Bytes { path, count } => {
-                write!(f, "{} in {path}", pluralize(count, "unsynced byte"))
-            }
-            Self::Truncation(path) => write!(f, "the truncation of {path}"),
-            Self::Creation(path) => write!(f, "the creation of {path}"),
-            Self::Removal(path) => write!(f, "the removal of {path}"),
-            Self::Rename { from, to } => write!(f, "the rename of {from} to {to}"),
         }
     }
 }

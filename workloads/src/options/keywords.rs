@@ -2,9 +2,31 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use strum::{Display, EnumMessage, IntoStaticStr, VariantArray};
+use strum::{Display, IntoStaticStr, VariantArray};
 
 use super::unknown_name_message;
+use crate::fault::Fault;
+
+/// Returns the one of `variants` that `text` names. The error calls an unknown keyword a `noun`.
+fn parse_keyword<T: Copy + Into<&'static str>>(
+    noun: &str,
+    text: &str,
+    variants: &[T],
+) -> Result<T, String> {
+    let names = variants.iter().map(|&variant| variant.into());
+    match names.clone().position(|name| name == text) {
+        Some(index) => Ok(variants[index]),
+        None => Err(unknown_name_message(noun, text, names)),
+    }
+}
+
+impl std::str::FromStr for Fault {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        parse_keyword("fault", text, Self::ALL)
+    }
+}
 
 /// Defines an enum whose variants are lowercase keywords in flags and files. The error for an
 /// unknown keyword calls it a `$noun`.
@@ -21,90 +43,10 @@ macro_rules! keyword_enum {
             type Err = String;
 
             fn from_str(text: &str) -> Result<Self, String> {
-                let names = Self::VARIANTS.iter().map(<&str>::from);
-                match names.clone().position(|name| name == text) {
-                    Some(index) => Ok(Self::VARIANTS[index]),
-                    None => Err(unknown_name_message($noun, text, names)),
-                }
+                parse_keyword($noun, text, Self::VARIANTS)
             }
         }
     };
-}
-
-keyword_enum! {
-    /// A fault that the nemesis can inject.
-    #[derive(EnumMessage)]
-    pub enum Fault as "fault" {
-        /// Splits the nodes into groups that cannot reach each other.
-        Partition,
-        /// Drops all messages in one direction on some links.
-        Oneway,
-        /// Drops a fraction of the messages.
-        Loss,
-        /// Delivers a fraction of the messages twice.
-        Duplicate,
-        /// Delays a fraction of the messages so that later messages overtake them.
-        Reorder,
-        /// Adds latency to links.
-        Delay,
-        /// Kills a node with SIGKILL and restarts it later.
-        Kill,
-        /// Suspends a node and resumes it later.
-        Pause,
-        /// Shifts a node's wall clock or makes its clocks run fast or slow (virtual time only).
-        Skew,
-        /// Isolates one node from all others during the middle half of the run.
-        Isolate,
-        /// Kills nodes, discards their unsynced data, and restarts them (virtual time only).
-        Power,
-        /// Kills a node, damages one of its files, and restarts it (virtual time only).
-        Corrupt,
-        /// Makes a node's writes or syncs fail with EIO or ENOSPC (virtual time only).
-        DiskError,
-        /// Adds latency to a node's syncs (virtual time only).
-        SlowDisk,
-    }
-}
-
-impl Fault {
-    /// All faults, in documentation order.
-    pub const ALL: &'static [Self] = Self::VARIANTS;
-
-    /// Returns whether the fault affects nodes rather than the network between them.
-    #[must_use]
-    pub fn targets_nodes(self) -> bool {
-        matches!(self, Self::Kill | Self::Pause | Self::Skew | Self::Power) || self.is_disk_fault()
-    }
-
-    /// Returns whether the fault makes a disk misbehave. A power loss does not.
-    #[must_use]
-    pub fn is_disk_fault(self) -> bool {
-        self.damages_disk() || self == Self::SlowDisk
-    }
-
-    /// Returns whether a correct node may stop after this fault.
-    #[must_use]
-    pub fn damages_disk(self) -> bool {
-        matches!(self, Self::Corrupt | Self::DiskError)
-    }
-
-    /// Returns the name used in flags and files.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        self.into()
-    }
-
-    /// Returns whether the fault can be aimed at a chosen node.
-    #[must_use]
-    pub fn has_target(self) -> bool {
-        self.targets_nodes() || matches!(self, Self::Partition | Self::Isolate)
-    }
-
-    /// Returns a one-sentence description.
-    #[must_use]
-    pub fn doc(self) -> &'static str {
-        self.get_documentation().unwrap_or_default()
-    }
 }
 
 keyword_enum! {
@@ -146,8 +88,8 @@ impl NemesisTarget {
             // Over a whole run, any other target could reach a majority of the disks.
             _ if fault.damages_disk() => false,
             Self::Leader => fault.has_target(),
-            Self::Sender => fault.has_target() || fault == Fault::Reorder,
-            Self::Client => fault == Fault::Pause,
+            Self::Sender => fault.has_target() || fault.can_hold_message(),
+            Self::Client => fault.can_target_client(),
             Self::Majority | Self::All => fault.targets_nodes(),
         }
     }

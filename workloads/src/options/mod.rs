@@ -15,9 +15,11 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
+use crate::fault::Fault;
+
 pub use consistency_models::ConsistencyModels;
 pub use flags::argument_name;
-pub use keywords::{Fault, LatencyDist, Liveness, NemesisTarget, Topology};
+pub use keywords::{LatencyDist, Liveness, NemesisTarget, Topology};
 pub use range::{
     MAX_DURATION_MS, MAX_DURATION_S, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE, OutOfRangeError,
 };

@@ -141,7 +141,8 @@ impl RunOptions {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::options::{Concurrency, Fault};
+    use crate::fault::Fault;
+    use crate::options::Concurrency;
 
     #[test]
     fn out_of_range_error_names_flag_and_range() {

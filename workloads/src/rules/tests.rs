@@ -8,11 +8,9 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::event::{
-    Event, FaultEvent, FaultSpec, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind,
-};
+use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind};
+use crate::fault::{Fault, FaultSpec};
 use crate::monitor::Monitor;
-use crate::options::Fault;
 use crate::syntax::toml_file::TomlFile;
 
 /// Checks a rule against a script. Steps include `n0>n1 a x=1` (sent and delivered), `n0~n1 a`

@@ -1,8 +1,9 @@
 //! Tests for parsing suites and for the errors in invalid ones.
 
 use super::*;
+use crate::fault::Fault;
 use crate::loader::registry::workload_by_name;
-use crate::options::{Concurrency, Fault};
+use crate::options::Concurrency;
 
 const HEADER: &str = "[suite]\nname = 's'\ntitle = 't'\n\n";
 

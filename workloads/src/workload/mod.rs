@@ -13,8 +13,9 @@ use serde_json::Value;
 
 use crate::client::generator::{Generator, GeneratorFactory, RunSetup};
 use crate::client::operations::{Operations, RequiredOp, RpcExample, TemplateGenerator};
+use crate::fault::Fault;
 use crate::monitor::{MonitorFactory, MonitorSettings};
-use crate::options::{Fault, RunOptions, unknown_name_message};
+use crate::options::{RunOptions, unknown_name_message};
 use crate::rules::{RawRule, Rule};
 use crate::syntax::toml_file::{TomlFile, leak_single_line, number};
 use variant::VariantTables;

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use results::campaign::{Cell, Manifest, Origin, Shard};
 use serde_json::json;
 use workloads::campaign::{Campaign, PlannedRun, ProgramSpec};
-use workloads::options::Fault;
 use workloads::resolve_scenario;
 
 use crate::batch::executor::LimitFlags;
@@ -34,9 +33,11 @@ impl CampaignPlan {
             for cell in &mut campaign.cells {
                 if let Some(fixed) = &mut cell.fixed_options {
                     fixed.insert("explore".to_owned());
-                    cell.options
-                        .nemesis
-                        .retain(|fault| *fault != Fault::Power || fixed.contains("nemesis"));
+                    if !fixed.contains("nemesis") {
+                        cell.options.nemesis.retain(|fault| {
+                            !fault.definition().is_campaign_default || !fault.needs_virtual_time()
+                        });
+                    }
                 }
             }
         }

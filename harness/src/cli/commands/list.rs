@@ -8,7 +8,7 @@ use clap::ValueEnum;
 use nodes::quorum;
 use results::Exit;
 use workloads::built_in_workloads;
-use workloads::options::Fault;
+use workloads::fault::Fault;
 use workloads::scenario;
 
 use super::explain::concepts;

@@ -3,8 +3,9 @@
 use clap::Args;
 use serde::Serialize;
 use serde_json::json;
+use workloads::fault::Fault;
 use workloads::options::{
-    Concurrency, ConsistencyModels, Fault, LatencyDist, Liveness, NemesisTarget, Topology,
+    Concurrency, ConsistencyModels, LatencyDist, Liveness, NemesisTarget, Topology,
 };
 use workloads::{RunOptions, Scenario};
 

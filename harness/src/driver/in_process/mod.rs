@@ -9,8 +9,8 @@ mod storage;
 use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use hardware::{ClockSkew, LostChange};
 use nodes::{Instance, InstanceConfig, Outputs};
-use vtime::LostChange;
 use workloads::{Event, Scenario};
 
 use super::executor::{Driver, NodeBackend};
@@ -18,7 +18,7 @@ use super::spec::RunFiles;
 use crate::engine::{
     Engine, EngineOutcome, HostLimits, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs,
 };
-use crate::plan::{ClockSkew, Plan};
+use crate::plan::Plan;
 use node_clock::NodeClock;
 use storage::Storage;
 

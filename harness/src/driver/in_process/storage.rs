@@ -1,7 +1,7 @@
 //! The storage file of a node in this process, with a simple model of power loss.
 
+use hardware::LostChange;
 use nodes::SyncPolicy;
-use vtime::LostChange;
 
 use crate::engine::TimeNs;
 
@@ -43,7 +43,10 @@ impl Storage {
     pub(super) fn lose_power(&mut self, now_ns: TimeNs) -> Option<LostChange> {
         self.complete_sync(now_ns);
         let count = self.bytes.drain(self.synced_len..).count() as u64;
-        (count > 0).then(|| LostChange::Bytes(nodes::STORAGE_FILE.into(), count))
+        (count > 0).then(|| LostChange::Bytes {
+            path: nodes::STORAGE_FILE.to_owned(),
+            count,
+        })
     }
 
     fn complete_sync(&mut self, now_ns: TimeNs) {

@@ -5,9 +5,10 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use vtime::{EventKind, Host, LostChange, SocketCommand, World};
+use hardware::{ClockSkew, DiskFault, LostChange};
+use vtime::{EventKind, Host, SocketCommand, World};
 use workloads::Event;
-use workloads::event::{DiskMode, ExitStatus, StartError};
+use workloads::event::{ExitStatus, StartError};
 use workloads::scenario::{Layout, ipv4_address, ipv6_address};
 
 use super::Probes;
@@ -17,7 +18,6 @@ use crate::driver::cancellation::EXIT_GRACE_PERIOD;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec};
 use crate::engine::TimeNs;
-use crate::plan::{ClockSkew, DiskFault};
 use crate::program::Program;
 use crate::sandbox_policy::{SandboxFactory, path_aliases};
 use crate::supervisor::{LineSplitter, NodeLimits, OutputSegment, StderrLog};
@@ -285,18 +285,6 @@ impl NodeBackend for VirtualBackend<'_> {
     }
 
     fn set_disk_fault(&mut self, node: usize, id: usize, fault: Option<DiskFault>) {
-        let fault = fault.map(|it| vtime::DiskFault {
-            mode: match it.mode {
-                DiskMode::Flip => vtime::DiskMode::Flip,
-                DiskMode::Truncate => vtime::DiskMode::Truncate,
-                DiskMode::Write => vtime::DiskMode::WriteError,
-                DiskMode::Sync => vtime::DiskMode::SyncError,
-                DiskMode::Full => vtime::DiskMode::Full,
-                DiskMode::Slow(ms) => vtime::DiskMode::Slow(ms * 1_000_000),
-            },
-            file: it.file,
-            seed: it.seed.into(),
-        });
         self.world.set_disk_fault(node, id, fault);
     }
 
@@ -309,11 +297,7 @@ impl NodeBackend for VirtualBackend<'_> {
     }
 
     fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs) {
-        let skew = vtime::ClockSkew {
-            offset_ns: change.offset_ns,
-            drift_ppm: change.drift_ppm,
-        };
-        self.world.set_clock_skew(node, skew, now_ns);
+        self.world.set_clock_skew(node, change, now_ns);
     }
 }
 

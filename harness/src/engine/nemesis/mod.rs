@@ -1,23 +1,26 @@
 //! The nemesis, which decides when the planned faults start and end, and what they hit.
 //!
+//! - `effects`: the actions that inject and heal each fault.
 //! - `power`: faults that wait for a sync, and the record of what a power loss undid.
 //! - `triggers`: faults that wait for a rare message.
 
+mod effects;
 mod power;
 mod triggers;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use workloads::event::{NodeEventKind, Selection};
-use workloads::options::Fault;
-use workloads::scenario::{ExpectedText, LinkFault, ResponseCount};
+use hardware::DiskFault;
+use workloads::event::NodeEventKind;
+use workloads::fault::{LinkEffect, LinkFault, NodeFault, ProcessState, Selection};
+use workloads::scenario::{ExpectedText, ResponseCount};
 
 use super::context::Context;
 use super::ids::FaultId;
 use super::recorder::Message;
 use super::router::streams::Route;
 use super::{Output, TimeNs, Timer};
-use crate::plan::{DiskFault, FaultAction, LinkEffect, Plan, PlannedFault, Trigger, Until};
+use crate::plan::{Plan, PlannedFault, Trigger, Until};
 pub(super) use power::record_lost_changes;
 
 /// A change to the network or to a process that the engine must make.
@@ -107,27 +110,29 @@ impl<'a> Nemesis<'a> {
         !self.active.is_empty()
     }
 
-    fn actions_on(&self, process: usize) -> impl Iterator<Item = &FaultAction> {
-        let hits = move |fault: &&PlannedFault| self.plan.victims(fault).contains(&process);
-        self.active().filter(hits).map(|fault| &fault.action)
+    /// Iterates over the active faults that hit a process, oldest first.
+    fn faults_on(&self, process: usize) -> impl Iterator<Item = &NodeFault> {
+        self.active()
+            .filter(move |fault| self.plan.victims(fault).contains(&process))
+            .filter_map(|fault| fault.action.node_fault())
     }
 
     /// Returns whether an active fault keeps a process down.
     pub(super) fn keeps_down(&self, process: usize) -> bool {
-        let mut actions = self.actions_on(process);
-        actions.any(FaultAction::kills)
+        self.faults_on(process)
+            .any(|fault| fault.process_state() == ProcessState::Down)
     }
 
     /// Returns whether an active fault makes the writes or syncs of a process fail.
     pub(super) fn has_disk_error(&self, process: usize) -> bool {
-        let mut errors = self.active().filter(|it| it.fault == Fault::DiskError);
-        errors.any(|it| self.plan.victims(it).contains(&process))
+        self.faults_on(process)
+            .any(|fault| fault.kind().causes_disk_errors())
     }
 
     /// Returns whether an active fault keeps a process paused.
     pub(super) fn keeps_paused(&self, process: usize) -> bool {
-        let mut actions = self.actions_on(process);
-        actions.any(|it| matches!(it, FaultAction::Pause(_)))
+        self.faults_on(process)
+            .any(|fault| fault.process_state() == ProcessState::Paused)
     }
 
     pub(super) fn set_leader(&mut self, node: usize) {
@@ -274,77 +279,20 @@ impl<'a> Nemesis<'a> {
             let (node, selection) = self.find_leader();
             self.aimed.insert(id, planned.at_node(node, selection));
         }
-        let fault = self.fault(id);
-        cx.record_fault(id, fault, true);
-        self.update_skew(cx, fault);
-        let victims = || self.plan.victims(fault).into_iter();
-        match &fault.action {
-            FaultAction::Links { links, effect } => {
-                vec![NemesisAction::BreakLinks(id, links.clone(), *effect)]
-            }
-            FaultAction::Connections { link, effect } => {
-                vec![NemesisAction::BreakConnections(id, (*link).into(), *effect)]
-            }
-            FaultAction::Hold(_) | FaultAction::Skew { .. } => Vec::new(),
-            FaultAction::Kill(_) => victims().map(NemesisAction::Kill).collect(),
-            FaultAction::Pause(_) => victims().map(NemesisAction::Pause).collect(),
-            FaultAction::Disk { effect, .. } => {
-                let kills = victims()
-                    .filter(|_| fault.action.kills())
-                    .map(NemesisAction::Kill);
-                kills
-                    .chain(
-                        victims()
-                            .map(|it| NemesisAction::SetDiskFault(it, id, Some(effect.clone()))),
-                    )
-                    .collect()
-            }
-            // All kills come first, because processes may share a directory.
-            FaultAction::Power(_) => (victims().map(NemesisAction::Kill))
-                .chain(victims().map(NemesisAction::LosePower))
-                .collect(),
-        }
+        cx.record_fault(id, self.fault(id), true);
+        self.apply_effect(cx, id)
     }
 
-    /// Heals a fault if it is still active. A process stays down or paused while another fault
-    /// requires it.
+    /// Heals a fault if it is still active.
     pub(super) fn stop(&mut self, cx: &mut Context<'_>, id: FaultId) -> Vec<NemesisAction> {
         if !self.active.remove(&id) {
             return Vec::new();
         }
         let mut actions = vec![NemesisAction::Healed(id)];
         actions.extend(self.triggers.release_hold(id));
-        let fault = self.fault(id);
-        cx.record_fault(id, fault, false);
-        self.update_skew(cx, fault);
-        let victims = self.plan.victims(fault).into_iter();
-        actions.extend(victims.filter_map(|process| match fault.action {
-            _ if fault.action.kills() => {
-                (!self.keeps_down(process)).then_some(NemesisAction::Restart(process))
-            }
-            FaultAction::Disk { .. } => Some(NemesisAction::SetDiskFault(process, id, None)),
-            FaultAction::Pause(_) if !self.keeps_paused(process) => {
-                Some(NemesisAction::Resume(process))
-            }
-            _ => None,
-        }));
+        cx.record_fault(id, self.fault(id), false);
+        actions.extend(self.heal_processes(cx, id));
         actions
-    }
-
-    /// If `fault` is a skew, gives each victim the clock of the latest active fault that skews it.
-    /// A clock belongs to the host, so the process need not be running.
-    fn update_skew(&self, cx: &mut Context<'_>, fault: &PlannedFault) {
-        let to_skew = |action: &FaultAction| match action {
-            FaultAction::Skew { change, .. } => Some(*change),
-            _ => None,
-        };
-        if to_skew(&fault.action).is_some() {
-            for process in self.plan.victims(fault) {
-                let skew = self.actions_on(process).filter_map(to_skew).last();
-                cx.outputs
-                    .push(Output::Skew(process, skew.unwrap_or_default()));
-            }
-        }
     }
 
     /// Records that some faults of the scenario have never started, if that is the case.

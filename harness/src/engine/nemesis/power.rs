@@ -1,15 +1,16 @@
 //! Starts the power faults that wait for a sync, and records what a power loss has undone.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
-use workloads::event::{LostChange, NodeEventKind};
+use hardware::LostChange;
+use workloads::event::NodeEventKind;
+use workloads::fault::FaultAction;
 
 use super::{Nemesis, schedule_start};
 use crate::engine::context::Context;
 use crate::engine::ids::FaultId;
 use crate::engine::{TimeNs, Timer};
-use crate::plan::{FaultAction, PlannedFault, Trigger};
+use crate::plan::{PlannedFault, Trigger};
 
 /// Limit on the lost changes that the journal lists for one node and power loss.
 const MAX_LISTED_CHANGES: usize = 8;
@@ -62,8 +63,13 @@ impl Nemesis<'_> {
     ) {
         let (host, (leader, _)) = (self.plan.layout.processes[process].host, self.find_leader());
         let is_target = |fault: &PlannedFault| match &fault.action {
-            FaultAction::Power(_) if fault.aim.is_at_leader => leader == host,
-            FaultAction::Power(nodes) => nodes.contains(&host),
+            FaultAction::Nodes { nodes, .. } if fault.action.is_power() => {
+                if fault.aim.is_at_leader {
+                    leader == host
+                } else {
+                    nodes.contains(&host)
+                }
+            }
             _ => false,
         };
         if !cx.is_main_phase() || !self.plan.faults.iter().any(is_target) {
@@ -89,31 +95,12 @@ impl Nemesis<'_> {
 pub(in crate::engine) fn record_lost_changes(
     cx: &mut Context<'_>,
     node: usize,
-    changes: &[vtime::LostChange],
+    changes: &[LostChange],
 ) {
     if changes.is_empty() {
         return;
     }
     let total = changes.len();
-    let listed = changes.iter().take(MAX_LISTED_CHANGES);
-    let changes = listed.map(to_recorded_change).collect();
+    let changes = changes.iter().take(MAX_LISTED_CHANGES).cloned().collect();
     cx.record_node_event(node, NodeEventKind::LostChanges { changes, total });
-}
-
-/// Converts the paths of a change to strings, because JSON cannot hold invalid UTF-8.
-fn to_recorded_change(change: &vtime::LostChange) -> LostChange {
-    let text = |path: &Path| path.to_string_lossy().into_owned();
-    match change {
-        vtime::LostChange::Bytes(path, count) => LostChange::Bytes {
-            path: text(path),
-            count: *count,
-        },
-        vtime::LostChange::Truncation(path) => LostChange::Truncation(text(path)),
-        vtime::LostChange::Creation(path) => LostChange::Creation(text(path)),
-        vtime::LostChange::Removal(path) => LostChange::Removal(text(path)),
-        vtime::LostChange::Rename(from, to) => LostChange::Rename {
-            from: text(from),
-            to: text(to),
-        },
-    }
 }

@@ -3,9 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use workloads::fault::LinkEffect;
 use workloads::random::{RandomStream, Seed};
-
-use crate::plan::LinkEffect;
 
 /// All directed links, each with a state `T`. The link from `a` to `b` has the index `a * n + b`,
 /// where `n` is the number of endpoints.

@@ -13,9 +13,10 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
 use protocol::Service;
-use workloads::options::{Fault, LatencyDist, RunOptions};
+use workloads::fault::{Fault, LinkFault};
+use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::RandomStream;
-use workloads::scenario::{LinkFault, PROBE_NAME};
+use workloads::scenario::PROBE_NAME;
 
 use super::context::{Context, ForkWatch};
 use super::recorder::Message;

@@ -1,12 +1,11 @@
 //! Applies the latency and the faults of links to TCP packets and to UDP datagrams.
 
 use workloads::event::DropReason;
-use workloads::scenario::LinkFault;
+use workloads::fault::{LinkEffect, LinkFault};
 
 use super::streams::{Links, Route, delay_and_rate, to_ns};
 use super::{Router, sample_latency_ns};
 use crate::engine::{NS_PER_MS, TimeNs};
-use crate::plan::LinkEffect;
 
 /// The latency within a host, and the minimum between hosts.
 const MIN_LATENCY_NS: TimeNs = 20_000;

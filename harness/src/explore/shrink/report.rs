@@ -107,7 +107,7 @@ mod tests {
     use crate::explore::shrink::TrialOutcome;
     use crate::plan::echo_options;
     use workloads::RunOptions;
-    use workloads::options::Fault;
+    use workloads::fault::Fault;
     use workloads::random::Seed;
 
     #[test]

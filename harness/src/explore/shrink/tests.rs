@@ -2,7 +2,8 @@
 
 use proptest::prelude::*;
 use workloads::RunOptions;
-use workloads::options::{Fault, LatencyDist};
+use workloads::fault::Fault;
+use workloads::options::LatencyDist;
 use workloads::random::Seed;
 
 use super::*;

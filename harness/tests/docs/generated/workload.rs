@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use workloads::options::Fault;
+use workloads::fault::Fault;
 use workloads::suite::{BUILT_IN, BuiltInSuite, ItemKind, Suite};
 use workloads::{Workload, built_in_workloads};
 

@@ -11,7 +11,7 @@ use harness::run::simulate;
 use serde_json::Value;
 use workloads::checks::RunReport;
 use workloads::event::{MessageEvent, MessageEventKind, NodeEventKind};
-use workloads::options::Fault;
+use workloads::fault::Fault;
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, workload_by_name};
 

@@ -20,7 +20,7 @@ use harness::run::simulate;
 use nodes::NODES;
 use support::is_nightly;
 use workloads::checks::RunReport;
-use workloads::options::Fault;
+use workloads::fault::Fault;
 use workloads::random::Seed;
 
 use crate::zoo::trial::{run_trial, trial_options};

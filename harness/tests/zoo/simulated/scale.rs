@@ -2,7 +2,8 @@
 
 use checker::Verdict;
 use workloads::RunOptions;
-use workloads::options::{Concurrency, Fault};
+use workloads::fault::Fault;
+use workloads::options::Concurrency;
 
 use crate::zoo::trial::{overall_verdict, run_trial, trial_options};
 

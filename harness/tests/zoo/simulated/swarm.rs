@@ -7,8 +7,9 @@ use harness::plan::{Plan, Trigger};
 use harness::run::{simulate, simulate_plan};
 use workloads::campaign::{Calibrator, Campaign, MatrixCell, Timing};
 use workloads::checks::RunReport;
-use workloads::event::{MessageEventKind, Selection};
-use workloads::options::{Fault, Liveness, NemesisTarget};
+use workloads::event::MessageEventKind;
+use workloads::fault::{Fault, Selection};
+use workloads::options::{Liveness, NemesisTarget};
 use workloads::random::Seed;
 use workloads::suite::{self, ItemKind};
 use workloads::{Event, RunOptions, scenario_by_name};
@@ -195,7 +196,7 @@ fn liveness_needs_only_a_majority() {
     let Trigger::Recovery { node } = second.trigger else {
         unreachable!()
     };
-    second.action = harness::plan::FaultAction::Pause(vec![(node + 1) % 3]);
+    second.action = workloads::fault::NodeFault::Pause.on(vec![(node + 1) % 3]);
     second.trigger = Trigger::Recovery {
         node: (node + 1) % 3,
     };

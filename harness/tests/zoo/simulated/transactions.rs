@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use checker::Level::{CursorStability, ReadAtomic, ReadCommitted, StrictSerializable};
 use workloads::RunOptions;
-use workloads::options::{Availability, ConsistencyModels, Fault};
+use workloads::fault::Fault;
+use workloads::options::{Availability, ConsistencyModels};
 
 use crate::zoo::trial::{run_trial, trial_options};
 

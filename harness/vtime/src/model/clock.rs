@@ -1,7 +1,9 @@
 //! Virtual clocks: converts between the world's time and a node's skewed clock readings.
 
+use hardware::ClockSkew;
+
 use super::entropy::stable_hash;
-use crate::command::{ClockSkew, TimeNs};
+use crate::command::TimeNs;
 
 /// Wall-clock time at the start of a world: 2024-01-01, in nanoseconds since the Unix epoch.
 pub(crate) const WALL_CLOCK_START_NS: u64 = 1_704_067_200_000_000_000;

@@ -56,7 +56,7 @@ use std::marker::PhantomData;
 use crate::aliases::PathAliases;
 use crate::arch::InstructionEmulator;
 use crate::capabilities::HostCapabilities;
-use crate::command::{ClockSkew, Command, Error, Event, EventKind, Progress, Settings, TimeNs};
+use crate::command::{Command, Error, Event, EventKind, Progress, Settings, TimeNs};
 use crate::failure::Failure;
 use crate::host_time::host_time_ns;
 use crate::model::clock::NodeClock;
@@ -70,6 +70,7 @@ use crate::model::timers::TimerQueue;
 use crate::stubs::StubDir;
 use crate::sys::affinity::{AffinityGuard, pin_to_one_cpu};
 use crate::sys::watchdog::{TICK_MS, Ticker, current_tick};
+use hardware::ClockSkew;
 use state::{Node, Process, ProcessId, Thread, ThreadId, ThreadState, TimerKey};
 
 /// Real time in milliseconds after which [`World::run`] returns, even if threads are runnable.

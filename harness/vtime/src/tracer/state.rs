@@ -7,9 +7,10 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use bytes::BytesMut;
+use hardware::{DiskFault, DiskHit};
 
 use crate::arch::Registers;
-use crate::command::{DiskFault, DiskHit, ExitStatus, TimeNs};
+use crate::command::{ExitStatus, TimeNs};
 use crate::image::page::PageState;
 use crate::model::burst::Burst;
 use crate::model::clock::{NodeClock, RESOLUTION_NS};

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use vtime::{EventKind, ExitStatus, LostChange, Progress, Settings, World};
+use hardware::LostChange;
+use vtime::{EventKind, ExitStatus, Progress, Settings, World};
 
 use crate::run::{Program, collect_output};
 

@@ -1,6 +1,7 @@
 //! Tests for the operations on nodes: kill, restart, pause, resume and clock skew.
 
-use vtime::{ClockSkew, Event, Settings, World};
+use hardware::ClockSkew;
+use vtime::{Event, Settings, World};
 
 use crate::run::{
     NS_PER_MS, Program, RunOutput, collect_output, expected_stdout, run_until, start_world,

@@ -13,12 +13,15 @@ mod write_tracker;
 
 use crate::client::generator::GeneratorFactory;
 use crate::monitor::MonitorFactory;
-use crate::options::Fault;
 
 /// The monitors of this workload, keyed by the names that workload files use.
 pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
     ("lww-kv/register", |setup| {
-        let has_skew = setup.options.nemesis.contains(&Fault::Skew);
+        let has_skew = setup
+            .options
+            .nemesis
+            .iter()
+            .any(|fault| fault.definition().skews_clocks);
         Box::new(register::RegisterCheck::new(has_skew))
     }),
     ("lww-kv/updated", |setup| {

@@ -5,9 +5,9 @@ use checker::{EventKind, Verdict};
 use serde_json::Value;
 
 use super::*;
-use crate::event::{FaultEvent, FaultSpec};
+use crate::event::FaultEvent;
+use crate::fault::{Fault, FaultSpec};
 use crate::loader::registry::{load_workload, workload_by_name};
-use crate::options::Fault;
 
 const STEP_NS: u64 = 10_000_000;
 /// A sentinel error code that represents a timeout.

@@ -5,14 +5,11 @@ use std::sync::Arc;
 
 use checker::formatting::{format_list, pluralize};
 
-use crate::event::{
-    Event, FaultEffect, FaultEvent, FaultSpec, MessageNote, NodeEvent, NodeEventKind,
-};
-use crate::options::{Fault, RunOptions};
+use crate::event::{Event, FaultEvent, MessageNote, NodeEvent, NodeEventKind};
+use crate::fault::{FailureMode, Fault, FaultEffect, FaultSpec, LinkFault};
+use crate::options::RunOptions;
 use crate::rules::RawFields;
-use crate::workload::scenario::{
-    FailureMode, Layout, LinkFault, Scenario, TaskPhase, Transport, built_in,
-};
+use crate::workload::scenario::{Layout, Scenario, TaskPhase, Transport, built_in};
 
 /// The faults of a run, as far as they could affect its result.
 ///
@@ -130,7 +127,7 @@ impl FaultCoverage {
                 .extend(fault.is_start.then_some(fault.id)),
             Event::Node(it) if let NodeEventKind::DiskFault(hit) = &it.kind => {
                 let class = FaultClass {
-                    kind: hit.mode.kind(),
+                    kind: Fault::from_disk_mode(hit.mode),
                     is_between_nodes: false,
                     needs_drop: false,
                 };
@@ -160,8 +157,9 @@ impl FaultCoverage {
         } else if !self.has_invoked {
             self.pending.remove(&fault.id);
         } else if let Some(class) = self.pending.get_mut(&fault.id) {
-            let only_drops = matches!(class.kind, Fault::Partition | Fault::Oneway | Fault::Loss);
-            class.needs_drop |= only_drops && self.open_ops == 0 && !self.allows_unused_links;
+            // A short window may fall between two operations.
+            let may_miss_traffic = class.kind.only_drops_messages() && class.kind.repeats();
+            class.needs_drop |= may_miss_traffic && self.open_ops == 0 && !self.allows_unused_links;
         }
         if !self.running_tasks.is_empty() || self.tasks.is_empty() && !self.has_clients {
             self.on_work();

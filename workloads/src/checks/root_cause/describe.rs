@@ -9,7 +9,7 @@ use super::drops::DroppedMessages;
 use super::log::LoggedOp;
 use super::timeline::{PeerMessage, Timeline};
 use crate::event::DropReason;
-use crate::options::Fault;
+use crate::fault::Drops;
 
 /// Maximum number of nodes or kills listed in a sentence.
 const MAX_LISTED: usize = 4;
@@ -68,13 +68,13 @@ fn describe_active_faults(timeline: &Timeline<'_>, messages: &[&PeerMessage<'_>]
         let is_random_loss = drop.note == Some(DropReason::RandomLoss.into());
         let is_cause = |at: &usize| {
             let (fault, end_ns) = &faults[*at];
-            let applies = match fault.spec.kind {
-                Fault::Loss => is_random_loss,
-                Fault::Partition | Fault::Oneway | Fault::Isolate => !is_random_loss,
-                Fault::Kill | Fault::Power | Fault::Corrupt => {
+            let applies = match fault.spec.kind.definition().drops {
+                Drops::Nothing => false,
+                Drops::AtRandom => is_random_loss,
+                Drops::OnCutLinks => !is_random_loss,
+                Drops::ToTargets => {
                     !is_random_loss && fault.spec.nodes.iter().any(|id| **id == *drop.dest)
                 }
-                _ => false,
             };
             applies && (fault.time_ns..=end_ns.unwrap_or(u64::MAX)).contains(&drop.time_ns)
         };

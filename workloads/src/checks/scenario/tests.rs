@@ -9,9 +9,10 @@ use super::*;
 use crate::checks::RunChecks;
 use crate::client::generator::{ClientContext, OpOutcome, RunSetup};
 use crate::client::http::decode_response;
-use crate::event::{CheckFailure, FaultSpec, MessageEvent, MessageEventKind, NodeEvent};
+use crate::event::{CheckFailure, MessageEvent, MessageEventKind, NodeEvent};
+use crate::fault::{Fault, FaultSpec};
 use crate::loader::scenarios::load_scenario;
-use crate::options::{Fault, RunOptions};
+use crate::options::RunOptions;
 use crate::random::Seed;
 
 const PROCESSES: &str = "[[process]]\nname='n0'\ncommand=['x']\nlisten=[80]\n\

@@ -5,30 +5,28 @@ use serde::{Deserialize, Serialize};
 
 use super::expected::ExpectedText;
 use super::layout::Target;
-use crate::event::DiskMode;
-pub use crate::event::{FailureMode, LinkFault};
-use crate::options::{Fault, MAX_RATE};
+use crate::fault::{Fault, FaultParameters, LinkFault};
+use crate::options::MAX_RATE;
 
 /// A fault with the conditions that start and end it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ScheduledFault {
     /// The fault to inject.
-    pub effect: FaultEffect,
+    pub effect: FaultRequest,
     /// The condition that starts the fault.
     pub start: FaultStart,
     /// The condition that heals the fault.
     pub end: FaultEnd,
     /// The period with which the fault repeats, in seconds.
     pub every_s: Option<f64>,
-    /// The mode of a disk fault, unless the seed chooses it.
-    pub disk_mode: Option<DiskMode>,
-    /// A text in the paths of the files that a disk fault affects.
-    pub file: String,
+    /// The parameters that the seed does not choose.
+    pub parameters: FaultParameters,
 }
 
-/// The effect of a scheduled fault.
+/// The fault that a scenario asks for. A plan resolves it to one or more
+/// [`FaultAction`](crate::fault::FaultAction)s.
 #[derive(Debug, Clone, PartialEq)]
-pub enum FaultEffect {
+pub enum FaultRequest {
     /// A fault that the nemesis could also draw. The seed decides whatever the target leaves open.
     Nemesis(Fault, Target),
     /// A fault on the links from some endpoints to others.

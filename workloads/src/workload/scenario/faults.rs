@@ -1,16 +1,15 @@
 //! Deserialization and validation of `[[fault]]` tables.
 
+use hardware::DiskMode;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::fault_kinds::{
-    FailureMode, FaultEffect, FaultEnd, FaultStart, LinkFault, ResponseCount, ScheduledFault,
-};
+use super::fault_kinds::{FaultEnd, FaultRequest, FaultStart, ResponseCount, ScheduledFault};
 use super::layout::{Layout, Role, Target, Victim};
 use super::traffic::compile_request_pattern;
 use super::transport::Transport;
-use crate::event::DiskMode;
-use crate::options::{Fault, MAX_DURATION_S, MAX_RATE, MIN_POSITIVE};
+use crate::fault::{FailureMode, Fault, FaultParameters, LinkFault};
+use crate::options::{MAX_DURATION_S, MAX_RATE, MIN_POSITIVE};
 use crate::syntax::toml_file::TableCursor;
 
 /// The keys that only some kinds of fault take.
@@ -105,6 +104,19 @@ fn kind_names() -> Vec<&'static str> {
     random.chain(["cut", "slow"]).collect()
 }
 
+/// Returns those of the [`OPTIONAL_KEYS`] that `fault` takes without `from` and `to`.
+fn allowed_keys(fault: Fault) -> Vec<&'static str> {
+    let mut keys = fault.definition().parameter_keys.to_vec();
+    if fault.has_target() {
+        keys.push("node");
+    }
+    if fault.can_target_process() {
+        keys.push("process");
+    }
+    debug_assert!(keys.iter().all(|key| OPTIONAL_KEYS.contains(key)));
+    keys
+}
+
 impl RawFault {
     /// Converts the table to a scheduled fault. Reports errors through `at`.
     pub(super) fn resolve(self, at: &mut TableCursor<'_, '_>) -> Option<ScheduledFault> {
@@ -146,7 +158,7 @@ impl RawFault {
             );
         }
         // A process cannot be killed or paused before it has started.
-        let is_on_links = matches!(effect, FaultEffect::Links { .. });
+        let is_on_links = matches!(effect, FaultRequest::Links { .. });
         let start = match (self.after_responses, self.at_s) {
             (Some(responses), _) => FaultStart::Responses(responses),
             (None, None) if is_on_links && self.every_s.is_none() => FaultStart::Boot,
@@ -157,27 +169,26 @@ impl RawFault {
             (None, Some(for_s)) => FaultEnd::Seconds(for_s),
             (None, None) => FaultEnd::Open,
         };
-        if let Some(kind) = self
-            .mode
-            .map(DiskMode::kind)
-            .filter(|it| it.as_str() != self.kind)
+        if let Some(kind) = self.mode.map(Fault::from_disk_mode)
+            && kind.as_str() != self.kind
         {
             at.error("mode", format!("this mode needs kind = \"{kind}\""));
         }
-        let every_s = self.every_s;
+
+        let slow_mode = self.latency_ms.map(|ms| DiskMode::Slow(ms.ceil() as u64));
         Some(ScheduledFault {
-            disk_mode: self
-                .mode
-                .or(self.latency_ms.map(|ms| DiskMode::Slow(ms.ceil() as u64))),
-            file: self.file,
+            parameters: FaultParameters {
+                disk_mode: self.mode.or(slow_mode),
+                file: self.file,
+            },
             effect,
             start: self.during.map_or(start, FaultStart::Task),
             end,
-            every_s,
+            every_s: self.every_s,
         })
     }
 
-    fn effect(&self, at: &mut TableCursor<'_, '_>) -> Option<FaultEffect> {
+    fn effect(&self, at: &mut TableCursor<'_, '_>) -> Option<FaultRequest> {
         let kind = &self.kind;
         let (effect, keys) = match (self.from.clone(), self.to.clone(), kind.parse::<Fault>()) {
             // The schema has already rejected the kind.
@@ -185,18 +196,14 @@ impl RawFault {
             (Some(from), Some(to), _) => {
                 let (fault, keys) = self.link_fault(at)?;
                 let (from, to) = (from.into(), to.into());
-                (FaultEffect::Links { from, to, fault }, keys)
+                (FaultRequest::Links { from, to, fault }, keys.to_vec())
             }
             (None, None, Ok(fault)) => {
-                let (node, process) = (self.node.clone(), self.process.clone());
-                let keys: &[&str] = match fault {
-                    Fault::Kill | Fault::Pause => &["node", "process"],
-                    Fault::Corrupt | Fault::DiskError => &["node", "mode", "file"],
-                    Fault::SlowDisk => &["node", "latency_ms", "file"],
-                    _ if fault.has_target() => &["node"],
-                    _ => &[],
+                let target = Target {
+                    node: self.node.clone(),
+                    process: self.process.clone(),
                 };
-                (FaultEffect::Nemesis(fault, Target { node, process }), keys)
+                (FaultRequest::Nemesis(fault, target), allowed_keys(fault))
             }
             _ => {
                 at.error("kind", "a fault on a link needs both `from` and `to`");
@@ -326,7 +333,7 @@ impl Layout {
             None => Err(
                 "only a client with an adapter can be paused, and it has no `process`".to_owned(),
             ),
-            Some(host) if self.client_of(*host).is_some() && fault != Fault::Pause => {
+            Some(host) if self.client_of(*host).is_some() && !fault.can_target_client() => {
                 Err("a client can only be paused".to_owned())
             }
             Some(host) if *host >= self.node_count && !fault.targets_nodes() => Err(format!(

@@ -7,10 +7,10 @@ use std::fmt;
 
 use serde_json::Value;
 
-use super::fault_kinds::FaultEffect;
+use super::fault_kinds::FaultRequest;
 use super::transport::Transport;
 use super::{Scenario, TaskPhase};
-use crate::options::{Fault, NemesisTarget, RunOptions};
+use crate::options::{NemesisTarget, RunOptions};
 use crate::syntax::toml_file::TableCursor;
 use crate::workload::Workload;
 
@@ -159,13 +159,19 @@ impl Scenario {
     }
 
     fn fault_reason(&self, key: &str, options: &RunOptions) -> Option<String> {
-        let has = |kind| {
-            let mut scheduled = self.faults.iter().map(|it| &it.effect);
-            options.nemesis.contains(&kind)
-                || scheduled.any(|it| matches!(it, FaultEffect::Nemesis(own, _) if *own == kind))
-        };
+        let mut kinds = options.nemesis.clone();
+        for fault in &self.faults {
+            if let FaultRequest::Nemesis(kind, _) = fault.effect {
+                kinds.push(kind);
+            }
+        }
+        let has_delays = kinds
+            .iter()
+            .any(|kind| kind.definition().uses_nemesis_delay);
+        let has_power_loss = kinds.iter().any(|kind| kind.loses_unsynced_data());
         let awaits_messages = options.nemesis_target.contains(&NemesisTarget::Sender);
-        let repeats = awaits_messages || options.nemesis.iter().any(|it| *it != Fault::Isolate);
+        let repeats = awaits_messages || options.nemesis.iter().any(|kind| kind.repeats());
+
         let reason = match key {
             "nemesis_interval" | "nemesis_duration" | "nemesis_target"
                 if options.nemesis.is_empty() =>
@@ -182,15 +188,10 @@ impl Scenario {
                     .find(|it| !can_aim(options, **it))?;
                 &format!("no fault in `nemesis` can be aimed at `{target}`")
             }
-            "nemesis_delay"
-                if !(has(Fault::Delay)
-                    || has(Fault::Reorder)
-                    || has(Fault::SlowDisk)
-                    || awaits_messages) =>
-            {
+            "nemesis_delay" if !has_delays && !awaits_messages => {
                 "`nemesis` has neither `delay` nor `reorder`"
             }
-            "unsynced_boot" if !has(Fault::Power) && options.power_at_sync.is_none() => {
+            "unsynced_boot" if !has_power_loss && options.power_at_sync.is_none() => {
                 "the run has no power loss"
             }
             _ => return None,

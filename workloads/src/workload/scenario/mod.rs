@@ -44,9 +44,7 @@ pub use built_in::{BUILT_IN, BuiltInScenario, built_in};
 pub(crate) use checks::RawCheck;
 pub use checks::{Check, CheckTarget};
 pub use expected::ExpectedText;
-pub use fault_kinds::{
-    FailureMode, FaultEffect, FaultEnd, FaultStart, LinkFault, ResponseCount, ScheduledFault,
-};
+pub use fault_kinds::{FaultEnd, FaultRequest, FaultStart, ResponseCount, ScheduledFault};
 pub(crate) use faults::RawFault;
 pub use ignored_options::IgnoredOption;
 pub(crate) use ignored_options::Scope;

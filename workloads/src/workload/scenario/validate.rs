@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::fault_kinds::{
-    FailureMode, FaultEffect, FaultEnd, FaultStart, LinkFault, ResponseCount, ScheduledFault,
-};
+use super::fault_kinds::{FaultEnd, FaultRequest, FaultStart, ResponseCount, ScheduledFault};
 use super::layout::Layout;
 use super::template::Variables;
 use super::{Scenario, ScenarioError};
@@ -111,7 +109,7 @@ impl ScheduledFault {
         options: &RunOptions,
     ) -> Result<(), (&'static str, String)> {
         match &self.effect {
-            FaultEffect::Nemesis(fault, target) => {
+            FaultRequest::Nemesis(fault, target) => {
                 let key = if target.node.is_some() {
                     "node"
                 } else {
@@ -119,7 +117,7 @@ impl ScheduledFault {
                 };
                 layout.find_victim(*fault, target).map_err(|it| (key, it))?;
             }
-            FaultEffect::Links { from, to, fault } => {
+            FaultRequest::Links { from, to, fault } => {
                 let links = layout.find_links(from, to).map_err(|it| ("from", it))?;
                 if fault.needs_tcp() && links.iter().any(|(a, b)| layout.is_message_link(*a, *b)) {
                     let message = "these nodes exchange messages, not TCP connections, so `slow`, \
@@ -149,23 +147,6 @@ impl ScheduledFault {
                 .map(drop)
                 .map_err(|it| ("during", it)),
             FaultStart::Boot | FaultStart::Seconds(_) => Ok(()),
-        }
-    }
-}
-
-impl LinkFault {
-    /// Returns whether the fault has no equivalent for messages on stdin and stdout.
-    fn needs_tcp(self) -> bool {
-        match self {
-            Self::Cut { how } => how != FailureMode::default(),
-            Self::Delay { .. } => false,
-            Self::Loss {
-                how,
-                after_bytes,
-                count,
-                ..
-            } => how != FailureMode::default() || after_bytes > 0 || count.is_some(),
-            Self::Slow { .. } => true,
         }
     }
 }

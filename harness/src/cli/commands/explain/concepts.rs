@@ -2,7 +2,7 @@
 
 use checker::models::ModelKind;
 use checker::{Guarantee, Level};
-use workloads::options::Fault;
+use workloads::fault::Fault;
 
 use crate::cli::output::Output;
 
@@ -56,10 +56,10 @@ pub(crate) fn explain(name: &str, output: &Output) -> Option<String> {
             format!("check history.jsonl --model {name}"),
         ));
     }
-    let title = format!("{} (fault)", name.parse::<Fault>().ok()?);
+    let fault = name.parse::<Fault>().ok()?;
     Some(page(
-        &title,
-        &description(&title)?,
+        &format!("{fault} (fault)"),
+        fault.definition().explanation,
         &[],
         format!("test -w lin-kv --bin ./node.py --nemesis {name}"),
     ))

@@ -7,14 +7,14 @@ mod shape;
 use std::collections::{BTreeMap, VecDeque};
 
 use protocol::BodyHeader;
-use workloads::event::{Selection, TriggerMessage};
+use workloads::fault::{FaultAction, Selection, TriggerMessage};
 
 use super::{Nemesis, NemesisAction, record_trigger, schedule_start};
 use crate::engine::context::Context;
 use crate::engine::ids::FaultId;
 use crate::engine::recorder::Message;
 use crate::engine::{TimeNs, Timer};
-use crate::plan::{FaultAction, Plan, RareMessage, Trigger};
+use crate::plan::{Plan, RareMessage, Trigger};
 
 /// The number of deliveries per node from which the busiest node is determined.
 const RECENT_DELIVERIES_PER_NODE: usize = 4;

@@ -2,7 +2,7 @@
 
 use vtime::{ConnectError, ConnectionId, End, Side};
 use workloads::event::DropReason;
-use workloads::scenario::{FailureMode, LinkFault};
+use workloads::fault::{FailureMode, LinkFault};
 
 use super::pipe::Segment;
 use super::{Connection, Effect, Step, Streams, cut_mode};

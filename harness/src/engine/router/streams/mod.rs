@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use vtime::{ConnectError, ConnectionId, End, Side};
 use workloads::event::DropReason;
-use workloads::scenario::{FailureMode, LinkFault};
+use workloads::fault::{FailureMode, LinkFault};
 
 use crate::engine::TimeNs;
 use pipe::{Pipe, Segment};

@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use workloads::fault::LinkFault;
 use workloads::options::MAX_DURATION_S;
-use workloads::scenario::LinkFault;
 
 use crate::engine::{NS_PER_MS, TimeNs};
 

@@ -9,10 +9,10 @@ use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use cap_std::fs::{Dir, OpenOptions, OpenOptionsExt};
+use hardware::LostChange;
 
 use super::WHOLE_FILE;
 use super::blocks::for_each_block;
-use crate::command::LostChange;
 use crate::model::disk::FileId;
 
 /// Limit on the depth of a tree that is removed. Each level takes stack space and descriptors.
@@ -110,10 +110,14 @@ impl EntryChange {
     }
 
     pub(super) fn to_lost_change(&self) -> LostChange {
+        let to_string = |path: &Path| path.to_string_lossy().into_owned();
         match self {
-            Self::Create(path) => LostChange::Creation(path.clone()),
-            Self::Remove(path, _) => LostChange::Removal(path.clone()),
-            Self::Rename { from, to, .. } => LostChange::Rename(from.clone(), to.clone()),
+            Self::Create(path) => LostChange::Creation(to_string(path)),
+            Self::Remove(path, _) => LostChange::Removal(to_string(path)),
+            Self::Rename { from, to, .. } => LostChange::Rename {
+                from: to_string(from),
+                to: to_string(to),
+            },
         }
     }
 }

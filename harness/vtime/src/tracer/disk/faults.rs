@@ -5,10 +5,11 @@ use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
+use hardware::{DiskFault, DiskHit, DiskMode};
+
 use super::blocks::for_each_block;
 use super::entries::{open_for_edit, open_root};
 use super::{TrackedDisk, WHOLE_FILE};
-use crate::command::{DiskFault, DiskHit, DiskMode};
 use crate::model::entropy::Entropy;
 use crate::tracer::World;
 
@@ -18,12 +19,13 @@ impl World {
     pub fn set_disk_fault(&mut self, node: usize, id: usize, fault: Option<DiskFault>) {
         match fault {
             None => drop(self.nodes[node].disk_faults.remove(&id)),
-            Some(fault) if matches!(fault.mode, DiskMode::Flip | DiskMode::Truncate) => {
+            Some(fault) if fault.mode.is_corruption() => {
                 let result = self.disk(node).corrupt(node, &fault);
                 if let Some((path, offset)) = self.check_resources(result) {
                     self.nodes[node].disk_hits.push(DiskHit {
                         fault: id,
-                        path,
+                        mode: fault.mode,
+                        path: path.to_string_lossy().into_owned(),
                         offset,
                     });
                     self.nodes[node].may_have_events = true;
@@ -56,7 +58,8 @@ impl World {
                     };
                     node.disk_hits.push(DiskHit {
                         fault: *id,
-                        path,
+                        mode: fault.mode,
+                        path: path.to_string_lossy().into_owned(),
                         offset: 0,
                     });
                 }
@@ -65,17 +68,11 @@ impl World {
     }
 }
 
-impl DiskFault {
-    fn selects(&self, path: &Path) -> bool {
-        path.to_string_lossy().contains(&self.file)
-    }
-}
-
 impl TrackedDisk {
     /// Damages a random file that `node` has written, and returns its path and the offset. Fails
     /// with `NotFound` if no such file has data.
     fn corrupt(&mut self, node: usize, fault: &DiskFault) -> io::Result<(PathBuf, u64)> {
-        let random = &mut Entropy::new(fault.seed, node, 0, 0);
+        let random = &mut Entropy::new(fault.seed.into(), node, 0, 0);
         let root = open_root(&self.root)?;
         let is_file = |path| {
             root.symlink_metadata(path)
@@ -94,7 +91,10 @@ impl TrackedDisk {
                 self.forget_file(file.metadata()?.ino());
                 match fault.mode {
                     DiskMode::Truncate => file.set_len(offset)?,
-                    _ => file.write_all_at(&[byte ^ 1 << random.below(8)], offset)?,
+                    DiskMode::Flip => file.write_all_at(&[byte ^ 1 << random.below(8)], offset)?,
+                    DiskMode::Write | DiskMode::Sync | DiskMode::Full | DiskMode::Slow(_) => {
+                        unreachable!("the mode is a corruption")
+                    }
                 }
                 return Ok((path, offset));
             }

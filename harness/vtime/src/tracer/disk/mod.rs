@@ -19,9 +19,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use cap_std::fs::MetadataExt as _;
+use hardware::LostChange;
 
 use super::World;
-use crate::command::{LostChange, TimeNs};
+use crate::command::TimeNs;
 use crate::model::disk::{Disk, FileId, MIN_SYNC_NS, SyncScope, sample_sync_ns};
 use crate::model::entropy::Entropy;
 use crate::model::files::NODE_SHM_DIR;

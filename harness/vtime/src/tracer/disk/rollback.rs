@@ -6,10 +6,10 @@ use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
+use hardware::LostChange;
 use walkdir::WalkDir;
 
 use super::entries::{EntryChange, open_for_edit, open_root};
-use crate::command::LostChange;
 use crate::model::disk::{PowerLoss, Rollback};
 use crate::model::entropy::Entropy;
 
@@ -42,10 +42,12 @@ pub(super) fn apply(
             && let Some(rollback) =
                 loss.roll_back(id.unwrap_or(metadata.ino()), metadata.len(), random)
         {
-            match rewrite(&open_for_edit(&handle, &path)?, &metadata, &rollback)? {
-                _ if rollback.undoes_truncation => lost.push(LostChange::Truncation(path)),
-                0 => {}
-                count => lost.push(LostChange::Bytes(path, count)),
+            let count = rewrite(&open_for_edit(&handle, &path)?, &metadata, &rollback)?;
+            let path = path.to_string_lossy().into_owned();
+            if rollback.undoes_truncation {
+                lost.push(LostChange::Truncation(path));
+            } else if count > 0 {
+                lost.push(LostChange::Bytes { path, count });
             }
         }
     }

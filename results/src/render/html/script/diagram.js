@@ -74,8 +74,8 @@ class Diagram {
     const tints = [];
     for (const step of steps) {
       const active = this.run.faults.filter((fault) => isActive(fault, this.run.time[step]));
-      const affected = (...kinds) => active.filter((fault) => kinds.includes(fault.kind)).flatMap((fault) => fault.nodes);
-      const [dead, paused, cutOff] = [affected("kill", "power", "corrupt"), affected("pause"), active.flatMap((fault) => fault.minority)];
+      const affected = (state) => active.filter((fault) => fault.process_state === state).flatMap((fault) => fault.nodes);
+      const [dead, paused, cutOff] = [affected("down"), affected("paused"), active.flatMap((fault) => fault.minority)];
       this.run.columns.forEach((name, column) => {
         const [x, y] = [this.x(column), this.y(step) - ROW_PX / 2];
         if (cutOff.includes(name)) tints.push(rect(x - 12, y, 24, ROW_PX, "band"));

@@ -26,7 +26,7 @@ function stepsOfFinding(run, finding) {
   // Include any crash between the first and last message, because it may have lost data.
   const matters = run.faults.map((fault) =>
     times.some((time) => isActive(fault, time)) ||
-    (["kill", "power", "corrupt"].includes(fault.kind) && first < fault.begin_us && fault.begin_us < last));
+    (fault.process_state === "down" && first < fault.begin_us && fault.begin_us < last));
   run.event.forEach((event, step) => {
     if (event === FAULT && matters[run.about[step]]) shown[step] = 1;
   });

@@ -3,8 +3,8 @@
 mod errors;
 
 use super::*;
+use crate::fault::{FailureMode, Fault, LinkFault};
 use crate::load_scenario;
-use crate::options::Fault;
 
 /// Programs with different roles, each on a node of its own.
 const PEERS: &str = r#"
@@ -212,7 +212,7 @@ fn fault_has_a_start_and_an_end() {
 fn loss_has_a_byte_offset_and_a_count() {
     let keys = "[[fault]]\nkind = 'loss'\nfrom = 'client'\nto = ['peer0', 'peer-1']\n\
                 probability = 1\nafter_bytes = 100000\ncount = 2\nhow = 'close'";
-    let expected = FaultEffect::Links {
+    let expected = FaultRequest::Links {
         from: vec!["client".to_owned()],
         to: vec!["peer0".to_owned(), "peer-1".to_owned()],
         fault: LinkFault::Loss {

@@ -4,8 +4,9 @@ use std::fs::{self, File};
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 
+use hardware::DiskMode;
+
 use super::{OpenFile, sync};
-use crate::command::DiskMode;
 use crate::tracer::World;
 
 use crate::tracer::syscalls::{Syscall, SyscallAction, fail_with};
@@ -36,9 +37,9 @@ pub(super) fn observe(world: &mut World, call: &Syscall) -> Option<SyscallAction
     };
     let errno = |mode| match mode {
         _ if call.number == libc::SYS_mmap => None,
-        DiskMode::WriteError => Some(libc::EIO),
-        DiskMode::Full if is_growing() => Some(libc::ENOSPC),
-        _ => None,
+        DiskMode::Write => Some(libc::EIO),
+        DiskMode::Full => is_growing().then_some(libc::ENOSPC),
+        DiskMode::Flip | DiskMode::Truncate | DiskMode::Sync | DiskMode::Slow(_) => None,
     };
     if let Some(errno) = world.hit_disk_fault(node, &file.path, errno) {
         return Some(fail_with(errno));

@@ -10,9 +10,10 @@ use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use hardware::DiskMode;
+
 use super::{Syscall, SyscallAction, fail_with};
 use crate::aliases::HIDDEN_PREFIX;
-use crate::command::DiskMode;
 use crate::model::disk::SyncScope;
 use crate::model::files::NODE_SHM_DIR;
 use crate::sys::procfs;
@@ -112,15 +113,18 @@ fn sync(world: &mut World, call: &Syscall, targets: Vec<SyncTarget>) -> SyscallA
     let mut end_ns = None;
     for SyncTarget { scope, range, path } in targets {
         // `sync` has no way to report an error.
-        let errno = |mode| {
-            (mode == DiskMode::SyncError && call.number != libc::SYS_sync).then_some(libc::EIO)
-        };
+        let errno =
+            |mode| (mode == DiskMode::Sync && call.number != libc::SYS_sync).then_some(libc::EIO);
         if let Some(errno) = world.hit_disk_fault(node, &path, errno) {
             return fail_with(errno);
         }
         let delay_ns = world.hit_disk_fault(node, &path, |mode| match mode {
-            DiskMode::Slow(ns) => Some(ns),
-            _ => None,
+            DiskMode::Slow(ms) => Some(ms * 1_000_000),
+            DiskMode::Flip
+            | DiskMode::Truncate
+            | DiskMode::Write
+            | DiskMode::Sync
+            | DiskMode::Full => None,
         });
         let disk = world.disk(node);
         disk.record_stores(scope, range);

@@ -1,8 +1,45 @@
 //! Network partitions, represented as sets of directed links to cut. Every partition cuts at least
 //! one link.
 
-use workloads::event::{Partition, PartitionShape};
-use workloads::random::RandomStream;
+use serde::{Deserialize, Serialize};
+
+use crate::random::RandomStream;
+
+/// The topology of a partition. `N` identifies a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Partition<N> {
+    /// The kind of topology.
+    pub shape: PartitionShape,
+    /// The two sides, of which the smaller is first, or else the one group that `shape` describes.
+    pub groups: Vec<Vec<N>>,
+}
+
+impl Partition<usize> {
+    /// Returns the topology in which each of `targets` is isolated.
+    #[must_use]
+    pub fn isolating(targets: Vec<usize>) -> Self {
+        Self {
+            shape: PartitionShape::Targets,
+            groups: vec![targets],
+        }
+    }
+}
+
+/// The kind of topology of a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum PartitionShape {
+    /// Two sides, as equal as possible.
+    Halves,
+    /// One node is isolated from the rest.
+    SingleNode,
+    /// Fewer than a third of the nodes are isolated from the rest.
+    Minority,
+    /// The group is a ring. Every node receives from a majority, but no two from the same one.
+    MajoritiesRing,
+    /// Each node of the group is isolated from all other nodes.
+    Targets,
+}
 
 /// The kinds of partition, each with its minimum number of nodes.
 const KINDS: &[(PartitionShape, usize)] = &[
@@ -34,14 +71,6 @@ pub(super) fn isolate_one(nodes: usize, random: &mut RandomStream) -> Sampled {
     sample_with_shape(PartitionShape::SingleNode, nodes, random)
 }
 
-/// Returns the topology in which each of `targets` is isolated.
-pub(super) fn isolating(targets: Vec<usize>) -> Partition<usize> {
-    Partition {
-        shape: PartitionShape::Targets,
-        groups: vec![targets],
-    }
-}
-
 fn sample_with_shape(shape: PartitionShape, nodes: usize, random: &mut RandomStream) -> Sampled {
     let mut order: Vec<usize> = (0..nodes).collect();
     random.shuffle(&mut order);
@@ -55,7 +84,8 @@ fn sample_with_shape(shape: PartitionShape, nodes: usize, random: &mut RandomStr
 
 /// Cuts all links between the first `size` nodes of `order` and the rest.
 fn split_at(shape: PartitionShape, order: &[usize], size: usize) -> Sampled {
-    let (mut left, mut right) = (order[..size].to_vec(), order[size..].to_vec());
+    let mut left = order[..size].to_vec();
+    let mut right = order[size..].to_vec();
     left.sort_unstable();
     right.sort_unstable();
     let cut = left
@@ -82,27 +112,17 @@ fn majorities_ring(order: Vec<usize>) -> Sampled {
             cut.push((order[(position + distance) % n], order[position]));
         }
     }
-    let (shape, groups) = (PartitionShape::MajoritiesRing, vec![order]);
-    (Partition { shape, groups }, cut)
-}
-
-/// Samples some of `nodes` nodes, in ascending order. `count` chooses their number.
-pub(super) fn sample_nodes(
-    nodes: usize,
-    random: &mut RandomStream,
-    count: impl FnOnce(&mut RandomStream) -> usize,
-) -> Vec<usize> {
-    let mut order = Vec::from_iter(0..nodes);
-    random.shuffle(&mut order);
-    order.truncate(count(random));
-    order.sort_unstable();
-    order
+    let partition = Partition {
+        shape: PartitionShape::MajoritiesRing,
+        groups: vec![order],
+    };
+    (partition, cut)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use workloads::random::Seed;
+    use crate::random::Seed;
 
     #[test]
     fn partition_cuts_links_between_distinct_nodes() {

@@ -1,26 +1,12 @@
-//! The faults that the nemesis injects, and their descriptions.
+//! The summary of a fault that the journal records, and its wording.
 
 use std::fmt;
 
 use checker::formatting::pluralize;
-use schemars::JsonSchema;
+use hardware::{ClockSkew, DiskMode};
 use serde::{Deserialize, Serialize};
 
-use super::DiskMode;
-use crate::options::Fault;
-
-/// The start or the end of a fault.
-#[derive(Debug, Clone, PartialEq)]
-pub struct FaultEvent {
-    /// The time of the event, in nanoseconds since the start of the run.
-    pub time_ns: u64,
-    /// The index of the fault in the plan. Its start and its end have the same ID.
-    pub id: usize,
-    /// `true` if the fault starts, and `false` if it is healed.
-    pub is_start: bool,
-    /// The fault.
-    pub spec: Box<FaultSpec>,
-}
+use super::{Fault, FaultAction, LinkEffect, LinkFault, NodeFault, Partition, PartitionShape};
 
 /// A fault with its targets. It is displayed as, for example, `partition: halves: n0 n1 | n2 n3`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -62,8 +48,8 @@ pub enum FaultEffect {
     Delay { link_count: usize, delay_ms: u64 },
     /// Messages like the one in the fault's selection are held back on a link (from, to).
     Hold { link: (String, String) },
-    /// The wall clock is shifted, or all clocks drift by `drift_ppm` microseconds per second.
-    Skew { offset_ns: i64, drift_ppm: i64 },
+    /// The wall clock is shifted, or all clocks drift.
+    Skew(ClockSkew),
     /// The disk fails in this way.
     Disk(DiskMode),
     /// The TCP connections that `from` opens to `to` are affected.
@@ -74,74 +60,71 @@ pub enum FaultEffect {
     },
 }
 
-/// A fault on one link.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum LinkFault {
-    /// Blocks all traffic.
-    Cut {
-        /// The failure that the client sees.
-        how: FailureMode,
-    },
-    /// Adds latency.
-    Delay {
-        /// The added latency in each direction, in milliseconds.
-        latency_ms: f64,
-    },
-    /// Drops a fraction of the connections.
-    Loss {
-        /// The probability that a connection is dropped, from 0 to 1.
-        probability: f64,
-        /// The failure that the client sees.
-        how: FailureMode,
-        /// Number of bytes that are delivered in one direction before the connection is dropped.
-        after_bytes: u64,
-        /// Maximum number of connections to drop.
-        count: Option<u64>,
-    },
-    /// Limits bandwidth.
-    Slow {
-        /// Maximum bytes per second in each direction.
-        bytes_per_s: f64,
-    },
-}
+impl FaultEffect {
+    /// Summarizes `action`, given the `names` of all endpoints. Returns `None` for a fault without
+    /// parameters.
+    #[must_use]
+    pub fn from_action(action: &FaultAction, names: &[&str]) -> Option<Self> {
+        let name_link =
+            |&(from, to): &(usize, usize)| (names[from].to_owned(), names[to].to_owned());
+        match action {
+            FaultAction::Links { links, effect } if effect.cut => Some(Self::Cut {
+                links: links.iter().map(name_link).collect(),
+            }),
+            FaultAction::Links { links, effect } => {
+                Some(Self::from_link_effect(*effect, links.len()))
+            }
+            FaultAction::Connections { link, effect } => {
+                let (from, to) = name_link(link);
+                Some(Self::Connections {
+                    from,
+                    to,
+                    effect: *effect,
+                })
+            }
+            FaultAction::Hold(link) => Some(Self::Hold {
+                link: name_link(link),
+            }),
+            FaultAction::Nodes { effect, .. } => match effect {
+                NodeFault::Kill | NodeFault::Pause | NodeFault::Power => None,
+                NodeFault::Disk(disk) => Some(Self::Disk(disk.mode)),
+                NodeFault::Skew(skew) => Some(Self::Skew(*skew)),
+            },
+        }
+    }
 
-/// How a failed connection appears to the client.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum FailureMode {
-    /// The connection is reset.
-    #[default]
-    Reset,
-    /// The client receives no response.
-    BlackHole,
-    /// The connection is closed normally.
-    Close,
-}
+    /// Returns the one effect that a fault has on the messages of links that it does not cut.
+    fn from_link_effect(effect: LinkEffect, link_count: usize) -> Self {
+        // There is no `..`, so that a new field does not compile without a summary.
+        let LinkEffect {
+            cut: _,
+            loss_percent,
+            duplicate_percent,
+            reorder_percent,
+            reorder_ms,
+            delay_ms,
+        } = effect;
 
-/// The topology of a partition. `N` identifies a node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Partition<N> {
-    /// The kind of topology.
-    pub shape: PartitionShape,
-    /// The two sides, of which the smaller is first, or else the one group that `shape` describes.
-    pub groups: Vec<Vec<N>>,
-}
-
-/// The kind of topology of a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum PartitionShape {
-    /// Two sides, as equal as possible.
-    Halves,
-    /// One node is isolated from the rest.
-    SingleNode,
-    /// Fewer than a third of the nodes are isolated from the rest.
-    Minority,
-    /// The group is a ring. Every node receives from a majority, but no two from the same one.
-    MajoritiesRing,
-    /// Each node of the group is isolated from all other nodes.
-    Targets,
+        if loss_percent > 0 {
+            Self::Loss {
+                percent: loss_percent,
+            }
+        } else if duplicate_percent > 0 {
+            Self::Duplicate {
+                percent: duplicate_percent,
+            }
+        } else if reorder_percent > 0 {
+            Self::Reorder {
+                percent: reorder_percent,
+                max_delay_ms: reorder_ms,
+            }
+        } else {
+            Self::Delay {
+                link_count,
+                delay_ms,
+            }
+        }
+    }
 }
 
 /// The rule that chooses the target of a fault during the run.
@@ -182,9 +165,12 @@ impl FaultSpec {
     /// Returns the smaller side of a two-sided partition, and no nodes for other faults.
     #[must_use]
     pub fn minority(&self) -> &[String] {
-        match &self.effect {
-            Some(FaultEffect::Partition(it)) if it.groups.len() == 2 => &it.groups[0],
-            _ => &[],
+        if let Some(FaultEffect::Partition(partition)) = &self.effect
+            && let [smaller_side, _] = &partition.groups[..]
+        {
+            smaller_side
+        } else {
+            &[]
         }
     }
 
@@ -221,18 +207,6 @@ impl FaultSpec {
         }
     }
 
-    fn describe_skew(&self, offset_ns: i64, drift_ppm: i64) -> String {
-        let targets = self.describe_targets(&self.nodes);
-        if drift_ppm == 0 {
-            let direction = if offset_ns > 0 { "ahead" } else { "behind" };
-            let offset_ms = offset_ns.unsigned_abs() / 1_000_000;
-            return format!("wall clock {offset_ms} ms {direction} on {targets}");
-        }
-        let speed = if drift_ppm > 0 { "fast" } else { "slow" };
-        let percent = drift_ppm.unsigned_abs() as f64 / 10_000.0;
-        format!("all clocks run {percent}% {speed} on {targets}")
-    }
-
     fn describe_effect(&self, effect: &FaultEffect) -> String {
         match effect {
             FaultEffect::Partition(partition) => self.describe_partition(partition),
@@ -256,10 +230,7 @@ impl FaultSpec {
                 }
                 _ => "a rare message is held back".to_owned(),
             },
-            FaultEffect::Skew {
-                offset_ns,
-                drift_ppm,
-            } => self.describe_skew(*offset_ns, *drift_ppm),
+            FaultEffect::Skew(skew) => format!("{skew} on {}", self.describe_targets(&self.nodes)),
             FaultEffect::Disk(mode) => format!("{mode} on {}", self.describe_targets(&self.nodes)),
             FaultEffect::Connections { from, to, effect } => format!("{from} to {to}, {effect}"),
         }
@@ -277,33 +248,5 @@ impl fmt::Display for FaultSpec {
             f.write_str(", until the run ends")?;
         }
         Ok(())
-    }
-}
-
-impl fmt::Display for LinkFault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let verb = |mode| match mode {
-            FailureMode::Reset => "reset",
-            FailureMode::BlackHole => "black-holed",
-            FailureMode::Close => "closed",
-        };
-        match *self {
-            Self::Cut { how } => write!(f, "connections are {}", verb(how)),
-            Self::Delay { latency_ms } => write!(f, "{latency_ms} ms each way"),
-            Self::Slow { bytes_per_s } => write!(f, "limited to {bytes_per_s} bytes/s"),
-            Self::Loss {
-                probability,
-                how,
-                after_bytes,
-                count,
-            } => {
-                let percent = (probability * 1e4).round() / 1e2;
-                write!(f, "{percent}% of connections are {}", verb(how))?;
-                if after_bytes > 0 {
-                    write!(f, " after {after_bytes} bytes")?;
-                }
-                count.map_or(Ok(()), |count| write!(f, " (at most {count})"))
-            }
-        }
     }
 }
