@@ -6,9 +6,9 @@ use std::{fs, io};
 
 use results::run_dir::remove_tree;
 
+use super::nesting::only_subdirectory;
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload};
-use super::workspace::only_subdirectory;
 
 /// The limits of an export, as a multiple of those of one submission.
 const LIMIT_FACTOR: usize = 16;

@@ -5,12 +5,12 @@
 //! uploads ──► stage ──► Project ──► entry point ──► Recipe ──► build ──► Program
 //! ```
 //!
-//! - `upload`, `related_files`, `archive`, `export`, `stage`: list the files, and copy or unpack
-//!   them within limits.
+//! - `upload`, `related_files`, `archive`, `export`, `stage`, `nesting`: list the files, and copy
+//!   or unpack them within limits.
 //! - `language`, `project`, `entry_point`, `pattern`: classify the files and choose the one to run.
 //! - `candidates`, `project_file`: the programs of a project with several, and its own choice.
-//! - `recipe`, `python`, `scripts/`: the build command and the command line for each language.
-//! - `workspace`, `failure`: a staged copy, the builds that run in it, and why they fail.
+//! - `recipe`, `python`: the build command and the command line for each language.
+//! - `workspace`, `options`, `failure`: a staged copy, its builds, and why they fail.
 //! - `build`: runs build commands, and caches their results.
 //! - `links`: refuses paths that lead out of a submission.
 //! - `copy`: makes the exact copies in which the programs of a scenario work.
@@ -28,6 +28,8 @@ mod export;
 mod failure;
 mod language;
 mod links;
+mod nesting;
+mod options;
 mod pattern;
 mod project;
 mod project_file;
@@ -47,41 +49,21 @@ pub use candidates::Candidates;
 pub(crate) use copy::{copy_tree, copy_tree_with_links};
 pub use error::{PrepareError, PrepareErrorKind};
 pub(crate) use export::Export;
-pub(crate) use failure::find_excuse;
 pub use failure::find_missing_library;
 pub(crate) use links::refuse_outward_link;
+pub use options::BuildOptions;
 pub(crate) use pattern::PathPattern;
 pub use project_file::{PROJECT_FILE, ProjectFile};
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
 pub(crate) use upload::compiled_sources;
 pub use upload::{Upload, decode_name, hash_sources, hash_uploads};
-pub use workspace::{BuildOptions, Workspace};
+pub use workspace::Workspace;
 
 use crate::program::{Program, join_entry, split_entry};
 use crate::sandbox_policy::{is_shared, submission_root};
 use language::Language;
 use project::Project;
-
-impl BuildOptions {
-    /// Returns a given flag that [`prepare_program`] would not use for the program `bin`.
-    pub(crate) fn find_ignored_flag(&self, bin: Option<&Path>) -> Option<&'static str> {
-        let is_built = |path: &Path| {
-            path.is_dir()
-                || is_archive(path)
-                || path.exists()
-                    && Program::new(Path::new(".").join(path), &[])
-                        .validate()
-                        .is_err()
-        };
-        let flag = if self.build.is_some() {
-            "--build"
-        } else {
-            "--program"
-        };
-        (!self.is_automatic() && !bin.is_some_and(is_built)).then_some(flag)
-    }
-}
 
 /// Returns whether the user named a directory or an archive.
 #[must_use]

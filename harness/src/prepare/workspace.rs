@@ -3,112 +3,32 @@
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use clap::Args;
 use results::run_dir::{PROGRAMS_DIR, read_json, remove_tree, write_json};
-use serde::{Deserialize, Serialize};
 
 use super::build::{Builder, CacheEntry, Dependencies, shell_program};
 use super::candidates::Candidates;
+use super::entry_point;
 use super::error::{PrepareError, PrepareErrorKind};
 use super::failure::{classify_failure, machine_error};
 use super::language::Language;
-use super::pattern::PathPattern;
-use super::project::{Project, is_part_of_maelstrom, java_public_class, read_source};
+use super::nesting::{lone_archive, match_java_file_name, step_into};
+use super::options::BuildOptions;
+use super::project::Project;
 use super::project_file::ProjectFile;
 use super::recipe::{OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, hash_uploads};
-use super::{entry_point, is_archive};
 use crate::diagnose::StopReason;
-use crate::program::{Grant, Program, has_placeholder, join_entry};
+use crate::program::{Program, join_entry};
 use crate::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline};
 
-/// Default of `--build-limit`. A Rust program with Tokio needs about 100 s.
-const DEFAULT_BUILD_LIMIT_S: u32 = 600;
-/// Maximum number of folders that are stepped into.
-const MAX_NESTED_FOLDERS: usize = 8;
 /// Maximum number of archives inside each other.
 const MAX_NESTED_ARCHIVES: usize = 3;
 
 /// The file that marks a cached workspace as complete. It holds the path of the project, and is
 /// rewritten on each use.
 const ROOT_FILE: &str = "root.json";
-
-/// Options for finding and building a program.
-#[derive(Debug, Clone, Args, Serialize, Deserialize)]
-pub struct BuildOptions {
-    /// A glob for the program inside each submission, such as '{item}/*.py' [default: detect it]
-    #[arg(long = "program", value_name = "PATTERN", value_parser = |text: &str| PathPattern::new(text).map(|_| text.to_owned()))]
-    pub pattern: Option<String>,
-
-    /// Shell command that builds each submission. It runs in a copy of the submission.
-    /// Go, Rust, Java, C and C++ programs are built automatically.
-    #[arg(long, value_name = "COMMAND")]
-    pub build: Option<String>,
-
-    /// CPU time limit for each build, in seconds.
-    #[arg(long, value_name = "S", default_value_t = DEFAULT_BUILD_LIMIT_S, value_parser = clap::value_parser!(u32).range(1..))]
-    build_limit: u32,
-}
-
-impl Default for BuildOptions {
-    fn default() -> Self {
-        Self {
-            pattern: None,
-            build: None,
-            build_limit: DEFAULT_BUILD_LIMIT_S,
-        }
-    }
-}
-
-impl BuildOptions {
-    /// Returns whether both the entry point and the build command are detected.
-    pub(super) fn is_automatic(&self) -> bool {
-        self.pattern.is_none() && self.build.is_none()
-    }
-
-    /// Returns these options without `--program` and `--build`.
-    pub(crate) fn limit_only(&self) -> Self {
-        Self {
-            build_limit: self.build_limit,
-            ..Self::default()
-        }
-    }
-
-    /// Returns the limit on the CPU time of one build.
-    pub(crate) fn cpu_limit(&self) -> Duration {
-        Duration::from_secs(self.build_limit.into())
-    }
-
-    /// Returns the grant for the script that `--build` runs. A project's own command has none.
-    pub(crate) fn grants(&self) -> Vec<Grant> {
-        let words = self
-            .build
-            .as_deref()
-            .and_then(shlex::split)
-            .unwrap_or_default();
-        words
-            .first()
-            .map(|command| Grant::from_user_word(command))
-            .unwrap_or_default()
-    }
-
-    /// Returns whether `--program` differs between the items of a suite.
-    pub(crate) fn has_placeholder(&self) -> bool {
-        self.pattern.as_deref().is_some_and(has_placeholder)
-    }
-
-    /// Returns options that select `entry`, unless these options already choose differently.
-    pub(super) fn with_entry(&self, entry: &Path) -> Self {
-        let mut options = self.clone();
-        if self.is_automatic() {
-            options.pattern = Some(globset::escape(&super::decode_name(entry.as_os_str())));
-        }
-        options
-    }
-}
 
 /// A copy of a submission in `DIR/programs`. Build logs are written to `DIR`.
 #[derive(Debug)]
@@ -398,73 +318,4 @@ impl Workspace {
 fn write_error(error: impl std::fmt::Display) -> PrepareError {
     let message = format!("cannot write to the build directory: {error}");
     PrepareError::new(PrepareErrorKind::MachineFailed, message)
-}
-
-/// Returns the visible entries of `dir`, except documents, which students add next to their code.
-fn significant_entries(dir: &Path) -> Vec<PathBuf> {
-    let is_document = |path: &Path| {
-        let extensions = ["doc", "docx", "html", "md", "pdf", "txt"];
-        path.is_file()
-            && !path.ends_with("CMakeLists.txt")
-            && !path.ends_with("requirements.txt")
-            && extensions
-                .iter()
-                .any(|e| path.extension() == Some(e.as_ref()))
-    };
-    let entries = dir.read_dir().into_iter().flatten().flatten();
-    let visible = entries.filter(|entry| !entry.file_name().to_string_lossy().starts_with('.'));
-    let paths = visible.map(|entry| entry.path());
-    paths.filter(|path| !is_document(path)).collect()
-}
-
-pub(super) fn only_subdirectory(dir: &Path) -> Option<PathBuf> {
-    let [only] = significant_entries(dir).try_into().ok()?;
-    (only.is_dir() && !only.is_symlink()).then_some(only)
-}
-
-/// Descends from `dir` while it contains nothing but one folder. Stops at Java and Python packages,
-/// whose names matter.
-fn step_into(mut dir: PathBuf, expected_dirs: &[String]) -> PathBuf {
-    for _ in 0..MAX_NESTED_FOLDERS {
-        let Some(inner) = only_subdirectory(&dir) else {
-            break;
-        };
-        let is_expected = expected_dirs.iter().any(|name| inner.ends_with(name));
-        if is_expected || is_package(&inner) || is_part_of_maelstrom(&inner) {
-            break;
-        }
-        dir = inner;
-    }
-    dir
-}
-
-/// Returns whether `dir` is a Python package or a directory of a Java package.
-fn is_package(dir: &Path) -> bool {
-    let (project, name) = (Project::scan(dir), dir.file_name().unwrap_or_default());
-    let mut packages = project.files.iter().filter_map(|file| match file.language {
-        Language::Java => super::project::java_package(&file.text)?.split('.').next(),
-        _ => None,
-    });
-    let is_python = |file: &str| dir.join(file).is_file();
-    is_python("__init__.py") || is_python("__main__.py") || packages.any(|first| name == first)
-}
-
-/// Returns the only archive in `dir`, if there are no source files next to it.
-fn lone_archive(dir: &Path) -> Option<PathBuf> {
-    let mut entries = significant_entries(dir);
-    entries.retain(|path| is_archive(path) && path.is_file());
-    let [only] = entries.try_into().ok()?;
-    Project::scan(dir).files.is_empty().then_some(only)
-}
-
-/// Renames a lone Java file after its public class, as `javac` requires. Teachers often name
-/// single-file submissions after the student.
-fn match_java_file_name(dir: &Path) -> io::Result<()> {
-    if let [file] = &significant_entries(dir)[..]
-        && Language::from_extension(file) == Some(Language::Java)
-        && let Some(class) = java_public_class(&read_source(file))
-    {
-        fs::rename(file, dir.join(format!("{class}.java")))?;
-    }
-    Ok(())
 }

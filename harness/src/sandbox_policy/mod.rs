@@ -6,32 +6,30 @@
 mod aliases;
 mod disk;
 mod env_vars;
+mod factory;
 mod files;
 mod grading;
 mod shadow_memory;
 mod worker;
 
-use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
 use clap::{Args, ValueEnum};
-use nix::unistd::Pid;
 use results::document::{SandboxInfo, SandboxLevel};
 use results::quote::shell_quote;
-use sandbox::{Access, Layers, Policy, Sandbox, View};
+use sandbox::Layers;
 use serde::{Deserialize, Serialize};
-use workloads::event::{ResourceLimit, SandboxRestriction, StartError};
+use workloads::event::SandboxRestriction;
 
 use crate::os;
-use crate::program::Program;
-use shadow_memory::has_shadow_memory;
 
 pub(crate) use aliases::{is_installed, path_aliases};
 pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
 pub(crate) use env_vars::{
     STABLE_CWD_PATH, current_environment, program_environment, recorded_environment,
 };
+pub(crate) use factory::SandboxFactory;
 pub(crate) use files::{
     SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_shared, is_within, state_dir,
     submission_root, work_root,
@@ -246,129 +244,5 @@ pub(crate) fn find_restriction(error: &str) -> Option<SandboxRestriction> {
             Some(SandboxRestriction::Ipc)
         }
         _ => contains_any(&["address family not supported"]).then_some(SandboxRestriction::Network),
-    }
-}
-
-/// A factory for the sandboxes of the nodes of one program.
-pub(crate) struct SandboxFactory {
-    pub(crate) program: Program,
-    /// The file system view that all nodes share, or `None` if the sandbox is disabled.
-    view: Option<View>,
-    is_traced: bool,
-    /// Whether a sanitizer reserves more memory than any limit of the kernel would allow.
-    has_shadow_memory: bool,
-}
-
-impl SandboxFactory {
-    /// Creates a factory for a program whose paths are absolute. The log directory `nodes_dir` and
-    /// the run directory that contains it are hidden.
-    pub(crate) fn new(program: &Program, nodes_dir: &Path) -> Self {
-        Self {
-            view: active_layers()
-                .and(SETTINGS.get())
-                .map(|settings| files::build_view(program, nodes_dir, settings)),
-            program: program.clone(),
-            is_traced: false,
-            has_shadow_memory: has_shadow_memory(&program.bin),
-        }
-    }
-
-    /// Returns a factory for each of `programs`. Consecutive equal programs share one.
-    pub(crate) fn per_node(
-        programs: &[Program],
-        create: impl Fn(&Program) -> Self,
-    ) -> Vec<Arc<Self>> {
-        let groups = programs.chunk_by(PartialEq::eq);
-        let share =
-            |group: &[Program]| std::iter::repeat_n(Arc::new(create(&group[0])), group.len());
-        groups.flat_map(share).collect()
-    }
-
-    /// Configures the sandboxes for use under the tracer, and exposes its `/proc` stubs in
-    /// `stubs_dir` and the `hubs` that connect sockets to it.
-    pub(crate) fn with_tracer(mut self, stubs_dir: Option<&Path>, hubs: &[PathBuf]) -> Self {
-        if let Some(view) = &mut self.view {
-            view.set_access(Access::Read, stubs_dir);
-            view.set_access(Access::Device, hubs);
-        }
-        self.is_traced = true;
-        self
-    }
-
-    /// Returns a factory with the same view of the files, but with neither a tracer nor a network.
-    pub(crate) fn for_debugger(&self) -> Self {
-        Self {
-            is_traced: false,
-            program: Program {
-                is_offline: true,
-                ..self.program.clone()
-            },
-            view: self.view.clone(),
-            ..*self
-        }
-    }
-
-    /// Returns the memory limit if the kernel does not enforce it, and one of `pids` exceeds it.
-    pub(crate) fn exceeded_memory_limit(&self, pids: &[Pid]) -> Option<ResourceLimit> {
-        let limit = memory_limit_bytes();
-        let is_polled = self.has_shadow_memory && self.view.is_some();
-        (is_polled && pids.iter().any(|pid| os::resident_bytes(*pid) > limit))
-            .then_some(ResourceLimit::Memory(limit))
-    }
-
-    /// Returns whether the program may read the file at a canonical path.
-    pub(crate) fn can_read(&self, path: &Path) -> bool {
-        self.view
-            .as_ref()
-            .is_none_or(|it| matches!(it.access(path), Access::Read | Access::Write))
-    }
-
-    /// Creates the sandbox of the node that owns `node_dir`. Returns `None` if the sandbox is
-    /// disabled and the program is not unprivileged.
-    ///
-    /// Builds and cluster programs can also write to their source directory. In real time, they
-    /// can use the network of the host, unless they are offline.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the source directory is a symlink that leaves the program's folder, or if the
-    /// sandbox cannot be set up.
-    pub(crate) fn create(&self, node_dir: &Path) -> io::Result<Option<Sandbox>> {
-        let Program { dir, folder, .. } = &self.program;
-        let is_unprivileged = self.program.is_unprivileged;
-        let directory = dir.as_deref().unwrap_or(node_dir).to_owned();
-        let Some((mut view, layers)) = self.view.clone().zip(active_layers()) else {
-            return Ok(
-                is_unprivileged.then(|| Sandbox::unprivileged_only(&directory, self.is_traced))
-            );
-        };
-        if dir
-            .as_ref()
-            .zip(folder.as_ref())
-            .is_some_and(|(dir, folder)| !is_within(dir, folder))
-        {
-            return Err(io::Error::other(StartError::DirectoryOutside));
-        }
-        view.set_access(Access::Write, [node_dir, &directory]);
-        if let Some(private_dir) = &self.program.private_dir {
-            view.set_access(Access::Write, [private_dir]);
-            for dir in self.program.provided_dirs() {
-                view.disable_links_below(dir);
-            }
-        }
-        let policy = Policy {
-            view,
-            working_dir: directory,
-            has_network: dir.is_some() && !self.is_traced && !self.program.is_offline,
-            is_traced: self.is_traced,
-            is_unprivileged,
-            has_plain_files: is_graded(),
-            max_memory_bytes: if self.has_shadow_memory {
-                u64::MAX
-            } else {
-                memory_limit_bytes()
-            },
-        };
-        Sandbox::new(&policy, layers).map(Some)
     }
 }

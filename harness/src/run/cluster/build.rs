@@ -16,13 +16,14 @@ use workloads::event::{OutputTail, Symptom};
 use workloads::random::Seed;
 
 use super::programs::Programs;
-use super::{NOMINAL_DURATION_S, Root, go, staging};
+use super::steps::{Step, find_steps};
+use super::{NOMINAL_DURATION_S, Root, staging};
 use crate::diagnose::StopReason;
 use crate::driver::cancellation::Cancellation;
 use crate::prepare::build::{
-    Builder, CacheEntry, CommandError, CommandFailure, Dependencies, virtual_time,
+    Builder, CacheEntry, CommandError, CommandFailure, Dependencies, find_excuse, virtual_time,
 };
-use crate::prepare::{Upload, copy_tree, find_excuse, hash_uploads};
+use crate::prepare::{Upload, copy_tree, hash_uploads};
 use crate::program::{Program, program_argv};
 use crate::run::ClockMode;
 use crate::run::environment::VIRTUAL_CLOCK;
@@ -56,21 +57,6 @@ pub(super) struct BuiltTree {
     _lock: Option<CacheEntry>,
     /// The step that did not succeed, with its process.
     pub(super) error: Option<(usize, BuildError)>,
-}
-
-/// One command of a root.
-struct Step {
-    process: usize,
-    /// Whether it comes from a `[[prepare]]` table, rather than from `build` or `go run`.
-    is_prepare: bool,
-    /// Whether it is `go build`, which reads only sources.
-    is_go_build: bool,
-    /// The seed with which it runs in virtual time, or `None` for real time.
-    seed: Option<u64>,
-    /// The command as the scenario gives it.
-    text: String,
-    /// The program, whose `dir` is relative to the root.
-    program: Program,
 }
 
 /// Runs the steps of `root`, unless their result is in the cache. Returns `None` if it has none.
@@ -156,89 +142,6 @@ fn cache_key(source: Option<&Path>, steps: &[Step], files: &BTreeMap<String, Str
         .any(|it| it.seed.is_some())
         .then(|| (VIRTUAL_CLOCK, vtime::probe()));
     format!("{:?}", (sources, programs, files, versions, tracer))
-}
-
-/// Returns the builds of the processes in `root`, followed by the `[[prepare]]` steps of its nodes.
-fn find_steps(programs: &Programs<'_>, root: Root) -> Vec<Step> {
-    let (layout, mut all) = (programs.layout, Vec::new());
-    let processes = root
-        .hosts(layout)
-        .flat_map(|host| layout.processes_on(host));
-    for process in processes.filter(|it| !programs.is_replaced(*it)) {
-        all.extend(build_steps(programs, process));
-    }
-    for node in root
-        .hosts(layout)
-        .filter(|host| *host < layout.node_count.max(1))
-    {
-        let steps = programs.scenario.prepare.iter();
-        all.extend(
-            steps
-                .filter(|it| it.on.contains(&layout.ids[node]))
-                .map(|step| Step {
-                    process: node,
-                    is_prepare: true,
-                    is_go_build: false,
-                    seed: None,
-                    text: step.command.join(" "),
-                    program: Program {
-                        is_unprivileged: root != Root::Project,
-                        ..programs.expand(node, &step.command, &BTreeMap::new(), None)
-                    },
-                }),
-        );
-    }
-    let mut distinct: Vec<Step> = Vec::new();
-    for step in all {
-        if distinct
-            .iter()
-            .all(|it| it.program != step.program || it.process == step.process)
-        {
-            distinct.push(step);
-        }
-    }
-    distinct
-}
-
-fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
-    let Some(table) = programs.table(process) else {
-        return Vec::new();
-    };
-    // Copies are made after the build.
-    let dir = programs.layout.processes[process]
-        .dir
-        .as_deref()
-        .map(|dir| {
-            let original = table
-                .copy
-                .as_ref()
-                .and_then(|copy| Path::new(dir).strip_prefix(copy).ok());
-            original.unwrap_or(Path::new(dir)).to_owned()
-        });
-    let step = |command: Vec<String>| {
-        let mut program = programs.expand(process, &command, &table.env, None);
-        program.dir.clone_from(&dir);
-        if go::is_build(&command) {
-            program
-                .env
-                .retain(|(name, _)| name.starts_with("GO") || name.starts_with("CGO"));
-        }
-        let written = if table.build.is_empty() {
-            &table.command
-        } else {
-            &table.build
-        };
-        Step {
-            process,
-            is_prepare: false,
-            is_go_build: go::is_build(&command),
-            seed: None,
-            text: written.join(" "),
-            program,
-        }
-    };
-    let commands = go::build_commands(&table.build, &table.command);
-    commands.into_iter().map(step).collect()
 }
 
 /// Runs `steps` in the cache entry `entry`, until one does not succeed.

@@ -3,7 +3,7 @@
 //! Every host works in a *root* directory. Hosts whose processes have a `dir` share a copy of the
 //! project. Any other host has an empty directory of its own, and may read the project.
 //!
-//! - `build`: runs the `build` and `[[prepare]]` commands of a root, and caches the result.
+//! - `steps`, `build`: pass the `build` and `[[prepare]]` commands of a root to the builder.
 //! - `programs`: turns the commands of the scenario into programs.
 //! - `go`: builds the program of `go run` in advance.
 //! - `packages`: finds installed programs.
@@ -16,6 +16,7 @@ mod packages;
 mod programs;
 mod shipped;
 mod staging;
+mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,0 +1,80 @@
+//! Finds a project inside the folders and archives that a student has wrapped around it.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use super::is_archive;
+use super::language::Language;
+use super::project::{Project, is_part_of_maelstrom, java_public_class, read_source};
+
+/// Maximum number of folders that are stepped into.
+const MAX_NESTED_FOLDERS: usize = 8;
+
+/// Returns the visible entries of `dir`, except documents, which students add next to their code.
+fn significant_entries(dir: &Path) -> Vec<PathBuf> {
+    let is_document = |path: &Path| {
+        let extensions = ["doc", "docx", "html", "md", "pdf", "txt"];
+        path.is_file()
+            && !path.ends_with("CMakeLists.txt")
+            && !path.ends_with("requirements.txt")
+            && extensions
+                .iter()
+                .any(|e| path.extension() == Some(e.as_ref()))
+    };
+    let entries = dir.read_dir().into_iter().flatten().flatten();
+    let visible = entries.filter(|entry| !entry.file_name().to_string_lossy().starts_with('.'));
+    let paths = visible.map(|entry| entry.path());
+    paths.filter(|path| !is_document(path)).collect()
+}
+
+pub(super) fn only_subdirectory(dir: &Path) -> Option<PathBuf> {
+    let [only] = significant_entries(dir).try_into().ok()?;
+    (only.is_dir() && !only.is_symlink()).then_some(only)
+}
+
+/// Descends from `dir` while it contains nothing but one folder. Stops at Java and Python packages,
+/// whose names matter.
+pub(super) fn step_into(mut dir: PathBuf, expected_dirs: &[String]) -> PathBuf {
+    for _ in 0..MAX_NESTED_FOLDERS {
+        let Some(inner) = only_subdirectory(&dir) else {
+            break;
+        };
+        let is_expected = expected_dirs.iter().any(|name| inner.ends_with(name));
+        if is_expected || is_package(&inner) || is_part_of_maelstrom(&inner) {
+            break;
+        }
+        dir = inner;
+    }
+    dir
+}
+
+/// Returns whether `dir` is a Python package or a directory of a Java package.
+fn is_package(dir: &Path) -> bool {
+    let (project, name) = (Project::scan(dir), dir.file_name().unwrap_or_default());
+    let mut packages = project.files.iter().filter_map(|file| match file.language {
+        Language::Java => super::project::java_package(&file.text)?.split('.').next(),
+        _ => None,
+    });
+    let is_python = |file: &str| dir.join(file).is_file();
+    is_python("__init__.py") || is_python("__main__.py") || packages.any(|first| name == first)
+}
+
+/// Returns the only archive in `dir`, if there are no source files next to it.
+pub(super) fn lone_archive(dir: &Path) -> Option<PathBuf> {
+    let mut entries = significant_entries(dir);
+    entries.retain(|path| is_archive(path) && path.is_file());
+    let [only] = entries.try_into().ok()?;
+    Project::scan(dir).files.is_empty().then_some(only)
+}
+
+/// Renames a lone Java file after its public class, as `javac` requires. Teachers often name
+/// single-file submissions after the student.
+pub(super) fn match_java_file_name(dir: &Path) -> io::Result<()> {
+    if let [file] = &significant_entries(dir)[..]
+        && Language::from_extension(file) == Some(Language::Java)
+        && let Some(class) = java_public_class(&read_source(file))
+    {
+        fs::rename(file, dir.join(format!("{class}.java")))?;
+    }
+    Ok(())
+}

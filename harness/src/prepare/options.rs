@@ -1,0 +1,106 @@
+//! The flags `--program`, `--build` and `--build-limit`.
+
+use std::path::Path;
+use std::time::Duration;
+
+use clap::Args;
+use serde::{Deserialize, Serialize};
+
+use super::is_archive;
+use super::pattern::PathPattern;
+use crate::program::{Grant, Program, has_placeholder};
+
+/// Default of `--build-limit`. A Rust program with Tokio needs about 100 s.
+const DEFAULT_BUILD_LIMIT_S: u32 = 600;
+
+/// Options for finding and building a program.
+#[derive(Debug, Clone, Args, Serialize, Deserialize)]
+pub struct BuildOptions {
+    /// A glob for the program inside each submission, such as '{item}/*.py' [default: detect it]
+    #[arg(long = "program", value_name = "PATTERN", value_parser = |text: &str| PathPattern::new(text).map(|_| text.to_owned()))]
+    pub pattern: Option<String>,
+
+    /// Shell command that builds each submission. It runs in a copy of the submission.
+    /// Go, Rust, Java, C and C++ programs are built automatically.
+    #[arg(long, value_name = "COMMAND")]
+    pub build: Option<String>,
+
+    /// CPU time limit for each build, in seconds.
+    #[arg(long, value_name = "S", default_value_t = DEFAULT_BUILD_LIMIT_S, value_parser = clap::value_parser!(u32).range(1..))]
+    pub(super) build_limit: u32,
+}
+
+impl Default for BuildOptions {
+    fn default() -> Self {
+        Self {
+            pattern: None,
+            build: None,
+            build_limit: DEFAULT_BUILD_LIMIT_S,
+        }
+    }
+}
+
+impl BuildOptions {
+    /// Returns whether both the entry point and the build command are detected.
+    pub(super) fn is_automatic(&self) -> bool {
+        self.pattern.is_none() && self.build.is_none()
+    }
+
+    /// Returns these options without `--program` and `--build`.
+    pub(crate) fn limit_only(&self) -> Self {
+        Self {
+            build_limit: self.build_limit,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the limit on the CPU time of one build.
+    pub(crate) fn cpu_limit(&self) -> Duration {
+        Duration::from_secs(self.build_limit.into())
+    }
+
+    /// Returns the grant for the script that `--build` runs. A project's own command has none.
+    pub(crate) fn grants(&self) -> Vec<Grant> {
+        let words = self
+            .build
+            .as_deref()
+            .and_then(shlex::split)
+            .unwrap_or_default();
+        words
+            .first()
+            .map(|command| Grant::from_user_word(command))
+            .unwrap_or_default()
+    }
+
+    /// Returns whether `--program` differs between the items of a suite.
+    pub(crate) fn has_placeholder(&self) -> bool {
+        self.pattern.as_deref().is_some_and(has_placeholder)
+    }
+
+    /// Returns options that select `entry`, unless these options already choose differently.
+    pub(super) fn with_entry(&self, entry: &Path) -> Self {
+        let mut options = self.clone();
+        if self.is_automatic() {
+            options.pattern = Some(globset::escape(&super::decode_name(entry.as_os_str())));
+        }
+        options
+    }
+
+    /// Returns a given flag that [`prepare_program`] would not use for the program `bin`.
+    pub(crate) fn find_ignored_flag(&self, bin: Option<&Path>) -> Option<&'static str> {
+        let is_built = |path: &Path| {
+            path.is_dir()
+                || is_archive(path)
+                || path.exists()
+                    && Program::new(Path::new(".").join(path), &[])
+                        .validate()
+                        .is_err()
+        };
+        let flag = if self.build.is_some() {
+            "--build"
+        } else {
+            "--program"
+        };
+        (!self.is_automatic() && !bin.is_some_and(is_built)).then_some(flag)
+    }
+}

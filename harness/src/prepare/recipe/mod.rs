@@ -1,0 +1,196 @@
+//! The build command and the command line for each language.
+
+mod interpreted;
+mod java;
+mod native;
+
+use std::path::{Path, PathBuf};
+
+use workloads::event::StartError;
+
+use super::build::Dependencies;
+use super::error::{PrepareError, PrepareErrorKind};
+use super::language::Language;
+use super::project::{Project, SourceFile};
+use crate::program::{Grant, HEAD_BYTES, Program, find_in_path, program_argv, read_head};
+use crate::sandbox_policy::submission_root;
+use interpreted::{RUN_PYTHON_MODULE, interpreter, npm_step, python_module, python_step};
+use java::{java_command, java_step};
+use native::{c_step, go_step, rust_step};
+
+/// The directory for build output, below the project's root. Each program has a subdirectory,
+/// which its script gets as `$OUT`.
+pub(crate) const OUTPUT_DIR: &str = ".built";
+/// The directory for downloads and intermediate files that the builds of a project share. Scripts
+/// get it as `$SCRATCH`.
+pub(super) const SCRATCH_DIR: &str = ".built/scratch";
+
+/// Instructions for building and starting one program.
+#[derive(Debug, Clone)]
+pub struct Recipe {
+    /// The entry point, relative to the root of the submission.
+    pub entry: PathBuf,
+    pub(super) build: Option<BuildStep>,
+    program: Program,
+}
+
+/// A shell script that builds a program.
+#[derive(Debug, Clone)]
+pub(super) struct BuildStep {
+    /// The programs that must be installed. The first one names the build in listings.
+    pub(super) tools: Vec<&'static str>,
+    pub(super) script: &'static str,
+    /// The absolute path of the working directory.
+    pub(super) dir: PathBuf,
+    /// The arguments of the script, which are absolute paths inside the project.
+    pub(super) files: Vec<PathBuf>,
+    pub(super) env: Vec<(&'static str, String)>,
+    /// The packages that the script would download if it had a network.
+    pub(super) dependencies: Option<Dependencies>,
+}
+
+impl Recipe {
+    /// Returns the recipe for a script or a jar that the user named. `path` is absolute.
+    pub(super) fn for_file(path: &Path, language: Language) -> Self {
+        let head = read_head(path, HEAD_BYTES).unwrap_or_default();
+        let text = String::from_utf8_lossy(&head);
+        Self {
+            entry: path.to_owned(),
+            build: None,
+            program: Program {
+                grants: vec![Grant::Named(path.to_owned())],
+                ..interpreter(language, &text, &[path.display().to_string()])
+            },
+        }
+    }
+
+    /// Returns the recipe for the entry point `entry` of `project`.
+    pub(super) fn new(project: &Project, entry: &SourceFile) -> Self {
+        let (path, out) = (
+            project.root.join(&entry.path),
+            output_dir(&project.root, &entry.path),
+        );
+        let compiled = Program::new(out.join("node"), &[]);
+        let interpreted = |args: &[String]| interpreter(entry.language, &entry.text, args);
+        let file = [path.display().to_string()];
+        let (build, program) = match entry.language {
+            Language::Executable => (None, Program::new(path, &[])),
+            Language::Ruby | Language::Shell | Language::Jar => (None, interpreted(&file)),
+            Language::Python => {
+                let module = python_module(project, entry);
+                let program = interpreted(module.as_ref().map_or(&file, |args| args));
+                (python_step(project, entry, &program), program)
+            }
+            Language::JavaScript => (npm_step(project, entry), interpreted(&file)),
+            Language::Go => (Some(go_step(project, entry)), compiled),
+            Language::Rust => (Some(rust_step(project, entry)), compiled),
+            Language::C | Language::Cpp => (Some(c_step(project, entry)), compiled),
+            Language::Java => (Some(java_step(project, entry)), java_command(entry, &out)),
+        };
+        Self {
+            entry: entry.path.clone(),
+            build,
+            program: Program {
+                folder: Some(
+                    submission_root(&project.root)
+                        .unwrap_or(&project.root)
+                        .to_owned(),
+                ),
+                ..program
+            },
+        }
+    }
+
+    /// Returns the tool that builds the program, such as `go`, if it needs a build.
+    #[must_use]
+    pub fn build_tool(&self) -> Option<&'static str> {
+        self.build.as_ref()?.tools.first().copied()
+    }
+
+    /// Returns the command line that starts the program, for display.
+    #[must_use]
+    pub fn command(&self) -> Vec<String> {
+        let mut words = program_argv(&self.program);
+        if let Some(at) = words.iter().position(|word| word == RUN_PYTHON_MODULE) {
+            words.splice(at - 1..at + 2, ["-m".to_owned()]);
+        }
+        words
+    }
+
+    /// Checks that the compiler and the interpreter are installed.
+    ///
+    /// # Errors
+    ///
+    /// Fails with the name of the first tool that is not in `PATH`.
+    pub fn check_tools(&self) -> Result<(), PrepareError> {
+        let tools = self
+            .build
+            .iter()
+            .flat_map(|step| &step.tools)
+            .map(Path::new);
+        let interpreter = self.program.is_bare_name().then_some(&*self.program.bin);
+        let mut all = tools.chain(interpreter);
+        match all.find(|tool| find_in_path(tool, Path::new("/")).is_none()) {
+            None => Ok(()),
+            Some(tool) => Err(PrepareError::new(
+                PrepareErrorKind::MachineOrProgram,
+                format!(
+                    "{} needs `{}`, which is not installed on this machine",
+                    self.entry.display(),
+                    tool.display()
+                ),
+            )),
+        }
+    }
+
+    /// Returns the program to start once the build, if any, has succeeded.
+    pub(super) fn into_program(self) -> Result<Program, PrepareError> {
+        self.check_tools()?;
+        match self.program.validate() {
+            Err(error @ StartError::MissingInterpreter { .. }) => Err(PrepareError::new(
+                PrepareErrorKind::MachineOrProgram,
+                error.to_string(),
+            )),
+            _ => Ok(self.program),
+        }
+    }
+}
+
+/// Returns the directory for the build output that belongs to the relative path `source`.
+pub(super) fn output_dir(root: &Path, source: &Path) -> PathBuf {
+    let hash = blake3::hash(source.as_os_str().as_encoded_bytes());
+    root.join(OUTPUT_DIR).join(&hash.to_hex()[..8])
+}
+
+fn is_installed(name: &str) -> bool {
+    find_in_path(name.as_ref(), Path::new("/")).is_some()
+}
+
+impl BuildStep {
+    fn new(tool: &'static str, script: &'static str, dir: PathBuf, files: Vec<PathBuf>) -> Self {
+        Self {
+            tools: vec![tool],
+            script,
+            dir,
+            files,
+            env: Vec::new(),
+            dependencies: None,
+        }
+    }
+}
+
+/// Returns the absolute paths of `entry` and of the files that `is_related` selects, except tests
+/// and other programs.
+fn with_modules(
+    project: &Project,
+    entry: &SourceFile,
+    is_related: impl Fn(&SourceFile) -> bool,
+) -> Vec<PathBuf> {
+    let is_module = |file: &&SourceFile| {
+        file.path != entry.path && is_related(file) && !file.has_main() && !file.is_auxiliary()
+    };
+    let files = [entry]
+        .into_iter()
+        .chain(project.files.iter().filter(is_module));
+    files.map(|file| project.root.join(&file.path)).collect()
+}
