@@ -5,35 +5,43 @@ use std::path::Path;
 use super::error::{PrepareError, PrepareErrorKind};
 use crate::sandbox_policy::{find_outward_link, is_within, submission_root};
 
-/// Fails if the absolute `path` starts in a submission and ends outside of it. The submission is
-/// the copy that contains `path`, or else `folder`.
-pub(super) fn refuse_escape(path: &Path, folder: Option<&Path>) -> Result<(), PrepareError> {
-    let Some(root) = submission_root(path).or(folder) else {
-        return Ok(());
-    };
-    if !path.starts_with(root) || !path.exists() || is_within(path, root) {
-        return Ok(());
-    }
-    let message = format!("{} leads out of the submission", path.display());
-    Err(PrepareError::new(PrepareErrorKind::Unreadable, message))
+/// The part of a path that a submission controls. The copy of a submission always counts.
+#[derive(Clone, Copy)]
+pub(crate) enum UntrustedPart<'a> {
+    /// The part below this folder of a submission, if there is one.
+    Below(Option<&'a Path>),
+    /// The submission may start at any component.
+    Unknown,
 }
 
-/// Like [`refuse_escape`], but the submission may start at any component of `path`.
-pub(crate) fn refuse_outward_link(path: &Path) -> Result<(), PrepareError> {
-    if let Some(root) = submission_root(path) {
-        refuse_escape(path, None)?;
-        return refuse_links_in(root);
-    }
-    refuse_links_in(path)
-}
-
-fn refuse_links_in(path: &Path) -> Result<(), PrepareError> {
-    let Some(link) = find_outward_link(path) else {
-        return Ok(());
+/// Fails if the untrusted part of the absolute `path` leads out of the submission.
+pub(crate) fn refuse_outward_link(
+    path: &Path,
+    part: UntrustedPart<'_>,
+) -> Result<(), PrepareError> {
+    let root = match part {
+        UntrustedPart::Below(folder) => submission_root(path).or(folder),
+        UntrustedPart::Unknown => submission_root(path),
     };
-    let message = format!(
-        "{} is a symbolic link that leads out of its directory. If you trust it, name its target.",
-        link.display()
-    );
-    Err(PrepareError::new(PrepareErrorKind::Unreadable, message))
+    if let Some(root) = root
+        && path.starts_with(root)
+        && path.exists()
+        && !is_within(path, root)
+    {
+        let message = format!("{} leads out of the submission", path.display());
+        return Err(PrepareError::new(PrepareErrorKind::Unreadable, message));
+    }
+
+    let unchecked_part = root.unwrap_or(path);
+    if matches!(part, UntrustedPart::Unknown)
+        && let Some(link) = find_outward_link(unchecked_part)
+    {
+        let message = format!(
+            "{} is a symbolic link that leads out of its directory. If you trust it, name its \
+             target.",
+            link.display()
+        );
+        return Err(PrepareError::new(PrepareErrorKind::Unreadable, message));
+    }
+    Ok(())
 }

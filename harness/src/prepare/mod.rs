@@ -50,7 +50,7 @@ pub(crate) use copy::{copy_tree, copy_tree_with_links};
 pub use error::{PrepareError, PrepareErrorKind};
 pub(crate) use export::Export;
 pub use failure::find_missing_library;
-pub(crate) use links::refuse_outward_link;
+pub(crate) use links::{UntrustedPart, refuse_outward_link};
 pub use options::BuildOptions;
 pub(crate) use pattern::PathPattern;
 pub use project_file::{PROJECT_FILE, ProjectFile};
@@ -105,7 +105,9 @@ pub async fn prepare_program(
 ) -> Result<Program, PrepareError> {
     let resolved = given.to_absolute(&std::env::current_dir().unwrap_or_default());
     let path = resolved.bin.as_path();
-    links::refuse_escape(split_entry(path).0, resolved.folder.as_deref())?;
+    let (project, _) = split_entry(path);
+    refuse_outward_link(project, UntrustedPart::Below(resolved.folder.as_deref()))?;
+
     let is_executable = || resolved.validate().is_ok() && !is_archive(path);
     if !given.has_bin() || resolved.is_bare_name() || is_executable() {
         return Ok(given);

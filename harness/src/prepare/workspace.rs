@@ -4,9 +4,10 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use results::run_dir::{PROGRAMS_DIR, read_json, remove_tree, write_json};
+use results::quote::strip_ansi;
+use results::run_dir::{PROGRAMS_DIR, remove_tree};
 
-use super::build::{Builder, CacheEntry, Dependencies, shell_program};
+use super::build::{BuildCommand, Builder, CacheEntry, Dependencies, shell_program};
 use super::candidates::Candidates;
 use super::entry_point;
 use super::error::{PrepareError, PrepareErrorKind};
@@ -25,10 +26,6 @@ use crate::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline};
 
 /// Maximum number of archives inside each other.
 const MAX_NESTED_ARCHIVES: usize = 3;
-
-/// The file that marks a cached workspace as complete. It holds the path of the project, and is
-/// rewritten on each use.
-const ROOT_FILE: &str = "root.json";
 
 /// A copy of a submission in `DIR/programs`. Build logs are written to `DIR`.
 #[derive(Debug)]
@@ -135,22 +132,20 @@ impl Workspace {
         uploads: &[Upload],
         options: &BuildOptions,
     ) -> Result<Self, PrepareError> {
-        let entry =
-            CacheEntry::lock(&(hash_uploads(uploads), &options.build)).map_err(write_error)?;
-        let marker = entry.dir.join(ROOT_FILE);
-        let mut workspace = if let Ok(root) = read_json(&marker) {
-            Self::open(
-                entry.dir.canonicalize().map_err(write_error)?,
-                root,
-                uploads,
-            )?
+        let key = (hash_uploads(uploads), &options.build);
+        let entry = CacheEntry::lock(&key).map_err(write_error)?;
+
+        let cached_root = entry.load_or_clear().map_err(write_error)?;
+        let mut workspace = if let Some(root) = cached_root {
+            let dir = entry.dir.canonicalize().map_err(write_error)?;
+            Self::open(dir, root, uploads)?
         } else {
-            entry.clear().map_err(write_error)?;
             let workspace = Self::stage(uploads, &entry.dir, &[])?;
             workspace.run_custom_build(options).await?;
             workspace
         };
-        write_json(&marker, &workspace.root).map_err(write_error)?;
+
+        entry.save(&workspace.root).map_err(write_error)?;
         workspace.cache_entry = Some(entry);
         Ok(workspace)
     }
@@ -292,26 +287,27 @@ impl Workspace {
         dependencies: Option<&Dependencies>,
         options: &BuildOptions,
     ) -> Result<(), PrepareError> {
-        let logs = ["build.stderr.log", "build.stdout.log"].map(|name| self.dir.join(name));
+        let command = BuildCommand {
+            program: shell,
+            name: "build",
+            logs_dir: &self.dir,
+            cpu_limit: options.cpu_limit(),
+        };
+
         // The errors of an earlier program must not be blamed on this one.
-        logs.iter()
-            .try_for_each(|log| fs::write(log, ""))
-            .map_err(write_error)?;
-        let limit = options.cpu_limit();
-        let build = self
-            .builder
-            .run(shell, dependencies, "build", &self.dir, limit);
-        let Err(error) = build.await else {
+        let logs = [command.log_path("stderr"), command.log_path("stdout")];
+        for log in &logs {
+            fs::write(log, "").map_err(write_error)?;
+        }
+
+        let Err(error) = self.builder.run(command, dependencies).await else {
             return Ok(());
         };
-        let logs = logs.map(|log| fs::read(log).unwrap_or_default());
-        let output = String::from_utf8_lossy(&logs.concat()).into_owned();
-        let output = results::quote::strip_ansi(&output);
-        Err(classify_failure(
-            &error,
-            &output.replace(&format!("{}/", self.root.display()), ""),
-            options.build_limit,
-        ))
+
+        let bytes = logs.map(|log| fs::read(log).unwrap_or_default()).concat();
+        let root_prefix = format!("{}/", self.root.display());
+        let output = strip_ansi(&String::from_utf8_lossy(&bytes)).replace(&root_prefix, "");
+        Err(classify_failure(&error, &output, options.build_limit))
     }
 }
 

@@ -13,7 +13,7 @@ use workloads::syntax::FileErrors;
 use super::auth_tag::{plan_tag, stored_plan_tag};
 use crate::plan::{Plan, PlanError};
 use crate::program::{Program, split_entry};
-use crate::sandbox_policy::{is_graded, is_shared};
+use crate::sandbox_policy::{Trust, is_shared};
 
 /// An error from opening a recorded run or a plan.
 #[derive(Debug, thiserror::Error)]
@@ -79,7 +79,7 @@ pub(super) fn to_portable(plan: &Plan) -> Plan {
         }
     }
     plan.dir = plan.dir.map(|dir| relative(&dir).unwrap_or(dir));
-    plan.is_graded = is_graded();
+    plan.is_graded = Trust::current().is_graded();
     plan.auth_tag = stored_plan_tag(&plan);
     plan
 }

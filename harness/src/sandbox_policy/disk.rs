@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use results::run_dir::{SizeError, check_size, remove_tree};
 use workloads::event::ResourceLimit;
 
-use super::{is_grading_submissions, memory_limit_bytes};
+use super::{Trust, memory_limit_bytes};
 
 /// The factor by which builds and cluster servers may exceed `--disk-limit`. Compilers need room.
 pub(crate) const BUILD_DISK_FACTOR: u64 = 8;
@@ -67,7 +67,9 @@ fn unnamed_files(pids: &[Pid]) -> impl Iterator<Item = fs::Metadata> {
 /// Deletes a node's working directory after its run if it is large and belongs to a submission.
 /// Otherwise the runs of one student could fill the disk. Returns whether it was deleted.
 pub(crate) fn discard_large_dir(dir: &Path) -> bool {
-    is_grading_submissions() && check_size(dir, MAX_KEPT_BYTES).is_err() && remove_tree(dir).is_ok()
+    Trust::current() == Trust::Submission
+        && check_size(dir, MAX_KEPT_BYTES).is_err()
+        && remove_tree(dir).is_ok()
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use sandbox::{Access, Policy, Sandbox, View};
 use workloads::event::{ResourceLimit, StartError};
 
 use super::shadow_memory::has_shadow_memory;
-use super::{SETTINGS, active_layers, files, is_graded, is_within, memory_limit_bytes};
+use super::{SETTINGS, Trust, active_layers, files, is_within, memory_limit_bytes};
 use crate::os;
 use crate::program::Program;
 
@@ -126,7 +126,7 @@ impl SandboxFactory {
             has_network: dir.is_some() && !self.is_traced && !self.program.is_offline,
             is_traced: self.is_traced,
             is_unprivileged,
-            has_plain_files: is_graded(),
+            has_plain_files: Trust::current().is_graded(),
             max_memory_bytes: if self.has_shadow_memory {
                 u64::MAX
             } else {

@@ -10,7 +10,7 @@ use results::untrusted::UntrustedDir;
 use sandbox::{Access, View};
 
 use super::env_vars::runtime_dirs;
-use super::{Settings, WorkerSettings};
+use super::{Settings, Trust, WorkerSettings};
 use crate::program::environment::env_var;
 use crate::program::{Grant, Program, find_in_path, shebang_interpreters};
 
@@ -88,7 +88,7 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
             .into_iter()
             .chain([work_root(), nodes_dir.to_owned()]),
     );
-    if super::is_grading_submissions() {
+    if Trust::current() == Trust::Submission {
         view.set_access(Access::Hidden, super::grading::installed_binaries());
     }
     view

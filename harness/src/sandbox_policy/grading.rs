@@ -1,31 +1,64 @@
-//! Keeps submissions from running the reference nodes that are built into this binary.
+//! Records how far this process trusts the programs that it starts.
 //!
-//! There are two independent defenses. The sandbox hides every installed copy of the binary. In
-//! addition, the grader marks itself and all its descendants, and a marked process refuses to be a
-//! reference node. The mark also works without a sandbox, and against a copy of the binary inside
-//! the submission.
+//! A submission must not run the reference nodes that are built into this binary. There are two
+//! independent defenses. The sandbox hides every installed copy of the binary. In addition, the
+//! grader marks itself and all its descendants, and a marked process refuses to be a reference
+//! node. The mark also works without a sandbox, and against a copy of the binary inside the
+//! submission.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 
+use super::WorkerSettings;
 use crate::os;
 use crate::program::environment::env_var;
 
 /// The mark on systems that have no better one. A program can remove it.
 const MARKER_VAR: &str = "SPLITBRAIN_GRADING";
 
-static IS_GRADING: AtomicBool = AtomicBool::new(false);
+static TRUST: Mutex<Trust> = Mutex::new(Trust::Own);
 
-/// Declares that all programs that this process starts from now on are submissions.
-pub(crate) fn start_grading_submissions() {
-    IS_GRADING.store(true, Ordering::Relaxed);
-    os::set_inherited_mark();
+/// The trust in the programs under test. Each level has the restrictions of those before it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Trust {
+    /// The user's own programs, as in `test` and `campaign`.
+    Own,
+    /// This process works for `grade`, or repeats one of its runs. The program may still be a
+    /// reference node.
+    Graded,
+    /// The submissions of a class or of an autograder.
+    Submission,
 }
 
-/// Returns whether this process has called [`start_grading_submissions`].
-pub(crate) fn is_grading_submissions() -> bool {
-    IS_GRADING.load(Ordering::Relaxed)
+impl Trust {
+    /// Returns the trust in the program of a run, given whether `grade` made that run.
+    pub(crate) fn of_run(is_graded: bool) -> Self {
+        if is_graded { Self::Graded } else { Self::Own }
+    }
+
+    /// Returns the level of this process. A confined worker always works for `grade`.
+    pub(crate) fn current() -> Self {
+        let installed = *TRUST.lock().unwrap_or_else(PoisonError::into_inner);
+        if installed == Self::Own && WorkerSettings::current().is_some() {
+            Self::Graded
+        } else {
+            installed
+        }
+    }
+
+    /// Applies this level to all programs that this process starts from now on.
+    pub(crate) fn install(self) {
+        *TRUST.lock().unwrap_or_else(PoisonError::into_inner) = self;
+        if self == Self::Submission {
+            os::set_inherited_mark();
+        }
+    }
+
+    /// Returns whether the restrictions of `grade` apply.
+    pub(crate) fn is_graded(self) -> bool {
+        self != Self::Own
+    }
 }
 
 /// Returns whether an ancestor of this process is grading submissions.
@@ -35,7 +68,7 @@ pub(crate) fn is_started_by_grader() -> bool {
 
 /// Returns the environment variable that marks a submission, if this system needs one.
 pub(super) fn marker_variable() -> Option<(String, OsString)> {
-    (is_grading_submissions() && !os::has_inherited_mark())
+    (Trust::current() == Trust::Submission && !os::has_inherited_mark())
         .then(|| (MARKER_VAR.to_owned(), "1".into()))
 }
 

@@ -34,8 +34,8 @@ pub(crate) use files::{
     SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_shared, is_within, state_dir,
     submission_root, work_root,
 };
-pub(crate) use grading::{is_grading_submissions, is_started_by_grader, start_grading_submissions};
-pub(crate) use worker::{WorkerAccess, WorkerSettings, find_outward_link, is_graded, set_graded};
+pub(crate) use grading::{Trust, is_started_by_grader};
+pub(crate) use worker::{WorkerAccess, WorkerSettings, find_outward_link};
 
 /// Default of `--memory-limit`.
 const DEFAULT_MEMORY_LIMIT_MIB: u32 = 8192;
@@ -111,7 +111,7 @@ pub(crate) fn builds_offline(source: &Path) -> bool {
     let is_allowed = SETTINGS
         .get()
         .is_none_or(|settings| settings.flags.build_network);
-    let is_untrusted = is_graded() || submission_root(source).is_some();
+    let is_untrusted = Trust::current().is_graded() || submission_root(source).is_some();
     let is_enforced = active_layers().is_some_and(|layers| layers.namespaces || layers.seccomp);
     is_untrusted && !is_allowed && is_enforced
 }
@@ -231,7 +231,7 @@ pub(crate) fn find_restriction(error: &str) -> Option<SandboxRestriction> {
             .iter()
             .any(|pattern| error.to_lowercase().contains(pattern))
     };
-    if is_grading_submissions() && error.contains("splitbrain:") {
+    if Trust::current() == Trust::Submission && error.contains("splitbrain:") {
         return Some(SandboxRestriction::Harness);
     }
     active_layers()?;

@@ -7,7 +7,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use sandbox::{Access, Layers, Sandbox};
 use serde::{Deserialize, Serialize};
@@ -45,18 +44,6 @@ pub(crate) struct WorkerSettings {
 }
 
 static WORKER_SETTINGS: OnceLock<WorkerSettings> = OnceLock::new();
-
-static IS_GRADED: AtomicBool = AtomicBool::new(false);
-
-/// Returns whether this process works for `grade`, or repeats one of its runs.
-pub(crate) fn is_graded() -> bool {
-    WorkerSettings::current().is_some() || IS_GRADED.load(Ordering::Relaxed)
-}
-
-/// Declares whether the run that this process repeats was made by `grade`.
-pub(crate) fn set_graded(is_graded: bool) {
-    IS_GRADED.store(is_graded, Ordering::Relaxed);
-}
 
 impl WorkerSettings {
     pub(crate) fn new(scratch_dir: PathBuf, cache_dir: PathBuf) -> Self {

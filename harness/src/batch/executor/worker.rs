@@ -12,7 +12,7 @@ use super::confinement::Inheritance;
 use super::{Executor, LimitFlags, Reporter, Task};
 use crate::batch::error::FatalError;
 use crate::program::environment::{self, RecordedVariables};
-use crate::sandbox_policy;
+use crate::sandbox_policy::Trust;
 use crate::terminal::Stream;
 use crate::{deadline, os};
 
@@ -38,7 +38,7 @@ impl<T> Job<T> {
             limits: limits.clone(),
             given_seed: results::seed::cli_arg(),
             variables: environment::restored_environment().cloned(),
-            is_graded: sandbox_policy::is_graded(),
+            is_graded: Trust::current().is_graded(),
             inheritance: None,
         }
     }
@@ -90,7 +90,7 @@ pub(crate) fn serve_task<T: Task>(
     if let Some(variables) = &job.variables {
         environment::restore_environment(variables);
     }
-    sandbox_policy::set_graded(job.is_graded);
+    Trust::of_run(job.is_graded).install();
     let hidden = [vec![dir.to_owned()], job.task.hidden_paths()].concat();
     job.limits.init_sandbox(&hidden)?;
 

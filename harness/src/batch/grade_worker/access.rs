@@ -8,7 +8,8 @@ use workloads::suite::ItemKind;
 use crate::batch::grade::{GradeRequest, GradeTarget};
 use crate::batch::inputs;
 use crate::prepare::{
-    BuildOptions, PrepareError, PrepareErrorKind, is_archive, refuse_outward_link, source_paths,
+    BuildOptions, PrepareError, PrepareErrorKind, UntrustedPart, is_archive, refuse_outward_link,
+    source_paths,
 };
 use crate::program::{Program, split_entry};
 use crate::run::named_programs;
@@ -61,7 +62,7 @@ pub(crate) fn given_access(
         // The directories of nested suites are inside `--dir`, if that is given.
         if let Some(dir) = target.dir.as_ref().or(request.programs_dir.as_ref()) {
             let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.clone());
-            refuse_outward_link(&dir)?;
+            refuse_outward_link(&dir, UntrustedPart::Unknown)?;
             access.readable.push(dir);
         }
         if let Some(given) = request
@@ -81,7 +82,7 @@ pub(crate) fn given_access(
 
 fn add_given_program(access: &mut WorkerAccess, mut program: Program) -> Result<(), PrepareError> {
     for grant in program.all_grants() {
-        refuse_outward_link(split_entry(grant.path()).0)?;
+        refuse_outward_link(split_entry(grant.path()).0, UntrustedPart::Unknown)?;
     }
     let (path, _) = split_entry(&program.bin);
     if path.exists() {

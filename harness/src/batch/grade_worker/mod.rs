@@ -27,7 +27,7 @@ use super::inputs;
 use crate::deadline;
 use crate::driver::cancellation::{Cancellation, RunLimits};
 use crate::prepare::{PrepareError, PrepareErrorKind, Workspace};
-use crate::sandbox_policy::{WorkerAccess, start_grading_submissions};
+use crate::sandbox_policy::{Trust, WorkerAccess};
 pub(crate) use access::{given_access, suite_access};
 pub(crate) use given::GivenProgram;
 pub(crate) use notices::GradeNotice;
@@ -107,7 +107,7 @@ impl<S: SuiteSource, P: Subject> Task for GradeTask<S, P> {
 
     fn execute(self, _: &Path, executor: &mut Executor) -> Result<GradeDocument, FatalError> {
         if self.is_submission {
-            start_grading_submissions();
+            Trust::Submission.install();
         }
         executor.block_on(async |stop| self.grade(stop).await)
     }

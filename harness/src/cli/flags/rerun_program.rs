@@ -11,12 +11,12 @@ use workloads::resolve_scenario;
 
 use crate::cli::{FatalError, scenario};
 use crate::plan::Plan;
-use crate::prepare::refuse_outward_link;
+use crate::prepare::{UntrustedPart, refuse_outward_link};
 use crate::program::environment::restore_environment;
 use crate::program::{Program, program_argv, split_entry};
 use crate::run::plan_file;
 use crate::run::recorded_run::RecordedRun;
-use crate::sandbox_policy::set_graded;
+use crate::sandbox_policy::Trust;
 use crate::terminal::Stream;
 
 /// Arguments that replace the recorded program.
@@ -124,11 +124,11 @@ impl RerunProgram {
             return Err(FatalError::new(Exit::NoInput, error).with_hint(&hint));
         }
 
-        set_graded(plan.is_graded);
+        Trust::of_run(plan.is_graded).install();
         if plan.is_graded {
             // The recorded paths contain names that the submission chose.
             for (path, _) in bin.into_iter().chain(dir) {
-                refuse_outward_link(path)
+                refuse_outward_link(path, UntrustedPart::Unknown)
                     .map_err(|error| FatalError::new(Exit::BadData, error.message))?;
             }
         }

@@ -11,12 +11,20 @@ use std::sync::Once;
 use std::time::Duration;
 
 use nix::unistd::{AccessFlags, access};
-use results::run_dir::remove_tree;
+use results::run_dir::{RunDirError, read_json, remove_tree, write_json};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::sandbox_policy::{WorkerSettings, cache_dir, create_private_dir, work_root};
 
 /// Entries that have not been used for this long are deleted.
 const MAX_AGE: Duration = Duration::from_secs(14 * 24 * 3600);
+
+/// The file that marks an entry as complete. It holds the summary of its build.
+const SUMMARY_FILE: &str = "summary.json";
+
+/// Part of every key, so that binaries that lay out their entries differently can share a cache.
+const LAYOUT_VERSION: u32 = 2;
 
 /// The start of the name of a cache that belongs to one submission.
 const PRIVATE_PREFIX: &str = "graded-";
@@ -43,10 +51,30 @@ impl CacheEntry {
         Ok(Self { dir, _lock: lock })
     }
 
-    /// Deletes the remains of an incomplete build, and the entries that are no longer used.
-    pub(crate) fn clear(&self) -> io::Result<()> {
-        self.dir.parent().into_iter().for_each(evict_unused);
-        remove_tree(&self.dir)
+    /// Returns the summary of the entry if it is complete. Otherwise the caller must build it, so
+    /// this deletes the remains of an earlier attempt, and the entries that are no longer used.
+    pub(crate) fn load_or_clear<T: DeserializeOwned>(&self) -> io::Result<Option<T>> {
+        if let Ok(summary) = read_json(&self.dir.join(SUMMARY_FILE)) {
+            return Ok(Some(summary));
+        }
+
+        if let Some(cache) = self.dir.parent() {
+            evict_unused(cache);
+        }
+        remove_tree(&self.dir)?;
+        Ok(None)
+    }
+
+    /// Marks the entry as complete. Call this on each use, because it also postpones the eviction.
+    pub(crate) fn save(&self, summary: &impl Serialize) -> io::Result<()> {
+        write_json(&self.dir.join(SUMMARY_FILE), summary).map_err(|error| {
+            // Grading recognizes a full disk by the kind.
+            let kind = match &error {
+                RunDirError::Write { source, .. } => source.kind(),
+                _ => io::ErrorKind::Other,
+            };
+            io::Error::new(kind, error)
+        })
     }
 }
 
@@ -77,7 +105,7 @@ fn shared_cache() -> io::Result<PathBuf> {
 }
 
 fn entry_name(key: &impl Debug) -> String {
-    let key = format!("{:?}", (env!("CARGO_PKG_VERSION"), key));
+    let key = format!("{:?}", (env!("CARGO_PKG_VERSION"), LAYOUT_VERSION, key));
     blake3::hash(key.as_bytes()).to_hex()[..20].to_owned()
 }
 

@@ -1,13 +1,11 @@
 //! The ways in which a build command can fail.
 
 use std::io;
-use std::path::Path;
 use std::time::Duration;
 
-use workloads::event::{BuildFailure, ExitStatus, ResourceLimit, StartError};
+use workloads::event::{BuildFailure, ResourceLimit};
 
 use crate::diagnose::StopReason;
-use CommandFailure::{Failed, Limit, Stalled};
 
 /// The error for a command that failed to start or did not exit with code 0.
 pub(crate) struct CommandError {
@@ -50,32 +48,4 @@ pub(crate) enum CommandFailure {
     TimedOut(Duration),
     /// The machine ran out of a resource.
     Host(StopReason),
-}
-
-/// Returns the result of a command. `ended` is `None` if it stalled for `period`.
-pub(crate) fn classify_end(
-    ended: Option<Result<ExitStatus, StartError>>,
-    period: Duration,
-    logs: &Path,
-    output: Vec<String>,
-) -> Result<(), CommandError> {
-    let host_failure = match &ended {
-        Some(Err(StartError::NotInPath { name })) => Some(StopReason::HostFailure(format!(
-            "`{name}` is not installed on this machine"
-        ))),
-        Some(Err(error)) => StopReason::from_start_error(error),
-        _ => None,
-    };
-    let failure = match ended {
-        Some(Ok(ExitStatus::Code(0))) => return Ok(()),
-        Some(Ok(ExitStatus::LimitExceeded(limit))) => Limit(limit),
-        Some(Ok(status)) => Failed(BuildFailure::Exited(status)),
-        Some(Err(error)) => Failed(BuildFailure::NotStarted(error)),
-        None => Stalled(period),
-    };
-    let host_failure = host_failure.or_else(|| StopReason::detect_full_disk(logs));
-    Err(CommandError::new(
-        host_failure.map_or(failure, CommandFailure::Host),
-        output,
-    ))
 }

@@ -1,16 +1,104 @@
-//! Runs build commands, and caches their results.
+//! Runs build commands, and caches their results. The builds of `--bin`, of submissions and of
+//! scenarios all go through [`Builder`] and [`CacheEntry`].
+//!
+//! - `command`: a command with its logs and limits.
+//! - `real_time`, `virtual_time`: run a command in its sandbox.
+//! - `download`: provides the dependencies of a build that has no network.
+//! - `error`, `excuse`: the failure of a command, and whether the machine may have caused it.
+//! - `cache`: keeps the results between commands.
 
 mod cache;
+mod command;
 mod download;
 mod error;
 mod excuse;
 mod real_time;
 #[cfg(test)]
 mod tests;
-pub(crate) mod virtual_time;
+mod virtual_time;
+
+use std::path::{Path, PathBuf};
+
+use results::run_dir::remove_tree;
 
 pub(crate) use cache::{CacheEntry, private_cache};
-pub(crate) use download::{Builder, Dependencies, GoCaches, shell_program};
+pub(crate) use command::{BuildCommand, shell_program, wall_limit_of_command};
+use download::PendingBuild;
+pub(crate) use download::{Dependencies, GoCaches, is_go_variable};
 pub(crate) use error::{CommandError, CommandFailure};
 pub(crate) use excuse::find_excuse;
-pub(crate) use real_time::wall_limit_of_command;
+
+/// The directory of the downloads, next to the copy of the project.
+const DOWNLOADS_DIR: &str = "downloads";
+
+/// Runs the builds of one copy of a project. Dropping it removes their downloads.
+#[derive(Debug)]
+pub(crate) struct Builder {
+    /// The top directory of the project.
+    root: PathBuf,
+    /// The directory that contains the copy and the downloads.
+    work_dir: PathBuf,
+    is_offline: bool,
+}
+
+impl Builder {
+    /// Creates a builder for the project at `root`. No build may be able to write to `work_dir`.
+    pub(crate) fn new(root: &Path, work_dir: &Path, is_offline: bool) -> Self {
+        Self {
+            root: root.to_owned(),
+            work_dir: work_dir.to_owned(),
+            is_offline,
+        }
+    }
+
+    /// Provides `dependencies`, and then runs `command` in real time.
+    ///
+    /// A failed download matters only if the build fails too, because the project may not need all
+    /// that it declares.
+    pub(crate) async fn run(
+        &self,
+        mut command: BuildCommand<'_>,
+        dependencies: Option<&Dependencies>,
+    ) -> Result<(), CommandError> {
+        command.program.is_offline = self.is_offline;
+        let downloads_dir = self.work_dir.join(DOWNLOADS_DIR);
+        let mut build = PendingBuild::new(&mut command, &downloads_dir);
+
+        // With a network, a build downloads its own packages. Go still gains from shared caches.
+        if let Some(dependencies) = dependencies
+            && (self.is_offline || matches!(dependencies, Dependencies::Go(_)))
+        {
+            build.provide_within_limit(dependencies, &self.root).await?;
+        }
+        let download_error = build.download_error;
+
+        let Err(mut error) = real_time::run(&command).await else {
+            return Ok(());
+        };
+        if let Some(download_error) = download_error {
+            if matches!(download_error.failure, CommandFailure::Host(_)) {
+                return Err(download_error);
+            }
+            error.download_output = Some(download_error.output);
+        }
+        error.was_offline = self.is_offline;
+        Err(error)
+    }
+
+    /// Runs `command` in virtual time and without a network. Returns a description of each source
+    /// of nondeterminism that it used.
+    pub(crate) async fn run_in_virtual_time(
+        &self,
+        command: &BuildCommand<'_>,
+        seed: u64,
+    ) -> Result<Vec<String>, CommandError> {
+        virtual_time::run(command, seed, &self.work_dir).await
+    }
+}
+
+impl Drop for Builder {
+    fn drop(&mut self) {
+        // Files that cannot be deleted only waste space.
+        let _ = remove_tree(&self.work_dir.join(DOWNLOADS_DIR));
+    }
+}

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use support::skip;
 
-use super::real_time::run_to_completion;
+use super::{BuildCommand, real_time};
 use crate::program::Program;
 
 #[tokio::test]
@@ -20,7 +20,15 @@ async fn unprivileged_command_is_not_root_and_owns_its_directory() {
         is_unprivileged: true,
         ..Program::new("sh", &["-c".to_owned(), script.to_owned()])
     };
-    let result = run_to_completion(&program, "step", dir.path(), Duration::from_secs(60)).await;
+    let command = BuildCommand {
+        program,
+        name: "step",
+        logs_dir: dir.path(),
+        cpu_limit: Duration::from_secs(60),
+    };
+
+    let result = real_time::run(&command).await;
+
     assert_eq!(result.err().map(|error| error.output), None);
     let owner = dir.path().join("data/file").metadata().unwrap().uid();
     assert_eq!(owner, nix::unistd::geteuid().as_raw());

@@ -5,60 +5,71 @@ use std::path::Path;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use vtime::{EventKind, Failure, Progress, SocketEvent, TimeSlice, World};
+use vtime::{Event, EventKind, Failure, Impact, Progress, Settings, SocketEvent, TimeSlice, World};
 use workloads::event::ExitStatus;
 
-use super::error::{CommandError, classify_end};
-use crate::program::Program;
-use crate::sandbox_policy::SandboxFactory;
-use crate::supervisor::{NodeLimits, StderrLog};
+use super::command::{BuildCommand, CommandEnd};
+use super::error::CommandError;
+use crate::sandbox_policy::{SandboxFactory, path_aliases};
 use crate::traced_process::{exceeded_limit, exit_status, spawn};
 
-/// Runs a command as the only node of `world`, without a network. Its output is written to
-/// `NAME.stdout.log` and `NAME.stderr.log` in `logs`. `limit` applies to CPU time and virtual time.
-pub(crate) async fn run_to_completion(
-    world: &mut World,
-    program: &Program,
-    name: &str,
-    logs: &Path,
-    limit: Duration,
-) -> Result<(), CommandError> {
-    let limits = NodeLimits::default();
-    let open = |stream| {
-        StderrLog::open(
-            &logs.join(format!("{name}.{stream}.log")),
-            limits.max_stderr_bytes,
-            limits.stderr_tail_lines,
-        )
+/// The CPU time after which a command that makes no system call is preempted.
+const COMPUTE_ALLOWANCE: Duration = Duration::from_secs(60);
+/// The index of the command, which is the only node of its world.
+const NODE: usize = 0;
+
+/// Runs a command in a new world, in which `work_dir` has a fixed name. Returns a description of
+/// each source of nondeterminism that it used.
+pub(super) async fn run(
+    command: &BuildCommand<'_>,
+    seed: u64,
+    work_dir: &Path,
+) -> Result<Vec<String>, CommandError> {
+    let settings = Settings {
+        seed,
+        ..Settings::default()
     };
-    let (mut stdout, mut stderr) = (open("stdout")?, open("stderr")?);
-    let factory = SandboxFactory::new(&program.to_absolute(logs), logs)
+    let mut world = World::new(settings, 1).map_err(io::Error::other)?;
+    world.set_aliases(path_aliases(work_dir, std::iter::once(&command.program)));
+    world.set_compute_allowance(COMPUTE_ALLOWANCE);
+
+    run_in_world(command, &mut world).await?;
+
+    let mut sources = Vec::new();
+    for diagnostic in world.diagnostics().iter() {
+        if diagnostic.impact == Impact::Nondeterminism && diagnostic.node.is_some() {
+            sources.push(diagnostic.message.clone());
+        }
+    }
+    Ok(sources)
+}
+
+/// Runs a command to completion. Its CPU time limit also applies to virtual time.
+async fn run_in_world(command: &BuildCommand<'_>, world: &mut World) -> Result<(), CommandError> {
+    let logs_dir = command.logs_dir;
+    let mut stdout = command.open_log("stdout")?;
+    let mut stderr = command.open_log("stderr")?;
+    let factory = SandboxFactory::new(&command.program.to_absolute(logs_dir), logs_dir)
         .with_tracer(world.stub_directory().as_deref(), &world.socket_hubs());
-    let mut ended = spawn(world, 0, &factory, logs).err().map(Err);
-    world.close_stdin(0);
-    let (mut events, mut is_stalled) = (Vec::new(), false);
-    while ended.is_none() && !is_stalled && world.failure().is_none() {
+    let start_error = spawn(world, NODE, &factory, logs_dir).err();
+    world.close_stdin(NODE);
+
+    let mut end = start_error.map(CommandEnd::NotStarted);
+    let mut events = Vec::new();
+    let mut is_stalled = false;
+    while end.is_none() && !is_stalled && world.failure().is_none() {
         // This lets the caller cancel the command.
         tokio::task::yield_now().await;
-        let time_slice = TimeSlice::start();
-        while !time_slice.is_expired() && !is_stalled {
-            if world.run(&mut events) == Progress::Quiescent {
-                match world
-                    .next_deadline_ns()
-                    .filter(|it| Duration::from_nanos(*it) < limit)
-                {
-                    Some(at_ns) => world.advance_to(at_ns),
-                    None => is_stalled = true,
-                }
-            }
+        is_stalled = run_time_slice(world, &mut events, command.cpu_limit);
+
+        if let Some(limit) = exceeded_limit(world, NODE, &factory, logs_dir, command.cpu_limit) {
+            end = Some(CommandEnd::Exited(ExitStatus::LimitExceeded(limit)));
         }
-        ended = exceeded_limit(world, 0, &factory, logs, limit)
-            .map(|it| Ok(ExitStatus::LimitExceeded(it)));
         for event in events.drain(..) {
             match event.kind {
                 EventKind::Stdout(bytes) => stdout.append(&bytes),
                 EventKind::Stderr(bytes) => stderr.append(&bytes),
-                EventKind::Exited(exit) => ended = Some(Ok(exit_status(exit))),
+                EventKind::Exited(exit) => end = Some(CommandEnd::Exited(exit_status(exit))),
                 EventKind::Socket(SocketEvent::Connect { .. }) => {
                     let reason = "a [[prepare]] command cannot use TCP in virtual time. Use a Unix \
                                   socket, or the `build` command of a process";
@@ -68,14 +79,30 @@ pub(crate) async fn run_to_completion(
             }
         }
     }
-    match world.failure() {
+
+    let end = match world.failure() {
         Some(Failure::Host(fault)) => return Err(io::Error::other(fault).into()),
         Some(Failure::Program(fault)) => {
-            world.kill(0);
+            world.kill(NODE);
             stderr.append(format!("{fault}\n").as_bytes());
-            ended = Some(Ok(ExitStatus::Signal(Signal::SIGKILL as i32)));
+            CommandEnd::Exited(ExitStatus::Signal(Signal::SIGKILL as i32))
         }
-        None => {}
+        None => end.unwrap_or(CommandEnd::Stalled),
+    };
+    command.result(end, [stdout.tail(), stderr.tail()].concat())
+}
+
+/// Runs `world` for one time slice. Returns true if nothing more happens before `time_limit`.
+fn run_time_slice(world: &mut World, events: &mut Vec<Event>, time_limit: Duration) -> bool {
+    let time_slice = TimeSlice::start();
+    while !time_slice.is_expired() {
+        let progress = world.run(events);
+        if progress == Progress::Quiescent {
+            match world.next_deadline_ns() {
+                Some(at_ns) if Duration::from_nanos(at_ns) < time_limit => world.advance_to(at_ns),
+                _ => return true,
+            }
+        }
     }
-    classify_end(ended, limit, logs, [stdout.tail(), stderr.tail()].concat())
+    false
 }

@@ -35,7 +35,7 @@ use crate::driver::cancellation::Cancellation;
 use crate::engine::Setup;
 use crate::prepare::copy_tree;
 use crate::program::{Grant, Program};
-use build::{BuildError, BuiltTree};
+use build::{BuildError, BuiltTree, FailedStep};
 pub(crate) use packages::named_programs;
 pub use packages::{MissingPackages, check_packages};
 use programs::Programs;
@@ -75,8 +75,7 @@ pub(super) struct Preparation<'a> {
     programs: Programs<'a>,
     /// Each root, with the result of its steps if it has any.
     roots: BTreeMap<Root, Option<BuiltTree>>,
-    /// The step that did not succeed, with its process.
-    error: Option<(usize, BuildError)>,
+    failed_step: Option<FailedStep>,
 }
 
 impl<'a> Preparation<'a> {
@@ -94,35 +93,37 @@ impl<'a> Preparation<'a> {
         stop: &mut Cancellation,
     ) -> Result<Self, RunError> {
         check_packages(scenario)?;
-        let programs = Programs::new(
-            scenario,
-            layout,
-            program.to_absolute(&std::env::current_dir()?),
-        );
-        let roots = layout
+        let given = program.to_absolute(&std::env::current_dir()?);
+        let programs = Programs::new(scenario, layout, given);
+        let mut roots: BTreeMap<_, _> = layout
             .hosts()
-            .map(|host| (Root::of_host(layout, host), None));
-        let (mut roots, mut error) = (BTreeMap::from_iter(roots), None);
-        for (root, built) in &mut roots {
+            .map(|host| (Root::of_host(layout, host), None))
+            .collect();
+
+        let mut failed_step = None;
+        for (root, tree) in &mut roots {
             let result = build::build(&programs, *root, clock, stop).await;
-            *built = result.map_err(|source| programs.copy_error(source))?;
-            error = built.as_mut().and_then(|it| it.error.take());
-            if error.is_some() {
+            *tree = result.map_err(|source| programs.copy_error(source))?;
+            if let Some(tree) = tree
+                && tree.failed_step.is_some()
+            {
+                failed_step = tree.failed_step.take();
                 break;
             }
         }
+
         Ok(Self {
             programs,
             roots,
-            error,
+            failed_step,
         })
     }
 
     /// Returns the reason why a step was stopped, if one was.
     pub(super) fn stop_reason(&self) -> Option<StopReason> {
-        match &self.error {
-            Some((_, BuildError::Stopped(reason))) => Some(reason.clone()),
-            _ => None,
+        match &self.failed_step.as_ref()?.error {
+            BuildError::Stopped(reason) => Some(reason.clone()),
+            BuildError::Failed(_) => None,
         }
     }
 
@@ -200,28 +201,28 @@ impl<'a> Preparation<'a> {
 
     /// Returns whether the programs can be started in these directories.
     fn into_setup(self, host_dirs: &[PathBuf]) -> Setup {
-        let layout = self.programs.layout;
-        let missing = layout
-            .processes
-            .iter()
-            .enumerate()
-            .filter_map(|(index, process)| {
-                let is_missing =
-                    |dir: &&String| !Path::new(&host_dirs[process.host]).join(dir).is_dir();
-                let dir = process.dir.as_ref().filter(is_missing)?;
-                Some((index, Problem::NoProgram, Symptom::NoDirectory(dir.clone())))
-            });
-        let mut failures = Vec::from_iter(missing);
-        match self.error {
-            Some((_, BuildError::Stopped(_))) => return Setup::Stopped,
-            Some((process, BuildError::Failed(symptom))) => {
-                failures.push((process, Problem::BuildFailed, *symptom));
+        let mut failures = Vec::new();
+        for (index, process) in self.programs.layout.processes.iter().enumerate() {
+            if let Some(dir) = &process.dir
+                && !host_dirs[process.host].join(dir).is_dir()
+            {
+                failures.push((index, Problem::NoProgram, Symptom::NoDirectory(dir.clone())));
             }
-            None => {}
         }
-        match failures.is_empty() {
-            true => Setup::Ready,
-            false => Setup::Failed(failures),
+
+        if let Some(step) = self.failed_step {
+            match step.error {
+                BuildError::Stopped(_) => return Setup::Stopped,
+                BuildError::Failed(symptom) => {
+                    failures.push((step.process, Problem::BuildFailed, *symptom));
+                }
+            }
+        }
+
+        if failures.is_empty() {
+            Setup::Ready
+        } else {
+            Setup::Failed(failures)
         }
     }
 }

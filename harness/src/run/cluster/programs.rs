@@ -14,7 +14,7 @@ use super::{Root, go};
 use crate::program::{Grant, Program};
 use crate::run::RunError;
 use crate::run::host::Host;
-use crate::sandbox_policy::is_graded;
+use crate::sandbox_policy::Trust;
 
 /// The programs of one run of a scenario.
 pub(super) struct Programs<'a> {
@@ -36,6 +36,14 @@ impl<'a> Programs<'a> {
     /// Returns the project directory. A built-in scenario for an installed server has none.
     pub(super) fn project(&self) -> Option<&Path> {
         self.given.cluster_dir.as_deref()
+    }
+
+    /// Returns the directory of which `root` is a copy, if any.
+    pub(super) fn source_of(&self, root: Root) -> Option<&Path> {
+        match root {
+            Root::Project => self.project(),
+            Root::Own(_) => None,
+        }
     }
 
     /// Returns whether `--bin` replaces a process.
@@ -118,7 +126,7 @@ impl<'a> Programs<'a> {
         let resolve = |word: String| {
             let is_own = own_files.contains_key(word.trim_start_matches("./"));
             let in_project = outside
-                .filter(|_| !is_graded() || is_plain_path(&word))
+                .filter(|_| !Trust::current().is_graded() || is_plain_path(&word))
                 .map(|dir| dir.join(&word))
                 .filter(|file| file.is_file() && !is_own);
             let file = shipped

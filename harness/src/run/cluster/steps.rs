@@ -3,17 +3,18 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use workloads::random::Seed;
+use workloads::scenario::Layout;
+
 use super::programs::Programs;
 use super::{Root, go};
+use crate::prepare::build::is_go_variable;
 use crate::program::Program;
 
 /// One command of a root.
 pub(super) struct Step {
     pub(super) process: usize,
-    /// Whether it comes from a `[[prepare]]` table, rather than from `build` or `go run`.
-    pub(super) is_prepare: bool,
-    /// Whether it is `go build`, which reads only sources.
-    pub(super) is_go_build: bool,
+    pub(super) kind: StepKind,
     /// The seed with which it runs in virtual time, or `None` for real time.
     pub(super) seed: Option<u64>,
     /// The command as the scenario gives it.
@@ -22,44 +23,61 @@ pub(super) struct Step {
     pub(super) program: Program,
 }
 
+/// The origin of a [`Step`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum StepKind {
+    /// The `build` key of a process, unless it is `go build`.
+    Build,
+    /// `go build`, which reads only sources. It may be the first half of `go run`.
+    GoBuild,
+    /// A `[[prepare]]` table.
+    Prepare,
+}
+
+impl Step {
+    /// Returns the start of the names of the step's logs.
+    pub(super) fn log_name(&self, layout: &Layout) -> String {
+        let id = &layout.ids[self.process];
+        match self.kind {
+            StepKind::Build | StepKind::GoBuild => format!("{id}.build"),
+            StepKind::Prepare => format!("{id}.prepare"),
+        }
+    }
+}
+
 /// Returns the builds of the processes in `root`, followed by the `[[prepare]]` steps of its nodes.
 pub(super) fn find_steps(programs: &Programs<'_>, root: Root) -> Vec<Step> {
-    let (layout, mut all) = (programs.layout, Vec::new());
-    let processes = root
-        .hosts(layout)
-        .flat_map(|host| layout.processes_on(host));
-    for process in processes.filter(|it| !programs.is_replaced(*it)) {
-        all.extend(build_steps(programs, process));
+    let layout = programs.layout;
+    let mut steps = Vec::new();
+    for host in root.hosts(layout) {
+        for process in layout.processes_on(host) {
+            if !programs.is_replaced(process) {
+                steps.extend(build_steps(programs, process));
+            }
+        }
     }
-    for node in root
-        .hosts(layout)
-        .filter(|host| *host < layout.node_count.max(1))
-    {
-        let steps = programs.scenario.prepare.iter();
-        all.extend(
-            steps
-                .filter(|it| it.on.contains(&layout.ids[node]))
-                .map(|step| Step {
-                    process: node,
-                    is_prepare: true,
-                    is_go_build: false,
-                    seed: None,
-                    text: step.command.join(" "),
-                    program: Program {
-                        is_unprivileged: root != Root::Project,
-                        ..programs.expand(node, &step.command, &BTreeMap::new(), None)
-                    },
-                }),
-        );
+    for host in root.hosts(layout) {
+        if host < layout.node_count.max(1) {
+            steps.extend(prepare_steps(programs, root, host));
+        }
     }
+
     let mut distinct: Vec<Step> = Vec::new();
-    for step in all {
-        if distinct
+    for step in steps {
+        let is_run_by_other_process = distinct
             .iter()
-            .all(|it| it.program != step.program || it.process == step.process)
-        {
+            .any(|earlier| earlier.program == step.program && earlier.process != step.process);
+        if !is_run_by_other_process {
             distinct.push(step);
         }
+    }
+
+    // A missing directory is reported by the run.
+    if let Some(source) = programs.source_of(root) {
+        distinct.retain(|step| match &step.program.dir {
+            Some(dir) => source.join(dir).is_dir(),
+            None => true,
+        });
     }
     distinct
 }
@@ -68,39 +86,81 @@ fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
     let Some(table) = programs.table(process) else {
         return Vec::new();
     };
-    // Copies are made after the build.
-    let dir = programs.layout.processes[process]
-        .dir
-        .as_deref()
-        .map(|dir| {
-            let original = table
-                .copy
-                .as_ref()
-                .and_then(|copy| Path::new(dir).strip_prefix(copy).ok());
-            original.unwrap_or(Path::new(dir)).to_owned()
-        });
-    let step = |command: Vec<String>| {
-        let mut program = programs.expand(process, &command, &table.env, None);
-        program.dir.clone_from(&dir);
-        if go::is_build(&command) {
-            program
-                .env
-                .retain(|(name, _)| name.starts_with("GO") || name.starts_with("CGO"));
-        }
-        let written = if table.build.is_empty() {
-            &table.command
-        } else {
-            &table.build
-        };
-        Step {
-            process,
-            is_prepare: false,
-            is_go_build: go::is_build(&command),
-            seed: None,
-            text: written.join(" "),
-            program,
-        }
+    let given_command = if table.build.is_empty() {
+        &table.command
+    } else {
+        &table.build
     };
-    let commands = go::build_commands(&table.build, &table.command);
-    commands.into_iter().map(step).collect()
+
+    // Copies are made after the build.
+    let spec = &programs.layout.processes[process];
+    let mut dir = spec.dir.as_deref().map(Path::new);
+    if let Some(copy) = &table.copy {
+        dir = dir.map(|dir| dir.strip_prefix(copy).unwrap_or(dir));
+    }
+
+    let mut steps = Vec::new();
+    for command in go::build_commands(&table.build, &table.command) {
+        let kind = if go::is_build(&command) {
+            StepKind::GoBuild
+        } else {
+            StepKind::Build
+        };
+        let mut program = programs.expand(process, &command, &table.env, None);
+        program.dir = dir.map(Path::to_owned);
+        if kind == StepKind::GoBuild {
+            program.env.retain(|(name, _)| is_go_variable(name));
+        }
+
+        steps.push(Step {
+            process,
+            kind,
+            seed: None,
+            text: given_command.join(" "),
+            program,
+        });
+    }
+    steps
+}
+
+/// Returns the `[[prepare]]` steps of a node that works in `root`.
+fn prepare_steps(programs: &Programs<'_>, root: Root, node: usize) -> Vec<Step> {
+    let mut steps = Vec::new();
+    for table in &programs.scenario.prepare {
+        if !table.on.contains(&programs.layout.ids[node]) {
+            continue;
+        }
+        let mut program = programs.expand(node, &table.command, &BTreeMap::new(), None);
+        program.is_unprivileged = root != Root::Project;
+
+        steps.push(Step {
+            process: node,
+            kind: StepKind::Prepare,
+            seed: None,
+            text: table.command.join(" "),
+            program,
+        });
+    }
+    steps
+}
+
+/// Lets the `[[prepare]]` steps run in virtual time. Their seeds depend on the input `files`, but
+/// not on the location of the project.
+pub(super) fn assign_seeds(
+    steps: &mut [Step],
+    files: &BTreeMap<String, String>,
+    project: Option<&Path>,
+) {
+    for (index, step) in steps.iter_mut().enumerate() {
+        if step.kind != StepKind::Prepare {
+            continue;
+        }
+
+        // Nodes that run different commands must not generate the same keys.
+        let mut label = format!("{:?}", (index, step.program.all_args(), files));
+        if let Some(project) = project {
+            label = label.replace(&*project.to_string_lossy(), "");
+        }
+        step.seed = Some(Seed(0).stream(&label).next_u64());
+    }
 }

@@ -158,6 +158,11 @@ impl PendingBuild<'_> {
     }
 }
 
+/// Returns whether the environment variable `name` configures the Go toolchain.
+pub(crate) fn is_go_variable(name: &str) -> bool {
+    name.starts_with("GO") || name.starts_with("CGO")
+}
+
 fn is_fresh(marker: &Path) -> bool {
     let modified = marker.metadata().and_then(|file| file.modified());
     modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age < MARKER_LIFETIME))

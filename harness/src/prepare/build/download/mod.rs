@@ -19,17 +19,15 @@ use std::time::Duration;
 use std::{fs, io};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
-use results::run_dir::remove_tree;
 use results::untrusted::UntrustedDir;
 
-use crate::prepare::build::real_time::run_to_completion;
-use crate::prepare::build::{CommandError, CommandFailure, wall_limit_of_command};
+use super::{
+    BuildCommand, CommandError, CommandFailure, real_time, shell_program, wall_limit_of_command,
+};
 use crate::program::{Grant, Program};
-pub(crate) use go::GoCaches;
+pub(crate) use go::{GoCaches, is_go_variable};
 use manifests::Manifests;
 
-/// The directory of the downloads, next to the copy of the project.
-const DOWNLOADS_DIR: &str = "downloads";
 /// Variables that let package managers verify TLS certificates behind a proxy.
 const CERTIFICATE_VARS: [&str; 4] = [
     "NODE_EXTRA_CA_CERTS",
@@ -71,98 +69,52 @@ struct Download {
     grants: Vec<Grant>,
 }
 
-/// Runs the builds of one copy of a project, each after its downloads.
-#[derive(Debug)]
-pub(crate) struct Builder {
-    /// The top directory of the project.
-    root: PathBuf,
-    /// The directory with a subdirectory for each download. It is removed on drop.
-    downloads_dir: PathBuf,
-    is_offline: bool,
-}
-
 /// A build whose dependencies are being provided.
-struct PendingBuild<'a> {
-    program: Program,
+pub(super) struct PendingBuild<'a> {
+    program: &'a mut Program,
     /// The variables with which a scenario configures Go.
     go_vars: Vec<(String, String)>,
+    /// The directory with a subdirectory for each download.
     downloads_dir: &'a Path,
     cpu_limit: Duration,
     /// The error of the first download that failed.
-    download_error: Option<CommandError>,
+    pub(super) download_error: Option<CommandError>,
 }
 
-impl Builder {
-    /// Creates a builder for the project at `root`. No build may be able to write to `work_dir`.
-    pub(crate) fn new(root: &Path, work_dir: &Path, is_offline: bool) -> Self {
-        Self {
-            root: root.to_owned(),
-            downloads_dir: work_dir.join(DOWNLOADS_DIR),
-            is_offline,
-        }
-    }
-
-    /// Provides `dependencies`, and then runs `program` like [`run_to_completion`].
-    ///
-    /// A failed download matters only if the build fails too, because the project may not need all
-    /// that it declares.
-    pub(crate) async fn run(
-        &self,
-        program: Program,
-        dependencies: Option<&Dependencies>,
-        name: &str,
-        logs: &Path,
-        cpu_limit: Duration,
-    ) -> Result<(), CommandError> {
+impl<'a> PendingBuild<'a> {
+    /// Gives `command` the variables that its own downloads need.
+    pub(super) fn new(command: &'a mut BuildCommand<'_>, downloads_dir: &'a Path) -> Self {
+        let program = &mut command.program;
         let mut go_vars = program.env.clone();
-        go_vars.retain(|(name, _)| name.starts_with("GO") || name.starts_with("CGO"));
-        let mut build = PendingBuild {
+        go_vars.retain(|(name, _)| is_go_variable(name));
+        program.env.splice(..0, certificate_vars());
+
+        Self {
             program,
             go_vars,
-            downloads_dir: &self.downloads_dir,
-            cpu_limit,
+            downloads_dir,
+            cpu_limit: command.cpu_limit,
             download_error: None,
-        };
-        build.program.is_offline = self.is_offline;
-        build.program.env.splice(..0, certificate_vars());
-
-        // With a network, a build downloads its own packages. Go still gains from shared caches.
-        if let Some(dependencies) = dependencies
-            && (self.is_offline || matches!(dependencies, Dependencies::Go(_)))
-        {
-            let manifests = Manifests::scan(&self.root)?;
-            let limit = wall_limit_of_command(cpu_limit);
-            match tokio::time::timeout(limit, build.provide(dependencies, &manifests)).await {
-                Ok(result) => result?,
-                Err(_) => {
-                    return Err(CommandError::new(
-                        CommandFailure::TimedOut(limit),
-                        Vec::new(),
-                    ));
-                }
-            }
         }
-
-        let result = run_to_completion(&build.program, name, logs, cpu_limit).await;
-        result.map_err(|error| match build.download_error {
-            Some(download) if matches!(download.failure, CommandFailure::Host(_)) => download,
-            download => CommandError {
-                was_offline: self.is_offline,
-                download_output: download.map(|download| download.output),
-                ..error
-            },
-        })
     }
-}
 
-impl Drop for Builder {
-    fn drop(&mut self) {
-        // Files that cannot be deleted only waste space.
-        let _ = remove_tree(&self.downloads_dir);
+    /// Downloads the dependencies of the project at `root`, and lets the build use them.
+    pub(super) async fn provide_within_limit(
+        &mut self,
+        dependencies: &Dependencies,
+        root: &Path,
+    ) -> Result<(), CommandError> {
+        let manifests = Manifests::scan(root)?;
+        let limit = wall_limit_of_command(self.cpu_limit);
+        match tokio::time::timeout(limit, self.provide(dependencies, &manifests)).await {
+            Ok(result) => Ok(result?),
+            Err(_) => Err(CommandError::new(
+                CommandFailure::TimedOut(limit),
+                Vec::new(),
+            )),
+        }
     }
-}
 
-impl PendingBuild<'_> {
     async fn provide(
         &mut self,
         dependencies: &Dependencies,
@@ -219,7 +171,14 @@ impl PendingBuild<'_> {
             grants: download.grants,
             ..shell_program(download.script, download.args)
         };
-        if let Err(error) = run_to_completion(&program, "download", &logs, self.cpu_limit).await {
+        let command = BuildCommand {
+            program,
+            name: "download",
+            logs_dir: &logs,
+            cpu_limit: self.cpu_limit,
+        };
+
+        if let Err(error) = real_time::run(&command).await {
             self.download_error.get_or_insert(error);
         }
         Ok(dir)
@@ -230,12 +189,6 @@ impl PendingBuild<'_> {
         let value = value.as_ref().display().to_string();
         self.program.env.push((name.to_owned(), value));
     }
-}
-
-/// Returns the program that runs a shell script with `args`, none of which grants access.
-pub(crate) fn shell_program(script: &str, args: Vec<String>) -> Program {
-    let start = ["-c", script, "sh"].map(String::from);
-    Program::with_derived_args("/bin/sh", start.into_iter().chain(args).collect())
 }
 
 /// Returns the URL of a directory. Unlike its path, it has no spaces or commas, which separate the
