@@ -26,29 +26,39 @@ pub(super) fn check_each_key(
     history: &History,
     check_object: impl Fn(&History) -> Result<Report, UnsupportedOp>,
 ) -> Result<Report, UnsupportedOp> {
-    let (mut merged, mut part) = (Report::default(), None);
+    let mut merged = Report::default();
+    // One copy of the history is reused for all keys.
+    let mut scratch = None;
+
     for key_ops in OpsByKey::new(history).groups() {
-        let KeyOps::Indices(numbers) = key_ops else {
+        let KeyOps::Indices(op_indices) = key_ops else {
+            // All operations have the same key.
             let mut report = check_object(history)?;
             let key = history.ops.first().map_or(Val::NULL, |op| op.key);
-            let violations = report.violations.into_iter();
-            report.violations = violations
-                .map(|found| found.with_object(key, Val::NULL, history))
+            report.violations = report
+                .violations
+                .into_iter()
+                .map(|violation| violation.with_object(key, Val::NULL, history))
                 .collect();
             return Ok(report);
         };
-        let part = part.get_or_insert_with(|| history.subhistory([]));
-        part.copy_ops_from(history, numbers);
+
+        let part = scratch.get_or_insert_with(|| history.subhistory([]));
+        part.copy_ops_from(history, op_indices);
         let report = check_object(part)?;
+
         merged.noun = report.noun;
         merged.object_count += 1;
         merged.checked_ops += report.checked_ops;
         merged.violation_count += report.violation_count;
         merged.unknown_reason = merged.unknown_reason.or(report.unknown_reason);
         if let Some(first) = report.violations.into_iter().next() {
-            let first = first.map_ops(|op| numbers[op as usize]);
-            let first = first.with_object(part.ops[0].key, Val::NULL, history);
-            merged.violations.push(first);
+            let key = part.ops[0].key;
+            let violation =
+                first
+                    .map_ops(|op| op_indices[op as usize])
+                    .with_object(key, Val::NULL, history);
+            merged.violations.push(violation);
         }
     }
     Ok(merged)
@@ -65,11 +75,11 @@ pub(crate) fn canonical_function<'a>(history: &'a History, op: &Op) -> &'a str {
 
 /// Parses a value as an integer, including one that is too large to be stored inline.
 pub(crate) fn parse_integer(history: &History, value: Val) -> Option<i128> {
-    let parsed = || {
-        let value: Value = serde_json::from_str(&history.values.to_json(value)).ok()?;
-        json_integer(&value)
-    };
-    value.as_integer().map(i128::from).or_else(parsed)
+    if let Some(integer) = value.as_integer() {
+        return Some(i128::from(integer));
+    }
+    let json: Value = serde_json::from_str(&history.values.to_json(value)).ok()?;
+    json_integer(&json)
 }
 
 pub(crate) fn new_violation(

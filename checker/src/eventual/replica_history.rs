@@ -23,24 +23,28 @@ impl<'a> ReplicaHistory<'a> {
     pub(crate) fn new(history: &'a History) -> Self {
         let is_read = |op: &Op| canonical_function(history, op) == "read";
         let replicas = Replicas::from_history(history, is_read);
-        let (mut updates, mut reads) = (Vec::new(), Vec::new());
-        let mut finals = vec![None; replicas.names.len()];
-        for (at, op) in history.ops.iter().enumerate() {
+
+        let mut updates = Vec::new();
+        let mut reads = Vec::new();
+        let mut final_read_by_replica = vec![None; replicas.names.len()];
+        for (index, op) in history.ops.iter().enumerate() {
             if !is_read(op) && op.outcome != EventKind::Fail {
-                updates.push(at as u32);
+                updates.push(index as u32);
             } else if op.outcome == EventKind::Ok {
-                reads.push(at as u32);
-                if replicas.is_final[at] {
-                    finals[replicas.replica_by_op[at] as usize] = Some(at as u32);
+                reads.push(index as u32);
+                if replicas.is_final[index] {
+                    let replica = replicas.replica_by_op[index] as usize;
+                    final_read_by_replica[replica] = Some(index as u32);
                 }
             }
         }
+
         Self {
             history,
             replicas,
             updates,
             reads,
-            final_reads: finals.into_iter().flatten().collect(),
+            final_reads: final_read_by_replica.into_iter().flatten().collect(),
         }
     }
 
@@ -54,21 +58,31 @@ impl<'a> ReplicaHistory<'a> {
         &self.replicas.names[self.replicas.replica_by_op[op as usize] as usize]
     }
 
-    /// Returns whether `one` completed before `other` was invoked.
-    pub(crate) fn precedes(&self, one: u32, other: u32) -> bool {
-        self.op(one).ret < self.op(other).call
+    /// Returns whether `first` completed before `second` was invoked.
+    pub(crate) fn precedes(&self, first: u32, second: u32) -> bool {
+        self.op(first).ret < self.op(second).call
     }
 
-    /// Returns whether `one` precedes `other` and both ran on the same node.
-    pub(crate) fn precedes_locally(&self, one: u32, other: u32) -> bool {
-        self.precedes(one, other) && self.node_name(one) == self.node_name(other)
+    /// Returns whether `first` precedes `second` and both ran on the same node.
+    pub(crate) fn precedes_locally(&self, first: u32, second: u32) -> bool {
+        self.precedes(first, second) && self.node_name(first) == self.node_name(second)
     }
 
     /// Returns the last read that precedes `op` on the same node.
     pub(crate) fn previous_read(&self, op: u32) -> Option<u32> {
-        let earlier = &self.reads[..self.reads.partition_point(|read| *read < op)];
-        let mut earlier = earlier.iter().copied();
-        earlier.rfind(|read| self.precedes_locally(*read, op))
+        let earlier_count = self.reads.partition_point(|read| *read < op);
+        self.reads[..earlier_count]
+            .iter()
+            .copied()
+            .rfind(|read| self.precedes_locally(*read, op))
+    }
+
+    /// Returns a clause that states the node and the result of a final read.
+    fn describe_final_read(&self, read: u32) -> String {
+        let node = self.node_name(read);
+        let label = self.history.op_label(read);
+        let response = self.history.values.display(self.op(read).response);
+        format!("{node}'s final read ({label}) returned {response}")
     }
 
     /// Builds a report from `violations`, and adds a `diverged` violation if two final reads
@@ -80,16 +94,19 @@ impl<'a> ReplicaHistory<'a> {
         mut violations: AnomalyCollector<Anomaly<u32>>,
         state: impl Fn(u32) -> S,
     ) -> Report {
-        let mut pairs = self.final_reads.windows(2);
-        if let Some(&[one, other]) = pairs.find(|pair| state(pair[0]) != state(pair[1])) {
-            let [first, second] = [one, other].map(|read| {
-                let response = self.history.values.display(self.op(read).response);
-                let (node, read) = (self.node_name(read), self.history.op_label(read));
-                format!("{node}'s final read ({read}) returned {response}")
-            });
-            let summary = format!("{first}, but {second}.");
-            violations.push_with(|| new_violation(AnomalyKind::Diverged, summary, [one, other]));
+        let divergence = self
+            .final_reads
+            .array_windows()
+            .find(|[first, second]| state(*first) != state(*second));
+        if let Some(&[first, second]) = divergence {
+            let summary = format!(
+                "{}, but {}.",
+                self.describe_final_read(first),
+                self.describe_final_read(second)
+            );
+            violations.push_with(|| new_violation(AnomalyKind::Diverged, summary, [first, second]));
         }
+
         let unknown_reason = "No final read succeeded, so convergence could not be checked.";
         Report {
             noun,

@@ -46,12 +46,15 @@ pub(crate) fn check_node_views<O: Object>(
         history,
         replicas: Replicas::from_history(history, is_read),
     };
-    let (mut anomalies, mut undecided) = (AnomalyCollector::new(), Vec::new());
-    let (mut objects, mut checked) = (0, 0);
+
+    let mut anomalies = AnomalyCollector::new();
+    let mut undecided = Vec::new();
+    let mut object_count = 0;
+    let mut checked_ops = 0;
     for key_ops in OpsByKey::new(history).groups() {
         for part in parse_parts(object, history, key_ops)?.all {
-            objects += 1;
-            checked += part.ops.len();
+            object_count += 1;
+            checked_ops += part.ops.len();
             if let Some(divergence) = views.find_divergence(&part) {
                 anomalies.push_with(|| divergence);
             }
@@ -61,13 +64,14 @@ pub(crate) fn check_node_views<O: Object>(
                     continue;
                 }
                 match find_violation(object, history, &view, budget) {
-                    Some(found) => anomalies.push_with(|| found),
+                    Some(violation) => anomalies.push_with(|| violation),
                     None if undecided.contains(name) => {}
                     None => undecided.push(name.clone()),
                 }
             }
         }
     }
+
     let unknown_reason = if !undecided.is_empty() {
         let nodes = format_list(&undecided);
         Some(format!(
@@ -80,8 +84,8 @@ pub(crate) fn check_node_views<O: Object>(
     };
     Ok(Report {
         noun: object.type_name(),
-        object_count: objects,
-        checked_ops: checked,
+        object_count,
+        checked_ops,
         unknown_reason,
         ..Report::from_violations(anomalies)
     })
@@ -101,63 +105,80 @@ impl<O: Object> NodeViews<'_, O> {
 
     /// Returns the invocation position of the last final read on `node`.
     fn last_final_read_call(&self, part: &Subhistory<ObjectOp<O>>, node: u32) -> Option<u32> {
-        let numbers = part.op_indices.iter().map(|number| *number as usize);
-        let finals = numbers
-            .filter(|n| self.replicas.is_final[*n] && self.replicas.replica_by_op[*n] == node);
-        finals.map(|n| self.history.ops[n].call).max()
+        part.op_indices
+            .iter()
+            .map(|&op| op as usize)
+            .filter(|&op| self.replicas.is_final[op] && self.replicas.replica_by_op[op] == node)
+            .map(|op| self.history.ops[op].call)
+            .max()
     }
 
     /// Builds the view of `node`, which contains all updates but only that node's reads.
     fn build(&self, part: &Subhistory<ObjectOp<O>>, node: u32) -> Subhistory<ObjectOp<O>> {
         let last_call = self.last_final_read_call(part, node);
-        let (mut timed, mut numbers) = (Vec::new(), Vec::new());
-        for (op, number) in part.ops.iter().zip(&part.op_indices) {
-            let is_local = self.replicas.replica_by_op[*number as usize] == node;
-            let observes = self.is_read(&op.op);
-            if observes && !is_local {
+        // Doubling the positions leaves room for a completion just before an invocation.
+        let time = |position: u32| 2 * u64::from(position);
+
+        let mut intervals = Vec::new();
+        let mut op_indices = Vec::new();
+        for (op, &op_index) in part.ops.iter().zip(&part.op_indices) {
+            let is_local = self.replicas.replica_by_op[op_index as usize] == node;
+            let is_read = self.is_read(&op.op);
+            if is_read && !is_local {
                 continue;
             }
-            let is_late = !(observes || is_local && self.visibility == LocalVisibility::Immediate);
-            let ret = match op.ret {
-                NEVER => None,
+
+            let is_immediate = is_local && self.visibility == LocalVisibility::Immediate;
+            let ret = if op.ret == NEVER {
+                None
+            } else if is_read || is_immediate {
+                Some(time(op.ret))
+            } else {
                 // A delayed update must take effect before the last final read starts.
-                _ if is_late => last_call.map(|call| (2 * u64::from(call)).saturating_sub(1)),
-                ret => Some(2 * u64::from(ret)),
+                last_call.map(|call| time(call).saturating_sub(1))
             };
-            timed.push((2 * u64::from(op.call), ret, op.op.clone()));
-            numbers.push(*number);
+            intervals.push((time(op.call), ret, op.op.clone()));
+            op_indices.push(op_index);
         }
+
         Subhistory {
             key: part.key,
             element: part.element,
-            ops: assign_positions(timed),
-            op_indices: numbers,
+            ops: assign_positions(intervals),
+            op_indices,
             failed: Vec::new(),
         }
     }
 
     /// Returns a violation if the last final reads of two nodes differ.
     fn find_divergence(&self, part: &Subhistory<ObjectOp<O>>) -> Option<Anomaly<u32>> {
-        let mut last: Vec<Option<usize>> = vec![None; self.replicas.names.len()];
-        for (at, number) in part.op_indices.iter().enumerate() {
-            let number = *number as usize;
-            if self.is_read(&part.ops[at].op) && self.replicas.is_final[number] {
-                last[self.replicas.replica_by_op[number] as usize] = Some(at);
+        let node_of =
+            |index: usize| self.replicas.replica_by_op[part.op_indices[index] as usize] as usize;
+        let mut final_read_by_node = vec![None; self.replicas.names.len()];
+        for (index, &op_index) in part.op_indices.iter().enumerate() {
+            if self.is_read(&part.ops[index].op) && self.replicas.is_final[op_index as usize] {
+                final_read_by_node[node_of(index)] = Some(index);
             }
         }
-        let last: Vec<usize> = last.into_iter().flatten().collect();
-        let mut pairs = last.windows(2);
-        let pair = pairs.find(|pair| part.ops[pair[0]].op != part.ops[pair[1]].op)?;
-        let numbers = [part.op_indices[pair[0]], part.op_indices[pair[1]]];
-        let [one, other] = [0, 1].map(|at| {
-            let node = self.replicas.replica_by_op[numbers[at] as usize] as usize;
-            let description = self
+
+        let final_reads: Vec<usize> = final_read_by_node.into_iter().flatten().collect();
+        let &[first, second] = final_reads
+            .array_windows()
+            .find(|[first, second]| part.ops[*first].op != part.ops[*second].op)?;
+
+        let describe = |index: usize| {
+            let action = self
                 .object
-                .describe_op(&part.ops[pair[at]].op, &self.history.values);
-            format!("{} {description}", self.replicas.names[node])
-        });
-        let text = format!("in the final reads, {one}, but {other}.");
-        let anomaly = super::new_violation(AnomalyKind::Diverged, text, numbers);
+                .describe_op(&part.ops[index].op, &self.history.values);
+            format!("{} {action}", self.replicas.names[node_of(index)])
+        };
+        let summary = format!(
+            "in the final reads, {}, but {}.",
+            describe(first),
+            describe(second)
+        );
+        let ops = [part.op_indices[first], part.op_indices[second]];
+        let anomaly = super::new_violation(AnomalyKind::Diverged, summary, ops);
         Some(anomaly.with_object(part.key, part.element, self.history))
     }
 }

@@ -26,56 +26,64 @@ impl Guarantee {
 }
 
 fn detect_transactions(history: &History) -> Option<ModelKind> {
-    let (mut micro_ops, mut model) = (Vec::new(), None);
+    let mut micro_ops = Vec::new();
+    let mut has_list_reads = false;
     for op in &history.ops {
         history.values.read_micro_ops(op.argument, &mut micro_ops)?;
-        match micro_ops
-            .iter()
-            .find(|it| !it.is_read())
-            .map(|it| it.function)
-        {
-            Some(MicroFunction::Append) => return Some(ModelKind::ListAppend),
-            Some(_) => return Some(ModelKind::RwRegister),
-            None => {}
+        if let Some(write) = micro_ops.iter().find(|micro_op| !micro_op.is_read()) {
+            return match write.function {
+                MicroFunction::Append => Some(ModelKind::ListAppend),
+                _ => Some(ModelKind::RwRegister),
+            };
         }
+
         // If nothing is written, the results of the reads decide.
         history.values.read_micro_ops(op.response, &mut micro_ops);
-        let has_list = micro_ops
+        has_list_reads |= micro_ops
             .iter()
-            .any(|it| history.values.list_items(it.value).is_some());
-        model = model.or(has_list.then_some(ModelKind::ListAppend));
+            .any(|read| history.values.list_items(read.value).is_some());
     }
-    model.or(history
-        .functions
-        .iter()
-        .any(|it| &**it == "txn")
-        .then_some(ModelKind::RwRegister))
+
+    if has_list_reads {
+        Some(ModelKind::ListAppend)
+    } else if history.functions.iter().any(|name| &**name == "txn") {
+        Some(ModelKind::RwRegister)
+    } else {
+        None
+    }
 }
 
 fn detect_object(history: &History) -> Option<ModelKind> {
     let functions: BTreeSet<&str> = history.functions.iter().map(|name| &**name).collect();
-    let has_list_reads = || {
-        let mut reads = history
-            .ops
-            .iter()
-            .filter(|op| history.function_name(op) == "read");
-        reads.find_map(|op| match (op.outcome, op.response.as_integer()) {
-            (EventKind::Ok, Some(_)) => Some(false),
-            _ => history.values.list_items(op.response).map(|_| true),
-        })
-    };
-    Some(match functions.into_iter().collect::<Vec<_>>()[..] {
-        ["read", "write"] | ["r", "w"] => ModelKind::Register,
-        ["cas", "read"] | ["cas", "read", "write"] => ModelKind::CasRegister,
-        ["broadcast", "read"] => ModelKind::GSet,
-        ["add", "read"] if has_list_reads()? => ModelKind::GSet,
-        ["add", "read"] => ModelKind::Counter,
-        ["read", "transfer"] => ModelKind::Bank,
-        ["acquire", "release"] => ModelKind::Mutex,
-        ref all if all.contains(&"poll") && (all.contains(&"send") || all.contains(&"txn")) => {
-            ModelKind::Kafka
+    if functions.contains("poll") && (functions.contains("send") || functions.contains("txn")) {
+        return Some(ModelKind::Kafka);
+    }
+
+    let sorted_functions: Vec<&str> = functions.into_iter().collect();
+    match sorted_functions[..] {
+        ["read", "write"] | ["r", "w"] => Some(ModelKind::Register),
+        ["cas", "read"] | ["cas", "read", "write"] => Some(ModelKind::CasRegister),
+        ["broadcast", "read"] => Some(ModelKind::GSet),
+        ["add", "read"] => detect_set_or_counter(history),
+        ["read", "transfer"] => Some(ModelKind::Bank),
+        ["acquire", "release"] => Some(ModelKind::Mutex),
+        ["generate"] => Some(ModelKind::UniqueIds),
+        _ => None,
+    }
+}
+
+/// Distinguishes a set from a counter by the first read that returned a list or an integer.
+fn detect_set_or_counter(history: &History) -> Option<ModelKind> {
+    for op in &history.ops {
+        if history.function_name(op) != "read" {
+            continue;
         }
-        ["generate"] => ModelKind::UniqueIds,
-        _ => return None,
-    })
+        if op.outcome == EventKind::Ok && op.response.as_integer().is_some() {
+            return Some(ModelKind::Counter);
+        }
+        if history.values.list_items(op.response).is_some() {
+            return Some(ModelKind::GSet);
+        }
+    }
+    None
 }

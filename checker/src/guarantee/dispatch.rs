@@ -67,7 +67,7 @@ impl ModelKind {
     ) -> Vec<String> {
         match self {
             Self::Log => format_states(&Logs::from_history(history), history, order),
-            _ => self.visit(settings, StateFormatter(history, order)),
+            _ => self.visit(settings, StateFormatter { history, order }),
         }
     }
 
@@ -92,11 +92,16 @@ impl ModelKind {
                 budget,
                 with_linearizations,
             ),
-            _ => self.visit(
-                settings,
-                LinearizabilityCheck(history, budget, with_linearizations),
-            ),
+            _ => {
+                let check = LinearizabilityCheck {
+                    history,
+                    budget,
+                    with_linearizations,
+                };
+                self.visit(settings, check)
+            }
         };
+
         match self {
             Self::GSet | Self::Set | Self::OrSet => {
                 result.or_else(|error| report_duplicate(history, error))
@@ -134,14 +139,17 @@ impl ModelVisitor for OnlineCheckerFactory {
     }
 }
 
-/// Formats the states along a linearization. The fields are the history and the linearization.
-struct StateFormatter<'a>(&'a History, &'a [u32]);
+/// Formats the states along a linearization.
+struct StateFormatter<'a> {
+    history: &'a History,
+    order: &'a [u32],
+}
 
 impl ModelVisitor for StateFormatter<'_> {
     type Output = Vec<String>;
 
     fn visit_object<O: Object + Send + 'static>(self, object: O) -> Vec<String> {
-        format_states(&object, self.0, self.1)
+        format_states(&object, self.history, self.order)
     }
 
     fn visit_whole_history(self, _: ModelKind, _: &Settings) -> Vec<String> {
@@ -149,26 +157,29 @@ impl ModelVisitor for StateFormatter<'_> {
     }
 }
 
-/// Checks a complete history. The fields are the history, the budget, and whether to return
-/// linearizations.
-struct LinearizabilityCheck<'a>(&'a History, &'a Budget<'a>, bool);
+/// Checks a complete history.
+struct LinearizabilityCheck<'a> {
+    history: &'a History,
+    budget: &'a Budget<'a>,
+    with_linearizations: bool,
+}
 
 impl ModelVisitor for LinearizabilityCheck<'_> {
     type Output = Result<Report, UnsupportedOp>;
 
     fn visit_object<O: Object + Send + 'static>(self, object: O) -> Self::Output {
-        check_linearizability(&object, self.0, self.1, self.2)
+        check_linearizability(&object, self.history, self.budget, self.with_linearizations)
     }
 
     fn visit_whole_history(self, model: ModelKind, settings: &Settings) -> Self::Output {
         let level = model.default_level();
         let report = match model {
-            ModelKind::Kafka => kafka::jepsen::check(self.0),
-            ModelKind::Bank => check_each_key(self.0, |part| bank::check(part, settings)),
-            ModelKind::UniqueIds => check_each_key(self.0, unique_ids::check),
-            _ => txn::check((model, level), settings, self.0, self.1),
+            ModelKind::Kafka => kafka::jepsen::check(self.history)?,
+            ModelKind::Bank => check_each_key(self.history, |part| bank::check(part, settings))?,
+            ModelKind::UniqueIds => check_each_key(self.history, unique_ids::check)?,
+            _ => txn::check(model, level, settings, self.history, self.budget)?,
         };
-        Ok(Report { level, ..report? })
+        Ok(Report { level, ..report })
     }
 }
 
@@ -182,10 +193,11 @@ fn check_set(
     if !has("read") {
         return check_linearizability(&Sets::default(), history, budget, with_linearizations);
     }
-    if !["insert", "remove", "delete", "contains"]
+
+    let is_grow_only = !["insert", "remove", "delete", "contains"]
         .into_iter()
-        .any(has)
-    {
+        .any(has);
+    if is_grow_only {
         let report = check_linearizability(
             &GrowOnlySets::default(),
             history,

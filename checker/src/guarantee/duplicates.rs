@@ -3,7 +3,7 @@
 use rustc_hash::FxHashSet;
 
 use crate::eventual::new_violation;
-use crate::history::History;
+use crate::history::{History, Val};
 use crate::report::{AnomalyKind, Report, UnsupportedOp};
 
 /// Turns the error for an operation that a set model could not parse into an anomaly, if it is a
@@ -17,29 +17,42 @@ pub(super) fn report_duplicate(
     history: &History,
     error: UnsupportedOp,
 ) -> Result<Report, UnsupportedOp> {
-    let found = (0..).zip(&history.ops).find_map(|(index, op)| {
-        let is_read =
-            op.call_line == error.line && matches!(history.function_name(op), "read" | "r");
-        let items = history.values.list_items(op.response).filter(|_| is_read)?;
-        let mut seen = FxHashSet::default();
-        Some((
-            index,
-            op.key,
-            *items.iter().find(|item| !seen.insert(**item))?,
-        ))
-    });
-    let (index, key, element) = found.ok_or(error)?;
+    for (index, op) in (0..).zip(&history.ops) {
+        if op.call_line == error.line
+            && matches!(history.function_name(op), "read" | "r")
+            && let Some(items) = history.values.list_items(op.response)
+            && let Some(element) = find_duplicate(items)
+        {
+            return Ok(build_report(history, index, element));
+        }
+    }
+    Err(error)
+}
+
+/// Returns the first item that repeats an earlier one.
+fn find_duplicate(items: &[Val]) -> Option<Val> {
+    let mut seen = FxHashSet::default();
+    for &item in items {
+        let is_new = seen.insert(item);
+        if !is_new {
+            return Some(item);
+        }
+    }
+    None
+}
+
+/// Builds the report for a `read` that returned `element` twice.
+fn build_report(history: &History, read: u32, element: Val) -> Report {
+    let key = history.ops[read as usize].key;
     let action = format!("returned {} twice", history.values.display(element));
-    let violation = new_violation(
-        AnomalyKind::DuplicateElement,
-        history.describe(index, &action) + ".",
-        [index],
-    );
-    Ok(Report {
+    let summary = history.describe(read, &action) + ".";
+    let violation = new_violation(AnomalyKind::DuplicateElement, summary, [read]);
+
+    Report {
         noun: "set",
         object_count: 1,
         checked_ops: 1,
-        violations: vec![violation.with_object(key, crate::history::Val::NULL, history)],
+        violations: vec![violation.with_object(key, Val::NULL, history)],
         ..Report::default()
-    })
+    }
 }

@@ -27,108 +27,68 @@ fn first_anomaly_kind(
     let mut history = TestHistory::new();
     for op in ops.split("; ") {
         let words: Vec<&str> = op.split(' ').collect();
-        let value = |at: usize| -> Value { serde_json::from_str(words[at]).expect("JSON") };
+        let node = words[0];
+        let function = words[1];
+        let argument = parse_json(words[2]);
         match words[words.len() - 1] {
-            "?" => history.info(words[0], words[1], value(2)),
-            _ => history.ok(words[0], words[1], value(2), value(words.len() - 1)),
+            "?" => history.info(node, function, argument),
+            response => history.ok(node, function, argument, parse_json(response)),
         }
     }
+
     history.start_final_phase();
-    for (node, end) in NODES.into_iter().zip(final_values) {
-        history.ok(node, "read", (), end);
+    for (node, value) in NODES.into_iter().zip(final_values) {
+        history.ok(node, "read", (), value);
     }
+
     let result = history.check(model, Level::Eventual);
     assert_ne!(result.verdict, Verdict::Unknown, "{ops}");
-    result.anomalies.first().map(|found| found.kind)
+    result.anomalies.first().map(|anomaly| anomaly.kind)
+}
+
+fn parse_json(text: &str) -> Value {
+    serde_json::from_str(text).expect("JSON")
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn distinguishes_anomalies_from_allowed_behavior() {
+    use AnomalyKind::{
+        DuplicateElement, LostElement, LostWrite, PhantomElement, SeenAfterRemoval, ThinAirRead,
+    };
     use ModelKind::{LwwRegister, OrSet, Register, Set};
-    for (model, ops, end, expected) in [
-        (Set, "n0 add 1; n0 read [1]; n1 remove 1", json!([1]), None),
-        (Set, "n0 add 1; n1 remove 1", json!([]), None),
-        (Set, "n0 add 1; n0 remove 1 ?", json!([1]), None),
-        (
-            Set,
-            "n0 add 1; n0 remove 1",
-            json!([1]),
-            Some(AnomalyKind::SeenAfterRemoval),
-        ),
-        (
-            Set,
-            "n0 add 1; n1 read [1]; n1 remove 1",
-            json!([1]),
-            Some(AnomalyKind::SeenAfterRemoval),
-        ),
-        (Set, "n1 remove 1; n0 add 1", json!([]), None),
-        (
-            OrSet,
-            "n1 remove 1; n0 add 1",
-            json!([]),
-            Some(AnomalyKind::LostElement),
-        ),
-        (
-            Set,
-            "n0 remove 1; n0 add 1",
-            json!([]),
-            Some(AnomalyKind::LostElement),
-        ),
-        (
-            Set,
-            "n0 add 1 ?; n0 read [1]",
-            json!([]),
-            Some(AnomalyKind::LostElement),
-        ),
-        (
-            Set,
-            "n0 read [1]; n0 add 1",
-            json!([1]),
-            Some(AnomalyKind::PhantomElement),
-        ),
-        (
-            Set,
-            "n0 add 1",
-            json!([1, 1]),
-            Some(AnomalyKind::DuplicateElement),
-        ),
-        (
-            Register,
-            "n0 write 1; n1 read null; n1 write 2",
-            json!(1),
-            None,
-        ),
-        (
-            Register,
-            "n0 write 1",
-            json!(null),
-            Some(AnomalyKind::LostWrite),
-        ),
-        (Register, "n0 write 1; n0 write null", json!(null), None),
-        (
-            Register,
-            "n0 write 1",
-            json!(2),
-            Some(AnomalyKind::ThinAirRead),
-        ),
-        (Register, "n0 read 7", json!(8), None),
-        (
-            LwwRegister,
-            "n0 write [1,null] [1,5]; n1 write [2,null] ?",
-            json!([2, 6]),
-            None,
-        ),
-        (
-            LwwRegister,
-            "n0 write [1,null] [1,5]; n1 write [2,null] ?",
-            json!([2, 4]),
-            Some(AnomalyKind::LostWrite),
-        ),
-    ] {
-        let found = first_anomaly_kind(model, ops, [end.clone(), end]);
-        assert_eq!(found, expected, "{ops}");
-    }
+
+    let check = |model, ops: &str, final_value: &str, expected: Option<AnomalyKind>| {
+        let final_values = [parse_json(final_value), parse_json(final_value)];
+        let actual = first_anomaly_kind(model, ops, final_values);
+        assert_eq!(actual, expected, "{ops}");
+    };
+
+    check(Set, "n0 add 1; n0 read [1]; n1 remove 1", "[1]", None);
+    check(Set, "n0 add 1; n1 remove 1", "[]", None);
+    check(Set, "n0 add 1; n0 remove 1 ?", "[1]", None);
+    check(Set, "n0 add 1; n0 remove 1", "[1]", Some(SeenAfterRemoval));
+    check(
+        Set,
+        "n0 add 1; n1 read [1]; n1 remove 1",
+        "[1]",
+        Some(SeenAfterRemoval),
+    );
+    check(Set, "n1 remove 1; n0 add 1", "[]", None);
+    check(OrSet, "n1 remove 1; n0 add 1", "[]", Some(LostElement));
+    check(Set, "n0 remove 1; n0 add 1", "[]", Some(LostElement));
+    check(Set, "n0 add 1 ?; n0 read [1]", "[]", Some(LostElement));
+    check(Set, "n0 read [1]; n0 add 1", "[1]", Some(PhantomElement));
+    check(Set, "n0 add 1", "[1, 1]", Some(DuplicateElement));
+
+    check(Register, "n0 write 1; n1 read null; n1 write 2", "1", None);
+    check(Register, "n0 write 1", "null", Some(LostWrite));
+    check(Register, "n0 write 1; n0 write null", "null", None);
+    check(Register, "n0 write 1", "2", Some(ThinAirRead));
+    check(Register, "n0 read 7", "8", None);
+
+    let writes = "n0 write [1,null] [1,5]; n1 write [2,null] ?";
+    check(LwwRegister, writes, "[2, 6]", None);
+    check(LwwRegister, writes, "[2, 4]", Some(LostWrite));
 }
 
 #[test]
@@ -160,9 +120,13 @@ fn sets_reject_counter_updates() {
     for model in [ModelKind::GSet, ModelKind::Set] {
         let mut history = TestHistory::new();
         history.ok("n0", "dec", 2, 2);
-        let level = Level::Eventual;
-        let (settings, history) = (Settings::default(), history.into_history());
-        let report = Guarantee { model, level }.check(&settings, &history, &Budget::DEFAULT);
+        let history = history.into_history();
+
+        let guarantee = Guarantee {
+            model,
+            level: Level::Eventual,
+        };
+        let report = guarantee.check(&Settings::default(), &history, &Budget::DEFAULT);
         assert!(report.is_err(), "{model:?}");
     }
 }
@@ -176,82 +140,160 @@ fn oracle_never_accepts_invalid_history_when_budget_runs_out() {
     }
     history.start_final_phase();
     history.ok("n0", "read", (), 1);
-    let (history, counters) = (history.into_history(), Counters::default());
+    let history = history.into_history();
+
+    let counters = Counters::default();
     let verdict = |budget: &Budget<'_>| {
         let report = check_node_views(&counters, LocalVisibility::Immediate, &history, budget);
         report.expect("a counter").verdict()
     };
     let limits = std::iter::successors(Some(1u64), |steps| steps.checked_add(steps / 4 + 1));
-    let verdicts = limits.map(|steps| Budget::DEFAULT.with_step_limit(steps, verdict));
-    let mut verdicts: Vec<Verdict> = verdicts.collect();
+    let mut verdicts: Vec<Verdict> = limits
+        .map(|steps| Budget::DEFAULT.with_step_limit(steps, verdict))
+        .collect();
+
     verdicts.dedup();
     assert_eq!(verdicts, [Verdict::Unknown, Verdict::Invalid]);
 }
 
 #[test]
 fn keys_are_checked_independently() {
-    let violations = |last: u8| {
+    let violations = |last_read: u8| {
         let ops = [
             ("add", "a", 1),
             ("add", "b", 2),
             ("read", "a", 1),
-            ("read", "b", last),
+            ("read", "b", last_read),
         ];
-        let lines = ops.iter().flat_map(|(f, key, value)| {
-            ["invoke", "ok"].map(|kind| {
-                let is_final = *f == "read";
-                let line = json!({"process": 0, "type": kind, "f": f, "key": key, "value": value, "final": is_final});
-                format!("{line}\n")
-            })
-        });
-        let (history, _) = read_json_lines(lines.collect::<String>().as_bytes());
-        let (model, level) = (ModelKind::Counter, Level::Eventual);
-        let report =
-            Guarantee { model, level }.check(&Settings::default(), &history, &Budget::DEFAULT);
+        let mut lines = String::new();
+        for (function, key, value) in ops {
+            for kind in ["invoke", "ok"] {
+                let event = json!({
+                    "process": 0,
+                    "type": kind,
+                    "f": function,
+                    "key": key,
+                    "value": value,
+                    "final": function == "read",
+                });
+                lines += &format!("{event}\n");
+            }
+        }
+
+        let (history, _) = read_json_lines(lines.as_bytes());
+        let guarantee = Guarantee {
+            model: ModelKind::Counter,
+            level: Level::Eventual,
+        };
+        let report = guarantee.check(&Settings::default(), &history, &Budget::DEFAULT);
         report.expect("a counter").violations
     };
+
     assert_eq!(violations(2), []);
     assert!(violations(0)[0].ops.contains(&3));
+}
+
+/// An action of a replica of an observed-remove set.
+#[derive(Debug, Clone, Copy)]
+enum SetAction {
+    Add(i64),
+    Remove(i64),
+    Read,
+    /// Merges the state of the other replica.
+    Merge,
+}
+
+fn set_action() -> impl Strategy<Value = SetAction> {
+    prop_oneof![
+        (0..2i64).prop_map(SetAction::Add),
+        (0..2i64).prop_map(SetAction::Remove),
+        Just(SetAction::Read),
+        Just(SetAction::Merge)
+    ]
+}
+
+/// A replica of an observed-remove set. Both fields hold pairs of a value and a unique tag.
+#[derive(Default, Clone)]
+struct OrSetReplica {
+    adds: BTreeSet<(i64, usize)>,
+    tombstones: BTreeSet<(i64, usize)>,
+}
+
+/// Runs each action on the replica with that index. Then both replicas merge and read.
+fn run_or_set(steps: &[(usize, SetAction)]) -> TestHistory {
+    let mut history = TestHistory::new();
+    let mut replicas: [OrSetReplica; 2] = Default::default();
+    let final_steps = [
+        (0, SetAction::Merge),
+        (1, SetAction::Merge),
+        (0, SetAction::Read),
+        (1, SetAction::Read),
+    ];
+
+    for (tag, &(node, action)) in steps.iter().chain(&final_steps).enumerate() {
+        if tag == steps.len() {
+            history.start_final_phase();
+        }
+
+        let peer = replicas[1 - node].clone();
+        let OrSetReplica { adds, tombstones } = &mut replicas[node];
+        match action {
+            SetAction::Add(value) => {
+                adds.insert((value, tag));
+                history.ok(NODES[node], "add", value, ());
+            }
+            SetAction::Remove(value) => {
+                tombstones.extend(adds.iter().filter(|(element, _)| *element == value));
+                history.ok(NODES[node], "remove", value, ());
+            }
+            SetAction::Read => {
+                let elements: BTreeSet<i64> = adds
+                    .difference(tombstones)
+                    .map(|(element, _)| *element)
+                    .collect();
+                history.ok(NODES[node], "read", (), json!(elements));
+            }
+            SetAction::Merge => {
+                adds.extend(peer.adds);
+                tombstones.extend(peer.tombstones);
+            }
+        }
+    }
+    history
+}
+
+/// Returns one of three versions of a register, with a vector clock or else a timestamp.
+fn register_version(index: usize, has_clocks: bool) -> Value {
+    const CLOCKS: [[u8; 2]; 3] = [[1, 0], [0, 1], [2, 0]];
+    if has_clocks {
+        json!([index, CLOCKS[index]])
+    } else {
+        json!([index, index])
+    }
+}
+
+/// Returns one of six results of a read. With vector clocks, the last three have two versions.
+fn register_state(index: usize, has_clocks: bool) -> Value {
+    let version = register_version(index % 3, has_clocks);
+    if !has_clocks {
+        version
+    } else if index < 3 {
+        json!([version])
+    } else {
+        json!([version, register_version((index + 1) % 3, has_clocks)])
+    }
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(3000))]
 
     #[test]
-    fn correct_or_set_is_valid(
-        steps in prop::collection::vec((0..2usize, 0..4u8, 0..2i64), 0..14),
-    ) {
-        let mut history = TestHistory::new();
-        // For each node, its adds and its tombstones, each as a set of `(value, tag)`.
-        let mut states: [[BTreeSet<(i64, usize)>; 2]; 2] = Default::default();
-        let end = [(0, 3, 0), (1, 3, 0), (0, 2, 0), (1, 2, 0)];
-        for (tag, (node, step, value)) in steps.iter().copied().chain(end).enumerate() {
-            if tag == steps.len() {
-                history.start_final_phase();
-            }
-            let other = states[1 - node].clone();
-            let [added, removed] = &mut states[node];
-            match step {
-                0 => {
-                    added.insert((value, tag));
-                    history.ok(NODES[node], "add", value, ());
-                }
-                1 => {
-                    removed.extend(added.iter().filter(|add| add.0 == value));
-                    history.ok(NODES[node], "remove", value, ());
-                }
-                2 => {
-                    let all: BTreeSet<i64> = added.difference(removed).map(|add| add.0).collect();
-                    history.ok(NODES[node], "read", (), json!(all));
-                }
-                _ => {
-                    added.extend(&other[0]);
-                    removed.extend(&other[1]);
-                }
-            }
-        }
-        let result = history.check(ModelKind::OrSet, Level::Eventual);
-        let has_update = steps.iter().any(|&(_, step, _)| step < 2);
+    fn correct_or_set_is_valid(steps in prop::collection::vec((0..2usize, set_action()), 0..14)) {
+        let result = run_or_set(&steps).check(ModelKind::OrSet, Level::Eventual);
+
+        let has_update = steps
+            .iter()
+            .any(|(_, action)| matches!(action, SetAction::Add(_) | SetAction::Remove(_)));
         let expected = if has_update { Verdict::Valid } else { Verdict::Unknown };
         prop_assert_eq!(result.verdict, expected, "{}", result.summary);
     }
@@ -259,42 +301,37 @@ proptest! {
     #[test]
     fn versioned_registers_match_generic_oracle(
         steps in prop::collection::vec((0..2usize, 0..4u8, 0..3usize), 1..6),
-        end in 0..6usize,
+        final_state in 0..6usize,
         has_clocks: bool,
     ) {
-        let clocked = [json!([0, [1, 0]]), json!([1, [0, 1]]), json!([2, [2, 0]])];
-        let version = |n: usize| if has_clocks { clocked[n].clone() } else { json!([n, n]) };
-        let state = |n: usize| match (has_clocks, n) {
-            (false, _) => version(n % 3),
-            (true, 0..3) => json!([version(n)]),
-            (true, _) => json!([version(n % 3), version((n + 1) % 3)]),
-        };
         let mut history = TestHistory::new();
-        for (node, step, n) in steps {
-            match step {
-                0 => history.ok(NODES[node], "read", (), state(n)),
-                1 => history.info(NODES[node], "write", version(n)),
-                _ => history.ok(NODES[node], "write", version(n), ()),
+        for (node, action, index) in steps {
+            match action {
+                0 => history.ok(NODES[node], "read", (), register_state(index, has_clocks)),
+                1 => history.info(NODES[node], "write", register_version(index, has_clocks)),
+                _ => history.ok(NODES[node], "write", register_version(index, has_clocks), ()),
             }
         }
+
         history.start_final_phase();
         for node in NODES {
-            history.ok(node, "read", (), state(end));
+            history.ok(node, "read", (), register_state(final_state, has_clocks));
         }
-        let (history, own, budget) =
-            (history.into_history(), LocalVisibility::Eventual, &Budget::DEFAULT);
-        let (model, expected) = match has_clocks {
-            true => (
-                ModelKind::MvRegister,
-                check_node_views(&MvRegisters::default(), own, &history, budget),
-            ),
-            false => (
-                ModelKind::LwwRegister,
-                check_node_views(&LwwRegisters::default(), own, &history, budget),
-            ),
+        let history = history.into_history();
+
+        let visibility = LocalVisibility::Eventual;
+        let expected = if has_clocks {
+            check_node_views(&MvRegisters::default(), visibility, &history, &Budget::DEFAULT)
+        } else {
+            check_node_views(&LwwRegisters::default(), visibility, &history, &Budget::DEFAULT)
         };
+
+        let model = if has_clocks { ModelKind::MvRegister } else { ModelKind::LwwRegister };
         let actual =
             crate::models::register::eventual::check(&history, model, Settings::default().initial);
-        prop_assert_eq!(actual.map(|j| j.verdict()), expected.map(|j| j.verdict()));
+        prop_assert_eq!(
+            actual.map(|report| report.verdict()),
+            expected.map(|report| report.verdict())
+        );
     }
 }

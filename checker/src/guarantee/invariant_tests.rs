@@ -4,7 +4,7 @@ use rand::RngExt;
 
 use super::Guarantee;
 use crate::budget::Budget;
-use crate::history::{EventKind, History, read_edn};
+use crate::history::{EventKind, History, Op, read_edn};
 use crate::level::Level;
 use crate::models::{ModelKind, Settings};
 use crate::report::Verdict;
@@ -14,30 +14,23 @@ use crate::testing::random_history::{ObjectKind, build_history, generate_events}
 /// Parses sequential operations, separated by `;`. Each is `FUNCTION ARGUMENT = RESULT` in EDN,
 /// where the result may also be `info` or `fail`. A leading `!` marks a final read.
 fn history(text: &str) -> History {
-    let op = |(process, op): (usize, &str)| {
+    let mut events = String::new();
+    for (process, op) in text.split(';').enumerate() {
         let (call, result) = op.trim().split_once(" = ").expect("a result");
-        let (f, argument) = call.split_once(' ').unwrap_or((call, "nil"));
-        let fields = format!(
-            ":process {process} :f :{} :final? {}",
-            f.trim_start_matches('!'),
-            f.starts_with('!')
-        );
-        let (kind, value) = if ["info", "fail"].contains(&result) {
-            (result, "nil")
-        } else {
-            ("ok", result)
+        let (name, argument) = call.split_once(' ').unwrap_or((call, "nil"));
+        let function = name.trim_start_matches('!');
+        let is_final = name.starts_with('!');
+        let fields = format!(":process {process} :f :{function} :final? {is_final}");
+
+        events += &format!("{{:type :invoke {fields} :value {argument}}}\n");
+        let completion = match result {
+            "info" | "fail" => format!("{{:type :{result} {fields} :value nil}}\n"),
+            _ => format!("{{:type :ok {fields} :value {result}}}\n"),
         };
-        format!(
-            "{{:type :invoke {fields} :value {argument}}}\n{{:type :{kind} {fields} :value {value}}}\n"
-        )
-    };
-    let (history, error) = read_edn(
-        text.split(';')
-            .enumerate()
-            .map(op)
-            .collect::<String>()
-            .as_bytes(),
-    );
+        events += &completion;
+    }
+
+    let (history, error) = read_edn(events.as_bytes());
     assert_eq!(error, None);
     history
 }
@@ -52,14 +45,15 @@ fn assert_results(model: ModelKind, level: Level, initial: &str, cases: &[(&str,
             is_complete: true,
             ..Settings::default()
         };
-        let report = Guarantee { model, level }.check(&settings, &history, &Budget::DEFAULT);
-        let report = report.expect("the operations are supported");
-        let kind = report.violations.first().map(|it| it.kind.as_str());
-        assert_eq!(
-            kind.unwrap_or(report.verdict().as_str()),
-            *expected,
-            "{text}: {report}"
-        );
+        let report = Guarantee { model, level }
+            .check(&settings, &history, &Budget::DEFAULT)
+            .expect("the operations are supported");
+
+        let actual = match report.violations.first() {
+            Some(anomaly) => anomaly.kind.as_str(),
+            None => report.verdict().as_str(),
+        };
+        assert_eq!(actual, *expected, "{text}: {report}");
     }
 }
 
@@ -176,7 +170,7 @@ fn ids_are_compared_by_value() {
         &[
             (
                 "valid",
-                r#"generate = 7; generate = "7"; generate = [7]; generate = info; generate = info"#,
+                "generate = 7; generate = \"7\"; generate = [7]; generate = info; generate = info",
             ),
             ("duplicate-id", "generate = 7; generate = 7.0"),
             ("unknown", "generate = fail"),
@@ -184,34 +178,43 @@ fn ids_are_compared_by_value() {
     );
 }
 
+/// Returns whether a read lies between the least and the greatest sum that it could have seen.
+fn is_within_bounds(read: &Op, adds: &[&Op]) -> bool {
+    let mut sums = vec![0];
+    for add in adds {
+        if add.outcome == EventKind::Fail || add.call >= read.ret {
+            continue;
+        }
+
+        let delta = add.argument.as_integer().unwrap_or(0);
+        let sums_with_add: Vec<i64> = sums.iter().map(|sum| sum + delta).collect();
+        let may_be_missed = add.ret > read.call;
+        if may_be_missed {
+            sums.extend(sums_with_add);
+        } else {
+            sums = sums_with_add;
+        }
+    }
+
+    let value = read.response.as_integer();
+    sums.iter().min().copied() <= value && value <= sums.iter().max().copied()
+}
+
 #[test]
 fn counter_bounds_agree_with_their_definition() {
     for_each_case(|seed, random| {
         let mut history = build_history(&generate_events(ObjectKind::Counter, random));
-        let is_read = |op: &crate::Op| &*history.functions[usize::from(op.function)] == "read";
+        let is_read = |op: &Op| &*history.functions[usize::from(op.function)] == "read";
         for op in history.ops.iter_mut().filter(|op| !is_read(op)) {
             op.argument = history.values.intern(&random.random_range(-1..=3).into());
         }
-        let mut reads = history
-            .ops
+
+        let (reads, adds): (Vec<&Op>, Vec<&Op>) = history.ops.iter().partition(|op| is_read(op));
+        let is_bounded = reads
             .iter()
-            .filter(|op| is_read(op) && op.outcome == EventKind::Ok);
-        let is_bounded = reads.all(|read| {
-            let adds = history
-                .ops
-                .iter()
-                .filter(|op| !is_read(op) && op.outcome != EventKind::Fail && op.call < read.ret);
-            let sums = adds.fold(vec![0], |sums, add| {
-                let with_add = sums
-                    .iter()
-                    .map(|sum| sum + add.argument.as_integer().unwrap_or(0));
-                with_add
-                    .chain(sums.iter().copied().filter(|_| add.ret > read.call))
-                    .collect()
-            });
-            let value = read.response.as_integer();
-            sums.iter().min().copied() <= value && value <= sums.iter().max().copied()
-        });
+            .filter(|read| read.outcome == EventKind::Ok)
+            .all(|read| is_within_bounds(read, &adds));
+
         let guarantee = Guarantee {
             model: ModelKind::Counter,
             level: Level::Bounded,
@@ -245,8 +248,10 @@ fn model_is_detected_only_if_unambiguous() {
         ("add 1 = 1; read = nil", ""),
         ("enqueue 1 = 1; dequeue = 1", ""),
     ] {
-        let found = Guarantee::detect(&history(text));
-        let found = found.map(|it| format!("{} {}", it.model.as_str(), it.level.as_str()));
-        assert_eq!(found.unwrap_or_default(), expected, "{text}");
+        let actual = match Guarantee::detect(&history(text)) {
+            Some(Guarantee { model, level }) => format!("{} {}", model.as_str(), level.as_str()),
+            None => String::new(),
+        };
+        assert_eq!(actual, expected, "{text}");
     }
 }

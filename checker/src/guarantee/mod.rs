@@ -32,16 +32,28 @@ const MAX_CONVERGENCE_STEPS: u64 = 10_000_000;
 
 /// The levels that transactional models support.
 const TRANSACTION_LEVELS: [Level; Level::ISOLATION.len() + Level::FOR_TRANSACTIONS.len()] = {
-    let (mut all, mut at) = ([Level::Linearizable; _], 0);
-    while at < all.len() {
-        all[at] = match at.checked_sub(Level::ISOLATION.len()) {
-            None => Level::ISOLATION[at],
-            Some(rest) => Level::FOR_TRANSACTIONS[rest].0,
-        };
-        at += 1;
+    let mut levels = [Level::Linearizable; _];
+    let (isolation_levels, aliases) = levels.split_at_mut(Level::ISOLATION.len());
+    isolation_levels.copy_from_slice(&Level::ISOLATION);
+
+    let mut index = 0;
+    while index < aliases.len() {
+        let (alias, _) = Level::FOR_TRANSACTIONS[index];
+        aliases[index] = alias;
+        index += 1;
     }
-    all
+    levels
 };
+
+/// Returns the isolation level that `level` stands for when it is applied to transactions.
+fn to_isolation_level(level: Level) -> Level {
+    for (alias, isolation_level) in Level::FOR_TRANSACTIONS {
+        if alias == level {
+            return isolation_level;
+        }
+    }
+    level
+}
 
 /// A data type at a consistency level, such as an eventually consistent set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,12 +73,13 @@ pub struct UnsupportedLevel {
 
 impl std::fmt::Display for UnsupportedLevel {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let supported = Guarantee::supported_levels(self.model).iter();
-        let supported = supported
+        let supported = Guarantee::supported_levels(self.model)
+            .iter()
             .map(|level| level.as_str())
             .collect::<Vec<_>>()
             .join(", ");
-        let (model, level) = (self.model.as_str(), self.level.as_str());
+        let model = self.model.as_str();
+        let level = self.level.as_str();
         write!(
             f,
             "the {model} model does not support {level} (supported: {supported})"
@@ -103,9 +116,10 @@ impl Guarantee {
     ///
     /// Fails if the model does not support the level.
     pub fn new(model: ModelKind, level: Level) -> Result<Self, UnsupportedLevel> {
-        match Self::supported_levels(model).contains(&level) {
-            true => Ok(Self { model, level }),
-            false => Err(UnsupportedLevel { model, level }),
+        if Self::supported_levels(model).contains(&level) {
+            Ok(Self { model, level })
+        } else {
+            Err(UnsupportedLevel { model, level })
         }
     }
 
@@ -137,67 +151,75 @@ impl Guarantee {
         history: &History,
         budget: &Budget<'_>,
     ) -> Result<Report, UnsupportedOp> {
-        let registers =
-            |part: &History| register::eventual::check(part, self.model, settings.initial);
+        let Self { model, level } = self;
+        if !Self::supported_levels(model).contains(&level) {
+            let reason = format!(
+                "The {} model does not support the consistency level {}.",
+                model.as_str(),
+                level.as_str()
+            );
+            return Ok(Report {
+                level,
+                unknown_reason: Some(reason),
+                ..Report::default()
+            });
+        }
+        if model.is_transactional() {
+            return txn::check(model, to_isolation_level(level), settings, history, budget);
+        }
+        if level == Level::Linearizable {
+            return model.check(settings, history, budget);
+        }
+
+        let report = self.check_weaker_level(settings, history, budget)?;
+        Ok(Report { level, ..report })
+    }
+
+    /// Checks a supported level that is neither linearizability nor an isolation level.
+    fn check_weaker_level(
+        self,
+        settings: &Settings,
+        history: &History,
+        budget: &Budget<'_>,
+    ) -> Result<Report, UnsupportedOp> {
+        let Self { model, level } = self;
+        let check_register =
+            |part: &History| register::eventual::check(part, model, settings.initial);
+        let check_sets =
+            |policy| check_each_key(history, |part| set::eventual::check(part, policy));
         let has_final_reads = || history.origins.iter().any(|origin| origin.is_final);
-        let report = match (self.model, self.level) {
-            (model, level) if !Self::supported_levels(model).contains(&level) => {
-                let reason = format!(
-                    "The {} model does not support the consistency level {}.",
-                    model.as_str(),
-                    level.as_str()
-                );
-                Report {
-                    unknown_reason: Some(reason),
-                    ..Report::default()
-                }
-            }
-            (model, level) if model.is_transactional() => {
-                let alias = Level::FOR_TRANSACTIONS.iter().find(|it| it.0 == level);
-                return txn::check(
-                    (model, alias.map_or(level, |it| it.1)),
-                    settings,
-                    history,
-                    budget,
-                );
-            }
-            (model, Level::Linearizable) => return model.check(settings, history, budget),
-            (model @ (ModelKind::Bank | ModelKind::Kafka | ModelKind::UniqueIds), _) => {
-                model.check(settings, history, budget)?
+
+        match (model, level) {
+            (ModelKind::Bank | ModelKind::Kafka | ModelKind::UniqueIds, _) => {
+                model.check(settings, history, budget)
             }
             (_, Level::Bounded) => {
-                counter::with_adds(check_each_key(history, counter::bounds::check)?, history)
+                let report = check_each_key(history, counter::bounds::check)?;
+                Ok(counter::with_adds(report, history))
             }
-            (_, Level::AtLeastOnce) => check_each_key(history, container::at_least_once::check)?,
+            (_, Level::AtLeastOnce) => check_each_key(history, container::at_least_once::check),
             (ModelKind::Counter, _) => {
-                counter::with_adds(check_each_key(history, counter::eventual::check)?, history)
+                let report = check_each_key(history, counter::eventual::check)?;
+                Ok(counter::with_adds(report, history))
             }
             (ModelKind::GSet, _) if settings.is_complete && !has_final_reads() => {
-                check_each_key(history, grow_set::eventual::check_stability)?
+                check_each_key(history, grow_set::eventual::check_stability)
             }
-            (ModelKind::GSet, _) => check_each_key(history, grow_set::eventual::check)?,
-            (ModelKind::Set, _) => check_each_key(history, |part| {
-                set::eventual::check(part, ConflictPolicy::EitherWins)
-            })?,
-            (ModelKind::OrSet, _) => check_each_key(history, |part| {
-                set::eventual::check(part, ConflictPolicy::AddWins)
-            })?,
+            (ModelKind::GSet, _) => check_each_key(history, grow_set::eventual::check),
+            (ModelKind::Set, _) => check_sets(ConflictPolicy::EitherWins),
+            (ModelKind::OrSet, _) => check_sets(ConflictPolicy::AddWins),
             (ModelKind::MvRegister | ModelKind::LwwRegister, _) => {
-                check_each_key(history, registers)?
+                check_each_key(history, check_register)
             }
-            (model, Level::Eventual) if model.is_plain_register() && has_final_reads() => {
-                check_each_key(history, registers)?
+            (_, Level::Eventual) if model.is_plain_register() && has_final_reads() => {
+                check_each_key(history, check_register)
             }
-            (model, level) => {
+            _ => {
                 let linearizable = model.check(settings, history, budget)?;
                 let levels = build_level_report(history, settings, Some(level), budget)?;
-                levels.into_report(level, linearizable)
+                Ok(levels.into_report(level, linearizable))
             }
-        };
-        Ok(Report {
-            level: self.level,
-            ..report
-        })
+        }
     }
 
     /// Checks a history that violates this guarantee at the model's other levels. Returns `None` if
@@ -217,17 +239,23 @@ impl Guarantee {
             return build_level_report(history, settings, None, budget).ok();
         }
         let levels = Self::supported_levels(self.model);
-        let result = |&level: &Level| {
-            let report = match level == self.level {
-                true => Ok(Report {
+        if levels.len() <= 1 {
+            return None;
+        }
+
+        let mut results = Vec::with_capacity(levels.len());
+        for &level in levels {
+            let report = if level == self.level {
+                Ok(Report {
                     violations: vec![violation.clone()],
                     ..Report::default()
-                }),
-                false => Self { level, ..self }.check(settings, history, budget),
+                })
+            } else {
+                Self { level, ..self }.check(settings, history, budget)
             };
-            LevelResult::from_check(level, report)
-        };
-        (levels.len() > 1).then(|| LevelReport::from_results(levels.iter().map(result).collect()))
+            results.push(LevelResult::from_check(level, report));
+        }
+        Some(LevelReport::from_results(results))
     }
 
     /// Returns whether the replicas agree and have all updates, so that waiting longer cannot

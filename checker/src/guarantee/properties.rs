@@ -1,5 +1,7 @@
 //! Property tests that check random histories, for every kind of object.
 
+use std::cell::Cell;
+
 use rand::RngExt;
 use serde_json::json;
 
@@ -59,28 +61,38 @@ fn has_unique_value(events: &[GeneratedEvent], op: &GeneratedEvent) -> bool {
         serde_json::Value::Array(items) => items.contains(&op.value),
         value => *value == op.value,
     };
-    let others = events.iter().filter(|event| *event != op);
-    others.into_iter().all(|event| !mentions(&event.value))
+    events
+        .iter()
+        .filter(|event| *event != op)
+        .all(|event| !mentions(&event.value))
 }
 
 /// Returns the indices of the invocations of indeterminate operations.
 fn indeterminate_invocations(events: &[GeneratedEvent]) -> Vec<usize> {
-    let is_completed = |at: &usize| {
-        let same = |later: &GeneratedEvent| later.process == events[*at].process;
-        let next = events[at + 1..].iter().find(|later| same(later));
-        next.is_some_and(|next| matches!(next.kind, EventKind::Ok | EventKind::Fail))
-    };
-    let invocations = (0..events.len()).filter(|at| events[*at].kind == EventKind::Invoke);
-    invocations.filter(|at| !is_completed(at)).collect()
+    let mut invocations = Vec::new();
+    for (index, event) in events.iter().enumerate() {
+        if event.kind != EventKind::Invoke {
+            continue;
+        }
+
+        let next = events[index + 1..]
+            .iter()
+            .find(|later| later.process == event.process);
+        let is_determinate =
+            next.is_some_and(|next| matches!(next.kind, EventKind::Ok | EventKind::Fail));
+        if !is_determinate {
+            invocations.push(index);
+        }
+    }
+    invocations
 }
 
 /// Returns the events without this invocation and its `info` completion.
 fn without_operation(events: &[GeneratedEvent], invocation: usize) -> Vec<GeneratedEvent> {
     let process = events[invocation].process;
-    let stays =
-        |(at, event): &(usize, &GeneratedEvent)| *at < invocation || event.process != process;
-    let kept = events.iter().enumerate().filter(stays);
-    kept.map(|(_, event)| event.clone()).collect()
+    let (before, rest) = events.split_at(invocation);
+    let other_processes = rest.iter().filter(|event| event.process != process);
+    before.iter().chain(other_processes).cloned().collect()
 }
 
 /// Returns the events followed by operations of a new process that form a violation.
@@ -95,6 +107,7 @@ fn inject_violation(
     let read = |response| ("read", json!(null), response);
     let take = |response: i64| ("dequeue", json!(null), json!(response));
     let contains = |value: i64| ("contains", json!(value), json!(true));
+
     let steps = match (kind, random.random_range(0..2)) {
         (ObjectKind::Register | ObjectKind::Cas, 0) => vec![read(json!(777))],
         (ObjectKind::Register | ObjectKind::Cas, _) => {
@@ -112,6 +125,7 @@ fn inject_violation(
         (_, 0) => vec![take(777)],
         _ => vec![put(900), take(900), take(900)],
     };
+
     let mut events = events.to_vec();
     for (function, argument, response) in steps {
         for (kind, value) in [(EventKind::Invoke, argument), (EventKind::Ok, response)] {
@@ -137,15 +151,19 @@ fn assert_matches_search<O: Object + Copy>(object: &O, history: &History, seed: 
         [verdict, Verdict::Unknown].contains(&search_report.verdict()),
         "seed {seed}: {report:?}"
     );
+
     // A smaller budget can only make the verdict unknown.
-    let limited = Budget::DEFAULT.with_step_limit(1 << (seed % 16), |budget| {
+    let limited_report = Budget::DEFAULT.with_step_limit(1 << (seed % 16), |budget| {
         check_linearizability(&SearchOnly(*object), history, budget, false)
     });
-    let limited = limited.expect("the operations are supported").verdict();
+    let limited_verdict = limited_report
+        .expect("the operations are supported")
+        .verdict();
     assert!(
-        [verdict, Verdict::Unknown].contains(&limited),
-        "seed {seed}: {limited:?} and not {verdict:?}"
+        [verdict, Verdict::Unknown].contains(&limited_verdict),
+        "seed {seed}: {limited_verdict:?} and not {verdict:?}"
     );
+
     for violation in report.violations.iter().chain(&search_report.violations) {
         assert!(!violation.summary.is_empty(), "seed {seed}: {violation:?}");
         let witness = history.subhistory(violation.witness.iter().copied());
@@ -160,6 +178,7 @@ fn assert_matches_search<O: Object + Copy>(object: &O, history: &History, seed: 
             );
         }
     }
+
     // About one in 10,000 histories has a redundant operation in its witness.
     if seed < MINIMAL_WITNESS_SEEDS {
         for violation in &report.violations {
@@ -187,6 +206,7 @@ fn assert_witness_is_minimal<O: Object>(
     if needs_all || last.is_some_and(|step| step.text.contains("for any state of")) {
         return;
     }
+
     let budget = Budget {
         memory_bytes: 1 << 22,
         ..Budget::DEFAULT
@@ -194,23 +214,28 @@ fn assert_witness_is_minimal<O: Object>(
     for op in &violation.witness {
         // Skip a write if another witness operation mentions its value, because that operation
         // depends on the write.
-        let others = violation.witness.iter().filter(|other| *other != op);
-        let mut others = others.map(|other| &history.ops[*other as usize]);
         let recorded = &history.ops[*op as usize];
-        if recorded.is_indeterminate() || others.any(|o| mentions(history, o, recorded.argument)) {
+        let others: Vec<u32> = violation
+            .witness
+            .iter()
+            .copied()
+            .filter(|other| other != op)
+            .collect();
+        let is_mentioned = others
+            .iter()
+            .any(|other| mentions(history, &history.ops[*other as usize], recorded.argument));
+        if recorded.is_indeterminate() || is_mentioned {
             continue;
         }
-        let is_known = |other: &u32| other != op && violation.witness.contains(other);
-        let rest = check_linearizability(
-            object,
-            &with_indeterminate(history, is_known),
-            &budget,
-            false,
-        );
-        let rest = rest.expect("the operations are supported").violations;
+
+        let weaker_history = with_indeterminate(history, &others);
+        let rest = check_linearizability(object, &weaker_history, &budget, false)
+            .expect("the operations are supported")
+            .violations;
+
         // The remaining operations may still contain a different violation.
         let is_same =
-            |found: &Anomaly<u32>| [found.kind, AnomalyKind::NoOrder].contains(&violation.kind);
+            |anomaly: &Anomaly<u32>| [anomaly.kind, AnomalyKind::NoOrder].contains(&violation.kind);
         assert!(
             !rest.iter().any(is_same),
             "seed {seed}: {op} can be left out of {violation:?}: {rest:?}"
@@ -218,75 +243,98 @@ fn assert_witness_is_minimal<O: Object>(
     }
 }
 
-/// Returns a copy of the history in which every operation is indeterminate unless `is_known`
-/// accepts it.
-fn with_indeterminate(history: &History, is_known: impl Fn(&u32) -> bool) -> History {
-    let all = 0..history.ops.len() as u32;
-    let known: Vec<bool> = all.clone().map(|op| is_known(&op)).collect();
-    let mut with_indeterminate = history.subhistory(all);
-    for (op, is_known) in with_indeterminate.ops.iter_mut().zip(known) {
-        if !is_known {
-            (op.ret, op.outcome, op.response) = (NEVER, EventKind::Info, Val::NULL);
+/// Returns a copy of the history in which every operation is indeterminate, except for `kept_ops`.
+fn with_indeterminate(history: &History, kept_ops: &[u32]) -> History {
+    let mut copy = history.subhistory(0..history.ops.len() as u32);
+    for (index, op) in (0..).zip(&mut copy.ops) {
+        if !kept_ops.contains(&index) {
+            op.ret = NEVER;
+            op.outcome = EventKind::Info;
+            op.response = Val::NULL;
         }
     }
-    with_indeterminate
+    copy
 }
 
 /// Returns whether the argument or response of `op` contains `value` or one of its items.
 fn mentions(history: &History, op: &Op, value: Val) -> bool {
-    let parts = |value: Val| -> Vec<Val> {
-        let items = history.values.list_items(value).map(<[Val]>::to_vec);
-        items.unwrap_or_else(|| vec![value])
+    let parts = |whole: Val| match history.values.list_items(whole) {
+        Some(items) => items.to_vec(),
+        None => vec![whole],
     };
-    let mentioned = [parts(op.argument), parts(op.response)].concat();
-    let mut wanted = parts(value).into_iter().filter(|value| *value != Val::NULL);
-    wanted.any(|value| mentioned.contains(&value))
+    let op_parts = [parts(op.argument), parts(op.response)].concat();
+    parts(value)
+        .iter()
+        .any(|part| *part != Val::NULL && op_parts.contains(part))
+}
+
+/// Checks the history that consists of `events`.
+fn verdict_of<O: Object>(object: &O, events: &[GeneratedEvent]) -> Verdict {
+    check_history(object, &build_history(events)).verdict()
+}
+
+/// Asserts that renumbering the processes and shifting the times leave the `verdict` unchanged.
+fn assert_labels_do_not_matter<O: Object>(
+    object: &O,
+    events: &[GeneratedEvent],
+    verdict: Verdict,
+    seed: u64,
+) {
+    let mut renumbered_events = events.to_vec();
+    for event in &mut renumbered_events {
+        event.process = 5_000 - event.process;
+    }
+    assert_eq!(
+        verdict_of(object, &renumbered_events),
+        verdict,
+        "seed {seed}: renumbering processes changed the verdict"
+    );
+
+    let mut shifted_history = build_history(events);
+    for op in &mut shifted_history.ops {
+        op.call += 100;
+        op.call_ns += 100;
+        op.ret = op.ret.saturating_add(100);
+        op.ret_ns += 100;
+    }
+    assert_eq!(
+        check_history(object, &shifted_history).verdict(),
+        verdict,
+        "seed {seed}: shifting time changed the verdict"
+    );
 }
 
 fn assert_properties<O: Object + Copy>(kind: ObjectKind, object: O) {
-    let counts = std::cell::Cell::new([0u64; 2]);
+    let valid_count = Cell::new(0u64);
+    let invalid_count = Cell::new(0u64);
+
     for_each_case(|seed, random| {
         let events = generate_events(kind, random);
-        let verdict_of =
-            |events: &[GeneratedEvent]| check_history(&object, &build_history(events)).verdict();
         let verdict = assert_matches_search(&object, &build_history(&events), seed);
-        let mut count = counts.get();
-        count[usize::from(verdict == Verdict::Valid)] += 1;
-        counts.set(count);
-
-        let mut renamed = events.clone();
-        renamed
-            .iter_mut()
-            .for_each(|e| e.process = 5_000 - e.process);
-        assert_eq!(
-            verdict_of(&renamed),
-            verdict,
-            "seed {seed}: renumbering processes changed the verdict"
-        );
-        let mut shifted = build_history(&events);
-        for op in &mut shifted.ops {
-            (op.call, op.call_ns) = (op.call + 100, op.call_ns + 100);
-            (op.ret, op.ret_ns) = (op.ret.saturating_add(100), op.ret_ns + 100);
+        if verdict == Verdict::Valid {
+            valid_count.update(|count| count + 1);
+        } else {
+            invalid_count.update(|count| count + 1);
         }
-        assert_eq!(
-            check_history(&object, &shifted).verdict(),
-            verdict,
-            "seed {seed}: shifting time changed the verdict"
-        );
-        let injected_verdict = verdict_of(&inject_violation(kind, &events, random));
+
+        assert_labels_do_not_matter(&object, &events, verdict, seed);
+
+        let injected_verdict = verdict_of(&object, &inject_violation(kind, &events, random));
         assert_eq!(
             injected_verdict,
             Verdict::Invalid,
             "seed {seed}: missed injected violation"
         );
+
         for invocation in indeterminate_invocations(&events) {
-            let reduced_verdict = verdict_of(&without_operation(&events, invocation));
+            let reduced_verdict = verdict_of(&object, &without_operation(&events, invocation));
             // An indeterminate operation may have had no effect, so adding it keeps a history
             // valid.
             assert!(
                 reduced_verdict != Verdict::Valid || verdict == Verdict::Valid,
                 "seed {seed}: {invocation}"
             );
+
             let is_plain_write = matches!(events[invocation].function, "write" | "add" | "enqueue");
             // Even an unobserved value can contribute to a sum or occupy an offset.
             let has_indirect_effect = matches!(kind, ObjectKind::Counter | ObjectKind::Log);
@@ -301,8 +349,10 @@ fn assert_properties<O: Object + Copy>(kind: ObjectKind, object: O) {
             }
         }
     });
+
     // Both verdicts must be common, or the properties would only be tested for one of them.
-    let [invalid, valid] = counts.get();
+    let valid = valid_count.get();
+    let invalid = invalid_count.get();
     assert!(
         invalid * 10 > valid && valid * 10 > invalid,
         "{invalid} invalid, {valid} valid"

@@ -34,9 +34,10 @@ impl IncrementalCheck for Recheck {
         history: &History,
         budget: &Budget<'_>,
     ) -> Result<Option<Anomaly<u32>>, UnsupportedOp> {
-        match history.ops.len() > 2 * self.checked_len {
-            true => self.check(history, budget),
-            false => Ok(None),
+        if history.ops.len() > 2 * self.checked_len {
+            self.check(history, budget)
+        } else {
+            Ok(None)
         }
     }
 

@@ -18,12 +18,11 @@ fn validate_accepts_only_supported_levels() {
         }
         assert!(Guarantee::new(model, model.default_level()).is_ok());
     }
-    let unsupported = Guarantee {
-        model: ModelKind::Counter,
-        level: Level::Causal,
-    };
+
+    let error =
+        Guarantee::new(ModelKind::Counter, Level::Causal).expect_err("counters have three levels");
     insta::assert_snapshot!(
-        Guarantee::new(unsupported.model, unsupported.level).expect_err("counters have three levels"),
+        error,
         @"the counter model does not support causal (supported: linearizable, bounded, eventual)"
     );
 }
@@ -36,11 +35,12 @@ fn unsupported_level_is_unknown() {
     history.ok("n0", "read", (), 1);
     let history = history.into_history();
     for &model in ModelKind::ALL {
-        let levels = Level::ALL.into_iter();
-        let guarantees = levels.map(|level| Guarantee { model, level });
-        for guarantee in
-            guarantees.filter(|guarantee| Guarantee::new(guarantee.model, guarantee.level).is_err())
-        {
+        for level in Level::ALL {
+            if Guarantee::new(model, level).is_ok() {
+                continue;
+            }
+
+            let guarantee = Guarantee { model, level };
             let report = guarantee.check(&Settings::default(), &history, &Budget::DEFAULT);
             let verdict = report.ok().map(|report| report.verdict());
             assert_eq!(verdict, Some(Verdict::Unknown), "{guarantee:?}");
@@ -70,18 +70,20 @@ proptest! {
     fn linearizable_implies_eventual(values in prop::collection::vec(0..4i64, 1..6)) {
         for model in [ModelKind::GSet, ModelKind::Set] {
             let mut history = TestHistory::new();
-            let mut all: Vec<i64> = Vec::new();
-            for (n, value) in values.iter().enumerate() {
-                let node = ["n0", "n1"][n % 2];
+            let mut elements: Vec<i64> = Vec::new();
+            for (index, value) in values.iter().enumerate() {
+                let node = ["n0", "n1"][index % 2];
                 history.ok(node, "add", *value, ());
-                if !all.contains(value) {
-                    all.push(*value);
+                if !elements.contains(value) {
+                    elements.push(*value);
                 }
-                history.ok(node, "read", (), all.clone());
+                history.ok(node, "read", (), elements.clone());
             }
+
             history.start_final_phase();
-            history.ok("n0", "read", (), all.clone());
-            history.ok("n1", "read", (), all);
+            history.ok("n0", "read", (), elements.clone());
+            history.ok("n1", "read", (), elements);
+
             let result = history.check(model, Level::Eventual);
             prop_assert_eq!(result.verdict, Verdict::Valid, "{:?}", result);
         }
@@ -94,21 +96,20 @@ fn hard_key_does_not_delay_a_violation() {
     let event = |process: u32, kind: &str, key: u32, rest: &str| {
         format!("{{:process {process} :type :{kind} :key {key} {rest}}}\n")
     };
-    let pushes = (2..40).map(|it| event(it, "invoke", 0, &format!(":f :push_back :value {it}")));
-    let pops = [0, 0, 1]
-        .into_iter()
-        .flat_map(|key| ["invoke", "ok"].map(|kind| event(0, kind, key, ":f :pop_back :value 2")));
-    let (history, _) = crate::history::read_edn(String::from_iter(pushes.chain(pops)).as_bytes());
+    let mut text = String::new();
+    for value in 2..40 {
+        text += &event(value, "invoke", 0, &format!(":f :push_back :value {value}"));
+    }
+    for key in [0, 0, 1] {
+        text += &event(0, "invoke", key, ":f :pop_back :value 2");
+        text += &event(0, "ok", key, ":f :pop_back :value 2");
+    }
+
+    let (history, _) = crate::history::read_edn(text.as_bytes());
     let report = ModelKind::Deque
         .check(&Settings::default(), &history, &Budget::DEFAULT)
         .expect("supported");
-    assert_eq!(
-        (
-            report.violations.len(),
-            report.undecided.len(),
-            report.notes.len()
-        ),
-        (1, 0, 1),
-        "{report}"
-    );
+    assert_eq!(report.violations.len(), 1, "{report}");
+    assert_eq!(report.undecided.len(), 0, "{report}");
+    assert_eq!(report.notes.len(), 1, "{report}");
 }

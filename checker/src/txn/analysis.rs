@@ -7,17 +7,17 @@
 use std::borrow::Cow;
 
 use super::cycle::{Class, Cycle, Shape};
-use super::cycle_search::{Found, find_any_cycle, find_cycle, find_g_single};
+use super::cycle_search::{SearchResult, find_any_cycle, find_cycle, find_g_single};
 use super::explain::Explanation;
 use super::findings::{Findings, implies};
 use super::graph::DependencyGraph;
 use super::order::NodeOrder;
-use super::proof::Claim;
+use super::proof::{Claim, Contradiction};
 use super::solver::{Failure, solve};
 use super::transactions::Transactions;
 use super::versions::VersionOrder;
 use super::view::{Isolation, Precedence, Rules, View};
-use super::visibility::{RULES, Rule, find_missed_write};
+use super::visibility::{VISIBILITY_RULES, VisibilityRule, find_missed_write};
 use crate::budget::{Budget, Exhausted};
 use crate::level::Level;
 use crate::report::AnomalyKind;
@@ -28,19 +28,36 @@ const FIRST_STEPS: u64 = 2_000_000;
 const SETUP_STEPS: u64 = 30;
 /// The factor by which the step limit grows between attempts.
 const GROWTH: u64 = 8;
+/// The number of session guarantees.
+const SESSION_GUARANTEES: u64 = 4;
 
 /// The step limit for one cycle search. It allows trying every start in all but huge graphs.
 const CYCLE_STEPS: u64 = 1_000_000;
 
-const STRICT: Rules = Rules(Isolation::Serializable, Precedence::RealTime);
-const COMMITTED: Rules = Rules(Isolation::Committed, Precedence::None);
+const STRICT: Rules = Rules::new(Isolation::Serializable, Precedence::RealTime);
+const COMMITTED: Rules = Rules::new(Isolation::Committed, Precedence::None);
+
+/// A level to prove, and the view that must stay acyclic for that.
+#[derive(Clone, Copy)]
+struct Goal {
+    level: Level,
+    rules: Rules,
+}
 
 /// Returns the levels that need the solver, strongest first, with their views.
-fn searches() -> impl Iterator<Item = (Rules, Level)> {
-    let strong = Rules::all().rev().filter(|it| it.0 >= Isolation::Snapshot);
-    strong
-        .map(|it| (it, it.level()))
-        .chain([Level::ConsistentView, Level::CursorStability].map(|it| (COMMITTED, it)))
+fn solver_goals() -> impl Iterator<Item = Goal> {
+    let strong = Rules::all()
+        .rev()
+        .filter(|rules| rules.isolation >= Isolation::Snapshot)
+        .map(|rules| Goal {
+            level: rules.level(),
+            rules,
+        });
+    let weak = [Level::ConsistentView, Level::CursorStability].map(|level| Goal {
+        level,
+        rules: COMMITTED,
+    });
+    strong.chain(weak)
 }
 
 /// The state of the decision for all levels.
@@ -73,18 +90,17 @@ struct Progress {
 impl<'a> Analysis<'a> {
     /// Decides all levels. The `requested` ones may use the whole budget.
     pub(super) fn new(
-        (txns, versions, graph): (&'a Transactions<'a>, &'a VersionOrder, &'a DependencyGraph),
+        txns: &'a Transactions<'a>,
+        versions: &'a VersionOrder,
+        graph: &'a DependencyGraph,
         findings: Findings,
         requested: &'a [Level],
         budget: &'a Budget<'a>,
     ) -> Self {
-        let (order, state) = (
-            NodeOrder::new(View {
-                graph,
-                rules: STRICT,
-            }),
-            Progress::default(),
-        );
+        let order = NodeOrder::new(View {
+            graph,
+            rules: STRICT,
+        });
         let mut analysis = Self {
             txns,
             versions,
@@ -93,42 +109,48 @@ impl<'a> Analysis<'a> {
             requested,
             budget,
             order,
-            state,
+            state: Progress::default(),
         };
         analysis.run();
         analysis
     }
 
     fn run(&mut self) {
+        let strong_committed = Rules::new(Isolation::Committed, Precedence::RealTime);
         self.record(STRICT, self.order.is_acyclic());
-        self.record(
-            Rules(Isolation::Committed, Precedence::RealTime),
-            self.order.is_committed_order,
-        );
-        Rules::all().for_each(|rules| self.search_cycles(rules));
+        self.record(strong_committed, self.order.is_committed_order);
+        for rules in Rules::all() {
+            self.search_cycles(rules);
+        }
+
         self.try_all_levels(FIRST_STEPS);
         let steps = 2 * (FIRST_STEPS + SETUP_STEPS * u64::from(self.txns.len()));
         if self.requested.len() > 1 {
             self.try_all_levels(steps);
         }
-        self.requested
-            .iter()
-            .rev()
-            .for_each(|level| self.decide(*level, steps));
+
+        for &level in self.requested.iter().rev() {
+            self.decide(level, steps);
+        }
+
         // The weakest violated level says most about a bug.
-        if self.requested.iter().any(|it| self.findings.violates(*it)) {
+        let is_violated = |level: &Level| self.findings.violates(*level);
+        if self.requested.iter().any(is_violated) {
             self.try_all_levels(steps);
         }
     }
 
     fn try_all_levels(&mut self, steps: u64) {
-        searches().for_each(|search| self.solve(search, steps));
-        for rule in RULES {
+        for goal in solver_goals() {
+            self.solve(goal, steps);
+        }
+
+        for rule in VISIBILITY_RULES {
             // The session guarantees share the steps of one level.
-            let share = if Level::ReadAtomic.implies(rule.0) {
+            let share = if Level::ReadAtomic.implies(rule.level) {
                 steps
             } else {
-                steps / 4
+                steps / SESSION_GUARANTEES
             };
             self.search_missed_writes(rule, share);
         }
@@ -137,20 +159,25 @@ impl<'a> Analysis<'a> {
     /// Spends the budget on one level. A stronger level leaves fewer orders to try, and is often
     /// much faster to prove, so those get most of each round.
     fn decide(&mut self, level: Level, mut steps: u64) {
-        for rule in RULES.into_iter().filter(|it| it.0 == level) {
-            self.search_missed_writes(rule, u64::MAX);
+        for rule in VISIBILITY_RULES {
+            if rule.level == level {
+                self.search_missed_writes(rule, u64::MAX);
+            }
         }
+
         while self.is_open(level) && self.budget.try_spend(1) {
-            let open = Vec::from_iter(
-                searches().filter(|it| implies(it.1, level) && self.is_solvable(*it)),
-            );
-            steps = if open.len() > 1 {
+            let goals: Vec<Goal> = solver_goals()
+                .filter(|goal| implies(goal.level, level) && self.is_solvable(*goal))
+                .collect();
+            steps = if goals.len() > 1 {
                 steps.saturating_mul(GROWTH)
             } else {
                 u64::MAX
             };
-            for (at, search) in open.into_iter().enumerate() {
-                self.solve(search, if at == 0 { steps } else { steps / GROWTH });
+
+            for (index, goal) in goals.into_iter().enumerate() {
+                let share = if index == 0 { steps } else { steps / GROWTH };
+                self.solve(goal, share);
             }
             if steps == u64::MAX {
                 break;
@@ -164,11 +191,11 @@ impl<'a> Analysis<'a> {
     ///
     /// Returns the reason if that is unknown.
     pub(super) fn holds(&self, level: Level) -> Result<bool, &'static str> {
-        let has_incompatible_reads = || self.txns.lists.iter().any(|it| it.has_incompatible_reads);
         if self.findings.violates(level) {
             return Ok(false);
         }
-        if has_incompatible_reads() {
+        let lists = &self.txns.lists;
+        if lists.iter().any(|list| list.has_incompatible_reads) {
             return Err("the reads of a list disagree, so the order of its appends is not known");
         }
         if self.is_proven(level) {
@@ -177,19 +204,27 @@ impl<'a> Analysis<'a> {
         if !self.txns.ambiguous_reads.is_empty() && self.state.finished.contains(&level) {
             return Err("it is not known which reads observed which deletes");
         }
-        let mut exhausted = self.state.exhausted.iter().rev();
-        let resource = exhausted.find(|(other, _)| implies(*other, level));
-        let default = "too little is known about the order of writes";
-        Err(resource.map_or(default, |(_, resource)| resource.reason()))
+
+        for &(attempted_level, resource) in self.state.exhausted.iter().rev() {
+            if implies(attempted_level, level) {
+                return Err(resource.reason());
+            }
+        }
+        Err("too little is known about the order of writes")
     }
 
     pub(super) fn has_step_limited_levels(&self) -> bool {
-        let mut exhausted = self.state.exhausted.iter();
-        exhausted.any(|(level, resource)| *resource == Exhausted::Steps && self.is_open(*level))
+        self.state
+            .exhausted
+            .iter()
+            .any(|(level, resource)| *resource == Exhausted::Steps && self.is_open(*level))
     }
 
     fn is_proven(&self, level: Level) -> bool {
-        self.state.proven.iter().any(|it| implies(*it, level))
+        self.state
+            .proven
+            .iter()
+            .any(|proven_level| implies(*proven_level, level))
     }
 
     fn is_open(&self, level: Level) -> bool {
@@ -197,8 +232,10 @@ impl<'a> Analysis<'a> {
     }
 
     fn view(&self, rules: Rules) -> View<'a> {
-        let graph = self.graph;
-        View { graph, rules }
+        View {
+            graph: self.graph,
+            rules,
+        }
     }
 
     fn record(&mut self, rules: Rules, is_acyclic: bool) {
@@ -207,33 +244,36 @@ impl<'a> Analysis<'a> {
 
     /// Returns whether a view is acyclic, if that follows from the views that were examined.
     fn is_acyclic(&self, rules: Rules) -> Option<bool> {
-        let known = self
-            .state
-            .examined
-            .iter()
-            .find(|(other, is_acyclic)| match is_acyclic {
-                true => other.includes(rules),
-                false => rules.includes(*other),
-            });
-        known.map(|(_, is_acyclic)| *is_acyclic)
+        for &(examined_rules, is_acyclic) in &self.state.examined {
+            if is_acyclic && examined_rules.includes(rules) {
+                return Some(true);
+            }
+            if !is_acyclic && rules.includes(examined_rules) {
+                return Some(false);
+            }
+        }
+        None
     }
 
     /// Returns an order in which only read-write edges point backwards, under `precedence`.
     fn committed_order(&self, precedence: Precedence) -> Cow<'_, NodeOrder> {
-        match self.order.is_committed_order {
-            true => Cow::Borrowed(&self.order),
-            false => Cow::Owned(NodeOrder::new(
-                self.view(Rules(Isolation::Serializable, precedence)),
-            )),
+        if self.order.is_committed_order {
+            return Cow::Borrowed(&self.order);
         }
+        let view = self.view(Rules::new(Isolation::Serializable, precedence));
+        Cow::Owned(NodeOrder::new(view))
     }
 
-    /// Returns whether a search with this step limit is worth starting, and records it if not.
-    fn can_afford(&mut self, level: Level, steps: u64) -> bool {
+    /// Charges the budget for starting a search with this step limit.
+    fn pay_for_setup(&self, steps: u64) -> Result<(), Exhausted> {
         let setup = SETUP_STEPS * u64::from(self.txns.len());
-        let exhausted = self.budget.with_step_limit(steps, |it| it.spend(setup, 0));
-        self.state.exhausted.extend(exhausted.map(|it| (level, it)));
-        exhausted.is_none()
+        let exhausted = self
+            .budget
+            .with_step_limit(steps, |budget| budget.spend(setup, 0));
+        match exhausted {
+            Some(resource) => Err(resource),
+            None => Ok(()),
+        }
     }
 
     /// Records that a search found no violation. Those for weak levels ignore ambiguous reads.
@@ -244,7 +284,8 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    fn is_solvable(&self, (rules, level): (Rules, Level)) -> bool {
+    fn is_solvable(&self, goal: Goal) -> bool {
+        let Goal { level, rules } = goal;
         self.is_open(level)
             && self.is_acyclic(rules) == Some(true)
             && !self.state.finished.contains(&level)
@@ -254,164 +295,195 @@ impl<'a> Analysis<'a> {
     /// Decides whether a view is acyclic, and reports a shortest cycle unless a weaker view has
     /// one. All weaker views must have been decided.
     fn search_cycles(&mut self, rules: Rules) {
-        let view = self.view(rules);
-        let mut weaker = Rules::all().filter(|it| rules.includes(*it) && *it != rules);
-        if weaker.any(|weaker| self.is_acyclic(weaker) == Some(false)) {
+        let has_weaker_cycle = Rules::all()
+            .filter(|weaker| rules.includes(*weaker) && *weaker != rules)
+            .any(|weaker| self.is_acyclic(weaker) == Some(false));
+        if has_weaker_cycle {
             // These would be the most important anomalies once the worse ones are fixed.
-            if rules.1 == Precedence::None && rules.0 != Isolation::Snapshot {
-                let found = self.search(view, &self.order, Some(rules));
-                found
-                    .cycle
-                    .iter()
-                    .for_each(|cycle| self.report_cycle(cycle));
+            if rules.precedence == Precedence::None && rules.isolation != Isolation::Snapshot {
+                let result = self.search(self.view(rules), &self.order, Some(rules));
+                if let Some(cycle) = result.cycle {
+                    self.report_cycle(&cycle);
+                }
             }
             return;
         }
+
         let cycle = self.find_weakest_cycle(rules);
         self.record(rules, cycle.is_none());
-        match cycle {
-            Some(cycle) => self.report_cycle(&cycle),
-            // A topological order is a version order that adds no cycle, unless it adds read-write
-            // edges or overlaps of writers. The appends that nobody read add neither.
-            None if rules.0 <= Isolation::Committed
-                || rules.0 == Isolation::Serializable && self.txns.is_list_append =>
-            {
-                self.state.proven.push(rules.level());
-            }
-            None => {}
+        if let Some(cycle) = cycle {
+            self.report_cycle(&cycle);
+            return;
+        }
+
+        // A topological order is a version order that adds no cycle, unless it adds read-write
+        // edges or overlaps of writers. The appends that nobody read add neither.
+        let is_proven = match rules.isolation {
+            Isolation::Uncommitted | Isolation::Committed => true,
+            Isolation::Snapshot => false,
+            Isolation::Serializable => self.txns.is_list_append,
+        };
+        if is_proven {
+            self.state.proven.push(rules.level());
         }
     }
 
-    fn search(&self, view: View<'_>, order: &NodeOrder, wanted: Option<Rules>) -> Found {
+    fn search(&self, view: View<'_>, order: &NodeOrder, wanted: Option<Rules>) -> SearchResult {
         let is_wanted = |class: Class| wanted.is_none_or(|rules| class.rules() == rules);
-        self.budget
-            .with_step_limit(CYCLE_STEPS, |it| find_cycle(view, order, is_wanted, it))
+        self.budget.with_step_limit(CYCLE_STEPS, |budget| {
+            find_cycle(view, order, is_wanted, budget)
+        })
     }
 
     /// Returns a cycle of a view whose weaker views have none. Tries the cheapest methods first.
     fn find_weakest_cycle(&mut self, rules: Rules) -> Option<Cycle> {
-        let view = self.view(rules);
         if self.is_acyclic(rules) == Some(true) {
             return None;
         }
-        if rules.0 == Isolation::Snapshot
-            && let Some(cycle) = self.search_g_single(rules.1)
-        {
-            return Some(cycle);
+        if rules.isolation == Isolation::Snapshot {
+            let cycle = self.search_g_single(rules.precedence);
+            if cycle.is_some() {
+                return cycle;
+            }
         }
-        let found = self.search(view, &self.order, None);
-        if found.cycle.is_some() || found.is_exhaustive {
-            return found.cycle;
+
+        let view = self.view(rules);
+        let result = self.search(view, &self.order, None);
+        if result.cycle.is_some() || result.is_exhaustive {
+            return result.cycle;
         }
-        let stronger = match rules.0 {
-            Isolation::Snapshot => Rules(Isolation::Serializable, rules.1),
+
+        // Retry with an order that fits this view better. It must not have commit nodes.
+        let stronger = match rules.isolation {
+            Isolation::Snapshot => Rules::new(Isolation::Serializable, rules.precedence),
             _ => rules,
         };
         let order = NodeOrder::new(self.view(stronger));
         self.record(stronger, order.is_acyclic());
-        let found = self.search(view, &order, None);
-        if found.cycle.is_some() || found.is_exhaustive {
-            return found.cycle;
+        let result = self.search(view, &order, None);
+        if result.cycle.is_some() || result.is_exhaustive {
+            return result.cycle;
         }
         drop(order);
-        (!NodeOrder::new(view).is_acyclic()).then(|| find_any_cycle(view))?
+
+        if NodeOrder::new(view).is_acyclic() {
+            return None;
+        }
+        find_any_cycle(view)
     }
 
     fn search_g_single(&mut self, precedence: Precedence) -> Option<Cycle> {
-        let (view, order) = (
-            self.view(Rules(Isolation::Committed, precedence)),
-            self.committed_order(precedence),
-        );
+        let view = self.view(Rules::new(Isolation::Committed, precedence));
+        let order = self.committed_order(precedence);
         let is_requested =
             self.requested.contains(&Level::ConsistentView) && precedence == Precedence::None;
         let steps = if is_requested { u64::MAX } else { CYCLE_STEPS };
-        let found = self
+
+        let result = self
             .budget
-            .with_step_limit(steps, |it| find_g_single(view, &order, it));
-        if found.cycle.is_none() && found.is_exhaustive && self.versions.is_total() {
+            .with_step_limit(steps, |budget| find_g_single(view, &order, budget));
+        if result.cycle.is_none() && result.is_exhaustive && self.versions.is_total() {
             self.record_success(Level::ConsistentView);
         }
-        found.cycle
+        result.cycle
     }
 
     fn report_cycle(&mut self, cycle: &Cycle) {
-        let (class, txns) = (cycle.class(), self.txns);
-        let explain = || Explanation::of_cycle(txns, cycle);
+        let class = cycle.class();
+        let explain = || Explanation::of_cycle(self.txns, cycle);
         self.findings
             .push_with(class.kind(), class.weakest_level(), explain);
     }
 
-    /// Searches for a version order under which the view of `level` is acyclic.
-    fn solve(&mut self, (rules, level): (Rules, Level), steps: u64) {
-        if !self.is_solvable((rules, level)) || !self.can_afford(level, steps) {
+    /// Searches for a version order under which the view of `goal` is acyclic.
+    fn solve(&mut self, goal: Goal, steps: u64) {
+        let Goal { level, rules } = goal;
+        if !self.is_solvable(goal) {
             return;
         }
-        let (view, txns) = (self.view(rules), self.txns);
+        if let Err(resource) = self.pay_for_setup(steps) {
+            self.state.exhausted.push((level, resource));
+            return;
+        }
+
+        let view = self.view(rules);
         let order = if rules == STRICT {
             self.order.clone()
         } else {
             NodeOrder::new(view)
         };
-        let proof = match self.budget.with_step_limit(steps, |it| {
-            solve(txns, self.versions, (level, view, order), it)
-        }) {
-            Ok(()) => return self.record_success(level),
-            Err(Failure::Exhausted(resource)) => {
-                return self.state.exhausted.push((level, resource));
+        let result = self.budget.with_step_limit(steps, |budget| {
+            solve(self.txns, self.versions, level, view, order, budget)
+        });
+
+        match result {
+            Ok(()) => self.record_success(level),
+            Err(Failure::Exhausted(resource)) => self.state.exhausted.push((level, resource)),
+            Err(Failure::Contradiction(contradiction)) => {
+                self.state.finished.push(level);
+                self.report_contradiction(goal, &contradiction);
             }
-            Err(Failure::Contradiction(proof)) => proof,
-        };
-        self.state.finished.push(level);
-        // The solver relies on chains, and a version order that breaks one has a G-single cycle.
-        // Real-time order rules out deletes without any cycle.
-        let has_deletes = proof
-            .claims
-            .iter()
-            .any(|it| matches!(it, Claim::Misses { .. }));
-        let class = proof.class().join(Class(
-            Shape::GSingle,
-            if has_deletes {
-                rules.1
-            } else {
-                Precedence::None
-            },
-        ));
-        let (kind, weakest) = match level {
-            Level::CursorStability if !self.versions.has_late_reads => {
-                (AnomalyKind::LostUpdate, level)
-            }
-            _ => (class.kind(), class.weakest_level()),
-        };
-        if !self.findings.violates(weakest) {
-            self.findings.push_with(kind, weakest, || {
-                Explanation::of_contradiction(txns, kind, &proof)
-            });
         }
     }
 
-    fn search_missed_writes(&mut self, (level, rule): (Level, Rule), steps: u64) {
-        let (kind, precedence) = match Level::ReadAtomic.implies(level) {
-            true => (AnomalyKind::FracturedRead, Precedence::None),
-            false => (AnomalyKind::StaleRead, Precedence::Process),
+    /// Reports that every version order has a cycle, unless that violates no further level.
+    fn report_contradiction(&mut self, goal: Goal, contradiction: &Contradiction) {
+        // The solver relies on chains, and a version order that breaks one has a G-single cycle.
+        // Real-time order rules out deletes without any cycle.
+        let has_deletes = contradiction
+            .claims
+            .iter()
+            .any(|claim| matches!(claim, Claim::Misses { .. }));
+        let precedence = if has_deletes {
+            goal.rules.precedence
+        } else {
+            Precedence::None
         };
-        let rules = Rules(Isolation::Committed, precedence);
-        if !self.is_solvable((rules, level)) || !self.can_afford(level, steps) {
+        let class = contradiction.class().join(Class {
+            shape: Shape::GSingle,
+            precedence,
+        });
+
+        let is_lost_update = goal.level == Level::CursorStability && !self.versions.has_late_reads;
+        let (kind, weakest) = if is_lost_update {
+            (AnomalyKind::LostUpdate, goal.level)
+        } else {
+            (class.kind(), class.weakest_level())
+        };
+        if !self.findings.violates(weakest) {
+            let explain = || Explanation::of_contradiction(self.txns, kind, contradiction);
+            self.findings.push_with(kind, weakest, explain);
+        }
+    }
+
+    fn search_missed_writes(&mut self, rule: VisibilityRule, steps: u64) {
+        let level = rule.level;
+        let (kind, precedence) = if Level::ReadAtomic.implies(level) {
+            (AnomalyKind::FracturedRead, Precedence::None)
+        } else {
+            (AnomalyKind::StaleRead, Precedence::Process)
+        };
+        let rules = Rules::new(Isolation::Committed, precedence);
+        if !self.is_solvable(Goal { level, rules }) {
             return;
         }
-        let (start, txns) = (
-            (
-                self.view(rules),
-                self.committed_order(precedence).into_owned(),
-            ),
-            self.txns,
-        );
-        match self.budget.with_step_limit(steps, |it| {
-            find_missed_write(txns, start, (level, rule), it)
-        }) {
+        if let Err(resource) = self.pay_for_setup(steps) {
+            self.state.exhausted.push((level, resource));
+            return;
+        }
+
+        let view = self.view(rules);
+        let order = self.committed_order(precedence).into_owned();
+        let result = self.budget.with_step_limit(steps, |budget| {
+            find_missed_write(self.txns, view, order, rule, budget)
+        });
+
+        match result {
             Ok(None) => self.record_success(level),
-            Ok(Some(found)) => self.findings.push_with(kind, level, || {
-                Explanation::of_missed_write(txns, kind, &found)
-            }),
+            Ok(Some(missed_write)) => {
+                let explain = || Explanation::of_missed_write(self.txns, kind, &missed_write);
+                self.findings.push_with(kind, level, explain);
+            }
             Err(resource) => self.state.exhausted.push((level, resource)),
         }
     }

@@ -4,10 +4,12 @@
 //! therefore enough to search from such nodes, and only among the nodes before them. The order of
 //! one view serves all views that it includes.
 
+use std::iter;
+
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::DiGraph;
 
-use super::cycle::{Class, Cycle};
+use super::cycle::{Class, Cycle, PathEdge};
 use super::graph::Link;
 use super::order::NodeOrder;
 use super::path::PathSearch;
@@ -15,7 +17,7 @@ use super::view::{Isolation, Node, Rules, View, owner, start, unsplit};
 use crate::budget::Budget;
 
 /// The result of a search.
-pub(super) struct Found {
+pub(super) struct SearchResult {
     pub(super) cycle: Option<Cycle>,
     /// Whether the search tried every start.
     pub(super) is_exhaustive: bool,
@@ -28,16 +30,15 @@ pub(super) fn find_cycle(
     order: &NodeOrder,
     wanted: impl Fn(Class) -> bool,
     budget: &Budget<'_>,
-) -> Found {
+) -> SearchResult {
     let successors = |_, node, visit: &mut dyn FnMut(Node, Link)| view.successors(node, visit);
     let sources = order.sources.iter().flat_map(|&node| {
+        // In `order`, a start node also stands for the commit node of its transaction.
         let commit = view.commit(owner(node));
-        [
-            Some(node),
-            (unsplit(commit) == node && commit != node).then_some(commit),
-        ]
+        let is_split = unsplit(commit) == node && commit != node;
+        iter::once(node).chain(is_split.then_some(commit))
     });
-    search(view, order, sources.flatten(), successors, wanted, budget)
+    search(view, order, sources, successors, wanted, budget)
 }
 
 /// Returns some cycle of a cyclic view in linear time, by searching in the smallest strongly
@@ -47,8 +48,13 @@ pub(super) fn find_any_cycle(view: View<'_>) -> Option<Cycle> {
     for node in 0..view.node_count() as u32 {
         view.successors(node, |next, _| graph.extend_with_edges([(node, next)]));
     }
-    let components = kosaraju_scc(&graph).into_iter().filter(|it| it.len() > 1);
-    let source = components.min_by_key(Vec::len)?[0].index() as Node;
+
+    let smallest_component = kosaraju_scc(&graph)
+        .into_iter()
+        .filter(|component| component.len() > 1)
+        .min_by_key(Vec::len)?;
+    let source = smallest_component[0].index() as Node;
+
     let successors = |node, visit: &mut dyn FnMut(Node, Link)| view.successors(node, visit);
     let path = PathSearch::new(view.node_count()).find(source, source, usize::MAX, successors)?;
     Some(to_cycle(view, &path))
@@ -56,44 +62,53 @@ pub(super) fn find_any_cycle(view: View<'_>) -> Option<Cycle> {
 
 /// Searches for a shortest cycle with exactly one read-write edge. `committed` is a view without
 /// such edges, in whose `order` only such edges point backwards.
-pub(super) fn find_g_single(committed: View<'_>, order: &NodeOrder, budget: &Budget<'_>) -> Found {
-    debug_assert!(order.is_committed_order && committed.rules.0 == Isolation::Committed);
-    let rules = Rules(Isolation::Serializable, committed.rules.1);
+pub(super) fn find_g_single(
+    committed: View<'_>,
+    order: &NodeOrder,
+    budget: &Budget<'_>,
+) -> SearchResult {
+    debug_assert!(order.is_committed_order && committed.rules.isolation == Isolation::Committed);
+    let rules = Rules::new(Isolation::Serializable, committed.rules.precedence);
     let view = View { rules, ..committed };
-    let successors = |source, node, visit: &mut dyn FnMut(Node, Link)| match node == source {
-        true => visit_overwriters(view, node, visit),
-        false => committed.successors(node, visit),
+    let successors = |source, node, visit: &mut dyn FnMut(Node, Link)| {
+        if node == source {
+            visit_overwriters(view, node, visit);
+        } else {
+            committed.successors(node, visit);
+        }
     };
-    search(
-        view,
-        order,
-        stale_readers(view, order),
-        successors,
-        |_| true,
-        budget,
-    )
+
+    let sources = stale_readers(view, order);
+    search(view, order, sources, successors, |_| true, budget)
 }
 
 /// Returns the start nodes of the transactions that may have a read-write edge that points
 /// backwards, directly or through a hub. Only they can have missed a write that they depend on.
 fn stale_readers(view: View<'_>, order: &NodeOrder) -> impl Iterator<Item = Node> {
     order.sources.iter().flat_map(move |&node| {
+        // A hub yields its readers, a start node yields itself, and a time node yields nothing.
         let is_hub = view.is_hub(node);
-        let readers = view
+        let is_start = !is_hub && node == start(owner(node));
+        let hub_readers = view
             .graph
             .neighbors(owner(node), petgraph::Incoming)
-            .take_while(move |_| is_hub);
-        let own = (!is_hub && node == start(owner(node))).then_some(node);
-        readers.map(|(txn, _)| start(txn)).chain(own)
+            .take_while(move |_| is_hub)
+            .map(|(reader, _)| start(reader));
+        hub_readers.chain(is_start.then_some(node))
     })
 }
 
 /// Visits the targets of a transaction's read-write edges, including those behind hubs.
 fn visit_overwriters(view: View<'_>, node: Node, visit: &mut dyn FnMut(Node, Link)) {
-    view.successors(node, |next, link| match link {
-        Link::ReadWrite if view.is_hub(next) => view.successors(next, |it, _| visit(it, link)),
-        Link::ReadWrite => visit(next, link),
-        _ => {}
+    view.successors(node, |next, link| {
+        if link != Link::ReadWrite {
+            return;
+        }
+        if view.is_hub(next) {
+            view.successors(next, |writer, _| visit(writer, link));
+        } else {
+            visit(next, link);
+        }
     });
 }
 
@@ -101,18 +116,25 @@ fn visit_overwriters(view: View<'_>, node: Node, visit: &mut dyn FnMut(Node, Lin
 fn search(
     view: View<'_>,
     order: &NodeOrder,
-    mut sources: impl Iterator<Item = Node>,
+    sources: impl Iterator<Item = Node>,
     successors: impl Fn(Node, Node, &mut dyn FnMut(Node, Link)),
     wanted: impl Fn(Class) -> bool,
     budget: &Budget<'_>,
-) -> Found {
-    let (mut paths, mut best) = (PathSearch::new(view.node_count()), None::<Cycle>);
+) -> SearchResult {
     let position = |node: Node| order.positions[unsplit(node) as usize];
-    let is_exhaustive = sources.all(|source| {
-        if !budget.try_spend(1 + std::mem::take(&mut paths.steps)) {
-            return false;
+    let mut paths = PathSearch::new(view.node_count());
+    let mut result = SearchResult {
+        cycle: None,
+        is_exhaustive: false,
+    };
+    let mut max_len = usize::MAX;
+
+    for source in sources {
+        let steps = 1 + std::mem::take(&mut paths.steps);
+        if !budget.try_spend(steps) {
+            return result;
         }
-        let max_len = best.as_ref().map_or(usize::MAX, |best| best.0.len() - 1);
+
         let path = paths.find(source, source, max_len, |node, visit| {
             successors(source, node, &mut |next, link| {
                 if position(next) <= position(source) {
@@ -120,21 +142,33 @@ fn search(
                 }
             });
         });
-        let cycle = path.map(|path| to_cycle(view, &path));
-        best = cycle.filter(|it| wanted(it.class())).or(best.take());
+        let Some(path) = path else {
+            continue;
+        };
+        let cycle = to_cycle(view, &path);
+        if !wanted(cycle.class()) {
+            continue;
+        }
+
+        let len = cycle.edges.len();
+        result.cycle = Some(cycle);
         // No cycle is shorter than two edges.
-        best.as_ref().is_none_or(|best| best.0.len() > 2)
-    });
-    Found {
-        cycle: best,
-        is_exhaustive,
+        if len <= 2 {
+            return result;
+        }
+        max_len = len - 1;
     }
+
+    result.is_exhaustive = true;
+    result
 }
 
 /// Converts a closed path to a cycle. Two nodes without an edge are connected through a hub.
 fn to_cycle(view: View<'_>, path: &[Node]) -> Cycle {
-    Cycle::from_edges(path.windows(2).map(|pair| {
-        let link = view.link(pair[0], pair[1]);
-        (pair[0], link.unwrap_or(Link::ReadWrite), None)
-    }))
+    let edges = path.array_windows().map(|&[from, to]| PathEdge {
+        from,
+        link: view.link(from, to).unwrap_or(Link::ReadWrite),
+        assumption: None,
+    });
+    Cycle::from_edges(edges)
 }

@@ -18,30 +18,46 @@ pub(super) fn resolve_reads(txns: &mut Transactions<'_>, findings: &mut Findings
         txns,
         findings,
     };
-    let (mut request, mut response) = (Vec::new(), Vec::new());
+
+    let mut request = Vec::new();
+    let mut response = Vec::new();
     for txn in 0..scanner.txns.len() {
         let op = scanner.txns.op(txn);
         if op.outcome != EventKind::Ok {
             continue;
         }
+
         scanner.values.read_micro_ops(op.argument, &mut request);
-        let is_list = scanner.values.read_micro_ops(op.response, &mut response);
-        let [requested, returned] =
-            [&request, &response].map(|it| it.iter().map(|op| op.to_request()));
-        // Some tools invoke a final read without saying which keys it will read.
-        let is_placeholder = request.is_empty() && response.iter().all(MicroOp::is_read);
-        if is_list.is_some() && (is_placeholder || requested.eq(returned)) {
+        let is_well_formed = scanner
+            .values
+            .read_micro_ops(op.response, &mut response)
+            .is_some();
+        if is_well_formed && matches_request(&response, &request) {
             scanner.scan_transaction(txn, &response);
         } else {
             scanner.report_altered(txn);
         }
     }
     scanner.lists.finish(scanner.txns, scanner.findings);
+
     // An indeterminate delete may have been observed. If it was not, it can come last.
     for write in &txns.writes {
-        txns.is_committed[write.txn as usize] |=
-            txns.is_delete(write.value) && txns.op(write.txn).outcome == EventKind::Info;
+        if txns.is_delete(write.value) && txns.op(write.txn).outcome == EventKind::Info {
+            txns.is_committed[write.txn as usize] = true;
+        }
     }
+}
+
+/// Returns whether a response repeats the request, apart from the values that were read.
+fn matches_request(response: &[MicroOp], request: &[MicroOp]) -> bool {
+    // Some tools invoke a final read without saying which keys it will read.
+    if request.is_empty() {
+        return response.iter().all(MicroOp::is_read);
+    }
+
+    let expected = request.iter().copied().map(MicroOp::to_request);
+    let actual = response.iter().copied().map(MicroOp::to_request);
+    expected.eq(actual)
 }
 
 struct Scanner<'s, 'a> {
@@ -57,25 +73,47 @@ struct Scanner<'s, 'a> {
 struct KeyState {
     txn: Option<TxnId>,
     writes: Vec<Val>,
-    /// The result of the last read, and the number of writes before it.
-    last_result: Option<(Val, usize)>,
-    /// The last external read before the first write, or else the first one after it. The flag is
-    /// set in the first case.
-    base: Option<(Read, bool)>,
+    /// The result of the last read.
+    last_result: Option<Val>,
+    /// The number of writes before the last read.
+    writes_before_last_read: usize,
+    /// The last external read before the first write, or else the first one after it.
+    base: Option<BaseRead>,
+}
+
+/// The read that a transaction's writes to a key are based on.
+#[derive(Clone)]
+struct BaseRead {
+    read: Read,
+    /// Whether the read came before the first write.
+    is_read_first: bool,
+}
+
+impl KeyState {
+    /// Starts over for another transaction, and keeps the allocation.
+    fn reset(&mut self, txn: TxnId) {
+        self.txn = Some(txn);
+        self.writes.clear();
+        self.last_result = None;
+        self.writes_before_last_read = 0;
+        self.base = None;
+    }
 }
 
 impl Scanner<'_, '_> {
     fn report_altered(&mut self, txn: TxnId) {
-        let (txns, kind) = (&*self.txns, (AnomalyKind::AlteredTxn, Val::NULL));
-        self.findings.push_direct(txns, kind, &[txn], || {
-            format!(
-                "{} requested {}, but the response was {}. A response must repeat all \
+        let txns = &*self.txns;
+        let kind = AnomalyKind::AlteredTxn;
+        self.findings
+            .push_direct(txns, kind, Val::NULL, &[txn], || {
+                format!(
+                    "{} requested {}, but the response was {}. A response must repeat all \
                  micro-operations in order, unchanged except for the values that were read.",
-                txns.label(txn),
-                txns.format_value(txns.op(txn).argument),
-                txns.format_value(txns.op(txn).response)
-            )
-        });
+                    txns.label(txn),
+                    txns.format_value(txns.op(txn).argument),
+                    txns.format_value(txns.op(txn).response)
+                )
+            });
     }
 
     fn scan_transaction(&mut self, txn: TxnId, micro_ops: &[MicroOp]) {
@@ -83,101 +121,125 @@ impl Scanner<'_, '_> {
         for (step, micro_op) in (0..).zip(micro_ops) {
             let key = self.txns.key_id(micro_op.key);
             let state = &mut self.states[key as usize];
-            if state.txn.replace(txn) != Some(txn) {
-                state.writes.clear();
-                (state.last_result, state.base) = (None, None);
+            if state.txn != Some(txn) {
+                state.reset(txn);
             }
+
             if micro_op.is_read() {
-                let version = NONE;
-                self.scan_read(
-                    Read {
-                        txn,
-                        key,
-                        step,
-                        version,
-                    },
-                    micro_op.value,
-                );
+                let read = Read {
+                    txn,
+                    key,
+                    step,
+                    version: NONE,
+                };
+                self.scan_read(read, micro_op.value);
             } else {
                 state.writes.push(micro_op.value);
             }
         }
-        for at in first_read..self.txns.reads.len() {
-            let state = &mut self.states[self.txns.reads[at].key as usize];
-            let written = match self.txns.is_list_append {
-                true => state.writes.first(),
-                false => state.writes.last(),
-            };
-            if let (Some(written), Some((read, is_read_first))) = (written, state.base.take()) {
-                let write = self
-                    .txns
-                    .find_own_write(txn, read.key, *written)
-                    .unwrap_or(NONE);
-                self.txns.updates.push(Update {
-                    read,
-                    write,
-                    is_read_first,
-                });
-            }
+
+        for index in first_read..self.txns.reads.len() {
+            self.record_update(txn, self.txns.reads[index].key);
         }
     }
 
-    fn scan_read(&mut self, mut read: Read, result: Val) {
+    /// Records an update if the transaction both read and wrote `key`, at most once per key.
+    fn record_update(&mut self, txn: TxnId, key: u32) {
+        let state = &mut self.states[key as usize];
+        let Some(base) = state.base.take() else {
+            return;
+        };
+        let value = if self.txns.is_list_append {
+            state.writes.first()
+        } else {
+            state.writes.last()
+        };
+        let Some(&value) = value else {
+            return;
+        };
+
+        let write = self.txns.find_own_write(txn, key, value).unwrap_or(NONE);
+        self.txns.updates.push(Update {
+            read: base.read,
+            write,
+            is_read_first: base.is_read_first,
+        });
+    }
+
+    fn scan_read(&mut self, read: Read, result: Val) {
         let Some(elements) = elements(self.txns, &result) else {
             let reason = || "that is not a list".to_owned();
-            return self.findings.push_read(
-                self.txns,
-                (AnomalyKind::ThinAirRead, read),
-                &[],
-                reason,
-            );
+            self.findings
+                .push_read(self.txns, AnomalyKind::ThinAirRead, read, &[], reason);
+            return;
         };
+
         self.check_internal(read, elements);
         let state = &mut self.states[read.key as usize];
-        state.last_result = Some((result, state.writes.len()));
-        if self.txns.is_delete(result) && self.scan_deleted(read) {
-            return;
+        state.last_result = Some(result);
+        state.writes_before_last_read = state.writes.len();
+
+        if self.txns.is_delete(result) {
+            let has_own_delete = state.writes.contains(&self.txns.initial);
+            if has_own_delete {
+                return;
+            }
+            if self.txns.possible_deletes(read).next().is_some() {
+                self.record_ambiguous_read(read);
+                return;
+            }
         }
+
         let (external_len, version) = self.skip_own_writes(read, elements);
         if self.txns.is_list_append {
             let list = self.values.collection_items(result).unwrap_or_default();
-            read.version = version.unwrap_or(INITIAL);
+            let list_read = Read {
+                version: version.unwrap_or(INITIAL),
+                ..read
+            };
             self.lists
-                .push(read, &list[..external_len], self.txns, self.findings);
+                .push(list_read, &list[..external_len], self.txns, self.findings);
         } else if external_len < elements.len() {
+            // The register holds the reader's own write.
             return;
         } else if version.is_none() {
             let reason = || {
-                format!(
-                    "no transaction wrote {} to that key",
-                    self.txns.format_value(result)
-                )
+                let value = self.txns.format_value(result);
+                format!("no transaction wrote {value} to that key")
             };
             self.findings
-                .push_read(self.txns, (AnomalyKind::ThinAirRead, read), &[], reason);
+                .push_read(self.txns, AnomalyKind::ThinAirRead, read, &[], reason);
         }
-        let Some(version) = version else { return };
-        read.version = version;
-        if version != INITIAL {
-            self.check_writer(read);
-        }
-        self.txns.reads.push(read);
-        let state = &mut self.states[read.key as usize];
-        if state.writes.is_empty() || state.base.is_none() {
-            state.base = Some((read, state.writes.is_empty()));
+
+        if let Some(version) = version {
+            self.record_external_read(Read { version, ..read });
         }
     }
 
-    /// Returns whether a read of the initial value may have observed a delete, and records that.
-    fn scan_deleted(&mut self, read: Read) -> bool {
-        let state = &mut self.states[read.key as usize];
-        let is_own = state.writes.contains(&self.txns.initial);
-        let is_ambiguous = !is_own && self.txns.possible_deletes(read).next().is_some();
-        if is_ambiguous {
-            state.base.take_if(|_| state.writes.is_empty());
-            self.txns.ambiguous_reads.push(read);
+    /// Checks and records a read whose version is known.
+    fn record_external_read(&mut self, read: Read) {
+        if read.version != INITIAL {
+            self.check_writer(read);
         }
-        is_own || is_ambiguous
+        self.txns.reads.push(read);
+
+        let state = &mut self.states[read.key as usize];
+        let is_read_first = state.writes.is_empty();
+        if is_read_first || state.base.is_none() {
+            state.base = Some(BaseRead {
+                read,
+                is_read_first,
+            });
+        }
+    }
+
+    /// Records a read of the initial value that may have observed a delete.
+    fn record_ambiguous_read(&mut self, read: Read) {
+        let state = &mut self.states[read.key as usize];
+        if state.writes.is_empty() {
+            state.base = None;
+        }
+        self.txns.ambiguous_reads.push(read);
     }
 
     /// Returns the number of elements before the reader's own trailing writes, and the version that
@@ -188,22 +250,23 @@ impl Scanner<'_, '_> {
     fn skip_own_writes(&mut self, read: Read, mut elements: &[Val]) -> (usize, Option<WriteId>) {
         let txns = &*self.txns;
         while let [before @ .., last] = elements {
-            let write = txns.find_write(read.key, *last);
-            let Some(own) = write
-                .map(|it| txns.write(it))
-                .filter(|it| it.txn == read.txn)
-            else {
-                return (elements.len(), write);
+            let Some(version) = txns.find_write(read.key, *last) else {
+                return (elements.len(), None);
             };
+            let write = txns.write(version);
+            if write.txn != read.txn {
+                return (elements.len(), Some(version));
+            }
+
             let value = || txns.format_value(*last);
-            if own.ordinal as usize >= self.states[read.key as usize].writes.len() {
+            if write.ordinal as usize >= self.states[read.key as usize].writes.len() {
                 let reason = || format!("it did not write {} until after that read", value());
                 self.findings
-                    .push_read(txns, (AnomalyKind::OwnFutureRead, read), &[], reason);
+                    .push_read(txns, AnomalyKind::OwnFutureRead, read, &[], reason);
             } else if before.contains(last) {
                 let reason = || format!("it wrote {} only once", value());
                 self.findings
-                    .push_read(txns, (AnomalyKind::DuplicateElement, read), &[], reason);
+                    .push_read(txns, AnomalyKind::DuplicateElement, read, &[], reason);
             }
             elements = before;
         }
@@ -213,18 +276,22 @@ impl Scanner<'_, '_> {
     /// Checks that the version that a read observed had been written, and is a final write of a
     /// transaction that did not fail.
     fn check_writer(&mut self, read: Read) {
-        let mut write = *self.txns.write(read.version);
-        if self.txns.op(write.txn).call > self.txns.op(read.txn).ret {
-            write.txn = self
-                .txns
-                .failed_twin(read.version, read.txn)
-                .unwrap_or(write.txn);
+        let write = *self.txns.write(read.version);
+        let read_end = self.txns.op(read.txn).ret;
+        let mut writer = write.txn;
+        if self.txns.op(writer).call > read_end
+            && let Some(twin) = self.txns.failed_twin(read.version, read.txn)
+        {
+            writer = twin;
         }
-        let writer = self.txns.op(write.txn);
-        self.txns.is_committed[write.txn as usize] = writer.outcome != EventKind::Fail;
-        let (kind, problem) = if writer.call > self.txns.op(read.txn).ret {
+
+        let writer_op = self.txns.op(writer);
+        let has_failed = writer_op.outcome == EventKind::Fail;
+        self.txns.is_committed[writer as usize] = !has_failed;
+
+        let (kind, problem) = if writer_op.call > read_end {
             (AnomalyKind::FutureRead, "started later")
-        } else if writer.outcome == EventKind::Fail {
+        } else if has_failed {
             (AnomalyKind::AbortedRead, "failed (G1a)")
         } else if !write.is_final {
             let problem = "then wrote to that key again, so this state was never committed (G1b)";
@@ -232,44 +299,51 @@ impl Scanner<'_, '_> {
         } else {
             return;
         };
+
         let txns = &*self.txns;
-        self.findings
-            .push_read(txns, (kind, read), &[write.txn], || {
-                let (value, writer) = (txns.format_value(write.value), txns.label(write.txn));
-                format!("{value} was written by {writer}, which {problem}")
-            });
+        self.findings.push_read(txns, kind, read, &[writer], || {
+            let value = txns.format_value(write.value);
+            let label = txns.label(writer);
+            format!("{value} was written by {label}, which {problem}")
+        });
     }
 
     /// Checks internal consistency: a read must match the transaction's previous read of the key,
     /// plus its own writes since then.
-    fn check_internal(&mut self, read: Read, returned: &[Val]) {
-        let (txns, state) = (&*self.txns, &self.states[read.key as usize]);
-        let new_writes = &state.writes[state.last_result.map_or(0, |(_, writes)| writes)..];
-        let (matches_writes, rest) = match (txns.is_list_append, new_writes.last()) {
-            (true, _) => (
-                returned.ends_with(new_writes),
-                returned.strip_suffix(new_writes),
-            ),
-            (false, Some(last)) => (Some(returned) == elements(txns, last), None),
-            (false, None) => (true, Some(returned)),
+    fn check_internal(&mut self, read: Read, result: &[Val]) {
+        let txns = &*self.txns;
+        let kind = AnomalyKind::Internal;
+        let state = &self.states[read.key as usize];
+        let new_writes = &state.writes[state.writes_before_last_read..];
+
+        // The part of the result that is older than the new writes, or `None` if it lacks them.
+        let older_part = match new_writes.last() {
+            None => Some(result),
+            Some(_) if txns.is_list_append => result.strip_suffix(new_writes),
+            // A write to a register leaves nothing of the previous value to compare.
+            Some(last) if elements(txns, last) == Some(result) => return,
+            Some(_) => None,
         };
-        let subject = (AnomalyKind::Internal, read);
-        if !matches_writes {
-            self.findings.push_read(txns, subject, &[], || {
-                let own: Vec<_> = new_writes.iter().map(|it| txns.format_value(*it)).collect();
+
+        if older_part.is_none() {
+            self.findings.push_read(txns, kind, read, &[], || {
+                let values: Vec<_> = new_writes
+                    .iter()
+                    .map(|value| txns.format_value(*value))
+                    .collect();
                 format!(
                     "the same transaction had just written {}",
-                    format_list(&own)
+                    format_list(&values)
                 )
             });
-        } else if let (Some((earlier, _)), Some(rest)) = (&state.last_result, rest)
-            && Some(rest) != elements(txns, earlier)
+        } else if let Some(last_result) = &state.last_result
+            && older_part != elements(txns, last_result)
         {
-            self.findings.push_read(txns, subject, &[], || {
+            self.findings.push_read(txns, kind, read, &[], || {
                 format!(
                     "the same transaction had previously read {}, and its own writes do not \
                      explain the change",
-                    txns.format_value(*earlier)
+                    txns.format_value(*last_result)
                 )
             });
         }
@@ -279,9 +353,11 @@ impl Scanner<'_, '_> {
 /// Returns the written values that the result of a read contains. Returns `None` if a list is
 /// expected and the result is something else.
 fn elements<'v>(txns: &Transactions<'v>, result: &'v Val) -> Option<&'v [Val]> {
-    match txns.is_list_append {
-        true => txns.history.values.collection_items(*result),
-        false if *result == txns.initial => Some(&[]),
-        false => Some(std::slice::from_ref(result)),
+    if txns.is_list_append {
+        txns.history.values.collection_items(*result)
+    } else if *result == txns.initial {
+        Some(&[])
+    } else {
+        Some(std::slice::from_ref(result))
     }
 }

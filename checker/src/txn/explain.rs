@@ -1,13 +1,13 @@
 //! Turns cycles into anomalies, with one sentence per edge.
 
-use super::cycle::{Class, Cycle, Dependency, Shape};
+use super::cycle::{Cycle, Dependency, Shape, cyclic_pairs};
 use super::findings::new_anomaly;
 use super::graph::Link;
-use super::proof::{Claim, Contradiction, Lemma};
+use super::proof::{Case, Claim, Contradiction, Lemma};
 use super::reasons::Reason;
 use super::transactions::{Transactions, TxnId};
 use super::versions::Chain;
-use super::visibility::MissedWrite;
+use super::visibility::{MissedWrite, Obligation};
 use crate::formatting::{format_list, format_truncated_list};
 use crate::history::Val;
 use crate::linearizability::explainer::capitalize;
@@ -53,186 +53,231 @@ impl<'a> Explanation<'a> {
     pub(super) fn of_contradiction(
         txns: &'a Transactions<'a>,
         kind: AnomalyKind,
-        found: &'a Contradiction,
+        contradiction: &'a Contradiction,
     ) -> Anomaly<u32> {
-        let mut this = Self::new(txns, &found.claims);
-        if let Some(proof) = found.prove() {
-            proof.lemmas.iter().for_each(|lemma| this.push_lemma(lemma));
-            return this.explain_cycle(kind, &shorten(txns, proof.cycle));
+        let mut explanation = Self::new(txns, &contradiction.claims);
+        if let Some(proof) = contradiction.prove() {
+            for lemma in &proof.lemmas {
+                explanation.push_lemma(lemma);
+            }
+            return explanation.explain_cycle(kind, &shorten(txns, proof.cycle));
         }
-        found
-            .cycles
-            .iter()
-            .for_each(|cycle| _ = this.describe_path(&cycle.0));
+
+        // Describe the cycles only to collect their transactions and keys.
+        for cycle in &contradiction.cycles {
+            explanation.describe_path(&cycle.edges);
+        }
+        explanation.steps.clear();
+
         let summary = format!(
             "every order of the writes has one of {} cycles, which are too many to list.",
-            found.cycles.len()
+            contradiction.cycles.len()
         );
-        let ops = this.evidence.clone();
-        this.steps.clear();
-        this.finish(kind, &ops, summary)
+        let ops = explanation.evidence.clone();
+        explanation.finish(kind, &ops, summary)
     }
 
+    /// Explains why a read should have observed a write.
     pub(super) fn of_missed_write(
         txns: &'a Transactions<'a>,
         kind: AnomalyKind,
-        found: &MissedWrite,
+        missed_write: &MissedWrite,
     ) -> Anomaly<u32> {
-        let (mut this, mut clauses) = (Self::new(txns, &[]), Vec::new());
-        for edge in &found.path {
-            let Some(other) = edge.assumption.map(|id| &found.obligations[id as usize]) else {
-                clauses.push(this.describe(*edge));
-                continue;
-            };
-            let order = this.cite(txns.describe_write_write(other.write, other.read.version));
-            let (read, path) = (
-                this.cite(txns.describe_write_read(other.read, other.read.version)),
-                this.describe_path(&other.path),
-            );
-            this.push(&format!("{order}, because {read}, although {path}"), None);
-            clauses.push(order);
-        }
-        let (read, write, path) = (found.broken.read, found.broken.write, &found.broken.path);
-        if !clauses.is_empty() {
-            let order = this.cite(txns.describe_write_write(read.version, write));
-            if clauses != [order.as_str()] {
-                this.push(&format!("{order}, because {}", join(clauses)), None);
-            }
-        }
-        this.push_edges(path);
-        let (missed, from, to) = (
-            this.cite(txns.describe_read_write(read, write)),
-            read.txn,
-            txns.write(write).txn,
-        );
-        this.push(
-            &missed,
-            Some(Edge {
-                from,
-                relation: Relation::ReadWrite,
-                to,
-            }),
-        );
-        let (one, other) = (txns.label(from), txns.label(to));
-        let summary = match kind {
-            AnomalyKind::FracturedRead => {
-                format!("{one} saw one write of {other}, but missed another.")
-            }
-            _ => format!("{one} missed a write of {other}, which causally precedes it."),
+        let Obligation { read, write, path } = &missed_write.broken;
+        let writer = txns.write(*write).txn;
+
+        let mut explanation = Self::new(txns, &[]);
+        explanation.push_version_order(missed_write);
+        explanation.push_edges(path);
+        let clause = explanation.cite(txns.describe_read_write(*read, *write));
+        let closing_edge = Edge {
+            from: read.txn,
+            relation: Relation::ReadWrite,
+            to: writer,
         };
-        this.finish(
-            kind,
-            &Vec::from_iter(path.iter().map(|it| it.from).chain([from])),
-            summary,
-        )
+        explanation.push(&clause, Some(closing_edge));
+
+        let reader_label = txns.label(read.txn);
+        let writer_label = txns.label(writer);
+        let summary = if kind == AnomalyKind::FracturedRead {
+            format!("{reader_label} saw one write of {writer_label}, but missed another.")
+        } else {
+            format!("{reader_label} missed a write of {writer_label}, which causally precedes it.")
+        };
+
+        let mut ops: Vec<TxnId> = path.iter().map(|edge| edge.from).collect();
+        ops.push(read.txn);
+        explanation.finish(kind, &ops, summary)
+    }
+
+    /// States why the version that was read is older than the missed write, unless that is evident.
+    fn push_version_order(&mut self, missed_write: &MissedWrite) {
+        if missed_write.path.is_empty() {
+            return;
+        }
+
+        let mut clauses = Vec::new();
+        for &edge in &missed_write.path {
+            let clause = match edge.assumption {
+                Some(id) => self.push_obligation(&missed_write.obligations[id as usize]),
+                None => self.describe(edge),
+            };
+            clauses.push(clause);
+        }
+
+        let Obligation { read, write, .. } = missed_write.broken;
+        let order = self.cite(self.txns.describe_write_write(read.version, write));
+        if clauses != [order.as_str()] {
+            self.push(&format!("{order}, because {}", join(clauses)), None);
+        }
+    }
+
+    /// States why an obligation orders two writes, and returns the clause for that order.
+    fn push_obligation(&mut self, obligation: &Obligation) -> String {
+        let Obligation { read, write, .. } = *obligation;
+        let order = self.cite(self.txns.describe_write_write(write, read.version));
+        let observation = self.cite(self.txns.describe_write_read(read, read.version));
+        let path = self.describe_path(&obligation.path);
+
+        self.push(
+            &format!("{order}, because {observation}, although {path}"),
+            None,
+        );
+        order
     }
 
     fn explain_cycle(mut self, kind: AnomalyKind, cycle: &Cycle) -> Anomaly<u32> {
-        let shown = &cycle.0[..cycle.0.len().min(MAX_EDGES)];
-        self.push_edges(shown);
-        if let Some(next) = cycle.0.get(MAX_EDGES) {
-            let (count, [from, to]) = (
-                cycle.0.len() - MAX_EDGES,
-                [next.from, cycle.0[0].from].map(|it| self.txns.label(it)),
-            );
-            self.steps
-                .push(format!("{count} more dependencies lead from {from} back to {to}.").into());
+        let edges = &cycle.edges[..];
+        let (shown_edges, omitted_edges) = edges.split_at(edges.len().min(MAX_EDGES));
+        self.push_edges(shown_edges);
+        if let Some(first_omitted) = omitted_edges.first() {
+            let count = omitted_edges.len();
+            let from = self.txns.label(first_omitted.from);
+            let to = self.txns.label(edges[0].from);
+            let text = format!("{count} more dependencies lead from {from} back to {to}.");
+            self.steps.push(text.into());
         }
-        self.evidence.extend(cycle.0.iter().map(|edge| edge.from));
-        let labels = cycle.0.iter().map(|edge| self.txns.label(edge.from));
-        let summary = match &labels.clone().take(3).collect::<Vec<_>>()[..] {
-            [one, other] => format!("{one} and {other} must each come before the other."),
+        self.evidence.extend(edges.iter().map(|edge| edge.from));
+
+        let label = |edge: &Dependency| self.txns.label(edge.from);
+        let summary = match edges {
+            [first, second] => format!(
+                "{} and {} must each come before the other.",
+                label(first),
+                label(second)
+            ),
             _ => format!(
                 "{} form a cycle in which each must come before the next.",
-                format_truncated_list(labels, MAX_LISTED)
+                format_truncated_list(edges.iter().map(label), MAX_LISTED)
             ),
         };
-        let ops: Vec<TxnId> = shown.iter().map(|edge| edge.from).collect();
+
+        let ops: Vec<TxnId> = shown_edges.iter().map(|edge| edge.from).collect();
         self.finish(kind, &ops, summary)
     }
 
     fn push(&mut self, clause: &str, edge: Option<Edge<u32>>) {
-        self.steps.push(match self.case {
+        let step = match self.case {
             0 => Step {
                 text: capitalize(clause) + ".",
                 edge,
             },
             case => format!("In case {case}, {clause}.").into(),
-        });
+        };
+        self.steps.push(step);
     }
 
-    fn push_edges(&mut self, edges: &[Dependency]) {
-        for edge @ &Dependency { from, to, link, .. } in edges {
-            let clause = self.describe(*edge);
-            self.push(
-                &clause,
-                link.relation().map(|relation| Edge { from, relation, to }),
-            );
+    fn push_edges(&mut self, dependencies: &[Dependency]) {
+        for &dependency in dependencies {
+            let Dependency { from, to, link, .. } = dependency;
+            let clause = self.describe(dependency);
+            let edge = link.relation().map(|relation| Edge { from, relation, to });
+            self.push(&clause, edge);
         }
     }
 
+    /// Records everything that a reason relies on, and returns its clause.
     fn cite(&mut self, reason: Reason) -> String {
-        reason.chain.into_iter().for_each(|it| self.push_chain(it));
+        if let Some(chain) = reason.chain {
+            self.push_chain(chain);
+        }
         self.evidence.extend(reason.evidence);
-        self.keys
-            .extend(reason.key.map(|it| self.txns.keys[it as usize]));
+        if let Some(key) = reason.key {
+            self.keys.push(self.txns.keys[key as usize]);
+        }
         reason.clause
     }
 
+    /// Cites the reason for an edge, and returns its clause.
     fn describe(&mut self, edge: Dependency) -> String {
         let txns = self.txns;
         self.evidence.extend([edge.from, edge.to]);
-        let reason = match edge.assumption.map(|id| self.claims[id as usize]) {
+        let reason = match edge.assumption {
+            Some(id) => self.reason_from_claim(edge, self.claims[id as usize]),
             None => txns.find_reason(edge),
-            Some(Claim::Order(earlier, later)) => {
-                self.evidence
-                    .extend(txns.chain_writers(earlier).chain(txns.chain_writers(later)));
+        };
+
+        debug_assert!(reason.is_some(), "{edge:?} has no reason");
+        match reason {
+            Some(reason) => self.cite(reason),
+            None => format!(
+                "{} must precede {}",
+                txns.label(edge.from),
+                txns.label(edge.to)
+            ),
+        }
+    }
+
+    /// Returns the reason for an edge that follows from `claim`, and records the claim's evidence.
+    fn reason_from_claim(&mut self, edge: Dependency, claim: Claim) -> Option<Reason> {
+        let txns = self.txns;
+        match claim {
+            Claim::Order(earlier, later) => {
+                self.evidence.extend(txns.chain_writers(earlier));
+                self.evidence.extend(txns.chain_writers(later));
+                if edge.link != Link::ReadWrite {
+                    return Some(txns.describe_write_write(earlier.last, later.first));
+                }
+
+                let key = txns.write(later.first).key;
                 let read = txns
                     .reads_by(edge.from)
                     .iter()
-                    .find(|it| (it.key, it.version) == (txns.write(later.first).key, earlier.last));
-                match edge.link {
-                    Link::ReadWrite => read.map(|it| txns.describe_read_write(*it, later.first)),
-                    _ => Some(txns.describe_write_write(earlier.last, later.first)),
-                }
+                    .find(|read| read.observes(key, earlier.last))?;
+                Some(txns.describe_read_write(*read, later.first))
             }
-            Some(Claim::Misses {
+            Claim::Misses {
                 read,
                 write,
                 delete,
-            }) => Some(match (txns.ambiguous_reads[read as usize], delete) {
-                (read, None) => txns.describe_read_write(read, write),
-                (read, Some(it)) if edge.link == Link::WriteRead => {
-                    txns.describe_write_read(read, it)
-                }
-                (_, Some(it)) => txns.describe_write_write(write, it),
-            }),
-        };
-        debug_assert!(reason.is_some(), "{edge:?} has no reason");
-        reason.map_or_else(
-            || {
-                format!(
-                    "{} must precede {}",
-                    txns.label(edge.from),
-                    txns.label(edge.to)
-                )
-            },
-            |it| self.cite(it),
-        )
+            } => {
+                let read = txns.ambiguous_reads[read as usize];
+                let reason = match delete {
+                    None => txns.describe_read_write(read, write),
+                    Some(delete) if edge.link == Link::WriteRead => {
+                        txns.describe_write_read(read, delete)
+                    }
+                    Some(delete) => txns.describe_write_write(write, delete),
+                };
+                Some(reason)
+            }
+        }
     }
 
     fn describe_path(&mut self, edges: &[Dependency]) -> String {
-        join(edges.iter().map(|it| self.describe(*it)).collect())
+        let clauses = edges.iter().map(|edge| self.describe(*edge)).collect();
+        join(clauses)
     }
 
     fn describe_claim(&mut self, id: u32) -> String {
-        let edges = self.claims[id as usize].dependencies(self.txns);
-        self.describe_path(&Vec::from_iter(edges.map(|(from, link, to)| Dependency {
-            from,
-            link,
-            to,
-            assumption: Some(id),
-        })))
+        let edges: Vec<Dependency> = self.claims[id as usize]
+            .dependencies(self.txns)
+            .map(|edge| Dependency {
+                assumption: Some(id),
+                ..edge
+            })
+            .collect();
+        self.describe_path(&edges)
     }
 
     /// States once that the versions of a chain are adjacent.
@@ -242,16 +287,22 @@ impl<'a> Explanation<'a> {
             return;
         }
         self.evidence.extend(txns.chain_writers(chain));
-        let [first, last] = [chain.first, chain.last].map(|it| {
-            txns.writer(it)
-                .map_or("the start".to_owned(), |it| txns.label(it))
-        });
+
+        let label = |version| match txns.writer(version) {
+            Some(writer) => txns.label(writer),
+            None => "the start".to_owned(),
+        };
+        let first = label(chain.first);
+        let last = label(chain.last);
         let key = txns.format_key(txns.write(chain.last).key);
         let text = format!(
             "between {first} and {last}, each update of {key} read the previous one, so any other \
              write there would be lost"
         );
-        if !self.steps.iter().any(|it| it.text.contains(&text[1..])) {
+
+        // A step may have capitalized the first letter.
+        let is_stated = self.steps.iter().any(|step| step.text.contains(&text[1..]));
+        if !is_stated {
             self.push(&text, None);
         }
     }
@@ -260,18 +311,18 @@ impl<'a> Explanation<'a> {
     fn push_choice(&mut self, lemma: &Lemma<'_>) {
         let txns = self.txns;
         match self.claims[lemma.claim as usize] {
-            Claim::Order(earlier, later) => [earlier, later]
-                .into_iter()
-                .for_each(|it| self.push_chain(it)),
+            Claim::Order(earlier, later) => {
+                self.push_chain(earlier);
+                self.push_chain(later);
+            }
             Claim::Misses { read, write, .. } => {
-                let (reader, write) = (
-                    txns.label(txns.ambiguous_reads[read as usize].txn),
-                    txns.write(write),
-                );
-                let (writer, key) = (txns.label(write.txn), txns.format_key(write.key));
-                let rest = match lemma.cases.is_empty() {
-                    true => format!("but no delete ran between {writer} and that read"),
-                    false => format!("so it precedes {writer} or saw a later delete"),
+                let reader = txns.label(txns.ambiguous_reads[read as usize].txn);
+                let writer = txns.label(txns.write(write).txn);
+                let key = txns.format_key(txns.write(write).key);
+                let rest = if lemma.cases.is_empty() {
+                    format!("but no delete ran between {writer} and that read")
+                } else {
+                    format!("so it precedes {writer} or saw a later delete")
                 };
                 self.push(&format!("{reader} found {key} empty, {rest}"), None);
             }
@@ -279,43 +330,50 @@ impl<'a> Explanation<'a> {
     }
 
     fn push_lemma(&mut self, lemma: &Lemma<'_>) {
-        let (claim, text) = (
-            self.claims[lemma.claim as usize],
-            self.describe_claim(lemma.claim),
-        );
-        let conclusion = format!("the only possibility left is that {text}");
+        let claim = self.claims[lemma.claim as usize];
+        let statement = self.describe_claim(lemma.claim);
+        let conclusion = format!("the only possibility left is that {statement}");
+
         // A path from one writer to the other needs no cases.
-        if let (Claim::Order(earlier, later), [(id, proof)]) = (claim, &lemma.cases[..])
-            && let [closing, path @ ..] = &proof.cycle.0[..]
-            && (closing.link, closing.assumption) == (Link::WriteWrite, Some(*id))
-            && proof.lemmas.is_empty()
-            && path.len() <= MAX_LISTED
-            && path.iter().all(|it| it.assumption != Some(*id))
+        if let Claim::Order(earlier, later) = claim
+            && let Some(path) = find_direct_path(lemma)
         {
-            let path = self.describe_path(path);
-            let direct = self.cite(self.txns.describe_write_write(earlier.first, later.last));
-            self.push(&format!("{direct}, because {path}"), None);
-            if direct != text {
+            let reason = self.describe_path(path);
+            let order = self.cite(self.txns.describe_write_write(earlier.first, later.last));
+            self.push(&format!("{order}, because {reason}"), None);
+            if order != statement {
                 self.push_choice(lemma);
                 self.push(&conclusion, None);
             }
             return;
         }
+
         self.push_choice(lemma);
-        for (id, proof) in &lemma.cases {
-            self.case_count += 1;
-            let (outer, case, hypothesis) = (self.case, self.case_count, self.describe_claim(*id));
-            self.push(&format!("suppose (case {case}) that {hypothesis}"), None);
-            self.case = case;
-            proof.lemmas.iter().for_each(|it| self.push_lemma(it));
-            self.push_edges(&shorten(self.txns, proof.cycle).0);
-            self.steps
-                .push(format!("That is a cycle, so case {case} is impossible.").into());
-            self.case = outer;
+        for case in &lemma.cases {
+            self.push_case(case);
         }
         if !lemma.cases.is_empty() || matches!(claim, Claim::Misses { .. }) {
             self.push(&conclusion, None);
         }
+    }
+
+    /// Supposes the claim of a case, and shows that it leads to a cycle.
+    fn push_case(&mut self, case: &Case<'_>) {
+        self.case_count += 1;
+        let number = self.case_count;
+        let hypothesis = self.describe_claim(case.claim);
+        self.push(&format!("suppose (case {number}) that {hypothesis}"), None);
+
+        let outer_case = self.case;
+        self.case = number;
+        for lemma in &case.proof.lemmas {
+            self.push_lemma(lemma);
+        }
+        self.push_edges(&shorten(self.txns, case.proof.cycle).edges);
+        self.case = outer_case;
+
+        let text = format!("That is a cycle, so case {number} is impossible.");
+        self.steps.push(text.into());
     }
 
     fn finish(mut self, kind: AnomalyKind, ops: &[TxnId], summary: String) -> Anomaly<u32> {
@@ -326,21 +384,39 @@ impl<'a> Explanation<'a> {
             steps: self.steps,
             witness: self.evidence,
             txn_keys: self.keys,
-            ..new_anomaly(self.txns, (kind, Val::NULL), ops, summary)
+            ..new_anomaly(self.txns, kind, Val::NULL, ops, summary)
         }
     }
 }
 
+/// Returns a short path between two writers, if the only case of a lemma does nothing but close it
+/// with a write-write edge.
+fn find_direct_path<'a>(lemma: &Lemma<'a>) -> Option<&'a [Dependency]> {
+    let [case] = &lemma.cases[..] else {
+        return None;
+    };
+    let (closing_edge, path) = case.proof.cycle.edges.split_first()?;
+
+    let needs_case = |edge: &Dependency| edge.assumption == Some(case.claim);
+    let is_direct = closing_edge.link == Link::WriteWrite
+        && needs_case(closing_edge)
+        && case.proof.lemmas.is_empty()
+        && path.len() <= MAX_LISTED
+        && !path.iter().any(needs_case);
+    is_direct.then_some(path)
+}
+
+/// Joins clauses into a list of at most [`MAX_LISTED`] items.
 fn join(mut clauses: Vec<String>) -> String {
     if clauses.len() > MAX_LISTED {
-        let more = format!(
-            "{} more dependencies follow",
-            clauses.len() - MAX_LISTED + 1
-        );
-        clauses.splice(MAX_LISTED - 1.., [more]);
+        let kept_count = MAX_LISTED - 1;
+        let omitted_count = clauses.len() - kept_count;
+        clauses.truncate(kept_count);
+        clauses.push(format!("{omitted_count} more dependencies follow"));
     }
+
     match &clauses[..] {
-        [one, other] => format!("{one}, and {other}"),
+        [first, second] => format!("{first}, and {second}"),
         _ => format_list(&clauses),
     }
 }
@@ -348,33 +424,50 @@ fn join(mut clauses: Vec<String>) -> String {
 /// Skips the transactions of a cycle that only pass an order on, without changing its class. The
 /// graph links only adjacent versions, but a read also misses all versions after the next one.
 fn shorten(txns: &Transactions<'_>, cycle: &Cycle) -> Cycle {
-    use Link::{Process, ReadWrite, RealTime, WriteRead, WriteWrite};
-    let (Class(shape, _), mut edges) = (cycle.class(), cycle.0.clone());
-    let is_start = |edge: &Dependency| (edge.link != ReadWrite, edge.link != WriteWrite, edge.from);
-    let first = (0..edges.len()).min_by_key(|at| is_start(&edges[*at]));
+    let shape = cycle.class().shape;
+    let mut edges = cycle.edges.clone();
+    let first = (0..edges.len()).min_by_key(|index| start_priority(&edges[*index]));
     edges.rotate_left(first.unwrap_or(0));
-    let mut short: Vec<Dependency> = Vec::with_capacity(edges.len());
-    for (at, edge) in edges.iter().enumerate() {
-        let is_before_read_write = edges[(at + 1) % edges.len()].link == ReadWrite;
-        let merged = short.last().and_then(|last| {
-            let link = match (last.link, edge.link) {
-                _ if last.from == edge.to || last.assumption.or(edge.assumption).is_some() => None,
-                (ReadWrite, WriteWrite) => {
-                    (shape == Shape::G2Item || !is_before_read_write).then_some(ReadWrite)
-                }
-                (WriteWrite, WriteWrite | WriteRead) | (Process, Process) => Some(edge.link),
-                (Process | RealTime, Process | RealTime) => Some(RealTime),
-                _ => None,
-            }?;
-            let merged = Dependency {
-                link,
-                to: edge.to,
-                ..*last
-            };
-            txns.find_reason(merged).map(|_| merged)
-        });
-        short.truncate(short.len() - usize::from(merged.is_some()));
-        short.push(merged.unwrap_or(*edge));
+
+    let mut short_edges: Vec<Dependency> = Vec::with_capacity(edges.len());
+    for (&edge, next) in cyclic_pairs(&edges) {
+        // Two adjacent read-write edges would turn any other cycle into G2-item.
+        let allows_read_write = shape == Shape::G2Item || next.link != Link::ReadWrite;
+        if let Some(last) = short_edges.last_mut()
+            && let Some(shortcut) = merge(*last, edge, allows_read_write)
+            && txns.find_reason(shortcut).is_some()
+        {
+            *last = shortcut;
+        } else {
+            short_edges.push(edge);
+        }
     }
-    Cycle(short)
+    Cycle { edges: short_edges }
+}
+
+/// Ranks an edge as the start of an explanation. The lowest rank is the best.
+fn start_priority(edge: &Dependency) -> (u8, TxnId) {
+    let link_rank = match edge.link {
+        Link::ReadWrite => 0,
+        Link::WriteWrite => 1,
+        _ => 2,
+    };
+    (link_rank, edge.from)
+}
+
+/// Returns the edge that could replace two consecutive edges, judging by their kinds.
+fn merge(first: Dependency, second: Dependency, allows_read_write: bool) -> Option<Dependency> {
+    use Link::{Process, ReadWrite, RealTime, WriteRead, WriteWrite};
+
+    if first.from == second.to || first.assumption.is_some() || second.assumption.is_some() {
+        return None;
+    }
+
+    let link = match (first.link, second.link) {
+        (ReadWrite, WriteWrite) if allows_read_write => ReadWrite,
+        (WriteWrite, WriteWrite | WriteRead) | (Process, Process) => second.link,
+        (Process | RealTime, Process | RealTime) => RealTime,
+        _ => return None,
+    };
+    Some(Dependency::new(first.from, link, second.to))
 }

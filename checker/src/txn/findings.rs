@@ -33,12 +33,23 @@ pub(super) fn implies(level: Level, other: Level) -> bool {
 
 /// The anomalies that were found, grouped by kind and level.
 #[derive(Default)]
-pub(super) struct Findings(Vec<Group>);
+pub(super) struct Findings {
+    /// The groups, sorted by [`report_order`].
+    groups: Vec<Group>,
+}
 
 struct Group {
     kind: AnomalyKind,
     weakest: Level,
     anomalies: AnomalyCollector<Anomaly<u32>>,
+}
+
+/// Returns the key by which reports sort a group: the direct anomalies first, and then the cycles.
+fn report_order(kind: AnomalyKind, weakest: Level) -> impl Ord {
+    let row = DIRECT_ANOMALIES
+        .iter()
+        .position(|&(direct_kind, _)| direct_kind == kind);
+    (row.unwrap_or(usize::MAX), kind, weakest)
 }
 
 impl Findings {
@@ -49,43 +60,42 @@ impl Findings {
         weakest: Level,
         build: impl FnOnce() -> Anomaly<u32>,
     ) {
-        let rank = |kind| {
-            let direct = DIRECT_ANOMALIES.iter().position(|row| row.0 == kind);
-            (direct.unwrap_or(usize::MAX), kind)
-        };
-        let found = self
-            .0
-            .binary_search_by_key(&(rank(kind), weakest), |group| {
-                (rank(group.kind), group.weakest)
-            });
-        let at = found.unwrap_or_else(|at| {
-            let anomalies = AnomalyCollector::new();
-            self.0.insert(
-                at,
-                Group {
+        let key = report_order(kind, weakest);
+        let position = self
+            .groups
+            .binary_search_by_key(&key, |group| report_order(group.kind, group.weakest));
+
+        let group = match position {
+            Ok(index) => &mut self.groups[index],
+            Err(index) => {
+                let group = Group {
                     kind,
                     weakest,
-                    anomalies,
-                },
-            );
-            at
-        });
-        self.0[at].anomalies.push_with(build);
+                    anomalies: AnomalyCollector::new(),
+                };
+                self.groups.insert_mut(index, group)
+            }
+        };
+        group.anomalies.push_with(build);
     }
 
     /// Counts a direct anomaly that involves the transactions `ops`.
     pub(super) fn push_direct(
         &mut self,
         txns: &Transactions<'_>,
-        (kind, key): (AnomalyKind, Val),
+        kind: AnomalyKind,
+        key: Val,
         ops: &[TxnId],
         summary: impl FnOnce() -> String,
     ) {
-        let row = DIRECT_ANOMALIES.iter().find(|row| row.0 == kind);
+        let row = DIRECT_ANOMALIES
+            .iter()
+            .find(|&&(direct_kind, _)| direct_kind == kind);
         debug_assert!(row.is_some(), "{kind} is not a direct anomaly");
-        let weakest = row.map_or(Level::StrictSerializable, |row| row.1);
+        let weakest = row.map_or(Level::StrictSerializable, |&(_, level)| level);
+
         self.push_with(kind, weakest, || {
-            new_anomaly(txns, (kind, key), ops, summary())
+            new_anomaly(txns, kind, key, ops, summary())
         });
     }
 
@@ -94,44 +104,56 @@ impl Findings {
     pub(super) fn push_read(
         &mut self,
         txns: &Transactions<'_>,
-        (kind, read): (AnomalyKind, Read),
+        kind: AnomalyKind,
+        read: Read,
         others: &[TxnId],
         reason: impl FnOnce() -> String,
     ) {
-        self.push_element(txns, (kind, read, usize::MAX), others, reason);
+        self.push_element(txns, kind, read, usize::MAX, others, reason);
     }
 
-    /// Like [`Self::push_read`], for an anomaly at the index `at` of a list.
+    /// Like [`Self::push_read`], for an anomaly at an `index` of a list.
     pub(super) fn push_element(
         &mut self,
         txns: &Transactions<'_>,
-        (kind, read, at): (AnomalyKind, Read, usize),
+        kind: AnomalyKind,
+        read: Read,
+        index: usize,
         others: &[TxnId],
         reason: impl FnOnce() -> String,
     ) {
-        let (key, ops) = (txns.keys[read.key as usize], [others, &[read.txn]].concat());
-        self.push_direct(txns, (kind, key), &ops, || {
-            let (reader, result) = (txns.label(read.txn), txns.format_result_near(read, at));
+        let key = txns.keys[read.key as usize];
+        let ops = [others, &[read.txn]].concat();
+        self.push_direct(txns, kind, key, &ops, || {
+            let reader = txns.label(read.txn);
+            let result = txns.format_result_near(read, index);
             format!("{reader} read {result}, but {}.", reason())
         });
     }
 
     pub(super) fn violates(&self, level: Level) -> bool {
-        self.0.iter().any(|group| implies(level, group.weakest))
+        self.groups
+            .iter()
+            .any(|group| implies(level, group.weakest))
     }
 
     /// Returns the anomalies that `level` forbids, worst first.
     pub(super) fn forbidden_by(&self, level: Level) -> AnomalyCollector<Anomaly<u32>> {
-        let groups = self.0.iter().filter(|group| implies(level, group.weakest));
-        let groups = groups.map(|group| group.anomalies.clone());
-        groups.fold(AnomalyCollector::new(), AnomalyCollector::chain)
+        let mut anomalies = AnomalyCollector::new();
+        for group in &self.groups {
+            if implies(level, group.weakest) {
+                anomalies = anomalies.chain(group.anomalies.clone());
+            }
+        }
+        anomalies
     }
 }
 
 /// Creates an anomaly on a key, which may be null, whose witness is `ops`.
 pub(super) fn new_anomaly(
     txns: &Transactions<'_>,
-    (kind, key): (AnomalyKind, Val),
+    kind: AnomalyKind,
+    key: Val,
     ops: &[TxnId],
     summary: String,
 ) -> Anomaly<u32> {

@@ -6,7 +6,7 @@ use petgraph::graph::{DiGraph, NodeIndex};
 
 use super::transactions::{NONE, Transactions, TxnId};
 use super::versions::{Chain, VersionOrder, precedes_other_chains};
-use crate::history::{EventKind, Val};
+use crate::history::{EventKind, Op, Val};
 use crate::report::Relation;
 
 /// The kind of an edge. If two nodes have several edges, an explanation uses the first kind.
@@ -45,34 +45,61 @@ pub(super) struct DependencyGraph {
     pub(super) edges: DiGraph<(), Link>,
     pub(super) txn_count: u32,
     /// For each transaction that completed with `ok`, the previous and next one of its process.
-    pub(super) session: Vec<[TxnId; 2]>,
+    pub(super) session: Vec<SessionNeighbors>,
     /// For each transaction, the first one that started after it completed.
     pub(super) first_started_after: Vec<TxnId>,
-    /// The inverse of `first_started_after`, as linked lists: the head of each transaction's list,
-    /// and its successor in the list that contains it.
-    pub(super) completed_before: Vec<[TxnId; 2]>,
+    /// The inverse of `first_started_after`, as one linked list for each transaction.
+    pub(super) completed_before: Vec<CompletionLinks>,
     /// The number of register versions that commit timestamps place directly after another.
     pub(super) timestamp_edges: usize,
+}
+
+/// The neighbors of a transaction in its process. Each may be [`NONE`].
+#[derive(Clone)]
+pub(super) struct SessionNeighbors {
+    pub(super) previous: TxnId,
+    pub(super) next: TxnId,
+}
+
+/// The links of a transaction in [`DependencyGraph::completed_before`]. Each may be [`NONE`].
+#[derive(Clone)]
+pub(super) struct CompletionLinks {
+    /// The first entry of the transaction's own list.
+    pub(super) head: TxnId,
+    /// The successor of the transaction in the list that contains it.
+    pub(super) next: TxnId,
 }
 
 impl DependencyGraph {
     /// Builds the graph in `O(n log n)` for n micro-operations. It has at most two edges for each.
     pub(super) fn new(txns: &Transactions<'_>, versions: &VersionOrder) -> Self {
         let count = txns.len() as usize;
+        let no_neighbors = SessionNeighbors {
+            previous: NONE,
+            next: NONE,
+        };
+        let no_links = CompletionLinks {
+            head: NONE,
+            next: NONE,
+        };
         let mut graph = Self {
             edges: DiGraph::with_capacity(count, txns.writes.len() + 3 * txns.reads.len()),
             txn_count: txns.len(),
-            session: vec![[NONE; 2]; count],
+            session: vec![no_neighbors; count],
             first_started_after: vec![NONE; count],
-            completed_before: vec![[NONE; 2]; count],
+            completed_before: vec![no_links; count],
             timestamp_edges: 0,
         };
-        (0..count).for_each(|_| _ = graph.edges.add_node(()));
+        for _ in 0..count {
+            graph.edges.add_node(());
+        }
+
         graph.add_reads(txns, versions);
         for key in 0..txns.keys.len() as u32 {
-            match txns.is_list_append {
-                true => graph.add_append_order(key, txns),
-                false => graph.add_commit_order(key, txns),
+            if txns.is_list_append {
+                graph.add_append_order(key, txns);
+            } else {
+                graph.add_commit_order(key, txns);
             }
         }
         graph.add_sessions_and_real_time(txns);
@@ -112,7 +139,10 @@ impl DependencyGraph {
     /// ascending order.
     fn add_hub(&mut self, chains: &[Chain], txns: &Transactions<'_>) -> (u32, Vec<TxnId>) {
         let hub = self.edges.add_node(()).index() as u32;
-        let mut writers: Vec<TxnId> = chains.iter().map(|it| txns.write(it.first).txn).collect();
+        let mut writers: Vec<TxnId> = chains
+            .iter()
+            .map(|chain| txns.write(chain.first).txn)
+            .collect();
         writers.sort_unstable();
         for writer in &writers {
             self.add(hub, Link::Auxiliary, *writer);
@@ -122,29 +152,35 @@ impl DependencyGraph {
 
     /// Adds the write-write edges of a list. The appends that nobody read follow all others.
     fn add_append_order(&mut self, key: u32, txns: &Transactions<'_>) {
-        let order = &txns.lists[key as usize].order;
+        let list = &txns.lists[key as usize];
         let unread = txns
             .writes_to(key)
             .filter(|id| txns.write(*id).rank == NONE);
+
         // The previous writer, and the previous one that completed with `ok`.
-        let (mut previous, mut previous_ok) = (None, None);
-        for id in order.iter().copied().chain(unread) {
+        let mut previous = None;
+        let mut previous_ok = None;
+        for id in list.order.iter().copied().chain(unread) {
             let Some(writer) = txns.committed_writer(id) else {
                 continue;
             };
-            let twin = txns.lists[key as usize]
-                .read
-                .and_then(|it| txns.failed_twin(id, it.txn));
+            let twin = list.read.and_then(|read| txns.failed_twin(id, read.txn));
             let is_ok = txns.op(writer).outcome == EventKind::Ok && twin.is_none();
-            if let Some(earlier) = previous_ok.filter(|_| is_ok) {
+
+            if is_ok && let Some(earlier) = previous_ok {
                 self.add(earlier, Link::WriteWrite, writer);
             }
-            if let Some(earlier) = previous.filter(|_| !is_ok || previous != previous_ok) {
+            let are_both_ok = is_ok && previous == previous_ok;
+            if !are_both_ok && let Some(earlier) = previous {
                 self.add(earlier, Link::WriteWriteIfCommitted, writer);
             }
-            if txns.write(id).rank != NONE {
+
+            let was_read = txns.write(id).rank != NONE;
+            if was_read {
                 previous = Some(writer);
-                previous_ok = if is_ok { previous } else { previous_ok };
+                if is_ok {
+                    previous_ok = Some(writer);
+                }
             }
         }
     }
@@ -152,52 +188,69 @@ impl DependencyGraph {
     /// Adds the write-write edges of a register that follow from commit timestamps. Ties are
     /// ignored.
     fn add_commit_order(&mut self, key: u32, txns: &Transactions<'_>) {
-        let writes = txns.writes_to(key).map(|id| txns.write(id));
-        let writers = writes.filter(|it| it.is_final && txns.op(it.txn).outcome == EventKind::Ok);
-        let timed = writers.map(|write| (txns.history.origin(write.txn).commit_ts, write.txn));
-        let mut timed: Vec<_> = timed.filter(|(time, _)| *time != Val::NULL).collect();
-        timed.sort_unstable();
-        let groups = timed.chunk_by(|one, other| one.0 == other.0);
-        let writers: Vec<_> = groups
-            .filter(|it| it.len() == 1)
-            .map(|it| it[0].1)
+        let mut commits: Vec<(Val, TxnId)> = txns
+            .writes_to(key)
+            .map(|id| txns.write(id))
+            .filter(|write| write.is_final && txns.op(write.txn).outcome == EventKind::Ok)
+            .map(|write| (txns.history.origin(write.txn).commit_ts, write.txn))
+            .filter(|(time, _)| *time != Val::NULL)
             .collect();
-        for pair in writers.windows(2) {
-            self.add(pair[0], Link::WriteWrite, pair[1]);
-            self.timestamp_edges += 1;
+        commits.sort_unstable();
+
+        let mut previous = None;
+        for same_time in commits.chunk_by(|(time, _), (next_time, _)| time == next_time) {
+            let &[(_, writer)] = same_time else {
+                continue;
+            };
+            if let Some(earlier) = previous {
+                self.add(earlier, Link::WriteWrite, writer);
+                self.timestamp_edges += 1;
+            }
+            previous = Some(writer);
         }
     }
 
     fn add_sessions_and_real_time(&mut self, txns: &Transactions<'_>) {
-        let ops = &txns.history.ops;
-        let mut last_by_process = vec![NONE; txns.history.processes.len()];
-        for (txn, op) in (0..)
-            .zip(ops)
-            .filter(|(txn, _)| txns.is_committed[*txn as usize])
-        {
-            let last = &mut last_by_process[op.process as usize];
+        let history = txns.history;
+        let mut last_by_process = vec![NONE; history.processes.len()];
+        for (txn, op) in (0..).zip(&history.ops) {
+            if !txns.is_committed[txn as usize] {
+                continue;
+            }
+            let process = op.process as usize;
+            let previous = last_by_process[process];
+
             // An indeterminate transaction may take effect at any time, so nothing follows it.
             if op.outcome != EventKind::Ok {
-                if *last != NONE {
-                    self.add(*last, Link::Process, txn);
+                if previous != NONE {
+                    self.add(previous, Link::Process, txn);
                 }
                 continue;
             }
-            if *last != NONE {
-                self.session[*last as usize][1] = txn;
-                self.session[txn as usize][0] = *last;
+
+            if previous != NONE {
+                self.session[previous as usize].next = txn;
+                self.session[txn as usize].previous = previous;
             }
-            if txns.history.processes[op.process as usize] != Val::NULL {
-                *last = txn;
+            if history.processes[process] != Val::NULL {
+                last_by_process[process] = txn;
             }
-            // Each event has its own position, which bounds the number of calls before the return.
-            let end = (txn as usize + (op.ret - op.call) as usize + 1).min(ops.len());
-            let next = txn as usize + ops[txn as usize..end].partition_point(|it| it.call < op.ret);
-            if next < ops.len() {
-                self.first_started_after[txn as usize] = next as u32;
-                let head = std::mem::replace(&mut self.completed_before[next][0], txn);
-                self.completed_before[txn as usize][1] = head;
-            }
+            self.add_real_time(txn, &history.ops);
+        }
+    }
+
+    /// Links a completed transaction to the first one that started after it, if there is one.
+    fn add_real_time(&mut self, txn: TxnId, ops: &[Op]) {
+        let index = txn as usize;
+        let op = &ops[index];
+        // Each event has its own position, which bounds the number of calls before the return.
+        let end = (index + (op.ret - op.call) as usize + 1).min(ops.len());
+        let next = index + ops[index..end].partition_point(|later| later.call < op.ret);
+
+        if next < ops.len() {
+            self.first_started_after[index] = next as u32;
+            self.completed_before[index].next = self.completed_before[next].head;
+            self.completed_before[next].head = txn;
         }
     }
 

@@ -3,7 +3,7 @@
 //! Every read must be a prefix of the longest one, so only the elements of that one are looked up.
 
 use super::findings::Findings;
-use super::transactions::{NONE, Read, Transactions, TxnId, WriteId};
+use super::transactions::{NONE, Read, Transactions, TxnId, Write, WriteId};
 use crate::history::{EventKind, Val};
 use crate::report::{AnomalyKind, CheckResult};
 
@@ -12,7 +12,7 @@ pub(super) struct ListScanner<'a> {
     /// For each key, the longest read so far, without the reader's own appends.
     longest: Vec<&'a [Val]>,
     /// For each transaction, the number of the last list in which it was seen, and how many of its
-    /// appends that list has had so far.
+    /// appends that list has had so far. Unlike a struct, a tuple lets `vec!` use zeroed pages.
     seen: Vec<(u32, u32)>,
     /// The number of lists whose elements were checked.
     list_count: u32,
@@ -46,30 +46,8 @@ impl<'a> ListScanner<'a> {
             return;
         }
         self.check_elements(read, list, txns, findings);
-        let known = &mut txns.lists[read.key as usize];
-        known.has_incompatible_reads = true;
-        let other = known.read.unwrap_or(read);
-        let at = list.iter().zip(longest).take_while(|(a, b)| a == b).count();
-        let writers = [(read, list), (other, longest)].map(|(read, list)| {
-            let writer = txns
-                .find_write(read.key, list[at])
-                .and_then(|it| txns.writer(it));
-            writer
-                .filter(|it| *it != read.txn)
-                .or(txns.writer(read.version))
-                .unwrap_or(read.txn)
-        });
-        let (subject, others) = (
-            (AnomalyKind::IncompatibleOrder, read, at),
-            [other.txn, writers[0], writers[1]],
-        );
-        findings.push_element(txns, subject, &others, || {
-            format!(
-                "{} read {}. Lists are append-only, so one result must be a prefix of the other",
-                txns.label(other.txn),
-                txns.format_result_near(other, at)
-            )
-        });
+        txns.lists[read.key as usize].has_incompatible_reads = true;
+        report_incompatible_read(read, list, longest, txns, findings);
     }
 
     /// Checks the longest list of each key, and stores the order of its writes.
@@ -103,54 +81,53 @@ impl<'a> ListScanner<'a> {
         findings: &mut Findings,
     ) -> Vec<WriteId> {
         self.list_count += 1;
-        let (mut order, mut aborted) = (Vec::with_capacity(list.len()), None);
-        for (at, element) in list.iter().enumerate() {
-            let Some(id) = txns.find_write(read.key, *element) else {
-                findings.push_element(txns, (AnomalyKind::ThinAirRead, read, at), &[], || {
+        let mut order = Vec::with_capacity(list.len());
+        let mut failed_writer = None;
+
+        for (index, &value) in list.iter().enumerate() {
+            let Some(id) = txns.find_write(read.key, value) else {
+                findings.push_element(txns, AnomalyKind::ThinAirRead, read, index, &[], || {
                     format!(
                         "no transaction wrote {} to that key",
-                        txns.format_value(*element)
+                        txns.format_value(value)
                     )
                 });
                 continue;
             };
             order.push(id);
-            let is_next = self.is_next_append(txns.write(id).txn, txns.write(id).ordinal);
-            txns.lists[read.key as usize].has_incompatible_reads |= !is_next;
+
             let write = *txns.write(id);
             let outcome = txns.op(write.txn).outcome;
             txns.is_committed[write.txn as usize] = outcome != EventKind::Fail;
-            let mut report = |kind, other: Option<TxnId>, suffix: &str| {
-                let others = [write.txn, other.unwrap_or(write.txn)];
-                findings.push_element(txns, (kind, read, at), &others, || {
-                    let (value, writer) = (txns.format_value(*element), txns.label(write.txn));
-                    format!("{value} was written by {writer}{suffix}")
-                });
+            let is_in_order = self.record_append(write.txn, write.ordinal);
+
+            let element = Element {
+                read,
+                index,
+                write: id,
             };
-            if !is_next {
-                if let Some(twin) = txns.failed_twin(id, read.txn) {
-                    let suffix =
-                        ", whose appends do not fit here, and by a transaction that failed";
-                    report(AnomalyKind::AbortedRead, Some(twin), suffix);
-                } else if list[..at].iter().rev().any(|earlier| earlier == element) {
-                    report(AnomalyKind::DuplicateElement, None, " only once");
-                } else {
-                    let suffix = ", which made its appends in a different order";
-                    report(
-                        AnomalyKind::IncompatibleOrder,
-                        txns.writer(read.version).filter(|_| write.txn == read.txn),
-                        suffix,
-                    );
-                }
+            if !is_in_order {
+                txns.lists[read.key as usize].has_incompatible_reads = true;
+                element.report_misplaced(list, txns, findings);
             } else if outcome == EventKind::Fail {
                 // `direct` reports a read whose last element was aborted.
-                if at + 1 < list.len() {
-                    report(AnomalyKind::AbortedRead, None, ", which failed (G1a)");
+                if index + 1 < list.len() {
+                    let suffix = ", which failed (G1a)";
+                    element.report(AnomalyKind::AbortedRead, None, suffix, txns, findings);
                 }
-                aborted = Some(write.txn);
-            } else if let Some(failed) = aborted.take_if(|_| outcome == EventKind::Ok) {
-                let suffix = format!(" on top of a write by {}, which failed", txns.label(failed));
-                report(AnomalyKind::DirtyUpdate, Some(failed), &suffix);
+                failed_writer = Some(write.txn);
+            } else if outcome == EventKind::Ok
+                && let Some(writer) = failed_writer
+            {
+                let suffix = format!(" on top of a write by {}, which failed", txns.label(writer));
+                element.report(
+                    AnomalyKind::DirtyUpdate,
+                    Some(writer),
+                    &suffix,
+                    txns,
+                    findings,
+                );
+                failed_writer = None;
             }
         }
         order
@@ -158,57 +135,171 @@ impl<'a> ListScanner<'a> {
 
     /// Records an append in the current list, and returns whether it directly follows the previous
     /// append of its transaction there.
-    fn is_next_append(&mut self, txn: TxnId, ordinal: u32) -> bool {
-        let (list, count) = &mut self.seen[txn as usize];
-        if std::mem::replace(list, self.list_count) != self.list_count {
-            *count = 0;
+    fn record_append(&mut self, txn: TxnId, ordinal: u32) -> bool {
+        let (last_list, append_count) = &mut self.seen[txn as usize];
+        if *last_list != self.list_count {
+            *last_list = self.list_count;
+            *append_count = 0;
         }
-        let is_next = *count == ordinal;
-        *count = (*count).max(ordinal + 1);
+
+        let is_next = *append_count == ordinal;
+        *append_count = u32::max(*append_count, ordinal + 1);
         is_next
+    }
+}
+
+/// An element of the list that a read returned.
+struct Element {
+    read: Read,
+    index: usize,
+    /// The write that appended the element.
+    write: WriteId,
+}
+
+impl Element {
+    /// Reports that the element does not directly follow the previous append of its transaction.
+    fn report_misplaced(&self, list: &[Val], txns: &Transactions<'_>, findings: &mut Findings) {
+        if let Some(twin) = txns.failed_twin(self.write, self.read.txn) {
+            let suffix = ", whose appends do not fit here, and by a transaction that failed";
+            self.report(AnomalyKind::AbortedRead, Some(twin), suffix, txns, findings);
+            return;
+        }
+
+        let write = txns.write(self.write);
+        let earlier_values = &list[..self.index];
+        if earlier_values
+            .iter()
+            .rev()
+            .any(|value| *value == write.value)
+        {
+            let suffix = " only once";
+            self.report(AnomalyKind::DuplicateElement, None, suffix, txns, findings);
+            return;
+        }
+
+        // A read orders its own appends only if another one follows them.
+        let last_writer = if write.txn == self.read.txn {
+            txns.writer(self.read.version)
+        } else {
+            None
+        };
+        let suffix = ", which made its appends in a different order";
+        self.report(
+            AnomalyKind::IncompatibleOrder,
+            last_writer,
+            suffix,
+            txns,
+            findings,
+        );
+    }
+
+    /// Reports an anomaly that involves the reader, the writer and perhaps an `other` transaction.
+    /// `suffix` completes a clause such as "7 was written by op 3".
+    fn report(
+        &self,
+        kind: AnomalyKind,
+        other: Option<TxnId>,
+        suffix: &str,
+        txns: &Transactions<'_>,
+        findings: &mut Findings,
+    ) {
+        let writer = txns.write(self.write).txn;
+        let others = [writer, other.unwrap_or(writer)];
+        findings.push_element(txns, kind, self.read, self.index, &others, || {
+            let value = txns.format_write(self.write);
+            format!("{value} was written by {}{suffix}", txns.label(writer))
+        });
+    }
+}
+
+/// Reports that the `list` that `read` observed contradicts the `longest` one so far.
+fn report_incompatible_read(
+    read: Read,
+    list: &[Val],
+    longest: &[Val],
+    txns: &Transactions<'_>,
+    findings: &mut Findings,
+) {
+    let longest_read = txns.lists[read.key as usize].read.unwrap_or(read);
+    let first_difference = list
+        .iter()
+        .zip(longest)
+        .take_while(|(actual, expected)| actual == expected)
+        .count();
+    let others = [
+        longest_read.txn,
+        witness_of_element(read, list[first_difference], txns),
+        witness_of_element(longest_read, longest[first_difference], txns),
+    ];
+
+    let kind = AnomalyKind::IncompatibleOrder;
+    findings.push_element(txns, kind, read, first_difference, &others, || {
+        format!(
+            "{} read {}. Lists are append-only, so one result must be a prefix of the other",
+            txns.label(longest_read.txn),
+            txns.format_result_near(longest_read, first_difference)
+        )
+    });
+}
+
+/// Returns the transaction that a witness needs for an element of a read. That is its writer,
+/// unless the reader or nobody wrote it.
+fn witness_of_element(read: Read, element: Val, txns: &Transactions<'_>) -> TxnId {
+    match txns.find_write(read.key, element) {
+        Some(id) if txns.write(id).txn != read.txn => txns.write(id).txn,
+        _ => txns.writer(read.version).unwrap_or(read.txn),
     }
 }
 
 /// Reports the acknowledged appends that the longest read lacks, although it has a later one.
 fn find_lost_appends(read: Read, txns: &Transactions<'_>, findings: &mut Findings) {
-    let op = |write: WriteId| txns.op(txns.write(write).txn);
-    let order = txns.lists[read.key as usize].order.iter().copied();
-    let seen = order.filter(|it| {
-        op(*it).outcome == EventKind::Ok
-            && txns.write(*it).txn != read.txn
-            && txns.failed_twin(*it, read.txn).is_none()
+    let order = &txns.lists[read.key as usize].order;
+    let seen_appends = order.iter().copied().filter(|&id| {
+        txns.writer_op(id).outcome == EventKind::Ok
+            && txns.write(id).txn != read.txn
+            && txns.failed_twin(id, read.txn).is_none()
     });
-    let Some(last) = seen.clone().max_by_key(|it| op(*it).call) else {
+    let Some(latest) = seen_appends
+        .clone()
+        .max_by_key(|&id| txns.writer_op(id).call)
+    else {
         return;
     };
-    let deadline = op(last).call.min(txns.op(read.txn).call);
-    let is_lost = |it: &WriteId| {
-        txns.write(*it).rank == NONE && op(*it).outcome == EventKind::Ok && op(*it).ret < deadline
-    };
-    for lost in txns
-        .writes_to(read.key)
-        .filter(is_lost)
-        .take(CheckResult::MAX_ANOMALIES)
-    {
-        let later = seen
+
+    let deadline = txns.writer_op(latest).call.min(txns.op(read.txn).call);
+    let lost_appends = txns.writes_to(read.key).filter(|&id| {
+        txns.write(id).rank == NONE
+            && txns.writer_op(id).outcome == EventKind::Ok
+            && txns.writer_op(id).ret < deadline
+    });
+
+    for lost in lost_appends.take(CheckResult::MAX_ANOMALIES) {
+        let later = seen_appends
             .clone()
-            .find(|it| op(*it).call > op(lost).ret)
-            .unwrap_or(last);
-        let writers = [lost, later].map(|it| txns.write(it).txn);
-        let subject = (
-            AnomalyKind::LostElement,
-            read,
-            txns.write(later).rank as usize,
-        );
-        findings.push_element(txns, subject, &writers, || {
-            let ([one, other], [lost, later]) = (
-                writers.map(|it| txns.label(it)),
-                [lost, later].map(|it| txns.format_write(it)),
-            );
-            format!(
-                "the acknowledged {lost} is missing: {one} appended {lost} and completed before \
-                 {other} started to append {later}"
-            )
-        });
+            .find(|&id| txns.writer_op(id).call > txns.writer_op(lost).ret)
+            .unwrap_or(latest);
+        report_lost_append(read, txns.write(lost), txns.write(later), txns, findings);
     }
+}
+
+/// Reports that `read` lacks the append `lost`, although it has the append `later`.
+fn report_lost_append(
+    read: Read,
+    lost: &Write,
+    later: &Write,
+    txns: &Transactions<'_>,
+    findings: &mut Findings,
+) {
+    let kind = AnomalyKind::LostElement;
+    let writers = [lost.txn, later.txn];
+    findings.push_element(txns, kind, read, later.rank as usize, &writers, || {
+        let lost_value = txns.format_value(lost.value);
+        format!(
+            "the acknowledged {lost_value} is missing: {} appended {lost_value} and completed \
+             before {} started to append {}",
+            txns.label(lost.txn),
+            txns.label(later.txn),
+            txns.format_value(later.value)
+        )
+    });
 }

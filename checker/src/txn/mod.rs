@@ -43,7 +43,7 @@ mod visibility;
 
 use crate::budget::Budget;
 use crate::formatting::pluralize;
-use crate::history::{EventKind, History};
+use crate::history::{EventKind, History, MicroOp};
 use crate::level::Level;
 use crate::models::{ModelKind, Settings};
 use crate::report::{LevelReport, LevelResult, Report, UnsupportedOp};
@@ -64,7 +64,8 @@ use versions::VersionOrder;
 ///
 /// Fails if a transaction is malformed or a written value is not unique for its key.
 pub(super) fn check(
-    (model, level): (ModelKind, Level),
+    model: ModelKind,
+    level: Level,
     settings: &Settings,
     history: &History,
     budget: &Budget<'_>,
@@ -74,69 +75,85 @@ pub(super) fn check(
     direct::resolve_reads(&mut txns, &mut findings);
     let versions = VersionOrder::new(&mut txns, &mut findings);
     let graph = DependencyGraph::new(&txns, &versions);
-    let requested = match settings.decides_all_levels {
-        true => &Level::ISOLATION,
-        false => std::slice::from_ref(&level),
+
+    let requested = if settings.decides_all_levels {
+        &Level::ISOLATION
+    } else {
+        std::slice::from_ref(&level)
     };
-    let analysis = Analysis::new((&txns, &versions, &graph), findings, requested, budget);
+    let analysis = Analysis::new(&txns, &versions, &graph, findings, requested, budget);
     Ok(build_report(&analysis, level))
 }
 
 fn build_report(analysis: &Analysis<'_>, level: Level) -> Report {
     let txns = analysis.txns;
-    let committed = (0..txns.len()).filter(|txn| txns.op(*txn).outcome == EventKind::Ok);
-    let has_reads = || {
-        committed
-            .clone()
-            .any(|txn| txns.micro_ops(txn).iter().any(|it| it.is_read()))
+    let name = level.as_str();
+    let committed_txns = || (0..txns.len()).filter(|txn| txns.op(*txn).outcome == EventKind::Ok);
+    let committed_count = committed_txns().count();
+    let has_reads = committed_txns().any(|txn| txns.micro_ops(txn).iter().any(MicroOp::is_read));
+
+    let unknown_reason = match holds(analysis, level, has_reads) {
+        Err(reason) if committed_count > 0 => Some(format!(
+            "Could not determine whether the history satisfies {name}: {reason}."
+        )),
+        _ => None,
     };
-    let blind_spot = (!has_reads()).then_some("no committed transaction read anything");
-    let holds = |level: Level| match (analysis.holds(level), blind_spot) {
-        (Ok(true), Some(reason)) => Err(reason),
-        (Ok(true), _)
-            if txns.history.has_only_completions && level.implies(Level::StrongReadUncommitted) =>
-        {
-            Err("the history has no invocations, so the real-time order is not known")
-        }
-        (result, _) => result,
-    };
-    let results = Level::ISOLATION.iter().rev().map(|&level| LevelResult {
-        level,
-        holds: holds(level).ok(),
-        violation: analysis
-            .findings
-            .forbidden_by(level)
-            .into_vec()
-            .into_iter()
-            .next(),
-        unknown_reason: holds(level).err().map(str::to_owned),
-    });
+    let valid_summary = format!(
+        "The history of {} satisfies {name}.",
+        pluralize(committed_count, "committed transaction")
+    );
     let inference = Inference::new(txns, analysis.versions, analysis.graph);
-    let (count, name) = (committed.count(), level.as_str());
+    let stats = [
+        ("versions", inference.versions.into()),
+        ("ordered_versions", inference.ordered.into()),
+    ];
+
     Report {
         noun: "store",
         object_count: 1,
-        checked_ops: count,
+        checked_ops: committed_count,
         coverage: statistics::coverage(txns),
         level,
-        levels: Some(LevelReport {
-            has_step_limited_levels: analysis.has_step_limited_levels(),
-            ..LevelReport::from_results(results.collect())
-        }),
-        unknown_reason: (holds(level).err().filter(|_| count > 0)).map(|reason| {
-            format!("Could not determine whether the history satisfies {name}: {reason}.")
-        }),
-        valid_summary: Some(format!(
-            "The history of {} satisfies {name}.",
-            pluralize(count, "committed transaction")
-        )),
+        levels: Some(build_level_report(analysis, has_reads)),
+        unknown_reason,
+        valid_summary: Some(valid_summary),
         notes: inference.describe(txns).into_iter().collect(),
-        stats: [
-            ("versions", inference.versions.into()),
-            ("ordered_versions", inference.ordered.into()),
-        ]
-        .into(),
+        stats: stats.into(),
         methods: [("dependency graph", 1)].into(),
         ..Report::from_violations(analysis.findings.forbidden_by(level))
     }
+}
+
+/// Collects the results of all isolation levels, strongest first.
+fn build_level_report(analysis: &Analysis<'_>, has_reads: bool) -> LevelReport {
+    let mut results = Vec::with_capacity(Level::ISOLATION.len());
+    for &level in Level::ISOLATION.iter().rev() {
+        let result = holds(analysis, level, has_reads);
+        let violations = analysis.findings.forbidden_by(level).into_vec();
+        results.push(LevelResult {
+            level,
+            holds: result.ok(),
+            violation: violations.into_iter().next(),
+            unknown_reason: result.err().map(str::to_owned),
+        });
+    }
+
+    LevelReport {
+        has_step_limited_levels: analysis.has_step_limited_levels(),
+        ..LevelReport::from_results(results)
+    }
+}
+
+/// Like [`Analysis::holds`], but a level is unknown if the history shows too little to test it.
+fn holds(analysis: &Analysis<'_>, level: Level, has_reads: bool) -> Result<bool, &'static str> {
+    if !analysis.holds(level)? {
+        return Ok(false);
+    }
+    if !has_reads {
+        return Err("no committed transaction read anything");
+    }
+    if analysis.txns.history.has_only_completions && level.implies(Level::StrongReadUncommitted) {
+        return Err("the history has no invocations, so the real-time order is not known");
+    }
+    Ok(true)
 }

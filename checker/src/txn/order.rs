@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use rustc_hash::FxHashMap;
 
-use super::cycle::Cycle;
+use super::cycle::{Cycle, PathEdge};
 use super::graph::Link;
 use super::path::PathSearch;
 use super::transactions::NONE;
@@ -33,15 +33,21 @@ impl NodeOrder {
     pub(super) fn new(view: View<'_>) -> Self {
         let count = view.node_count() as u32;
         let mut sorter = Sorter::new(view);
-        let (mut oldest, mut is_committed_order) = (0..count, true);
+        let mut nodes_by_age = 0..count;
+        let mut is_committed_order = true;
+
         for position in 0..count {
-            let node = sorter.next_ready().or_else(|| sorter.next_overwriter());
-            is_committed_order &= node.is_some();
-            let Some(node) = node.or_else(|| oldest.find(|it| !sorter.is_placed(*it))) else {
+            let mut next = sorter.next_ready().or_else(|| sorter.next_overwriter());
+            if next.is_none() {
+                is_committed_order = false;
+                next = nodes_by_age.find(|node| !sorter.is_placed(*node));
+            }
+            let Some(node) = next else {
                 break;
             };
             sorter.place(node, position);
         }
+
         sorter.sources.sort_unstable();
         Self {
             positions: sorter.slots,
@@ -79,21 +85,24 @@ struct Sorter<'a> {
 impl<'a> Sorter<'a> {
     fn new(view: View<'a>) -> Self {
         let count = view.node_count();
-        let (mut in_degrees, mut slots) = (vec![0; count], vec![UNPLACED; count]);
+        let mut in_degrees = vec![0; count];
+        let mut slots = vec![UNPLACED; count];
         for node in 0..count as u32 {
             let is_hub = view.is_hub(node);
             view.successors(node, |next, link| {
                 in_degrees[next as usize] += 1;
-                slots[next as usize] += u32::from(!is_hub && link != Link::ReadWrite);
+                if !is_hub && link != Link::ReadWrite {
+                    slots[next as usize] += 1;
+                }
             });
         }
-        let (scan, ready) = (0..count as u32, BinaryHeap::new());
+
         Self {
             view,
             in_degrees,
             slots,
-            scan,
-            ready,
+            scan: 0..count as u32,
+            ready: BinaryHeap::new(),
             overwriters: None,
             sources: Vec::new(),
         }
@@ -104,40 +113,52 @@ impl<'a> Sorter<'a> {
     }
 
     fn next_ready(&mut self) -> Option<Node> {
-        let is_ready =
-            |it: &Node| self.in_degrees[*it as usize] == 0 && self.slots[*it as usize] >= UNPLACED;
-        self.ready
-            .pop()
-            .map(|Reverse(node)| node)
-            .or_else(|| self.scan.find(is_ready))
+        if let Some(Reverse(node)) = self.ready.pop() {
+            return Some(node);
+        }
+        self.scan.find(|&node| {
+            self.in_degrees[node as usize] == 0 && self.slots[node as usize] >= UNPLACED
+        })
     }
 
     fn next_overwriter(&mut self) -> Option<Node> {
         let is_overwriter = |node: &Node| self.slots[*node as usize] == UNPLACED;
-        let all = (0..self.slots.len() as u32)
-            .filter(is_overwriter)
-            .map(Reverse);
-        let heap = self.overwriters.get_or_insert_with(|| all.collect());
-        std::iter::from_fn(|| heap.pop())
-            .map(|Reverse(node)| node)
-            .find(is_overwriter)
+        let heap = self.overwriters.get_or_insert_with(|| {
+            (0..self.slots.len() as u32)
+                .filter(is_overwriter)
+                .map(Reverse)
+                .collect()
+        });
+
+        // The heap may still hold nodes that have been placed since.
+        while let Some(Reverse(node)) = heap.pop() {
+            if is_overwriter(&node) {
+                return Some(node);
+            }
+        }
+        None
     }
 
     fn place(&mut self, node: Node, position: u32) {
         self.slots[node as usize] = position;
-        let (is_hub, mut shortest) = (self.view.is_hub(node), NONE);
+        let is_hub = self.view.is_hub(node);
+        let mut shortest_backward_edge = NONE;
+
         self.view.successors(node, |next, link| {
-            let (slot, in_degree) = (
-                &mut self.slots[next as usize],
-                &mut self.in_degrees[next as usize],
-            );
-            if *slot < UNPLACED {
-                shortest = shortest.min(position - *slot);
+            let slot = &mut self.slots[next as usize];
+            let in_degree = &mut self.in_degrees[next as usize];
+            let is_placed = *slot < UNPLACED;
+            if is_placed {
+                shortest_backward_edge = shortest_backward_edge.min(position - *slot);
                 return;
             }
+
             let is_committed_edge = !is_hub && link != Link::ReadWrite;
-            *slot -= u32::from(is_committed_edge);
+            if is_committed_edge {
+                *slot -= 1;
+            }
             *in_degree -= 1;
+
             if *in_degree == 0 {
                 if next < self.scan.start || self.view.is_hub(next) {
                     self.ready.push(Reverse(next));
@@ -149,8 +170,10 @@ impl<'a> Sorter<'a> {
                 heap.push(Reverse(next));
             }
         });
-        self.sources
-            .extend((shortest != NONE).then_some((shortest, node)));
+
+        if shortest_backward_edge != NONE {
+            self.sources.push((shortest_backward_edge, node));
+        }
     }
 }
 
@@ -207,21 +230,25 @@ impl<'a> IncrementalOrder<'a> {
     ///
     /// Returns the cycle that the edge would close, and does not add it.
     pub(super) fn add(&mut self, edge: AssumedEdge) -> Result<(), Cycle> {
-        let (lower, upper) = (self.position(edge.to), self.position(edge.from));
+        let lower = self.position(edge.to);
+        let upper = self.position(edge.from);
         self.probe(edge)?;
+
         if lower < upper {
-            // Move the ancestors of the source in front of the target.
+            // Move the ancestors of the source in front of the target. The probe has visited them.
             let window = &mut self.nodes[lower as usize..=upper as usize];
             let is_ancestor = |node: &Node| *node == edge.from || self.search.has_visited(*node);
-            let (mut moved, others): (Vec<Node>, Vec<Node>) =
-                window.iter().partition(|it| is_ancestor(it));
-            moved.extend(others);
-            window.copy_from_slice(&moved);
-            for (position, node) in (lower..).zip(moved) {
+            let (mut new_order, others): (Vec<Node>, Vec<Node>) =
+                window.iter().copied().partition(is_ancestor);
+            new_order.extend(others);
+
+            window.copy_from_slice(&new_order);
+            for (position, node) in (lower..).zip(new_order) {
                 self.positions[node as usize] = position;
             }
             self.search.steps += u64::from(upper - lower) / 2;
         }
+
         if lower != upper {
             self.added.entry(edge.to).or_default().push(edge);
         }
@@ -234,20 +261,25 @@ impl<'a> IncrementalOrder<'a> {
         if lower >= self.position(edge.from) {
             return Ok(());
         }
+
         let predecessors = |node, visit: &mut dyn FnMut(Node, Link)| {
-            let mut visit = |other: Node, link| {
-                if self.positions[other as usize] >= lower {
-                    visit(other, link);
+            let mut visit_in_window = |predecessor: Node, link| {
+                if self.positions[predecessor as usize] >= lower {
+                    visit(predecessor, link);
                 }
             };
-            self.view.predecessors(node, &mut visit);
-            let added = self.added.get(&node).into_iter().flatten();
-            added.for_each(|added| visit(added.from, added.link));
+            self.view.predecessors(node, &mut visit_in_window);
+            if let Some(added_edges) = self.added.get(&node) {
+                for added_edge in added_edges {
+                    visit_in_window(added_edge.from, added_edge.link);
+                }
+            }
         };
-        let Some(mut path) = self
+
+        let path = self
             .search
-            .find(edge.from, edge.to, usize::MAX, predecessors)
-        else {
+            .find(edge.from, edge.to, usize::MAX, predecessors);
+        let Some(mut path) = path else {
             return Ok(());
         };
         path.reverse();
@@ -262,22 +294,33 @@ impl<'a> IncrementalOrder<'a> {
     }
 
     fn close_cycle(&self, path: &[Node], closing: AssumedEdge) -> Cycle {
-        let edge = |pair: &[Node]| {
-            let known = self
-                .view
-                .link(pair[0], pair[1])
-                .map(|link| (pair[0], link, None));
-            known.or_else(|| {
-                let mut added = self.added.get(&pair[1])?.iter();
-                let added = added.find(|added| added.from == pair[0])?;
-                Some((pair[0], added.link, Some(added.assumption)))
-            })
+        let first = PathEdge {
+            from: closing.from,
+            link: closing.link,
+            assumption: (closing.assumption != NONE).then_some(closing.assumption),
         };
-        let first = (
-            closing.from,
-            closing.link,
-            Some(closing.assumption).filter(|it| *it != NONE),
-        );
-        Cycle::from_edges([first].into_iter().chain(path.windows(2).filter_map(edge)))
+        let rest = path
+            .array_windows()
+            .filter_map(|&[from, to]| self.find_edge(from, to));
+        Cycle::from_edges(std::iter::once(first).chain(rest))
+    }
+
+    /// Returns an edge between two nodes. Prefers one that needs no assumption.
+    fn find_edge(&self, from: Node, to: Node) -> Option<PathEdge> {
+        if let Some(link) = self.view.link(from, to) {
+            return Some(PathEdge {
+                from,
+                link,
+                assumption: None,
+            });
+        }
+
+        let added_edges = self.added.get(&to)?;
+        let edge = added_edges.iter().find(|edge| edge.from == from)?;
+        Some(PathEdge {
+            from,
+            link: edge.link,
+            assumption: Some(edge.assumption),
+        })
     }
 }

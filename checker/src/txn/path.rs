@@ -8,7 +8,8 @@ use super::view::Node;
 
 /// A reusable breadth-first search.
 pub(super) struct PathSearch {
-    /// For each node, the number of the last search that visited it, and its parent there.
+    /// For each node, the number of the last search that visited it, and its parent there. Unlike a
+    /// struct, a tuple lets `vec!` use zeroed pages, most of which are never touched.
     visits: Vec<(u32, Node)>,
     number: u32,
     /// The number of edges that were examined.
@@ -26,7 +27,8 @@ impl PathSearch {
 
     /// Returns whether the last search reached `node` through at least one edge.
     pub(super) fn has_visited(&self, node: Node) -> bool {
-        self.visits[node as usize].0 == self.number
+        let (last_search, _) = self.visits[node as usize];
+        last_search == self.number
     }
 
     /// Returns the nodes of a shortest path from `source` to `target` that has from 1 to `max_len`
@@ -39,50 +41,62 @@ impl PathSearch {
         neighbors: impl Fn(Node, &mut dyn FnMut(Node, Link)),
     ) -> Option<Vec<Node>> {
         self.number += 1;
-        let (mut frontier, mut edges) = (vec![source], Vec::new());
+        // The nodes at the distance `len`, and the edges that lead one step further.
+        let mut frontier = vec![source];
+        let mut edges = Vec::new();
+
         for len in 0.. {
-            while let Some(node) = frontier.pop().filter(|_| !self.has_visited(target)) {
+            while let Some(node) = frontier.pop() {
+                if self.has_visited(target) {
+                    break;
+                }
                 neighbors(node, &mut |next, link| {
                     self.steps += 1;
-                    if link != Link::Auxiliary {
-                        edges.extend((!self.has_visited(next)).then_some((node, next)));
-                    } else if self.visit(node, next) {
+                    if self.has_visited(next) {
+                        return;
+                    }
+                    if link == Link::Auxiliary {
+                        self.visit(node, next);
                         frontier.push(next);
+                    } else {
+                        edges.push((node, next));
                     }
                 });
             }
+
             if self.has_visited(target) {
                 return Some(self.path(source, target));
             }
             if edges.is_empty() || len == max_len {
                 break;
             }
-            let visited = edges
-                .drain(..)
-                .filter(|(node, next)| self.visit(*node, *next));
-            frontier.extend(visited.map(|(_, next)| next));
+
+            for (node, next) in edges.drain(..) {
+                if !self.has_visited(next) {
+                    self.visit(node, next);
+                    frontier.push(next);
+                }
+            }
         }
         None
     }
 
-    /// Records the visit of `node` from `parent`. Returns `false` if it was visited before.
-    fn visit(&mut self, parent: Node, node: Node) -> bool {
-        let is_new = !self.has_visited(node);
-        if is_new {
-            self.visits[node as usize] = (self.number, parent);
-        }
-        is_new
+    /// Records the visit of `node` from `parent`.
+    fn visit(&mut self, parent: Node, node: Node) {
+        self.visits[node as usize] = (self.number, parent);
     }
 
     fn path(&self, source: Node, target: Node) -> Vec<Node> {
         let mut path = vec![target];
+        let mut node = target;
         loop {
-            let parent = self.visits[path[path.len() - 1] as usize].1;
+            let (_, parent) = self.visits[node as usize];
             path.push(parent);
             if parent == source {
                 path.reverse();
                 return path;
             }
+            node = parent;
         }
     }
 }

@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use super::cycle::{Class, Cycle};
+use super::cycle::{Class, Cycle, Dependency};
 use super::graph::Link;
-use super::transactions::{Transactions, TxnId, WriteId};
+use super::transactions::{Transactions, WriteId};
 use super::versions::Chain;
 use crate::history::Interner;
 
@@ -30,36 +30,37 @@ pub(super) enum Claim {
 }
 
 impl Claim {
-    /// Returns the dependencies that the claim states.
+    /// Returns the dependencies that the claim states. There are at most two.
     pub(super) fn dependencies(
         self,
         txns: &Transactions<'_>,
-    ) -> impl Iterator<Item = (TxnId, Link, TxnId)> + use<> {
-        let (writer, reader) = (
-            |it| txns.write(it).txn,
-            |it| txns.ambiguous_reads[it as usize].txn,
-        );
-        let all = match self {
-            Self::Order(earlier, later) => [
-                txns.committed_writer(earlier.last)
-                    .map(|it| (it, Link::WriteWrite, writer(later.first))),
-                None,
-            ],
+    ) -> impl Iterator<Item = Dependency> + use<> {
+        let mut first = None;
+        let mut second = None;
+        match self {
+            Self::Order(earlier, later) => {
+                if let Some(from) = txns.committed_writer(earlier.last) {
+                    let to = txns.write(later.first).txn;
+                    first = Some(Dependency::new(from, Link::WriteWrite, to));
+                }
+            }
             Self::Misses {
                 read,
                 write,
-                delete: None,
-            } => [Some((reader(read), Link::ReadWrite, writer(write))), None],
-            Self::Misses {
-                read,
-                write,
-                delete: Some(it),
-            } => [
-                Some((writer(write), Link::WriteWrite, writer(it))),
-                Some((writer(it), Link::WriteRead, reader(read))),
-            ],
-        };
-        all.into_iter().flatten()
+                delete,
+            } => {
+                let reader = txns.ambiguous_reads[read as usize].txn;
+                let writer = txns.write(write).txn;
+                if let Some(delete) = delete {
+                    let deleter = txns.write(delete).txn;
+                    first = Some(Dependency::new(writer, Link::WriteWrite, deleter));
+                    second = Some(Dependency::new(deleter, Link::WriteRead, reader));
+                } else {
+                    first = Some(Dependency::new(reader, Link::ReadWrite, writer));
+                }
+            }
+        }
+        first.into_iter().chain(second)
     }
 }
 
@@ -69,10 +70,16 @@ pub(super) struct Assumption {
     /// The claims to try if this one fails, last first.
     pub(super) alternatives: Vec<Claim>,
     /// The previous alternative, and the cycle that ruled it out.
-    pub(super) replaces: Option<(u32, Cycle)>,
+    pub(super) replaces: Option<Refutation>,
     /// The decisions that the assumption depends on, in ascending order. A decision lists itself.
     pub(super) decisions: Vec<u32>,
     pub(super) is_active: bool,
+}
+
+/// An assumption, and the cycle that ruled it out.
+pub(super) struct Refutation {
+    pub(super) assumption: u32,
+    pub(super) cycle: Cycle,
 }
 
 /// Cycles of which every version order has one.
@@ -94,42 +101,75 @@ pub(super) struct Proof<'a> {
 
 /// A claim that holds because each of its alternatives leads to a cycle.
 pub(super) struct Lemma<'a> {
-    pub(super) cases: Vec<(u32, Proof<'a>)>,
+    pub(super) cases: Vec<Case<'a>>,
     pub(super) claim: u32,
 }
 
-fn premises(cycle: &Cycle) -> impl Iterator<Item = u32> {
-    cycle.0.iter().filter_map(|edge| edge.assumption)
+/// A claim, and the proof that it leads to a cycle.
+pub(super) struct Case<'a> {
+    pub(super) claim: u32,
+    pub(super) proof: Proof<'a>,
+}
+
+/// A claim, ordered by how hard it is to refute.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct RankedClaim {
+    /// The index of the simplest cycle that the claim closes, or `usize::MAX` if there is none.
+    difficulty: usize,
+    claim: u32,
+}
+
+/// A plan for a proof by cases.
+struct CaseSplit {
+    /// The claims to refute, easiest first.
+    alternatives: BTreeSet<RankedClaim>,
+    /// The claim that remains.
+    conclusion: u32,
 }
 
 impl Contradiction {
     /// Collects the claims and cycles behind a `cycle` that depends on no decision.
     pub(super) fn new(cycle: Cycle, assumptions: &[Assumption]) -> Self {
-        let (mut claims, mut choices, mut seen) =
-            (Interner::default(), BTreeSet::new(), BTreeSet::new());
-        let (mut pending, mut cycles) = (Vec::from_iter(premises(&cycle)), vec![cycle]);
+        let mut claims = Interner::default();
+        let mut choices = BTreeSet::new();
+        let mut seen = BTreeSet::new();
+        let mut pending: Vec<u32> = cycle.premises().collect();
+        let mut cycles = vec![cycle];
+
         while let Some(id) = pending.pop() {
-            let assumption = &assumptions[id as usize];
-            if !seen.insert(id) {
+            let is_new = seen.insert(id);
+            if !is_new {
                 continue;
             }
-            if let Some((previous, cycle)) = &assumption.replaces {
-                pending.extend(premises(cycle).chain([*previous]));
-                cycles.push(cycle.clone());
+
+            let assumption = &assumptions[id as usize];
+            if let Some(refutation) = &assumption.replaces {
+                pending.extend(refutation.cycle.premises());
+                pending.push(refutation.assumption);
+                cycles.push(refutation.cycle.clone());
             }
-            if assumption.decisions.last() != Some(&id) {
-                let all = std::iter::successors(Some(assumption), |it| {
-                    Some(&assumptions[it.replaces.as_ref()?.0 as usize])
-                });
-                choices.insert(all.map(|it| claims.intern(it.claim)).collect());
+
+            // The last alternative of a choice leads back to all the others.
+            let is_last_alternative = assumption.decisions.last() != Some(&id);
+            if is_last_alternative {
+                let mut alternative = assumption;
+                let mut choice = vec![claims.intern(alternative.claim)];
+                while let Some(refutation) = &alternative.replaces {
+                    alternative = &assumptions[refutation.assumption as usize];
+                    choice.push(claims.intern(alternative.claim));
+                }
+                choices.insert(choice);
             }
         }
-        for edge in cycles.iter_mut().flat_map(|it| &mut it.0) {
-            edge.assumption = edge
-                .assumption
-                .map(|id| claims.intern(assumptions[id as usize].claim));
+
+        // From here on, edges refer to claims instead of assumptions.
+        for edge in cycles.iter_mut().flat_map(|cycle| &mut cycle.edges) {
+            if let Some(id) = edge.assumption {
+                edge.assumption = Some(claims.intern(assumptions[id as usize].claim));
+            }
         }
-        cycles.sort_by_key(|it| (it.count(Link::ReadWrite), it.0.len()));
+
+        cycles.sort_by_key(|cycle| (cycle.count(Link::ReadWrite), cycle.edges.len()));
         Self {
             claims: claims.into_vec(),
             cycles,
@@ -147,52 +187,80 @@ impl Contradiction {
 
     /// Returns a proof, unless it would be too long.
     pub(super) fn prove(&self) -> Option<Proof<'_>> {
-        (self.cycles.len() <= MAX_SIZE).then(|| self.refute(&[], &mut (0..MAX_SIZE)))?
+        if self.cycles.len() > MAX_SIZE {
+            return None;
+        }
+        let mut remaining_splits = MAX_SIZE;
+        self.refute(&[], &mut remaining_splits)
     }
 
-    fn refute(&self, known: &[u32], fuel: &mut std::ops::Range<usize>) -> Option<Proof<'_>> {
-        let closed_by = |claim| {
-            self.cycles
-                .iter()
-                .position(|it| premises(it).all(|it| Some(it) == claim || known.contains(&it)))
-        };
-        if let Some(cycle) = closed_by(None).map(|at| &self.cycles[at]) {
+    /// Proves that the claims in `facts` lead to a cycle.
+    fn refute(&self, facts: &[u32], remaining_splits: &mut usize) -> Option<Proof<'_>> {
+        if let Some(index) = self.find_closed_cycle(facts, None) {
+            let cycle = &self.cycles[index];
             return Some(Proof {
                 lemmas: Vec::new(),
                 cycle,
-                premises: premises(cycle).collect(),
+                premises: cycle.premises().collect(),
             });
         }
-        fuel.next()?;
-        // The claim that is hardest to refute remains as the conclusion.
-        let rank = |choice: &Vec<u32>| {
-            let mut cases = BTreeSet::from_iter(
-                choice
-                    .iter()
-                    .map(|it| (closed_by(Some(*it)).unwrap_or(usize::MAX), *it)),
-            );
-            cases.pop_last().map(|it| (cases, it.1))
-        };
-        let open = self
-            .choices
+
+        *remaining_splits = remaining_splits.checked_sub(1)?;
+        let split = self.find_easiest_split(facts)?;
+        let alternatives = split
+            .alternatives
             .iter()
-            .filter(|it| !it.iter().any(|claim| known.contains(claim)));
-        let (others, claim) = open
-            .filter_map(rank)
-            .min_by_key(|it| it.0.last().copied())?;
+            .map(|alternative| alternative.claim);
         let mut cases = Vec::new();
-        for case in others.into_iter().map(|it| it.1).chain([claim]) {
-            let mut proof = self.refute(&[known, &[case]].concat(), fuel)?;
-            if !proof.premises.remove(&case) {
+        for claim in alternatives.chain([split.conclusion]) {
+            let case_facts = [facts, &[claim]].concat();
+            let mut proof = self.refute(&case_facts, remaining_splits)?;
+            let needs_claim = proof.premises.remove(&claim);
+            if !needs_claim {
                 return Some(proof);
             }
-            cases.push((case, proof));
+            cases.push(Case { claim, proof });
         }
-        let (_, mut proof) = cases.pop()?;
-        proof
-            .premises
-            .extend(cases.iter().flat_map(|it| &it.1.premises));
+
+        // The last case is the conclusion, and the others form the lemma that establishes it.
+        let Case { claim, mut proof } = cases.pop()?;
+        for case in &cases {
+            proof.premises.extend(&case.proof.premises);
+        }
         proof.lemmas.insert(0, Lemma { cases, claim });
         Some(proof)
+    }
+
+    /// Returns the index of the simplest cycle that follows from `facts` and a `hypothesis`.
+    fn find_closed_cycle(&self, facts: &[u32], hypothesis: Option<u32>) -> Option<usize> {
+        let holds = |claim| Some(claim) == hypothesis || facts.contains(&claim);
+        self.cycles
+            .iter()
+            .position(|cycle| cycle.premises().all(holds))
+    }
+
+    /// Among the choices that `facts` leave open, picks the one whose hardest case is easiest.
+    fn find_easiest_split(&self, facts: &[u32]) -> Option<CaseSplit> {
+        self.choices
+            .iter()
+            .filter(|choice| !choice.iter().any(|claim| facts.contains(claim)))
+            .filter_map(|choice| self.plan_split(choice, facts))
+            .min_by_key(|split| split.alternatives.last().copied())
+    }
+
+    /// Ranks the claims of a choice. The claim that is hardest to refute remains as the conclusion.
+    fn plan_split(&self, choice: &[u32], facts: &[u32]) -> Option<CaseSplit> {
+        let mut alternatives = BTreeSet::new();
+        for &claim in choice {
+            let cycle = self.find_closed_cycle(facts, Some(claim));
+            let difficulty = cycle.unwrap_or(usize::MAX);
+            alternatives.insert(RankedClaim { difficulty, claim });
+        }
+
+        let conclusion = alternatives.pop_last()?.claim;
+        Some(CaseSplit {
+            alternatives,
+            conclusion,
+        })
     }
 }

@@ -20,11 +20,10 @@ pub(super) struct Reason {
 }
 
 impl Reason {
-    fn new(clause: String, key: Option<u32>, evidence: impl IntoIterator<Item = TxnId>) -> Self {
-        let evidence = evidence.into_iter().collect();
+    fn new(clause: String, key: Option<u32>) -> Self {
         Self {
             clause,
-            evidence,
+            evidence: Vec::new(),
             key,
             chain: None,
         }
@@ -36,43 +35,70 @@ impl Transactions<'_> {
     /// dependencies between versions that are not adjacent. Returns `None` if there is no reason.
     pub(super) fn find_reason(&self, edge: Dependency) -> Option<Reason> {
         let Dependency { from, to, .. } = edge;
-        let (first, second) = (self.op(from), self.op(to));
-        let order = |text: &str| {
-            let clause = text
-                .replace("{1}", &self.label(from))
-                .replace("{2}", &self.label(to));
-            Reason::new(clause, None, None)
-        };
         match edge.link {
-            Link::WriteRead => self
-                .find_access(to, from, |read, write| self.has_seen(read, write))
-                .map(|(read, write)| self.describe_write_read(read, write)),
-            Link::ReadWrite => self
-                .find_access(from, to, |read, write| self.has_missed(read, write))
-                .map(|(read, write)| self.describe_read_write(read, write)),
-            Link::WriteWrite | Link::WriteWriteIfCommitted => self.find_write_order(from, to),
-            Link::Process => (first.process == second.process && from < to)
-                .then(|| order("{1} came before {2} in the same process")),
-            Link::RealTime => {
-                (first.ret < second.call).then(|| order("{1} completed before {2} started"))
+            Link::WriteRead => {
+                let (read, write) = self.find_access(to, from, Self::has_seen)?;
+                Some(self.describe_write_read(read, write))
             }
-            Link::Auxiliary => None,
+            Link::ReadWrite => {
+                let (read, write) = self.find_access(from, to, Self::has_missed)?;
+                Some(self.describe_read_write(read, write))
+            }
+            Link::WriteWrite | Link::WriteWriteIfCommitted => {
+                if self.is_list_append {
+                    self.find_append_order(from, to)
+                } else {
+                    self.find_commit_order(from, to)
+                }
+            }
+            Link::Process if self.op(from).process == self.op(to).process && from < to => {
+                let clause = format!(
+                    "{} came before {} in the same process",
+                    self.label(from),
+                    self.label(to)
+                );
+                Some(Reason::new(clause, None))
+            }
+            Link::RealTime if self.op(from).ret < self.op(to).call => {
+                let clause = format!(
+                    "{} completed before {} started",
+                    self.label(from),
+                    self.label(to)
+                );
+                Some(Reason::new(clause, None))
+            }
+            Link::Process | Link::RealTime | Link::Auxiliary => None,
         }
     }
 
     fn has_seen(&self, read: Read, write: WriteId) -> bool {
-        read.version == write
-            || self.is_list_append
-                && read.version != INITIAL
-                && is_known_older(write, read.version, self)
+        if read.version == write {
+            return true;
+        }
+        // A list also shows all earlier appends.
+        self.is_list_append && read.version != INITIAL && is_known_older(write, read.version, self)
     }
 
     fn has_missed(&self, read: Read, write: WriteId) -> bool {
-        let is_same = |other: &Read| (other.key, other.version) == (read.key, read.version);
-        let is_seen =
-            self.lists[read.key as usize].has_incompatible_reads || self.has_seen(read, write);
-        is_known_older(read.version, write, self)
-            || !is_seen && self.reads_by(self.write(write).txn).iter().any(is_same)
+        if is_known_older(read.version, write, self) {
+            return true;
+        }
+        if self.lists[read.key as usize].has_incompatible_reads || self.has_seen(read, write) {
+            return false;
+        }
+
+        // A write is newer than the version that its own transaction read.
+        let writer = self.write(write).txn;
+        self.reads_by(writer)
+            .iter()
+            .any(|writer_read| writer_read.observes(read.key, read.version))
+    }
+
+    /// Returns whether one of the external reads of `reader` observed `version`.
+    fn has_read(&self, reader: TxnId, version: WriteId) -> bool {
+        self.reads_by(reader)
+            .iter()
+            .any(|read| read.version == version)
     }
 
     /// Finds a read of `reader` and a write of `writer` on the same key that satisfy `is_related`.
@@ -80,66 +106,93 @@ impl Transactions<'_> {
         &self,
         reader: TxnId,
         writer: TxnId,
-        is_related: impl Fn(Read, WriteId) -> bool,
+        is_related: fn(&Self, Read, WriteId) -> bool,
     ) -> Option<(Read, WriteId)> {
         let mut writes = self.writes_by(writer);
-        writes.retain(|id| {
-            self.is_list_append
-                || self.write(*id).is_final
-                || self.reads_by(reader).iter().any(|it| it.version == *id)
-        });
+        if !self.is_list_append {
+            writes.retain(|&id| self.write(id).is_final || self.has_read(reader, id));
+        }
         writes.sort_by_key(|id| self.write(*id).key);
-        self.reads_by(reader).iter().find_map(|read| {
-            let same_key = &writes[writes.partition_point(|id| self.write(*id).key < read.key)..];
-            let mut same_key = same_key
-                .iter()
-                .take_while(|id| self.write(**id).key == read.key);
-            Some((*read, *same_key.find(|id| is_related(*read, **id))?))
-        })
+
+        for &read in self.reads_by(reader) {
+            for write in self.select_key(&writes, read.key) {
+                if is_related(self, read, write) {
+                    return Some((read, write));
+                }
+            }
+        }
+        None
     }
 
-    fn find_write_order(&self, from: TxnId, to: TxnId) -> Option<Reason> {
-        let mut later = self.writes_by(to);
-        later.sort_by_key(|id| self.write(*id).key);
-        let mut pairs = self.writes_by(from).into_iter().flat_map(|older| {
-            let key = self.write(older).key;
-            let same_key = &later[later.partition_point(|id| self.write(*id).key < key)..];
-            let same_key = same_key
-                .iter()
-                .take_while(move |id| self.write(**id).key == key);
-            same_key.map(move |newer| (older, *newer))
-        });
-        if !self.is_list_append {
-            let [before, after] = [from, to].map(|txn| self.history.origin(txn).commit_ts);
-            let (older, newer) = pairs
-                .next()
-                .filter(|_| before != Val::NULL && after != Val::NULL && before < after)?;
-            let [before, after] = [before, after].map(|time| self.format_value(time));
-            let mut reason = self.describe_write_write(older, newer);
-            reason.clause += &format!(" (commit timestamps {before} and {after})");
-            return Some(reason);
+    /// Returns the writes to `key` among `writes`, which must be sorted by key.
+    fn select_key(&self, writes: &[WriteId], key: u32) -> impl Iterator<Item = WriteId> {
+        let start = writes.partition_point(|id| self.write(*id).key < key);
+        writes[start..]
+            .iter()
+            .copied()
+            .take_while(move |id| self.write(*id).key == key)
+    }
+
+    /// Finds a write of `from` and a write of `to` on the same key that satisfy `is_related`.
+    fn find_write_pair(
+        &self,
+        from: TxnId,
+        to: TxnId,
+        is_related: impl Fn(WriteId, WriteId) -> bool,
+    ) -> Option<(WriteId, WriteId)> {
+        let mut later_writes = self.writes_by(to);
+        later_writes.sort_by_key(|id| self.write(*id).key);
+
+        for older in self.writes_by(from) {
+            for newer in self.select_key(&later_writes, self.write(older).key) {
+                if is_related(older, newer) {
+                    return Some((older, newer));
+                }
+            }
         }
-        let (older, newer) = pairs.find(|(older, newer)| is_known_older(*older, *newer, self))?;
-        let read = self.find_shortest_read(if self.write(newer).rank == NONE {
-            older
-        } else {
-            newer
-        })?;
+        None
+    }
+
+    /// Explains a write-write dependency on a register with commit timestamps.
+    fn find_commit_order(&self, from: TxnId, to: TxnId) -> Option<Reason> {
+        let before = self.history.origin(from).commit_ts;
+        let after = self.history.origin(to).commit_ts;
+        let is_ordered = before != Val::NULL && after != Val::NULL && before < after;
+        if !is_ordered {
+            return None;
+        }
+
+        let (older, newer) = self.find_write_pair(from, to, |_, _| true)?;
         let mut reason = self.describe_write_write(older, newer);
-        let result = self.format_result_near(read, self.write(older).rank as usize);
-        let missing = (self.write(newer).rank == NONE && self.write(newer).txn != read.txn)
-            .then(|| format!(", without {}", self.format_write(newer)));
         reason.clause += &format!(
-            " ({} read {result}{})",
-            self.label(read.txn),
-            missing.unwrap_or_default()
+            " (commit timestamps {} and {})",
+            self.format_value(before),
+            self.format_value(after)
         );
+        Some(reason)
+    }
+
+    /// Explains a write-write dependency on a list with a read that shows the order.
+    fn find_append_order(&self, from: TxnId, to: TxnId) -> Option<Reason> {
+        let (older, newer) =
+            self.find_write_pair(from, to, |older, newer| is_known_older(older, newer, self))?;
+        let is_newer_unread = self.write(newer).rank == NONE;
+        let last_visible = if is_newer_unread { older } else { newer };
+        let read = self.find_shortest_read(last_visible)?;
+
+        let mut result = self.format_result_near(read, self.write(older).rank as usize);
+        if is_newer_unread && self.write(newer).txn != read.txn {
+            result += &format!(", without {}", self.format_write(newer));
+        }
+
+        let mut reason = self.describe_write_write(older, newer);
+        reason.clause += &format!(" ({} read {result})", self.label(read.txn));
         reason.evidence.push(read.txn);
         // A read orders its own appends only if another one follows them.
-        reason.evidence.extend(
-            self.writer(read.version)
-                .filter(|_| [from, to].contains(&read.txn)),
-        );
+        let is_own_read = read.txn == from || read.txn == to;
+        if is_own_read && let Some(last_writer) = self.writer(read.version) {
+            reason.evidence.push(last_writer);
+        }
         Some(reason)
     }
 
@@ -148,10 +201,13 @@ impl Transactions<'_> {
     fn find_shortest_read(&self, id: WriteId) -> Option<Read> {
         const MAX_CANDIDATES: usize = 256;
         let write = self.write(id);
-        let later = &self.reads[self.reads.partition_point(|read| read.txn < write.txn)..];
-        let mut nearby = later.iter().take(MAX_CANDIDATES).copied();
-        let found = nearby.find(|read| read.key == write.key && self.has_seen(*read, id));
-        found.or(self.lists[write.key as usize].read)
+        let start = self.reads.partition_point(|read| read.txn < write.txn);
+        let nearby_read = self.reads[start..]
+            .iter()
+            .take(MAX_CANDIDATES)
+            .copied()
+            .find(|read| read.key == write.key && self.has_seen(*read, id));
+        nearby_read.or(self.lists[write.key as usize].read)
     }
 
     fn write_verb(&self) -> &'static str {
@@ -173,84 +229,97 @@ impl Transactions<'_> {
             self.format_write(newer),
             verb = self.write_verb()
         );
-        Reason::new(clause, Some(self.write(older).key), None)
+        Reason::new(clause, Some(self.write(older).key))
     }
 
     fn describe_read(&self, read: Read, write: WriteId) -> String {
-        let (reader, result) = (
-            self.label(read.txn),
-            self.format_result_near(read, self.write(write).rank as usize),
-        );
+        let reader = self.label(read.txn);
+        let result = self.format_result_near(read, self.write(write).rank as usize);
         format!("{reader} read {result} from {}", self.format_key(read.key))
     }
 
     pub(super) fn describe_write_read(&self, read: Read, write: WriteId) -> Reason {
-        let (key, read, writer) = (
-            read.key,
-            self.describe_read(read, write),
-            self.label(self.write(write).txn),
-        );
-        let clause = match self.is_list_append {
-            true => format!(
-                "{read}, with the {} that {writer} appended",
-                self.format_write(write)
-            ),
-            false => format!("{read}, which {writer} wrote"),
+        let start = self.describe_read(read, write);
+        let writer = self.label(self.write(write).txn);
+        let clause = if self.is_list_append {
+            let value = self.format_write(write);
+            format!("{start}, with the {value} that {writer} appended")
+        } else {
+            format!("{start}, which {writer} wrote")
         };
-        Reason::new(clause, Some(key), None)
+        Reason::new(clause, Some(read.key))
     }
 
     /// States that a read missed a later write.
     pub(super) fn describe_read_write(&self, read: Read, write: WriteId) -> Reason {
-        let (writer, value) = (self.label(self.write(write).txn), self.format_write(write));
         let start = self.describe_read(read, write);
-        let clause = match (self.is_list_append, read.version) {
-            (true, _) => format!("{start}, without the {value} that {writer} appended"),
-            (false, INITIAL) => format!("{start}, before {writer} wrote {value}"),
-            (false, _) => format!("{start}, before {writer} overwrote it with {value}"),
+        let writer = self.label(self.write(write).txn);
+        let value = self.format_write(write);
+        let clause = if self.is_list_append {
+            format!("{start}, without the {value} that {writer} appended")
+        } else if read.version == INITIAL {
+            format!("{start}, before {writer} wrote {value}")
+        } else {
+            format!("{start}, before {writer} overwrote it with {value}")
         };
-        let mut reason = Reason::new(clause, Some(read.key), self.writer(read.version));
-        let is_direct = self
-            .reads_by(self.write(write).txn)
-            .iter()
-            .any(|it| it.version == read.version);
-        if !self.is_list_append
-            && read.version != INITIAL
-            && !is_direct
-            && is_known_older(read.version, write, self)
-        {
-            let is_same_chain = self.write(write).chain == self.write(read.version).chain;
-            let (first, last) = if is_same_chain {
-                (read.version, write)
-            } else {
-                (INITIAL, read.version)
-            };
-            reason.chain = Some(Chain { first, last });
+
+        let mut reason = Reason::new(clause, Some(read.key));
+        if let Some(source) = self.writer(read.version) {
+            reason.evidence.push(source);
         }
+        reason.chain = self.find_ordering_chain(read.version, write);
         reason
+    }
+
+    /// Returns the chain that shows that `version` is older than `write`, if it takes one.
+    fn find_ordering_chain(&self, version: WriteId, write: WriteId) -> Option<Chain> {
+        let is_evident = self.is_list_append
+            || version == INITIAL
+            || self.has_read(self.write(write).txn, version);
+        if is_evident || !is_known_older(version, write, self) {
+            return None;
+        }
+
+        if self.write(write).chain == self.write(version).chain {
+            Some(Chain {
+                first: version,
+                last: write,
+            })
+        } else {
+            Some(Chain {
+                first: INITIAL,
+                last: version,
+            })
+        }
     }
 
     /// Returns the transactions whose reads tie the versions of a chain together.
     pub(super) fn chain_writers(&self, chain: Chain) -> impl Iterator<Item = TxnId> {
-        let previous = move |id: &WriteId| {
-            let write = self
-                .writes
-                .get(*id as usize)
-                .filter(|_| *id != chain.first)?;
-            let is_previous = |it: &WriteId| {
-                self.writes.get(*it as usize).is_some_and(|it| {
-                    (it.key, it.chain) == (write.key, write.chain)
-                        && match self.is_list_append {
-                            true => write.rank == NONE,
-                            false => it.rank.checked_add(1) == Some(write.rank),
-                        }
-                })
+        let previous = move |version: &WriteId| self.previous_in_chain(chain, *version);
+        std::iter::successors(Some(chain.last), previous)
+            .filter_map(|version| self.committed_writer(version))
+    }
+
+    /// Returns the version of `chain` that the writer of `version` read and then updated.
+    fn previous_in_chain(&self, chain: Chain, version: WriteId) -> Option<WriteId> {
+        if version == chain.first {
+            return None;
+        }
+        let write = self.writes.get(version as usize)?;
+
+        for read in self.reads_by(write.txn) {
+            let Some(source) = self.writes.get(read.version as usize) else {
+                continue;
             };
-            self.reads_by(write.txn)
-                .iter()
-                .map(|it| it.version)
-                .find(is_previous)
-        };
-        std::iter::successors(Some(chain.last), previous).filter_map(|it| self.committed_writer(it))
+            let is_adjacent = if self.is_list_append {
+                write.rank == NONE
+            } else {
+                source.rank.checked_add(1) == Some(write.rank)
+            };
+            if source.key == write.key && source.chain == write.chain && is_adjacent {
+                return Some(read.version);
+            }
+        }
+        None
     }
 }

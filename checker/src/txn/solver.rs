@@ -9,17 +9,24 @@
 //! This draws every sound conclusion from the view's edges. For example, real-time order determines
 //! the order of two writes exactly at the levels that include real-time edges.
 
+use std::cmp::Reverse;
+
 use rustc_hash::FxHashMap;
 
-use super::cycle::Cycle;
+use super::cycle::{Cycle, Dependency};
 use super::graph::Link;
 use super::order::{AssumedEdge, IncrementalOrder, NodeOrder};
-use super::proof::{Assumption, Claim, Contradiction};
+use super::proof::{Assumption, Claim, Contradiction, Refutation};
 use super::transactions::{INITIAL, NONE, Read, Transactions, TxnId, WriteId};
 use super::versions::{Chain, VersionOrder};
 use super::view::{Isolation, Precedence, View, start};
 use crate::budget::{Budget, Exhausted};
 use crate::level::Level;
+
+/// The number of assumptions between two progress reports.
+const PROGRESS_INTERVAL: u32 = 1024;
+/// The approximate memory use of an edge.
+const EDGE_BYTES: usize = 32;
 
 /// The reason why the solver found no order.
 pub(super) enum Failure {
@@ -32,7 +39,9 @@ pub(super) enum Failure {
 pub(super) fn solve(
     txns: &Transactions<'_>,
     versions: &VersionOrder,
-    (level, view, order): (Level, View<'_>, NodeOrder),
+    level: Level,
+    view: View<'_>,
+    order: NodeOrder,
     budget: &Budget<'_>,
 ) -> Result<(), Failure> {
     let mut solver = Solver {
@@ -46,28 +55,33 @@ pub(super) fn solve(
         assumptions: Vec::new(),
         bytes: 0,
     };
-    if view.rules.0 >= Isolation::Snapshot && !txns.is_list_append {
+    if view.rules.isolation >= Isolation::Snapshot && !txns.is_list_append {
         for read in txns.reads.iter().filter(|read| read.version != INITIAL) {
-            solver
-                .readers
-                .entry(read.version)
-                .or_default()
-                .push(read.txn);
+            let readers = solver.readers.entry(read.version).or_default();
+            readers.push(read.txn);
         }
     }
-    let keys = versions.keys.iter().filter(|key| !key.others.is_empty());
-    let mut keys: Vec<_> = keys.map(|key| (key.initial, key.others.clone())).collect();
+
+    let mut keys: Vec<_> = versions
+        .keys
+        .iter()
+        .filter(|key| !key.others.is_empty())
+        .map(|key| (key.initial, key.others.clone()))
+        .collect();
+
+    // A new assumption can move any node, so repeat until a pass needs none.
     loop {
-        let count = solver.assumptions.len();
+        let previous_count = solver.assumptions.len();
         for (initial, chains) in &mut keys {
             solver.order_key(*initial, chains)?;
         }
-        if view.rules.0 >= Isolation::Snapshot {
+        if view.rules.isolation >= Isolation::Snapshot {
             solver.place_ambiguous_reads()?;
         } else if level == Level::ConsistentView {
             solver.probe_reads(versions)?;
         }
-        if solver.assumptions.len() == count {
+
+        if solver.assumptions.len() == previous_count {
             return Ok(());
         }
     }
@@ -90,92 +104,111 @@ struct Solver<'a> {
 
 impl Solver<'_> {
     fn commit_position(&self, write: WriteId) -> u32 {
-        self.order
-            .position(self.view.commit(self.txns.write(write).txn))
+        let writer = self.txns.write(write).txn;
+        self.order.position(self.view.commit(writer))
     }
 
     /// Orders the neighboring chains of one key.
     fn order_key(&mut self, initial: Chain, chains: &mut [Chain]) -> Result<(), Failure> {
         chains.sort_by_key(|chain| self.commit_position(chain.first));
         self.spend(chains.len() as u64)?;
+
         let mut earlier = initial;
         for &mut later in chains {
-            let (claim, version) = (
-                Claim::Order(earlier, later),
-                (self.txns.write(later.first).key, earlier.last),
-            );
-            let is_forward =
-                |edge: AssumedEdge| self.order.position(edge.from) <= self.order.position(edge.to);
-            // A probe can follow only the edges that have been added.
-            let is_missing = self.level == Level::ConsistentView
-                && self.neighbor(version).is_none_or(|it| it.1 != later);
-            if is_missing {
-                self.neighbors
-                    .insert(version, self.assumptions.len() as u32);
-            }
-            if is_missing || !self.edges(claim, 0).all(is_forward) {
-                // Nothing precedes the initial version.
-                let opposite = (earlier.first != INITIAL).then_some(Claim::Order(later, earlier));
-                self.choose(opposite.into_iter().chain([claim]).collect())?;
-            }
+            self.order_neighbors(earlier, later)?;
             earlier = later;
         }
         Ok(())
     }
 
-    fn neighbor(&self, version: (u32, WriteId)) -> Option<(u32, Chain)> {
-        let id = *self.neighbors.get(&version)?;
-        match self.assumptions[id as usize] {
-            Assumption {
-                claim: Claim::Order(_, later),
-                is_active: true,
-                ..
-            } => Some((id, later)),
+    /// Assumes an order for two neighboring chains, unless the topological order already fits.
+    fn order_neighbors(&mut self, earlier: Chain, later: Chain) -> Result<(), Failure> {
+        let claim = Claim::Order(earlier, later);
+        let key = self.txns.write(later.first).key;
+
+        // A probe can follow only the edges that have been added.
+        let needs_edges = self.level == Level::ConsistentView
+            && self
+                .neighbor(key, earlier.last)
+                .is_none_or(|(_, chain)| chain != later);
+        if needs_edges {
+            let next_id = self.assumptions.len() as u32;
+            self.neighbors.insert((key, earlier.last), next_id);
+        } else if self.points_forward(claim) {
+            return Ok(());
+        }
+
+        // Nothing precedes the initial version.
+        if earlier.first == INITIAL {
+            self.choose(vec![claim])
+        } else {
+            self.choose(vec![Claim::Order(later, earlier), claim])
+        }
+    }
+
+    /// Returns whether all edges of a claim agree with the topological order.
+    fn points_forward(&self, claim: Claim) -> bool {
+        self.edges(claim, NONE)
+            .all(|edge| self.order.position(edge.from) <= self.order.position(edge.to))
+    }
+
+    /// Returns the active assumption that says which chain follows a version, and that chain.
+    fn neighbor(&self, key: u32, version: WriteId) -> Option<(u32, Chain)> {
+        let id = *self.neighbors.get(&(key, version))?;
+        let assumption = &self.assumptions[id as usize];
+        match assumption.claim {
+            Claim::Order(_, later) if assumption.is_active => Some((id, later)),
             _ => None,
         }
     }
 
     /// Rules out the cycles with one read-write edge, by testing each such edge without adding it.
     fn probe_reads(&mut self, versions: &VersionOrder) -> Result<(), Failure> {
-        for read in &self.txns.reads {
-            let assumed = || {
-                self.neighbor((read.key, read.version))
-                    .map(|(id, it)| (id, self.txns.write(it.first).txn))
-            };
-            if let Some((assumption, writer)) = versions
-                .next_writer(*read, self.txns)
-                .map(|it| (NONE, it))
-                .or_else(assumed)
-                && let Err(cycle) = self.order.probe(AssumedEdge {
-                    from: start(read.txn),
-                    link: Link::ReadWrite,
-                    to: start(writer),
-                    assumption,
-                })
+        for &read in &self.txns.reads {
+            if let Some(edge) = self.read_write_edge(read, versions)
+                && let Err(cycle) = self.order.probe(edge)
             {
-                let next = self.backtrack(cycle)?;
-                self.assume(next)?;
+                let alternative = self.backtrack(cycle)?;
+                self.assume(alternative)?;
             }
             self.spend(1)?;
         }
         Ok(())
     }
 
+    /// Returns the edge from a read to the writer of the next version, if that is known or assumed.
+    fn read_write_edge(&self, read: Read, versions: &VersionOrder) -> Option<AssumedEdge> {
+        let edge_to = |writer, assumption| AssumedEdge {
+            from: start(read.txn),
+            link: Link::ReadWrite,
+            to: start(writer),
+            assumption,
+        };
+        if let Some(writer) = versions.next_writer(read, self.txns) {
+            return Some(edge_to(writer, NONE));
+        }
+
+        let (assumption, chain) = self.neighbor(read.key, read.version)?;
+        Some(edge_to(self.txns.write(chain.first).txn, assumption))
+    }
+
     /// Makes each ambiguous read come before all writes of its key, or directly after a delete.
     fn place_ambiguous_reads(&mut self) -> Result<(), Failure> {
-        let (txns, mut keys) = (self.txns, FxHashMap::default());
-        for (index, read) in (0..).zip(&txns.ambiguous_reads) {
-            let versions: &Vec<_> = keys.entry(read.key).or_insert_with(|| {
-                txns.sorted_versions(read.key, |it| self.order.position(self.view.commit(it)))
+        let txns = self.txns;
+        let mut versions_by_key = FxHashMap::default();
+        for (index, &read) in (0..).zip(&txns.ambiguous_reads) {
+            let versions = versions_by_key.entry(read.key).or_insert_with(|| {
+                txns.sorted_versions(read.key, |txn| self.order.position(self.view.commit(txn)))
             });
             let position = self.order.position(start(read.txn));
-            let earlier =
-                &versions[..versions.partition_point(|it| self.commit_position(it.1) < position)];
-            if let Some(&(_, write)) = earlier.last()
-                && !txns.is_possible_delete(write, *read)
-                && txns.write(write).txn != read.txn
+            let earlier_count =
+                versions.partition_point(|version| self.commit_position(version.write) < position);
+
+            if let Some(latest) = versions[..earlier_count].last()
+                && !txns.is_possible_delete(latest.write, read)
+                && txns.write(latest.write).txn != read.txn
             {
-                self.choose(self.ways_to_miss(index, *read, write))?;
+                self.choose(self.ways_to_miss(index, read, latest.write))?;
             }
         }
         self.spend(txns.ambiguous_reads.len() as u64)
@@ -183,21 +216,25 @@ impl Solver<'_> {
 
     /// Returns the reasons why an ambiguous read may lack the value of `write`, the nearest last.
     fn ways_to_miss(&self, index: u32, read: Read, write: WriteId) -> Vec<Claim> {
-        let op = |it| self.txns.op(self.txns.write(it).txn);
-        let may_follow = |it: &WriteId| {
-            self.view.rules.1 != Precedence::RealTime || op(*it).ret > op(write).call
+        let txns = self.txns;
+        let may_follow_write = |delete: &WriteId| {
+            self.view.rules.precedence != Precedence::RealTime
+                || txns.writer_op(*delete).ret > txns.writer_op(write).call
         };
-        let mut deletes = Vec::from_iter(
-            self.txns
-                .possible_deletes(read)
-                .filter(may_follow)
-                .map(Some)
-                .chain([None]),
-        );
-        let position = self.order.position(start(read.txn));
-        deletes.sort_by_key(|it| {
-            std::cmp::Reverse(self.commit_position(it.unwrap_or(write)).abs_diff(position))
+        let mut deletes: Vec<Option<WriteId>> = txns
+            .possible_deletes(read)
+            .filter(may_follow_write)
+            .map(Some)
+            .collect();
+        // The read may also precede the write.
+        deletes.push(None);
+
+        let read_position = self.order.position(start(read.txn));
+        deletes.sort_by_key(|delete| {
+            let position = self.commit_position(delete.unwrap_or(write));
+            Reverse(position.abs_diff(read_position))
         });
+
         deletes
             .into_iter()
             .map(|delete| Claim::Misses {
@@ -210,31 +247,38 @@ impl Solver<'_> {
 
     /// Returns the edges that follow from a claim.
     fn edges(&self, claim: Claim, assumption: u32) -> impl Iterator<Item = AssumedEdge> {
-        let readers = match claim {
-            Claim::Order(earlier, later) => self
-                .readers
-                .get(&earlier.last)
-                .map(|it| (it, self.txns.write(later.first).txn)),
-            Claim::Misses { .. } => None,
-        };
-        let missed = readers
-            .into_iter()
-            .flat_map(|(all, to)| all.iter().map(move |it| (*it, Link::ReadWrite, to)));
+        // Whoever read the end of the earlier chain precedes the first writer of the later one.
+        let mut readers: &[TxnId] = &[];
+        let mut overwriter = NONE;
+        if let Claim::Order(earlier, later) = claim
+            && let Some(last_readers) = self.readers.get(&earlier.last)
+        {
+            readers = last_readers;
+            overwriter = self.txns.write(later.first).txn;
+        }
+        let read_writes = readers
+            .iter()
+            .map(move |&reader| Dependency::new(reader, Link::ReadWrite, overwriter));
+
         claim
             .dependencies(self.txns)
-            .chain(missed)
-            .map(move |(from, link, to)| {
-                let (from, to) = match link {
-                    Link::ReadWrite => (start(from), self.view.commit(to)),
-                    _ => (self.view.commit(from), start(to)),
-                };
-                AssumedEdge {
-                    from,
-                    link,
-                    to,
-                    assumption,
-                }
-            })
+            .chain(read_writes)
+            .map(move |dependency| self.to_edge(dependency, assumption))
+    }
+
+    /// Converts a dependency between transactions to an edge between their nodes.
+    fn to_edge(&self, dependency: Dependency, assumption: u32) -> AssumedEdge {
+        let link = dependency.link;
+        let (from, to) = match link {
+            Link::ReadWrite => (start(dependency.from), self.view.commit(dependency.to)),
+            _ => (self.view.commit(dependency.from), start(dependency.to)),
+        };
+        AssumedEdge {
+            from,
+            link,
+            to,
+            assumption,
+        }
     }
 
     /// Assumes the last of several claims, one of which must hold.
@@ -247,60 +291,85 @@ impl Solver<'_> {
     /// Adds the edges of an assumption, and revises decisions until there is no cycle.
     fn assume(&mut self, id: u32) -> Result<(), Failure> {
         let mut pending = vec![id];
-        while let Some(&id) = pending.last() {
-            let Assumption {
-                claim, is_active, ..
-            } = self.assumptions[id as usize];
-            let edges = Vec::from_iter(self.edges(claim, id).filter(|_| is_active));
-            match edges.into_iter().try_for_each(|edge| self.order.add(edge)) {
-                Ok(()) => _ = pending.pop(),
-                Err(cycle) => pending.push(self.backtrack(cycle)?),
+        while let Some(&current) = pending.last() {
+            match self.add_edges(current) {
+                Ok(()) => {
+                    pending.pop();
+                }
+                Err(cycle) => {
+                    let alternative = self.backtrack(cycle)?;
+                    pending.push(alternative);
+                }
             }
             self.spend(1)?;
         }
         Ok(())
     }
 
+    /// Adds the edges of an assumption, unless it was retracted. Stops at the first cycle.
+    fn add_edges(&mut self, id: u32) -> Result<(), Cycle> {
+        let assumption = &self.assumptions[id as usize];
+        if !assumption.is_active {
+            return Ok(());
+        }
+
+        let edges: Vec<AssumedEdge> = self.edges(assumption.claim, id).collect();
+        for edge in edges {
+            self.order.add(edge)?;
+        }
+        Ok(())
+    }
+
     /// Replaces the latest decision behind `cycle` with its next alternative, and returns that.
     fn backtrack(&mut self, cycle: Cycle) -> Result<u32, Failure> {
-        let premises = cycle.0.iter().filter_map(|edge| edge.assumption);
-        let mut decisions = Vec::from_iter(
-            premises
-                .flat_map(|it| &self.assumptions[it as usize].decisions)
-                .copied(),
-        );
+        let mut decisions: Vec<u32> = cycle
+            .premises()
+            .flat_map(|id| &self.assumptions[id as usize].decisions)
+            .copied()
+            .collect();
         self.spend(decisions.len() as u64)?;
         decisions.sort_unstable();
         decisions.dedup();
+
         let Some(latest) = decisions.pop() else {
-            return Err(Failure::Contradiction(Contradiction::new(
-                cycle,
-                &self.assumptions,
-            )));
+            let contradiction = Contradiction::new(cycle, &self.assumptions);
+            return Err(Failure::Contradiction(contradiction));
         };
         self.retract(latest)?;
-        let claims = std::mem::take(&mut self.assumptions[latest as usize].alternatives);
-        Ok(self.push(claims, Some((latest, cycle)), decisions))
+
+        let alternatives = std::mem::take(&mut self.assumptions[latest as usize].alternatives);
+        let refutation = Refutation {
+            assumption: latest,
+            cycle,
+        };
+        Ok(self.push(alternatives, Some(refutation), decisions))
     }
 
+    /// Records the last of the `alternatives` as a new assumption, and returns its index.
     fn push(
         &mut self,
         mut alternatives: Vec<Claim>,
-        replaces: Option<(u32, Cycle)>,
+        replaces: Option<Refutation>,
         mut decisions: Vec<u32>,
     ) -> u32 {
-        let (id, claim) = (
-            self.assumptions.len() as u32,
-            alternatives.pop().expect("a choice is not empty"),
-        );
-        if id % 1024 == 0 {
+        let id = self.assumptions.len() as u32;
+        let claim = alternatives.pop().expect("a choice is not empty");
+        if !alternatives.is_empty() {
+            decisions.push(id);
+        }
+
+        if id.is_multiple_of(PROGRESS_INTERVAL) {
             let level = self.level.as_str();
             (self.budget.on_progress)(format_args!("tried {id} orders of writes for {level}"));
         }
-        decisions.extend((!alternatives.is_empty()).then_some(id));
-        let edge_count =
-            replaces.as_ref().map_or(0, |it| it.1.0.len()) + self.edges(claim, 0).count();
-        self.bytes += size_of::<Assumption>() + 32 * edge_count + 4 * decisions.len();
+
+        let mut edge_count = self.edges(claim, id).count();
+        if let Some(refutation) = &replaces {
+            edge_count += refutation.cycle.edges.len();
+        }
+        self.bytes +=
+            size_of::<Assumption>() + EDGE_BYTES * edge_count + size_of_val(&decisions[..]);
+
         self.assumptions.push(Assumption {
             claim,
             alternatives,
@@ -316,7 +385,7 @@ impl Solver<'_> {
         for (id, assumption) in (decision..).zip(&mut self.assumptions[decision as usize..]) {
             if assumption.is_active && assumption.decisions.binary_search(&decision).is_ok() {
                 assumption.is_active = false;
-                for (.., to) in assumption.claim.dependencies(self.txns) {
+                for Dependency { to, .. } in assumption.claim.dependencies(self.txns) {
                     self.order.remove(start(to), id);
                     self.order.remove(self.view.commit(to), id);
                 }
@@ -326,9 +395,10 @@ impl Solver<'_> {
     }
 
     fn spend(&mut self, steps: u64) -> Result<(), Failure> {
-        let exhausted = self
-            .budget
-            .spend(steps + self.order.take_steps(), self.bytes);
-        exhausted.map_or(Ok(()), |resource| Err(Failure::Exhausted(resource)))
+        let total_steps = steps + self.order.take_steps();
+        match self.budget.spend(total_steps, self.bytes) {
+            Some(resource) => Err(Failure::Exhausted(resource)),
+            None => Ok(()),
+        }
     }
 }

@@ -19,54 +19,44 @@ impl Inference {
         order: &VersionOrder,
         graph: &DependencyGraph,
     ) -> Self {
-        let writes = txns.writes.iter();
-        let versions = writes
-            .filter(|it| it.is_final && txns.is_committed[it.txn as usize])
+        let versions = txns
+            .writes
+            .iter()
+            .filter(|write| write.is_final && txns.is_committed[write.txn as usize])
             .count();
-        let unordered =
-            order
-                .keys
-                .iter()
-                .zip(&txns.lists)
-                .zip(0..)
-                .map(
-                    |((key, list), id)| match (list.has_incompatible_reads, key.others.len()) {
-                        (true, _) => txns
-                            .writes_to(id)
-                            .filter(|it| {
-                                txns.write(*it).is_final && txns.committed_writer(*it).is_some()
-                            })
-                            .count(),
-                        (false, 1) => 0,
-                        (false, count) => count,
-                    },
-                );
+        let unordered: usize = (0..order.keys.len() as u32)
+            .map(|key| count_unordered(key, txns, order))
+            .sum();
+
         // Timestamps also order the first version of each key, if they order all others.
-        let by_timestamp = match versions - graph.timestamp_edges {
-            rest if graph.timestamp_edges > 0
-                && rest <= order.keys.len()
-                && rest == written_keys(txns) =>
-            {
-                versions
-            }
-            _ => graph.timestamp_edges,
+        let without_edge = versions - graph.timestamp_edges;
+        let timestamps_order_all = graph.timestamp_edges > 0
+            && without_edge <= order.keys.len()
+            && without_edge == written_keys(txns);
+        let by_timestamp = if timestamps_order_all {
+            versions
+        } else {
+            graph.timestamp_edges
         };
-        let ordered = versions.saturating_sub(unordered.sum()).max(by_timestamp);
+
+        let ordered = versions.saturating_sub(unordered).max(by_timestamp);
         Self { versions, ordered }
     }
 
     /// Returns a sentence for the report, unless there are no versions.
     pub(super) fn describe(&self, txns: &Transactions<'_>) -> Option<String> {
         let percent = (100 * self.ordered).checked_div(self.versions)?;
-        let source = match txns
+        let has_timestamps = txns
             .history
             .origins
             .iter()
-            .any(|it| it.commit_ts.as_integer().is_some())
-        {
-            true => "Reads and commit timestamps",
-            false => "Reads",
+            .any(|origin| origin.commit_ts.as_integer().is_some());
+        let source = if has_timestamps {
+            "Reads and commit timestamps"
+        } else {
+            "Reads"
         };
+
         Some(format!(
             "{source} reveal the order of {} of {} ({percent}%).",
             self.ordered,
@@ -75,30 +65,48 @@ impl Inference {
     }
 }
 
+/// Counts the versions of a key whose predecessor the reads do not reveal.
+fn count_unordered(key: u32, txns: &Transactions<'_>, order: &VersionOrder) -> usize {
+    if txns.lists[key as usize].has_incompatible_reads {
+        return txns
+            .writes_to(key)
+            .filter(|&id| txns.write(id).is_final && txns.committed_writer(id).is_some())
+            .count();
+    }
+
+    match order.keys[key as usize].others.len() {
+        // A single chain can only follow the initial one.
+        1 => 0,
+        chain_count => chain_count,
+    }
+}
+
 fn written_keys(txns: &Transactions<'_>) -> usize {
     let is_written = |key: &u32| {
         txns.writes_to(*key)
-            .any(|it| txns.committed_writer(it).is_some())
+            .any(|id| txns.committed_writer(id).is_some())
     };
     (0..txns.keys.len() as u32).filter(is_written).count()
 }
 
 /// Counts the transactions that overlap another, and the reads that followed an acknowledged write.
 pub(super) fn coverage(txns: &Transactions<'_>) -> Coverage {
-    let mut first_writes = vec![NEVER; txns.keys.len()];
-    for write in txns
-        .writes
-        .iter()
-        .filter(|it| txns.op(it.txn).outcome == EventKind::Ok)
-    {
-        let first = &mut first_writes[write.key as usize];
-        *first = txns.op(write.txn).ret.min(*first);
+    let mut first_write_returns = vec![NEVER; txns.keys.len()];
+    for write in &txns.writes {
+        let op = txns.op(write.txn);
+        if op.outcome == EventKind::Ok {
+            let first_return = &mut first_write_returns[write.key as usize];
+            *first_return = op.ret.min(*first_return);
+        }
     }
-    let reads = txns.reads.iter();
+
+    let exposed_reads = txns
+        .reads
+        .iter()
+        .filter(|read| first_write_returns[read.key as usize] < txns.op(read.txn).call)
+        .count();
     Coverage {
-        exposed_reads: reads
-            .filter(|it| first_writes[it.key as usize] < txns.op(it.txn).call)
-            .count(),
+        exposed_reads,
         ..Coverage::of_single_object(txns.history)
     }
 }

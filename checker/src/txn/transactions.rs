@@ -36,6 +36,13 @@ pub(super) struct Write {
     pub(super) chain: WriteId,
 }
 
+impl Write {
+    /// Returns whether both writes have the same key and value.
+    fn repeats(&self, other: &Self) -> bool {
+        self.key == other.key && self.value == other.value
+    }
+}
+
 /// An external read: a committed transaction observed a version that it did not write itself.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Read {
@@ -45,6 +52,20 @@ pub(super) struct Read {
     pub(super) step: u32,
     /// The version that was read. For a list, this is the last element of another transaction.
     pub(super) version: WriteId,
+}
+
+impl Read {
+    /// Returns whether the read observed this version of this key.
+    pub(super) fn observes(&self, key: u32, version: WriteId) -> bool {
+        self.key == key && self.version == version
+    }
+}
+
+/// A version, with the position of its transaction in some order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct PlacedVersion {
+    pub(super) position: u32,
+    pub(super) write: WriteId,
 }
 
 /// A transaction that read a version of a key and also wrote that key.
@@ -104,15 +125,16 @@ impl<'a> Transactions<'a> {
         initial: Val,
         history: &'a History,
     ) -> Result<Self, UnsupportedOp> {
-        let outcomes = history.ops.iter().map(|op| op.outcome == EventKind::Ok);
+        let is_list_append = model == ModelKind::ListAppend;
+        let is_committed = history
+            .ops
+            .iter()
+            .map(|op| op.outcome == EventKind::Ok)
+            .collect();
         let mut txns = Self {
             history,
-            is_list_append: model == ModelKind::ListAppend,
-            initial: if model == ModelKind::ListAppend {
-                Val::NULL
-            } else {
-                initial
-            },
+            is_list_append,
+            initial: if is_list_append { Val::NULL } else { initial },
             keys: Vec::new(),
             key_ids: FxHashMap::default(),
             writes: Vec::new(),
@@ -120,13 +142,14 @@ impl<'a> Transactions<'a> {
             reads: Vec::new(),
             ambiguous_reads: Vec::new(),
             updates: Vec::new(),
-            is_committed: outcomes.collect(),
+            is_committed,
             lists: Vec::new(),
         };
-        let (mut micro_ops, mut last_writes) = (Vec::new(), Vec::new());
+
+        let mut micro_ops = Vec::new();
+        let mut last_writes = Vec::new();
         for (txn, op) in (0..).zip(&history.ops) {
-            txns.validate_request(txn, op, &mut micro_ops)
-                .map_err(|message| txns.error(txn, message))?;
+            txns.parse_request(txn, &mut micro_ops)?;
             if micro_ops.is_empty() {
                 // The keys of a read-only response to an empty request must be known too.
                 history.values.read_micro_ops(op.response, &mut micro_ops);
@@ -136,38 +159,44 @@ impl<'a> Transactions<'a> {
                 txns.push_micro_op(txn, micro_op, &mut last_writes);
             }
         }
-        txns.index_writes()?;
+
+        txns.index_writes();
+        txns.check_unique_writes()?;
         txns.lists = vec![LongestList::default(); txns.keys.len()];
         Ok(txns)
     }
 
-    fn validate_request(
-        &self,
-        txn: TxnId,
-        op: &Op,
-        steps: &mut Vec<MicroOp>,
-    ) -> Result<(), String> {
-        let write = match self.is_list_append {
-            true => MicroFunction::Append,
-            false => MicroFunction::Write,
-        };
+    /// Reads the request of a transaction into `micro_ops`, and validates it.
+    fn parse_request(&self, txn: TxnId, micro_ops: &mut Vec<MicroOp>) -> Result<(), UnsupportedOp> {
         let values = &self.history.values;
-        let is_valid = |op: &MicroOp| op.is_read() || op.function == write;
-        if values.read_micro_ops(op.argument, steps).is_none() || !steps.iter().all(is_valid) {
-            return Err(format!(
+        let request = self.op(txn).argument;
+        let write = if self.is_list_append {
+            MicroFunction::Append
+        } else {
+            MicroFunction::Write
+        };
+
+        let is_well_formed = values.read_micro_ops(request, micro_ops).is_some();
+        let is_supported = |micro_op: &MicroOp| micro_op.is_read() || micro_op.function == write;
+        if !is_well_formed || !micro_ops.iter().all(is_supported) {
+            let message = format!(
                 "a transaction must be a list of [\"r\", key, null] and [\"{}\", key, value], \
                  got {}",
                 write.as_str(),
-                values.display(op.argument)
-            ));
+                values.display(request)
+            );
+            return Err(self.error(txn, message));
         }
-        match self.history.origin(txn).commit_ts {
-            time if time == Val::NULL || time.as_integer().is_some() => Ok(()),
-            time => Err(format!(
+
+        let commit_ts = self.history.origin(txn).commit_ts;
+        if commit_ts != Val::NULL && commit_ts.as_integer().is_none() {
+            let message = format!(
                 "a commit timestamp must be an integer below 2^62, got {}",
-                values.display(time)
-            )),
+                values.display(commit_ts)
+            );
+            return Err(self.error(txn, message));
         }
+        Ok(())
     }
 
     /// Records the key of a micro-operation, and its write. `last_writes` holds the latest write to
@@ -181,15 +210,17 @@ impl<'a> Transactions<'a> {
         if micro_op.is_read() {
             return;
         }
-        let last = std::mem::replace(&mut last_writes[key as usize], self.writes.len() as u32);
-        let own = self
-            .writes
-            .get_mut(last as usize)
-            .filter(|it| it.txn == txn);
-        let ordinal = own.map_or(0, |own| {
-            own.is_final = false;
-            own.ordinal + 1
-        });
+
+        let last_write = &mut last_writes[key as usize];
+        let mut ordinal = 0;
+        if let Some(previous) = self.writes.get_mut(*last_write as usize)
+            && previous.txn == txn
+        {
+            previous.is_final = false;
+            ordinal = previous.ordinal + 1;
+        }
+
+        *last_write = self.writes.len() as u32;
         self.writes.push(Write {
             value: micro_op.value,
             key,
@@ -201,26 +232,41 @@ impl<'a> Transactions<'a> {
         });
     }
 
-    fn index_writes(&mut self) -> Result<(), UnsupportedOp> {
-        let has_failed = |it: &Write| self.history.ops[it.txn as usize].outcome == EventKind::Fail;
-        let tie_break = |it: &Write| (has_failed(it), it.txn, Reverse(it.ordinal));
-        self.writes.sort_unstable_by(|a, b| {
-            (a.key, a.value)
-                .cmp(&(b.key, b.value))
-                .then_with(|| tie_break(a).cmp(&tie_break(b)))
+    fn index_writes(&mut self) {
+        let tie_break = |write: &Write| {
+            let has_failed = self.history.ops[write.txn as usize].outcome == EventKind::Fail;
+            (has_failed, write.txn, Reverse(write.ordinal))
+        };
+        self.writes.sort_unstable_by(|left, right| {
+            left.key
+                .cmp(&right.key)
+                .then_with(|| left.value.cmp(&right.value))
+                .then_with(|| tie_break(left).cmp(&tie_break(right)))
         });
-        let start = |key| self.writes.partition_point(|write| write.key < key) as u32;
-        self.key_starts = (0..=self.keys.len() as u32).map(start).collect();
-        let pairs = self.writes.windows(2);
-        let repeated = pairs.filter(|it| (it[0].key, it[0].value) == (it[1].key, it[1].value));
-        let later = repeated
-            .map(|pair| pair[1])
-            .filter(|it| !has_failed(it) && !self.is_delete(it.value));
-        let Some(write) = later.min_by_key(|write| write.txn) else {
+
+        self.key_starts = (0..=self.keys.len() as u32)
+            .map(|key| self.writes.partition_point(|write| write.key < key) as u32)
+            .collect();
+    }
+
+    /// Rejects the first transaction that repeats a write. The writes must be sorted.
+    fn check_unique_writes(&self) -> Result<(), UnsupportedOp> {
+        let may_repeat = |write: &Write| {
+            self.op(write.txn).outcome == EventKind::Fail || self.is_delete(write.value)
+        };
+        let first_duplicate = self
+            .writes
+            .array_windows()
+            .filter(|[previous, write]| write.repeats(previous) && !may_repeat(write))
+            .map(|[_, write]| write)
+            .min_by_key(|write| write.txn);
+        let Some(write) = first_duplicate else {
             return Ok(());
         };
+
         let message = format!(
-            "{} was already written to {}, but checking transactions requires unique values per key",
+            "{} was already written to {}, but checking transactions requires unique values per \
+             key",
             self.format_value(write.value),
             self.format_key(write.key)
         );
@@ -246,13 +292,18 @@ impl<'a> Transactions<'a> {
 
     /// Returns the transaction that created a version, unless it is the initial one.
     pub(super) fn writer(&self, version: WriteId) -> Option<TxnId> {
-        Some(self.writes.get(version as usize)?.txn)
+        self.writes.get(version as usize).map(|write| write.txn)
+    }
+
+    /// Returns the operation of the transaction that made a write.
+    pub(super) fn writer_op(&self, write: WriteId) -> &'a Op {
+        self.op(self.write(write).txn)
     }
 
     /// Returns the transaction that created a version, unless it is the initial one or was aborted.
     pub(super) fn committed_writer(&self, version: WriteId) -> Option<TxnId> {
         self.writer(version)
-            .filter(|it| self.is_committed[*it as usize])
+            .filter(|txn| self.is_committed[*txn as usize])
     }
 
     /// Returns the index of a key that some request mentions.
@@ -271,9 +322,9 @@ impl<'a> Transactions<'a> {
     /// Returns the writes of a value, in order of invocation, but with those that failed last.
     pub(super) fn writes_of(&self, key: u32, value: Val) -> impl Iterator<Item = WriteId> {
         let Range { start, end } = self.writes_to(key);
-        let offset =
-            self.writes[start as usize..end as usize].partition_point(|it| it.value < value);
-        (start + offset as u32..end).take_while(move |it| self.write(*it).value == value)
+        let key_writes = &self.writes[start as usize..end as usize];
+        let first = start + key_writes.partition_point(|write| write.value < value) as u32;
+        (first..end).take_while(move |id| self.write(*id).value == value)
     }
 
     pub(super) fn find_write(&self, key: u32, value: Val) -> Option<WriteId> {
@@ -282,16 +333,17 @@ impl<'a> Transactions<'a> {
 
     pub(super) fn find_own_write(&self, txn: TxnId, key: u32, value: Val) -> Option<WriteId> {
         self.writes_of(key, value)
-            .find(|it| self.write(*it).txn == txn)
+            .find(|id| self.write(*id).txn == txn)
     }
 
     /// Returns a failed transaction that wrote the same value as `write`, and `reader` may have
     /// seen.
     pub(super) fn failed_twin(&self, write: WriteId, reader: TxnId) -> Option<TxnId> {
-        let (own, next) = (self.write(write), self.writes.get(write as usize + 1)?);
-        ((own.key, own.value) == (next.key, next.value)
-            && self.op(next.txn).call < self.op(reader).ret)
-            .then_some(next.txn)
+        // Failed writes are sorted directly after the write of the same value that did not fail.
+        let original = self.write(write);
+        let next = self.writes.get(write as usize + 1)?;
+        let is_twin = next.repeats(original) && self.op(next.txn).call < self.op(reader).ret;
+        is_twin.then_some(next.txn)
     }
 
     /// Returns the deletes that a read of the initial value may have observed.
@@ -301,7 +353,8 @@ impl<'a> Transactions<'a> {
     }
 
     pub(super) fn is_possible_delete(&self, id: WriteId, read: Read) -> bool {
-        let (write, op) = (self.write(id), self.op(self.write(id).txn));
+        let write = self.write(id);
+        let op = self.op(write.txn);
         self.is_delete(write.value)
             && write.is_final
             && write.txn != read.txn
@@ -315,22 +368,32 @@ impl<'a> Transactions<'a> {
         &self,
         key: u32,
         position: impl Fn(TxnId) -> u32,
-    ) -> Vec<(u32, WriteId)> {
-        let finals = self.writes_to(key).filter(|it| self.write(*it).is_final);
-        let mut versions = Vec::from_iter(
-            finals.filter_map(|it| Some((position(self.committed_writer(it)?), it))),
-        );
+    ) -> Vec<PlacedVersion> {
+        let mut versions = Vec::new();
+        for write in self.writes_to(key) {
+            if self.write(write).is_final
+                && let Some(writer) = self.committed_writer(write)
+            {
+                versions.push(PlacedVersion {
+                    position: position(writer),
+                    write,
+                });
+            }
+        }
+
         versions.sort_unstable();
         versions
     }
 
     /// Returns the micro-operations of a transaction, with the results of its reads if it has any.
     pub(super) fn micro_ops(&self, txn: TxnId) -> Vec<MicroOp> {
-        let (op, mut micro_ops) = (self.op(txn), Vec::new());
+        let op = self.op(txn);
         let value = match op.outcome {
             EventKind::Ok => op.response,
             _ => op.argument,
         };
+
+        let mut micro_ops = Vec::new();
         self.history.values.read_micro_ops(value, &mut micro_ops);
         micro_ops
     }
@@ -339,15 +402,19 @@ impl<'a> Transactions<'a> {
         let mut micro_ops = Vec::new();
         let request = self.op(txn).argument;
         self.history.values.read_micro_ops(request, &mut micro_ops);
-        let writes = micro_ops.iter().filter(|op| !op.is_read());
-        let writes =
-            writes.filter_map(|op| self.find_own_write(txn, self.key_id(op.key), op.value));
-        writes.collect()
+
+        micro_ops
+            .iter()
+            .filter(|op| !op.is_read())
+            .filter_map(|op| self.find_own_write(txn, self.key_id(op.key), op.value))
+            .collect()
     }
 
     pub(super) fn reads_by(&self, txn: TxnId) -> &[Read] {
-        let rest = &self.reads[self.reads.partition_point(|read| read.txn < txn)..];
-        &rest[..rest.iter().take_while(|read| read.txn == txn).count()]
+        let start = self.reads.partition_point(|read| read.txn < txn);
+        let rest = &self.reads[start..];
+        let count = rest.iter().take_while(|read| read.txn == txn).count();
+        &rest[..count]
     }
 
     /// Returns the number of elements in a version of a list.
@@ -380,10 +447,9 @@ impl<'a> Transactions<'a> {
         self.format_result_near(read, usize::MAX)
     }
 
-    /// Formats the result of a read. A long list keeps the elements around the index `at`.
-    pub(super) fn format_result_near(&self, read: Read, at: usize) -> String {
-        self.history
-            .values
-            .display_near(self.micro_ops(read.txn)[read.step as usize].value, at)
+    /// Formats the result of a read. A long list keeps the elements around `index`.
+    pub(super) fn format_result_near(&self, read: Read, index: usize) -> String {
+        let result = self.micro_ops(read.txn)[read.step as usize].value;
+        self.history.values.display_near(result, index)
     }
 }

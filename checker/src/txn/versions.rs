@@ -10,7 +10,7 @@ use rustc_hash::FxHashMap;
 use super::findings::{Findings, new_anomaly};
 use super::transactions::{INITIAL, NONE, Read, Transactions, TxnId, Update, WriteId};
 use crate::level::Level;
-use crate::report::AnomalyKind;
+use crate::report::{Anomaly, AnomalyKind};
 
 /// The two ends of a chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -52,6 +52,8 @@ impl VersionOrder {
         for update in updates {
             order.link(update, txns, findings);
         }
+
+        // Mark the versions that follow another, so that they do not start a chain.
         for update in order.successors.values() {
             txns.writes[update.write as usize].chain = update.write;
         }
@@ -64,116 +66,87 @@ impl VersionOrder {
 
     /// Records that `update` created the version after the one that it read.
     fn link(&mut self, update: Update, txns: &Transactions<'_>, findings: &mut Findings) {
-        let Read {
-            txn, key, version, ..
-        } = update.read;
-        let list = &txns.lists[key as usize];
-        // A read that already has the transaction's own append is not the version before it.
-        if list.has_incompatible_reads
-            || txns.is_list_append
-                && (txns.write(update.write).rank as usize) < txns.list_len(version)
-        {
+        let read = update.read;
+        let list = &txns.lists[read.key as usize];
+        if list.has_incompatible_reads {
             return;
         }
-        let rival = match list.order.get(txns.list_len(version)) {
+        // A read that already has the transaction's own append is not the version before it.
+        let read_len = txns.list_len(read.version);
+        if txns.is_list_append && (txns.write(update.write).rank as usize) < read_len {
+            return;
+        }
+
+        let next_writer = match list.order.get(read_len) {
             Some(next) => txns.write(*next).txn,
             None => {
-                self.successors
-                    .entry((key, version))
-                    .or_insert(update)
-                    .read
-                    .txn
+                let successor = self
+                    .successors
+                    .entry((read.key, read.version))
+                    .or_insert(update);
+                successor.read.txn
             }
         };
-        self.has_late_reads |= rival == txn && !update.is_read_first;
-        if rival == txn || !txns.is_committed[rival as usize] {
-            return;
+
+        if next_writer == read.txn {
+            self.has_late_reads |= !update.is_read_first;
+        } else if txns.is_committed[next_writer as usize] {
+            let weakest = if update.is_read_first {
+                Level::CursorStability
+            } else {
+                Level::ConsistentView
+            };
+            let explain = || explain_lost_update(update, next_writer, txns);
+            findings.push_with(AnomalyKind::LostUpdate, weakest, explain);
         }
-        let weakest = match update.is_read_first {
-            true => Level::CursorStability,
-            false => Level::ConsistentView,
-        };
-        findings.push_with(AnomalyKind::LostUpdate, weakest, || {
-            let mut ops = vec![txn, rival];
-            let (reader, result) = (txns.label(txn), txns.format_result(update.read));
-            let first_write = txns
-                .micro_ops(rival)
-                .iter()
-                .position(|it| !it.is_read() && it.key == txns.keys[key as usize]);
-            let is_same = |read: &Read| {
-                (read.key, read.version) == (key, version) && Some(read.step as usize) < first_write
-            };
-            let summary = match list.read {
-                Some(longest)
-                    if list.order.len() > txns.list_len(version)
-                        && !txns.reads_by(rival).iter().any(is_same) =>
-                {
-                    ops.push(longest.txn);
-                    format!(
-                        "{reader} read {result} and appended {}, but it missed an append by {}, \
-                         which came first ({} read {}).",
-                        txns.format_write(update.write),
-                        txns.label(rival),
-                        txns.label(longest.txn),
-                        txns.format_result(longest)
-                    )
-                }
-                _ => format!(
-                    "{reader} read {result}, but {} read the same version, and both wrote to the \
-                     key and committed. One of them missed the other's write.",
-                    txns.label(rival)
-                ),
-            };
-            ops.extend(txns.writer(version));
-            let subject = (AnomalyKind::LostUpdate, txns.keys[key as usize]);
-            new_anomaly(txns, subject, &ops, summary)
-        });
     }
 
     fn build_chains(&self, key: u32, txns: &mut Transactions<'_>) -> KeyChains {
         let list = &txns.lists[key as usize];
         let last_read = list.order.last().copied().unwrap_or(INITIAL);
-        let is_usable = !list.has_incompatible_reads;
-        // A transaction's appends count as one version, which its first unread append stands for.
-        let is_head = |id: &WriteId| {
-            let write = txns.write(*id);
-            let is_version = match txns.is_list_append {
-                true => write.rank == NONE && write.ordinal == 0,
-                false => write.is_final,
-            };
-            is_usable
-                && is_version
-                && write.chain == INITIAL
-                && txns.is_committed[write.txn as usize]
+        let heads: Vec<WriteId> = if list.has_incompatible_reads {
+            Vec::new()
+        } else {
+            txns.writes_to(key)
+                .filter(|id| starts_chain(*id, txns))
+                .collect()
         };
-        let heads: Vec<WriteId> = txns.writes_to(key).filter(is_head).collect();
-        let mut follow = |first, start| {
-            let mut last = start;
-            let mut rank = 0;
-            loop {
-                if let Some(write) = txns.writes.get_mut(last as usize) {
-                    write.chain = first;
-                    write.rank = if txns.is_list_append {
-                        write.rank
-                    } else {
-                        rank
-                    };
-                }
-                rank += 1;
-                match self.successors.get(&(key, last)) {
-                    // Only an invalid list can lead back to a version that was read.
-                    Some(next) if txns.writes[next.write as usize].rank == NONE => {
-                        last = next.write;
-                    }
-                    _ => return Chain { first, last },
-                }
-            }
-        };
-        let initial = follow(INITIAL, last_read);
+
+        let initial = self.extend_chain(key, INITIAL, last_read, txns);
+        let mut others = Vec::with_capacity(heads.len());
+        for head in heads {
+            others.push(self.extend_chain(key, head, head, txns));
+        }
         KeyChains {
             initial,
             is_extended: initial.last != last_read,
-            others: heads.into_iter().map(|head| follow(head, head)).collect(),
+            others,
+        }
+    }
+
+    /// Extends the chain from `first` to `last` as far as updates lead, and labels its writes.
+    fn extend_chain(
+        &self,
+        key: u32,
+        first: WriteId,
+        mut last: WriteId,
+        txns: &mut Transactions<'_>,
+    ) -> Chain {
+        let mut rank = 0;
+        loop {
+            if let Some(write) = txns.writes.get_mut(last as usize) {
+                write.chain = first;
+                if !txns.is_list_append {
+                    write.rank = rank;
+                }
+            }
+            rank += 1;
+
+            match self.successors.get(&(key, last)) {
+                // Only an invalid list can lead back to a version that was read.
+                Some(next) if txns.write(next.write).rank == NONE => last = next.write,
+                _ => return Chain { first, last },
+            }
         }
     }
 
@@ -182,15 +155,84 @@ impl VersionOrder {
         let list = &txns.lists[read.key as usize];
         match list.order.get(txns.list_len(read.version)) {
             Some(next) => txns.committed_writer(*next),
-            None => Some(self.successors.get(&(read.key, read.version))?.read.txn),
+            None => {
+                let successor = self.successors.get(&(read.key, read.version))?;
+                Some(successor.read.txn)
+            }
         }
     }
 
     /// Returns whether the dependency graph has every edge of the only possible version order.
     pub(super) fn is_total(&self) -> bool {
-        let is_total = |key: &KeyChains| key.others.len() + usize::from(key.is_extended) < 2;
-        self.keys.iter().all(is_total)
+        self.keys.iter().all(|key| match key.others.len() {
+            0 => true,
+            1 => !key.is_extended,
+            _ => false,
+        })
     }
+}
+
+/// Returns whether a write creates a committed version that is not known to follow another.
+fn starts_chain(id: WriteId, txns: &Transactions<'_>) -> bool {
+    let write = txns.write(id);
+    // A transaction's appends count as one version, which its first unread append stands for.
+    let is_version = if txns.is_list_append {
+        write.rank == NONE && write.ordinal == 0
+    } else {
+        write.is_final
+    };
+    is_version && write.chain == INITIAL && txns.is_committed[write.txn as usize]
+}
+
+/// Explains that `rival` created the version after the one that `update` read.
+fn explain_lost_update(update: Update, rival: TxnId, txns: &Transactions<'_>) -> Anomaly<u32> {
+    let read = update.read;
+    let list = &txns.lists[read.key as usize];
+    let reader = txns.label(read.txn);
+    let result = txns.format_result(read);
+    let mut ops = vec![read.txn, rival];
+
+    let summary = if let Some(longest) = list.read
+        && list.order.len() > txns.list_len(read.version)
+        && !reads_before_writing(rival, read.key, read.version, txns)
+    {
+        ops.push(longest.txn);
+        format!(
+            "{reader} read {result} and appended {}, but it missed an append by {}, \
+             which came first ({} read {}).",
+            txns.format_write(update.write),
+            txns.label(rival),
+            txns.label(longest.txn),
+            txns.format_result(longest)
+        )
+    } else {
+        format!(
+            "{reader} read {result}, but {} read the same version, and both wrote to the \
+             key and committed. One of them missed the other's write.",
+            txns.label(rival)
+        )
+    };
+
+    if let Some(writer) = txns.writer(read.version) {
+        ops.push(writer);
+    }
+    let key = txns.keys[read.key as usize];
+    new_anomaly(txns, AnomalyKind::LostUpdate, key, &ops, summary)
+}
+
+/// Returns whether `txn` read a version of `key` before it first wrote to that key.
+fn reads_before_writing(txn: TxnId, key: u32, version: WriteId, txns: &Transactions<'_>) -> bool {
+    let first_write = txns
+        .micro_ops(txn)
+        .iter()
+        .position(|op| !op.is_read() && op.key == txns.keys[key as usize]);
+    let Some(first_write) = first_write else {
+        return false;
+    };
+
+    txns.reads_by(txn)
+        .iter()
+        .any(|read| read.observes(key, version) && (read.step as usize) < first_write)
 }
 
 /// Returns whether a read needs edges to the writers of all chains but the initial one. The other
@@ -211,7 +253,7 @@ pub(super) fn is_known_older(version: WriteId, write: WriteId, txns: &Transactio
     let newer = txns.write(write);
     if older.rank == NONE {
         false
-    } else if txns.is_list_append || older.chain == newer.chain && newer.is_final {
+    } else if txns.is_list_append || (older.chain == newer.chain && newer.is_final) {
         older.rank < newer.rank
     } else {
         older.chain == INITIAL && newer.is_final

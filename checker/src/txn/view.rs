@@ -48,50 +48,65 @@ pub(super) enum Precedence {
 
 /// The edges that a view includes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Rules(pub(super) Isolation, pub(super) Precedence);
+pub(super) struct Rules {
+    pub(super) isolation: Isolation,
+    pub(super) precedence: Precedence,
+}
 
 impl Rules {
+    /// Creates the rules that include both kinds of edges.
+    pub(super) const fn new(isolation: Isolation, precedence: Precedence) -> Self {
+        Self {
+            isolation,
+            precedence,
+        }
+    }
+
     /// Returns all rules, each after those that it includes.
     pub(super) fn all() -> impl DoubleEndedIterator<Item = Self> {
         use Isolation::{Committed, Serializable, Snapshot, Uncommitted};
+
+        let isolations = [Uncommitted, Committed, Snapshot, Serializable];
         let precedences = [Precedence::None, Precedence::Process, Precedence::RealTime];
-        precedences.into_iter().flat_map(|precedence| {
-            [Uncommitted, Committed, Snapshot, Serializable].map(|it| Self(it, precedence))
+        precedences.into_iter().flat_map(move |precedence| {
+            isolations.map(|isolation| Self::new(isolation, precedence))
         })
     }
 
     /// Returns whether every cycle under `other` is also one under these rules.
     pub(super) fn includes(self, other: Self) -> bool {
-        self.0 >= other.0 && self.1 >= other.1
+        self.isolation >= other.isolation && self.precedence >= other.precedence
     }
 
     /// Returns the isolation level that forbids cycles under these rules.
     pub(super) fn level(self) -> Level {
-        use Level::{
-            ReadCommitted, ReadUncommitted, Serializable, SnapshotIsolation, StrictSerializable,
-            StrongReadCommitted, StrongReadUncommitted, StrongSessionReadCommitted,
-            StrongSessionReadUncommitted, StrongSessionSerializable,
-            StrongSessionSnapshotIsolation, StrongSnapshotIsolation,
-        };
-        let levels = [
-            [
-                ReadUncommitted,
-                StrongSessionReadUncommitted,
-                StrongReadUncommitted,
-            ],
-            [
-                ReadCommitted,
-                StrongSessionReadCommitted,
-                StrongReadCommitted,
-            ],
-            [
-                SnapshotIsolation,
-                StrongSessionSnapshotIsolation,
-                StrongSnapshotIsolation,
-            ],
-            [Serializable, StrongSessionSerializable, StrictSerializable],
-        ];
-        levels[self.0 as usize][self.1 as usize]
+        use Isolation::{Committed, Serializable, Snapshot, Uncommitted};
+
+        match (self.isolation, self.precedence) {
+            (Uncommitted, Precedence::None) => Level::ReadUncommitted,
+            (Uncommitted, Precedence::Process) => Level::StrongSessionReadUncommitted,
+            (Uncommitted, Precedence::RealTime) => Level::StrongReadUncommitted,
+            (Committed, Precedence::None) => Level::ReadCommitted,
+            (Committed, Precedence::Process) => Level::StrongSessionReadCommitted,
+            (Committed, Precedence::RealTime) => Level::StrongReadCommitted,
+            (Snapshot, Precedence::None) => Level::SnapshotIsolation,
+            (Snapshot, Precedence::Process) => Level::StrongSessionSnapshotIsolation,
+            (Snapshot, Precedence::RealTime) => Level::StrongSnapshotIsolation,
+            (Serializable, Precedence::None) => Level::Serializable,
+            (Serializable, Precedence::Process) => Level::StrongSessionSerializable,
+            (Serializable, Precedence::RealTime) => Level::StrictSerializable,
+        }
+    }
+
+    /// Returns whether the view has the edges of this kind that the graph stores explicitly.
+    #[inline(always)]
+    fn includes_link(self, link: Link) -> bool {
+        match link {
+            Link::WriteWrite => true,
+            Link::WriteWriteIfCommitted | Link::WriteRead => self.isolation >= Isolation::Committed,
+            Link::Process | Link::RealTime => self.precedence >= Precedence::Process,
+            Link::ReadWrite | Link::Auxiliary => self.isolation >= Isolation::Snapshot,
+        }
     }
 }
 
@@ -113,7 +128,11 @@ pub(super) fn start(txn: TxnId) -> Node {
 
 /// Returns the start node in place of a commit node, and any other node unchanged.
 pub(super) fn unsplit(node: Node) -> Node {
-    node - u32::from(node % NODES_PER_TXN == COMMIT)
+    if node % NODES_PER_TXN == COMMIT {
+        node - COMMIT + START
+    } else {
+        node
+    }
 }
 
 fn time(txn: TxnId) -> Node {
@@ -129,10 +148,30 @@ impl View<'_> {
         owner(node) >= self.graph.txn_count
     }
 
+    /// Returns the commit node of a transaction, or its start node if the view uses no commit node.
     pub(super) fn commit(&self, txn: TxnId) -> Node {
-        match self.rules.0 == Isolation::Snapshot && txn < self.graph.txn_count {
-            true => txn * NODES_PER_TXN + COMMIT,
-            false => start(txn),
+        if self.rules.isolation == Isolation::Snapshot && txn < self.graph.txn_count {
+            txn * NODES_PER_TXN + COMMIT
+        } else {
+            start(txn)
+        }
+    }
+
+    /// Returns the node at which a traversal in `direction` enters a transaction.
+    #[inline(always)]
+    fn entry(&self, txn: TxnId, direction: Direction) -> Node {
+        match direction {
+            Outgoing => start(txn),
+            Incoming => self.commit(txn),
+        }
+    }
+
+    /// Returns the node at which a traversal in `direction` leaves a transaction.
+    #[inline(always)]
+    fn exit(&self, txn: TxnId, direction: Direction) -> Node {
+        match direction {
+            Outgoing => self.commit(txn),
+            Incoming => start(txn),
         }
     }
 
@@ -150,56 +189,68 @@ impl View<'_> {
 
     #[inline(always)]
     fn neighbors(&self, node: Node, direction: Direction, mut visit: impl FnMut(Node, Link)) {
-        let (txn, Rules(isolation, precedence)) = (owner(node), self.rules);
-        // Returns the nodes at which a transaction's edges in `direction` start and end. These are
-        // the opposite for a read-write edge.
-        let ends = |txn| match direction {
-            Outgoing => (self.commit(txn), start(txn)),
-            Incoming => (start(txn), self.commit(txn)),
-        };
-        let (near, far) = ends(txn);
-        if node != near && node != far {
-            if node == time(txn) && precedence == Precedence::RealTime && !self.is_hub(node) {
+        let rules = self.rules;
+        let txn = owner(node);
+        let entry = self.entry(txn, direction);
+        let exit = self.exit(txn, direction);
+        if node != exit && node != entry {
+            if node == time(txn) && rules.precedence == Precedence::RealTime && !self.is_hub(node) {
                 self.time_neighbors(txn, direction, visit);
             }
             return;
         }
-        if node != near {
-            visit(near, Link::Auxiliary);
+
+        if node != exit {
+            visit(exit, Link::Auxiliary);
         }
+
         for (other, link) in self.graph.neighbors(txn, direction) {
-            let is_included = match link {
-                Link::WriteWrite => true,
-                Link::WriteWriteIfCommitted | Link::WriteRead => isolation >= Isolation::Committed,
-                Link::Process | Link::RealTime => precedence >= Precedence::Process,
-                Link::ReadWrite | Link::Auxiliary => isolation >= Isolation::Snapshot,
-            };
-            match link {
-                Link::ReadWrite | Link::Auxiliary if is_included && node == far => {
-                    visit(ends(other).0, link);
+            if !rules.includes_link(link) {
+                continue;
+            }
+            if matches!(link, Link::ReadWrite | Link::Auxiliary) {
+                // Unlike all other edges, these lead from an entry to an exit.
+                if node == entry {
+                    visit(self.exit(other, direction), link);
                 }
-                Link::ReadWrite | Link::Auxiliary => {}
-                _ if is_included && node == near => visit(ends(other).1, link),
-                _ => {}
+            } else if node == exit {
+                visit(self.entry(other, direction), link);
             }
         }
-        if node != near || precedence == Precedence::None || self.is_hub(node) {
+
+        if node == exit && rules.precedence != Precedence::None && !self.is_hub(node) {
+            self.precedence_neighbors(txn, direction, visit);
+        }
+    }
+
+    /// Visits the neighbors of a transaction in session order and real-time order.
+    #[inline(always)]
+    fn precedence_neighbors(
+        &self,
+        txn: TxnId,
+        direction: Direction,
+        mut visit: impl FnMut(Node, Link),
+    ) {
+        let session = &self.graph.session[txn as usize];
+        let neighbor = match direction {
+            Outgoing => session.next,
+            Incoming => session.previous,
+        };
+        if neighbor != NONE {
+            visit(self.entry(neighbor, direction), Link::Process);
+        }
+
+        if self.rules.precedence != Precedence::RealTime {
             return;
         }
-        let other = self.graph.session[txn as usize][usize::from(direction == Outgoing)];
-        if other != NONE {
-            visit(ends(other).1, Link::Process);
-        }
-        match (
-            precedence,
-            direction,
-            self.graph.first_started_after[txn as usize],
-        ) {
-            (Precedence::RealTime, Incoming, _) => visit(time(txn), Link::Auxiliary),
-            (Precedence::RealTime, Outgoing, next) if next != NONE => {
-                visit(time(next), Link::RealTime);
+        match direction {
+            Incoming => visit(time(txn), Link::Auxiliary),
+            Outgoing => {
+                let next = self.graph.first_started_after[txn as usize];
+                if next != NONE {
+                    visit(time(next), Link::RealTime);
+                }
             }
-            _ => {}
         }
     }
 
@@ -212,24 +263,25 @@ impl View<'_> {
             }
             return;
         }
+
         if txn > 0 {
             visit(time(txn - 1), Link::Auxiliary);
         }
-        let mut completed = self.graph.completed_before[txn as usize][0];
+        let mut completed = self.graph.completed_before[txn as usize].head;
         while completed != NONE {
             visit(self.commit(completed), Link::RealTime);
-            completed = self.graph.completed_before[completed as usize][1];
+            completed = self.graph.completed_before[completed as usize].next;
         }
     }
 
     /// Returns the simplest edge from one node to another.
     pub(super) fn link(&self, from: Node, to: Node) -> Option<Link> {
-        let mut best: Option<Link> = None;
+        let mut simplest: Option<Link> = None;
         self.successors(from, |next, link| {
-            if next == to {
-                best = Some(best.map_or(link, |best| best.min(link)));
+            if next == to && simplest.is_none_or(|simplest| link < simplest) {
+                simplest = Some(link);
             }
         });
-        best
+        simplest
     }
 }

@@ -6,32 +6,84 @@
 //! Enea, "On the Complexity of Checking Transactional Consistency", 2019). Only the pairs that
 //! contradict the current topological order are added, so the cost depends on how stale reads are.
 
-use super::cycle::{Cycle, Dependency};
+use super::cycle::Dependency;
 use super::graph::Link::{self, Process, WriteRead};
 use super::order::{AssumedEdge, IncrementalOrder, NodeOrder};
-use super::transactions::{NONE, Read, Transactions, TxnId, WriteId};
+use super::transactions::{NONE, PlacedVersion, Read, Transactions, TxnId, WriteId};
 use super::view::{View, owner, start};
 use crate::budget::{Budget, Exhausted};
 use crate::level::Level;
 
-/// The transitions of an automaton that follows edges backwards from a reader. It starts in state
-/// 0, and is in [`SEEN`] at the transactions that the reader must see.
-pub(super) type Rule = &'static [(usize, Link, usize)];
+/// The budget steps charged for each read.
+const STEPS_PER_READ: u64 = 4;
+/// The budget steps charged for each transaction that a search reaches.
+const STEPS_PER_VISIT: u64 = 8;
+/// The approximate memory use of an obligation, without its path.
+const OBLIGATION_BYTES: usize = 100;
 
+/// The state of an automaton at the reader.
+const READER: usize = 0;
+/// The state at a transaction on the way to those that the reader must see.
+const BETWEEN: usize = 1;
+/// The state at a transaction that the reader must see.
 const SEEN: usize = 2;
+const STATE_COUNT: usize = 3;
+
+/// The definition of a level, as an automaton that follows edges backwards from a reader.
+#[derive(Clone, Copy)]
+pub(super) struct VisibilityRule {
+    pub(super) level: Level,
+    /// The transitions, as `(state, edge, next state)`.
+    transitions: &'static [(usize, Link, usize)],
+}
 
 /// The levels, each after those that it implies.
-#[rustfmt::skip]
-pub(super) const RULES: [(Level, Rule); 7] = [
-    (Level::MonotonicAtomicView, &[(0, WriteRead, SEEN)]),
-    (Level::ReadAtomic, &[(0, WriteRead, SEEN)]),
-    (Level::TxnReadYourWrites, &[(0, Process, SEEN), (SEEN, Process, SEEN)]),
-    (Level::TxnMonotonicReads, &[(0, Process, 1), (1, Process, 1), (1, WriteRead, SEEN)]),
-    (Level::TxnMonotonicWrites, &[(0, WriteRead, 1), (1, Process, SEEN), (SEEN, Process, SEEN)]),
-    (Level::TxnWritesFollowReads, &[(0, WriteRead, 1), (1, Process, 1), (1, WriteRead, SEEN)]),
-    (Level::TxnCausal, &[
-        (0, WriteRead, SEEN), (0, Process, SEEN), (SEEN, WriteRead, SEEN), (SEEN, Process, SEEN),
-    ]),
+pub(super) const VISIBILITY_RULES: [VisibilityRule; 7] = [
+    VisibilityRule {
+        level: Level::MonotonicAtomicView,
+        transitions: &[(READER, WriteRead, SEEN)],
+    },
+    VisibilityRule {
+        level: Level::ReadAtomic,
+        transitions: &[(READER, WriteRead, SEEN)],
+    },
+    VisibilityRule {
+        level: Level::TxnReadYourWrites,
+        transitions: &[(READER, Process, SEEN), (SEEN, Process, SEEN)],
+    },
+    VisibilityRule {
+        level: Level::TxnMonotonicReads,
+        transitions: &[
+            (READER, Process, BETWEEN),
+            (BETWEEN, Process, BETWEEN),
+            (BETWEEN, WriteRead, SEEN),
+        ],
+    },
+    VisibilityRule {
+        level: Level::TxnMonotonicWrites,
+        transitions: &[
+            (READER, WriteRead, BETWEEN),
+            (BETWEEN, Process, SEEN),
+            (SEEN, Process, SEEN),
+        ],
+    },
+    VisibilityRule {
+        level: Level::TxnWritesFollowReads,
+        transitions: &[
+            (READER, WriteRead, BETWEEN),
+            (BETWEEN, Process, BETWEEN),
+            (BETWEEN, WriteRead, SEEN),
+        ],
+    },
+    VisibilityRule {
+        level: Level::TxnCausal,
+        transitions: &[
+            (READER, WriteRead, SEEN),
+            (READER, Process, SEEN),
+            (SEEN, WriteRead, SEEN),
+            (SEEN, Process, SEEN),
+        ],
+    },
 ];
 
 /// A read that must observe `write` or a newer version, because of a path from the writer.
@@ -50,177 +102,259 @@ pub(super) struct MissedWrite {
     pub(super) obligations: Vec<Obligation>,
 }
 
-/// Searches for a read that violates `level`, in a history that is read committed.
+/// Searches for a read that violates `rule`, in a history that is read committed.
 ///
 /// `view` has no read-write edges. `order` also considers them, and only they point backwards in
 /// it.
 pub(super) fn find_missed_write(
     txns: &Transactions<'_>,
-    (view, order): (View<'_>, NodeOrder),
-    (level, rule): (Level, Rule),
+    view: View<'_>,
+    order: NodeOrder,
+    rule: VisibilityRule,
     budget: &Budget<'_>,
 ) -> Result<Option<MissedWrite>, Exhausted> {
-    let (mut order, mut obligations) = (IncrementalOrder::new(view, order), Vec::new());
+    let mut order = IncrementalOrder::new(view, order);
     let mut search = Search {
         txns,
         view,
-        level,
         rule,
         positions: Vec::new(),
         visits: Vec::new(),
-        is_visited: vec![[false; 3]; txns.len() as usize],
+        is_visited: vec![[false; STATE_COUNT]; txns.len() as usize],
     };
+    let mut obligations = Vec::new();
     let mut bytes = 0;
+
     loop {
         search.positions = (0..txns.len())
-            .map(|it| order.position(start(it)))
+            .map(|txn| order.position(start(txn)))
             .collect();
-        let keys = Vec::from_iter(
-            (0..txns.keys.len() as u32)
-                .map(|key| txns.sorted_versions(key, |it| search.positions[it as usize])),
-        );
-        let count = obligations.len();
-        for read in &txns.reads {
-            for broken in search.unmet_obligations(*read, &keys[read.key as usize]) {
-                let result = match txns
-                    .committed_writer(read.version)
-                    .filter(|_| !txns.is_list_append)
-                {
-                    Some(writer) => order.add(AssumedEdge {
-                        from: start(txns.write(broken.write).txn),
-                        link: Link::WriteWrite,
-                        to: start(writer),
-                        assumption: obligations.len() as u32,
-                    }),
-                    None => Err(Cycle(Vec::new())),
-                };
-                if let Err(Cycle(edges)) = result {
+        let versions_by_key: Vec<_> = (0..txns.keys.len() as u32)
+            .map(|key| txns.sorted_versions(key, |txn| search.position(txn)))
+            .collect();
+        let previous_count = obligations.len();
+
+        for &read in &txns.reads {
+            for obligation in search.unmet_obligations(read, &versions_by_key[read.key as usize]) {
+                let id = obligations.len() as u32;
+                if let Err(path) = meet_obligation(&obligation, id, txns, &mut order) {
                     return Ok(Some(MissedWrite {
-                        broken,
-                        path: edges.into_iter().skip(1).collect(),
+                        broken: obligation,
+                        path,
                         obligations,
                     }));
                 }
-                bytes += 100 + size_of_val(&broken.path[..]);
-                obligations.push(broken);
+                bytes += OBLIGATION_BYTES + size_of_val(&obligation.path[..]);
+                obligations.push(obligation);
             }
-            let steps = 4 + 8 * search.visits.len() as u64 + order.take_steps();
-            budget.spend(steps, bytes).map_or(Ok(()), Err)?;
+
+            let steps =
+                STEPS_PER_READ + STEPS_PER_VISIT * search.visits.len() as u64 + order.take_steps();
+            if let Some(resource) = budget.spend(steps, bytes) {
+                return Err(resource);
+            }
         }
-        if obligations.len() == count {
+
+        if obligations.len() == previous_count {
             return Ok(None);
         }
         (budget.on_progress)(format_args!(
-            "ordered {count} pairs of writes for {}",
-            level.as_str()
+            "ordered {previous_count} pairs of writes for {}",
+            rule.level.as_str()
         ));
     }
+}
+
+/// Orders the write of an obligation before the version that its read observed.
+///
+/// # Errors
+///
+/// Returns the path that shows that the version is older. It is empty if that is evident.
+fn meet_obligation(
+    obligation: &Obligation,
+    id: u32,
+    txns: &Transactions<'_>,
+    order: &mut IncrementalOrder<'_>,
+) -> Result<(), Vec<Dependency>> {
+    // Nothing precedes the initial version, and a list shows all appends that precede its last.
+    let writer = match txns.committed_writer(obligation.read.version) {
+        Some(writer) if !txns.is_list_append => writer,
+        _ => return Err(Vec::new()),
+    };
+
+    let edge = AssumedEdge {
+        from: start(txns.write(obligation.write).txn),
+        link: Link::WriteWrite,
+        to: start(writer),
+        assumption: id,
+    };
+    // The cycle starts with the new edge.
+    order
+        .add(edge)
+        .map_err(|cycle| cycle.edges.into_iter().skip(1).collect())
+}
+
+/// A transaction that a search reached.
+#[derive(Clone, Copy)]
+struct Visit {
+    txn: TxnId,
+    /// The state of the automaton.
+    state: usize,
+    /// The edge from the transaction to that of the parent.
+    link: Link,
+    /// The index of the visit that led here.
+    parent: usize,
 }
 
 /// A breadth-first search for the transactions that a read must see.
 struct Search<'a> {
     txns: &'a Transactions<'a>,
     view: View<'a>,
-    level: Level,
-    rule: Rule,
+    rule: VisibilityRule,
     /// The position of each transaction in a topological order.
     positions: Vec<u32>,
-    /// Each transaction that was reached, with the state, the edge and the index of its parent.
-    visits: Vec<(TxnId, usize, Link, usize)>,
-    is_visited: Vec<[bool; 3]>,
+    /// The visits of the last search, in order. The first is that of the reader.
+    visits: Vec<Visit>,
+    /// For each transaction and state, whether the last search reached it.
+    is_visited: Vec<[bool; STATE_COUNT]>,
 }
 
 impl Search<'_> {
+    /// Returns the position of a transaction in the topological order.
+    fn position(&self, txn: TxnId) -> u32 {
+        self.positions[txn as usize]
+    }
+
     /// Returns the obligations towards the `versions` between the one read and the reader.
-    fn unmet_obligations(&mut self, read: Read, versions: &[(u32, WriteId)]) -> Vec<Obligation> {
-        self.visits
-            .drain(..)
-            .for_each(|it| self.is_visited[it.0 as usize] = [false; 3]);
-        let seen = self
-            .txns
-            .committed_writer(read.version)
-            .map(|it| self.positions[it as usize]);
-        let newer = &versions[versions.partition_point(|it| Some(it.0) <= seen)..];
-        let Some(&(lower, _)) = newer
-            .first()
-            .filter(|it| it.0 < self.positions[read.txn as usize])
-        else {
-            return Vec::new();
+    fn unmet_obligations(&mut self, read: Read, versions: &[PlacedVersion]) -> Vec<Obligation> {
+        for visit in self.visits.drain(..) {
+            self.is_visited[visit.txn as usize] = [false; STATE_COUNT];
+        }
+
+        let newer = self.newer_versions(read, versions);
+        let lower = match newer.first() {
+            Some(oldest) if oldest.position < self.position(read.txn) => oldest.position,
+            _ => return Vec::new(),
         };
-        self.visits.push((read.txn, 0, Link::Auxiliary, 0));
-        let (mut obligations, mut at) = (Vec::new(), 0);
-        while let Some(&(txn, state, ..)) = self.visits.get(at) {
-            if state == SEEN
-                && let Ok(index) =
-                    newer.binary_search_by_key(&self.positions[txn as usize], |it| it.0)
+
+        self.visits.push(Visit {
+            txn: read.txn,
+            state: READER,
+            link: Link::Auxiliary,
+            parent: 0,
+        });
+        let mut obligations = Vec::new();
+        let mut current = 0;
+        while let Some(&visit) = self.visits.get(current) {
+            if visit.state == SEEN
+                && let Some(write) = self.find_version_by(visit.txn, newer)
             {
-                obligations.push(Obligation {
-                    read,
-                    write: newer[index].1,
-                    path: self.path(at),
-                });
+                let path = self.path(current);
+                obligations.push(Obligation { read, write, path });
             } else {
-                self.expand(at, read, lower);
+                self.expand(current, read, lower);
             }
-            at += 1;
+            current += 1;
         }
         obligations
     }
 
+    /// Returns those of the sorted `versions` that come after the one that `read` observed.
+    fn newer_versions<'v>(&self, read: Read, versions: &'v [PlacedVersion]) -> &'v [PlacedVersion] {
+        let Some(writer) = self.txns.committed_writer(read.version) else {
+            return versions;
+        };
+        let position = self.position(writer);
+        let first_newer = versions.partition_point(|version| version.position <= position);
+        &versions[first_newer..]
+    }
+
+    /// Returns the one of the sorted `versions` that `txn` wrote, if any.
+    fn find_version_by(&self, txn: TxnId, versions: &[PlacedVersion]) -> Option<WriteId> {
+        let index = versions
+            .binary_search_by_key(&self.position(txn), |version| version.position)
+            .ok()?;
+        Some(versions[index].write)
+    }
+
     /// Visits the predecessors of a visit, down to the position `lower`.
-    fn expand(&mut self, at: usize, read: Read, lower: u32) {
-        let (txns, (txn, state, ..)) = (self.txns, self.visits[at]);
-        let last_step = if self.level == Level::MonotonicAtomicView {
+    fn expand(&mut self, parent: usize, read: Read, lower: u32) {
+        let txns = self.txns;
+        let view = self.view;
+        let current = self.visits[parent];
+        // Under monotonic atomic view, only the earlier reads of the transaction count.
+        let end_step = if self.rule.level == Level::MonotonicAtomicView {
             read.step
         } else {
             NONE
         };
-        for &(_, link, next) in self.rule.iter().filter(|it| it.0 == state) {
-            let mut visit = |other: TxnId| {
-                let is_in_range = self.positions[other as usize] >= lower;
-                if is_in_range
-                    && !std::mem::replace(&mut self.is_visited[other as usize][next], true)
-                {
-                    self.visits.push((other, next, link, at));
-                }
-                is_in_range
+
+        for &(state, link, next_state) in self.rule.transitions {
+            if state != current.state {
+                continue;
+            }
+            let visit_of = |txn| Visit {
+                txn,
+                state: next_state,
+                link,
+                parent,
             };
+
             if link == Process {
-                self.view.predecessors(start(txn), |node, it| {
-                    _ = it == Process && visit(owner(node));
+                view.predecessors(start(current.txn), |node, edge| {
+                    if edge == Process && self.position(owner(node)) >= lower {
+                        self.enqueue(visit_of(owner(node)));
+                    }
                 });
                 continue;
             }
-            for other in txns.reads_by(txn).iter().filter(|it| it.step < last_step) {
-                let versions = match txns.is_list_append {
-                    true => &txns.lists[other.key as usize].order[..txns.list_len(other.version)],
-                    false => std::slice::from_ref(&other.version),
-                };
-                versions
-                    .iter()
-                    .rev()
-                    .filter_map(|it| txns.committed_writer(*it))
-                    .all(&mut visit);
+
+            let reads = txns.reads_by(current.txn);
+            for earlier_read in reads.iter().filter(|read| read.step < end_step) {
+                for writer in observed_writers(earlier_read, txns) {
+                    if self.position(writer) < lower {
+                        break;
+                    }
+                    self.enqueue(visit_of(writer));
+                }
             }
         }
     }
 
+    /// Adds a visit, unless its transaction was already reached in the same state.
+    fn enqueue(&mut self, visit: Visit) {
+        let is_visited = &mut self.is_visited[visit.txn as usize][visit.state];
+        if !*is_visited {
+            *is_visited = true;
+            self.visits.push(visit);
+        }
+    }
+
     /// Returns the edges from a visit to the reader, with one edge for each stretch of a session.
-    fn path(&self, mut at: usize) -> Vec<Dependency> {
-        let mut path = Vec::<Dependency>::new();
-        while at > 0 {
-            let (from, _, link, parent) = self.visits[at];
-            let from = path
-                .pop_if(|it| it.link == Process && link == Process)
-                .map_or(from, |it| it.from);
-            path.push(Dependency {
-                from,
-                link,
-                to: self.visits[parent].0,
-                assumption: None,
-            });
-            at = parent;
+    fn path(&self, mut index: usize) -> Vec<Dependency> {
+        let mut path: Vec<Dependency> = Vec::new();
+        while index > 0 {
+            let visit = self.visits[index];
+            let to = self.visits[visit.parent].txn;
+            match path.last_mut() {
+                Some(last) if last.link == Process && visit.link == Process => last.to = to,
+                _ => path.push(Dependency::new(visit.txn, visit.link, to)),
+            }
+            index = visit.parent;
         }
         path
     }
+}
+
+/// Returns the committed transactions whose writes the result of a read shows, newest first.
+fn observed_writers<'a>(read: &'a Read, txns: &'a Transactions<'a>) -> impl Iterator<Item = TxnId> {
+    let versions = if txns.is_list_append {
+        &txns.lists[read.key as usize].order[..txns.list_len(read.version)]
+    } else {
+        std::slice::from_ref(&read.version)
+    };
+    versions
+        .iter()
+        .rev()
+        .filter_map(|version| txns.committed_writer(*version))
 }

@@ -4,7 +4,8 @@ use super::*;
 
 #[test]
 fn queue_out_of_order() {
-    insta::assert_snapshot!(explain(ModelKind::FifoQueue, "0: |- enqueue 1 -|  |- enqueue 2 -|  |- dequeue 2 -|  |- dequeue 1 -|"), @r"
+    let diagram = "0: |- enqueue 1 -|  |- enqueue 2 -|  |- dequeue 2 -|  |- dequeue 1 -|";
+    insta::assert_snapshot!(explain(ModelKind::FifoQueue, diagram), @r"
     out-of-order: Wrong order: op 2 dequeued 2, but 1 was still ahead of it in the queue.
     - Op 0 enqueued 1 and completed before the enqueue of 2 (op 1) started.
     - Op 3 dequeued 1, but started after op 2 completed.
@@ -14,7 +15,8 @@ fn queue_out_of_order() {
 
 #[test]
 fn queue_lost_value() {
-    insta::assert_snapshot!(explain(ModelKind::FifoQueue, "0: |- enqueue 1 -|  |- enqueue 2 -|  |- dequeue 2 -|"), @r"
+    let diagram = "0: |- enqueue 1 -|  |- enqueue 2 -|  |- dequeue 2 -|";
+    insta::assert_snapshot!(explain(ModelKind::FifoQueue, diagram), @r"
     lost-value: Lost value: op 2 dequeued 2, but 1 was ahead of it and was never dequeued.
     - Op 0 enqueued 1 and completed before the enqueue of 2 (op 1) started.
     ops [0, 1, 2], proof [0, 1, 2]
@@ -37,7 +39,8 @@ fn queue_missed_value() {
 
 #[test]
 fn queue_duplicate_dequeue() {
-    insta::assert_snapshot!(explain(ModelKind::FifoQueue, "0: |- enqueue 1 -|  |- dequeue 1 -|  |- dequeue 1 -|"), @r"
+    let diagram = "0: |- enqueue 1 -|  |- dequeue 1 -|  |- dequeue 1 -|";
+    insta::assert_snapshot!(explain(ModelKind::FifoQueue, diagram), @r"
     taken-twice: Duplicate removal: op 1 dequeued 1 and op 2 dequeued 1, but that value was 
       enqueued only once (op 0).
     ops [0, 1, 2], proof [0, 1, 2]
@@ -58,6 +61,7 @@ fn queue_repeated_value_dequeued_too_often() {
     - Op 6 dequeued 1.
     ops [0, 1, 2, 5, 6], proof [0, 1, 2, 5, 6]
     ");
+
     insta::assert_snapshot!(explain(ModelKind::Queue, "
         0: |- enqueue 1 -|  |- dequeue 1 -|  |- enqueue 1 -|  |- dequeue 1 -|  |- dequeue 1 -|
     "), @r"
@@ -68,6 +72,7 @@ fn queue_repeated_value_dequeued_too_often() {
     - Op 4 dequeued 1.
     ops [2, 3, 4], proof [2, 3, 4]
     ");
+
     insta::assert_snapshot!(explain(ModelKind::Queue, "
         0: |- enqueue 1 -|  |- dequeue 1 -|  |- dequeue 1 -|  |- enqueue 1 -|
     "), @r"
@@ -96,7 +101,8 @@ fn search_witness_omits_unrelated_values() {
 
 #[test]
 fn queue_unexpected_value() {
-    insta::assert_snapshot!(explain(ModelKind::FifoQueue, "0: |- enqueue 1 -|  |- dequeue 7 -|"), @r"
+    let diagram = "0: |- enqueue 1 -|  |- dequeue 7 -|";
+    insta::assert_snapshot!(explain(ModelKind::FifoQueue, diagram), @r"
     never-put: Unexpected value: op 1 dequeued 7, but that value was never enqueued.
     ops [1], proof [1]
     ");
@@ -104,7 +110,8 @@ fn queue_unexpected_value() {
 
 #[test]
 fn stack_lost_value() {
-    insta::assert_snapshot!(explain(ModelKind::Stack, "0: |- push 1 -|  |- push 2 -|  |- pop 1 -|"), @r"
+    let diagram = "0: |- push 1 -|  |- push 2 -|  |- pop 1 -|";
+    insta::assert_snapshot!(explain(ModelKind::Stack, diagram), @r"
     lost-value: Lost value: a value was never popped, although a value below it was.
     - Op 0 pushed 1 and completed before op 1 started.
     - Op 1 pushed 2 and completed before op 2 started.
@@ -130,7 +137,8 @@ fn set_long_fork() {
 
 #[test]
 fn set_stale_read() {
-    insta::assert_snapshot!(explain(ModelKind::GSet, "0: |- add 1 -|  |- add 2 -|  |- read [2] -|"), @r"
+    let diagram = "0: |- add 1 -|  |- add 2 -|  |- read [2] -|";
+    insta::assert_snapshot!(explain(ModelKind::GSet, diagram), @r"
     stale-read: Stale read: op 2 read [2], but the result should contain 1.
     - Op 0 added 1 and completed before op 2 started.
     ops [0, 2], proof [0, 2]
@@ -139,7 +147,8 @@ fn set_stale_read() {
 
 #[test]
 fn counter_missed_add() {
-    insta::assert_snapshot!(explain(ModelKind::Counter, "0: |- add 2 -|  |- add 3 -|  |- read 3 -|"), @r"
+    let diagram = "0: |- add 2 -|  |- add 3 -|  |- read 3 -|";
+    insta::assert_snapshot!(explain(ModelKind::Counter, diagram), @r"
     missed-add: Missed updates: op 2 read 3, expected at least 5.
     - Before the read started, 2 acknowledged operations had added 5.
     ops [2], proof [0, 1, 2]
@@ -173,7 +182,8 @@ fn counter_stale_read() {
 
 #[test]
 fn priority_queue_skips_greatest_value() {
-    insta::assert_snapshot!(explain(ModelKind::PriorityQueue, "0: |- insert 9 -|  |- insert 3 -|  |- take 3 -|  |- take 9 -|"), @r"
+    let diagram = "0: |- insert 9 -|  |- insert 3 -|  |- take 3 -|  |- take 9 -|";
+    insta::assert_snapshot!(explain(ModelKind::PriorityQueue, diagram), @r"
     not-greatest: Wrong priority order: op 2 removed 3, but a greater value was present.
     - The value 9 was present from the completion of op 0 until the start of op 3.
     ops [0, 1, 2, 3], proof [0, 1, 2, 3]
@@ -182,7 +192,8 @@ fn priority_queue_skips_greatest_value() {
 
 #[test]
 fn stack_out_of_order() {
-    insta::assert_snapshot!(explain(ModelKind::Stack, "0: |- push 1 -|  |- push 2 -|  |- pop 1 -|  |- pop 2 -|"), @r"
+    let diagram = "0: |- push 1 -|  |- push 2 -|  |- pop 1 -|  |- pop 2 -|";
+    insta::assert_snapshot!(explain(ModelKind::Stack, diagram), @r"
     out-of-order: Wrong order: values were not popped in last-in, first-out order.
     - Op 0 pushed 1 and completed before op 1 started.
     - Op 1 pushed 2 and completed before op 2 started.
@@ -194,7 +205,8 @@ fn stack_out_of_order() {
 
 #[test]
 fn unordered_queue_missed_value() {
-    insta::assert_snapshot!(explain(ModelKind::Queue, "0: |- enqueue 1 -|  |- dequeue null -|  |- dequeue 1 -|"), @r"
+    let diagram = "0: |- enqueue 1 -|  |- dequeue null -|  |- dequeue 1 -|";
+    insta::assert_snapshot!(explain(ModelKind::Queue, diagram), @r"
     missed-value: Missed value: op 1 found the unordered queue empty, but it held at least 
       one value throughout that operation.
     - The value 1 was present from the completion of op 0 until the start of op 2.
@@ -257,7 +269,8 @@ fn set_contains_removed_element() {
 
 #[test]
 fn set_read_includes_removed_element() {
-    insta::assert_snapshot!(explain(ModelKind::Set, "0: |- add 5 -|  |- remove 5 -|  |- read [5] -|"), @r"
+    let diagram = "0: |- add 5 -|  |- remove 5 -|  |- read [5] -|";
+    insta::assert_snapshot!(explain(ModelKind::Set, diagram), @r"
     seen-after-removal: Read after removal: op 2 read [5], but 5 had already been removed.
     - Op 0 added 5 and completed before op 1 started.
     - Op 1 removed 5 and completed before op 2 started.
@@ -269,7 +282,8 @@ fn set_read_includes_removed_element() {
 
 #[test]
 fn lww_register_stale_read() {
-    insta::assert_snapshot!(explain(ModelKind::LwwRegister, "0: |- write [\"a\",5] -|  |- write [\"b\",3] -|  |- read [\"b\",3] -|"), @r#"
+    let diagram = "0: |- write [\"a\",5] -|  |- write [\"b\",3] -|  |- read [\"b\",3] -|";
+    insta::assert_snapshot!(explain(ModelKind::LwwRegister, diagram), @r#"
     stale-read: Stale read: op 2 read "b" with timestamp 3, expected timestamp 5 or newer.
     - Op 0 wrote "a" with timestamp 5 and completed before op 2 started.
     ops [0, 2], proof [0, 1, 2]
@@ -292,7 +306,8 @@ fn lww_register_read_of_superseded_write() {
 
 #[test]
 fn mv_register_lost_sibling() {
-    insta::assert_snapshot!(explain(ModelKind::MvRegister, "0: |- write [1,[1,0]] -|  |- write [2,[0,1]] -|  |- read [[2,[0,1]]] -|"), @r"
+    let diagram = "0: |- write [1,[1,0]] -|  |- write [2,[0,1]] -|  |- read [[2,[0,1]]] -|";
+    insta::assert_snapshot!(explain(ModelKind::MvRegister, diagram), @r"
     stale-read: Stale read: op 2 read 2 with clock [0, 1], expected 1 with clock [1, 0] or a 
       version that supersedes it.
     - Op 0 wrote 1 with clock [1, 0] and completed before op 2 started.
@@ -302,7 +317,8 @@ fn mv_register_lost_sibling() {
 
 #[test]
 fn log_with_one_based_offsets() {
-    insta::assert_snapshot!(explain(ModelKind::Log, "0: |- append 5 = 1 -|  |- append 6 = 2 -|"), @r"
+    let diagram = "0: |- append 5 = 1 -|  |- append 6 = 2 -|";
+    insta::assert_snapshot!(explain(ModelKind::Log, diagram), @r"
     too-far: Offset out of range: op 1 appended 6 at offset 2, but too few values were 
       appended to reach that offset.
     - Offsets start at 0, but the lowest offset in this history is 1. Check whether it was 
@@ -325,15 +341,18 @@ fn log_long_fork() {
 
 #[test]
 fn report_lists_all_affected_values() {
-    let enqueues: String = (0..20).map(|n| format!("|- enqueue {n} -|  ")).collect();
-    let all = "[1,2,4,5,7,8,10,11,13,14,16,17,19,4,5]";
-    insta::assert_snapshot!(explain(ModelKind::Queue, &format!("0: {enqueues}|- drain = {all} -|")), @r"
+    let enqueues: String = (0..20)
+        .map(|value| format!("|- enqueue {value} -|  "))
+        .collect();
+    let diagram = format!("0: {enqueues}|- drain = [1,2,4,5,7,8,10,11,13,14,16,17,19,4,5] -|");
+    insta::assert_snapshot!(explain(ModelKind::Queue, &diagram), @r"
     taken-twice: Duplicate removal: op 20 dequeued 4 twice, but that value was enqueued only 
       once (op 4).
     - In total, 7 values were never removed: 0, 3, 6, 9, 12, 15 and 18.
     - In total, 2 values were removed more times than they were added: 4 and 5.
     ops [4, 20], proof [4, 20]
     ");
+
     let diagram = "0: |- add 1 -|  |- add 2 -|  |- add 3 -|  |- read [3] -|";
     insta::assert_snapshot!(explain(ModelKind::GSet, diagram), @r"
     stale-read: Stale read: op 3 read [3], but the result should contain 1.
@@ -341,6 +360,7 @@ fn report_lists_all_affected_values() {
     - In total, 2 values are missing from the read: 1 and 2.
     ops [0, 3], proof [0, 3]
     ");
+
     let diagram = "0: |- append 1 -|  |- append 2 -|  |- append 3 -|  |- read [3] -|";
     insta::assert_snapshot!(explain(ModelKind::Log, diagram), @r"
     missed-value: Missed value: op 3 read [3], but a value that was appended earlier is 

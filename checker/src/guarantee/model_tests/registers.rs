@@ -53,6 +53,7 @@ fn reports_stale_read_instead_of_later_correct_read() {
     - No operation wrote 1 again.
     ops [0, 1, 2], proof [0, 1, 2]
     ");
+
     insta::assert_snapshot!(explain_register("
         0: |- write 1 -|
         1:                 |- read null -|  |- read 1 -|

@@ -28,8 +28,12 @@ fn string_preserves_append_order() {
             ),
         )
     };
-    assert!(is_valid_read("\"abc\"") && is_valid_read("\"acb\""));
-    assert!(!is_valid_read("\"bac\"") && !is_valid_read("\"ab\"") && !is_valid_read("null"));
+
+    assert!(is_valid_read("\"abc\""));
+    assert!(is_valid_read("\"acb\""));
+    assert!(!is_valid_read("\"bac\""));
+    assert!(!is_valid_read("\"ab\""));
+    assert!(!is_valid_read("null"));
 }
 
 #[test]
@@ -40,7 +44,8 @@ fn deque_pops_from_both_ends() {
         "|- pop_front null = 3 -| |- pop_back null = 2 -| |- pop_back null = 1 -|"
     ));
     assert!(deque("|- pop_back null = 2 -|"));
-    assert!(!deque("|- pop_back null = 1 -|") && !deque("|- pop_front null = null -|"));
+    assert!(!deque("|- pop_back null = 1 -|"));
+    assert!(!deque("|- pop_front null = null -|"));
 }
 
 #[test]

@@ -15,21 +15,24 @@ use super::cycle_search::find_any_cycle;
 use super::view::{Isolation, Precedence, Rules, View};
 use super::{DependencyGraph, Findings, Transactions, VersionOrder, direct};
 use crate::budget::Budget;
-use crate::history::History;
+use crate::history::{EventKind, History, Val};
 use crate::level::Level;
 use crate::models::{ModelKind, Settings};
 use crate::report::{Anomaly, AnomalyKind, Report, Verdict};
 use crate::testing::oracle::{SeededRng, for_every_nth_case};
 use oracle::satisfied_levels;
-use store::{Reads, Store, small_history, to_history};
-use store::{Step, Txn};
+use store::{Reads, Step, Store, Txn, small_history, to_history};
 use verifier::Verifier;
 
 fn check(model: ModelKind, level: Level, history: &History) -> Report {
-    let run =
-        |budget: &Budget<'_>| super::check((model, level), &Settings::default(), history, budget);
+    check_with_step_limit(model, level, history, 200_000_000)
+}
+
+fn check_with_step_limit(model: ModelKind, level: Level, history: &History, steps: u64) -> Report {
     Budget::DEFAULT
-        .with_step_limit(200_000_000, run)
+        .with_step_limit(steps, |budget| {
+            super::check(model, level, &Settings::default(), history, budget)
+        })
         .expect("the transactions are well-formed")
 }
 
@@ -46,100 +49,126 @@ fn assert_explains(anomaly: &Anomaly<u32>, verifier: &Verifier<'_>, history: &Hi
         Ok(()),
         "{level:?} {anomaly:?}\n{txns:?}"
     );
-    let is_kept = |txn: &Txn| {
-        anomaly
-            .witness
-            .iter()
-            .any(|it| history.ops[*it as usize].call as usize == txn.call)
-    };
-    let (mut witness, mut rest): (Vec<_>, Vec<_>) = txns.iter().cloned().partition(is_kept);
-    // Such a transaction contradicts itself, whoever wrote the values.
+
+    let witness_calls: Vec<usize> = anomaly
+        .witness
+        .iter()
+        .map(|op| history.ops[*op as usize].call as usize)
+        .collect();
+    let (mut witness, rest): (Vec<_>, Vec<_>) = txns
+        .iter()
+        .cloned()
+        .partition(|txn| witness_calls.contains(&txn.call));
+
     if anomaly.kind == AnomalyKind::Internal {
-        rest.iter_mut()
-            .for_each(|txn| txn.steps.retain(|it| matches!(it, Step::Write(..))));
-        witness.append(&mut rest);
+        // Such a transaction contradicts itself, whoever wrote the values.
+        for mut txn in rest {
+            txn.steps.retain(|step| matches!(step, Step::Write(..)));
+            witness.push(txn);
+        }
+    } else {
+        hide_writes(&mut witness, &rest, is_list);
     }
-    let is_known = |key, value: &u32| {
-        store::visible(*value).is_none()
-            || rest
-                .iter()
-                .flat_map(|it| it.writes(key))
-                .all(|it| it != *value)
+
+    let levels = satisfied_levels(&witness, is_list, &[level]);
+    assert_eq!(levels, [], "{anomaly:?}\n{txns:?}");
+}
+
+/// Removes the values that the `writers` wrote from the reads of `txns`.
+fn hide_writes(txns: &mut [Txn], writers: &[Txn], is_list: bool) {
+    let is_hidden = |key, value| {
+        store::visible(value).is_some() && writers.iter().any(|txn| txn.writes_value(key, value))
     };
-    for txn in &mut witness {
+
+    for txn in txns {
         txn.steps.retain_mut(|step| match step {
             Step::Read(key, list) if is_list => {
-                list.retain(|it| is_known(*key, it));
+                list.retain(|value| !is_hidden(*key, *value));
                 true
             }
-            Step::Read(key, list) => list.last().is_none_or(|it| is_known(*key, it)),
+            Step::Read(key, list) => list.last().is_none_or(|value| !is_hidden(*key, *value)),
             Step::Write(..) => true,
         });
     }
-    assert_eq!(
-        satisfied_levels(&witness, is_list, &[level]),
-        [],
-        "{anomaly:?}\n{txns:?}"
-    );
+}
+
+/// Returns whether the oracle's definition of `level` applies to the history of a report.
+fn is_defined(level: Level, report: &Report) -> bool {
+    // Lists that contradict each other have no version order to speak of.
+    let has_version_order = report
+        .violations
+        .iter()
+        .all(|anomaly| anomaly.kind != AnomalyKind::IncompatibleOrder);
+    has_version_order || level.implies(Level::ReadCommitted)
+}
+
+/// Asserts that the anomalies of the requested level and the weakest violated levels are explained.
+fn assert_explains_all(report: &Report, txns: &[Txn], is_list: bool, history: &History) {
+    let verifier = |level| Verifier {
+        txns,
+        is_list,
+        level,
+    };
+
+    let levels = report.levels.as_ref().expect("the levels");
+    for level in levels.weakest_violated() {
+        if is_defined(level, report)
+            && let Some(result) = levels.level(level)
+            && let Some(anomaly) = &result.violation
+        {
+            assert_explains(anomaly, &verifier(level), history);
+        }
+    }
+
+    for anomaly in &report.violations {
+        assert_explains(anomaly, &verifier(report.level), history);
+    }
 }
 
 /// Compares every level with the oracle. Returns the kinds of the anomalies that were found.
 fn compare_with_oracle(model: ModelKind, has_deletes: bool) -> BTreeSet<AnomalyKind> {
+    let is_list = model == ModelKind::ListAppend;
+    let stride = if has_deletes { 4 } else { 2 };
     let kinds = RefCell::new(BTreeSet::new());
-    for_every_nth_case(if has_deletes { 4 } else { 2 }, |seed, random| {
-        let (mut txns, is_list) = (small_history(random), model == ModelKind::ListAppend);
+
+    for_every_nth_case(stride, |seed, random| {
+        let mut txns = small_history(random);
         if has_deletes {
+            // Each empty read multiplies the work of the oracle.
+            if txns.len() > 5 {
+                return;
+            }
             store::add_deletes(&mut txns);
         }
-        // Each empty read multiplies the work of the oracle.
-        if has_deletes && txns.len() > 5 {
-            return;
-        }
+
         let history = to_history(model, &txns);
         let expected = satisfied_levels(&txns, is_list, &Level::ISOLATION);
         let report = check(model, Level::StrictSerializable, &history);
-        let has = |kind| report.violations.iter().any(|it| it.kind == kind);
-        let has_reads = txns.iter().any(|txn| {
-            txn.outcome == crate::EventKind::Ok
-                && txn.steps.iter().any(|it| matches!(it, Step::Read(..)))
-        });
-        for result in report.levels.iter().flat_map(|it| &it.levels) {
+        let has_reads = txns
+            .iter()
+            .filter(|txn| txn.outcome == EventKind::Ok)
+            .flat_map(|txn| &txn.steps)
+            .any(|step| matches!(step, Step::Read(..)));
+
+        for result in &report.levels.as_ref().expect("the levels").levels {
             let level = result.level;
-            // Lists that contradict each other have no version order to speak of.
-            if !level.implies(Level::ReadCommitted) && has(AnomalyKind::IncompatibleOrder) {
+            if !is_defined(level, &report) {
                 continue;
             }
+
             let may_be_unknown = !has_reads
                 || level == Level::CursorStability
-                || has_deletes && !level.implies(Level::SnapshotIsolation);
-            assert!(
-                result
-                    .holds
-                    .map_or(may_be_unknown, |holds| holds == expected.contains(&level)),
-                "seed {seed}: {result:#?}\n{txns:?}"
-            );
+                || (has_deletes && !level.implies(Level::SnapshotIsolation));
+            let agrees = match result.holds {
+                Some(holds) => holds == expected.contains(&level),
+                None => may_be_unknown,
+            };
+            assert!(agrees, "seed {seed}: {result:#?}\n{txns:?}");
         }
-        kinds
-            .borrow_mut()
-            .extend(report.violations.iter().map(|it| it.kind));
-        let levels = report.levels.as_ref().expect("the levels");
-        let weakest = levels
-            .weakest_violated()
-            .into_iter()
-            .filter(|it| it.implies(Level::ReadCommitted) || !has(AnomalyKind::IncompatibleOrder));
-        let anomalies = weakest.filter_map(|it| Some((it, levels.level(it)?.violation.as_ref()?)));
-        for (level, anomaly) in
-            anomalies.chain(report.violations.iter().map(|it| (report.level, it)))
-        {
-            assert_explains(
-                anomaly,
-                &Verifier {
-                    txns: &txns,
-                    is_list,
-                    level,
-                },
-                &history,
-            );
+
+        assert_explains_all(&report, &txns, is_list, &history);
+        for anomaly in &report.violations {
+            kinds.borrow_mut().insert(anomaly.kind);
         }
     });
     kinds.into_inner()
@@ -166,43 +195,38 @@ fn deletes_agree_with_brute_force() {
 /// A write skew after a setup transaction, which the solver once blamed on the setup.
 #[test]
 fn verifier_rejects_a_hypothesis_that_is_stated_as_a_fact() {
-    let txns = [
-        (0, 1, [Step::Write(0, 1), Step::Write(1, 2)]),
-        (2, 4, [Step::Read(1, vec![2]), Step::Write(0, 3)]),
-        (3, 5, [Step::Read(0, vec![1]), Step::Write(1, 4)]),
-    ];
-    let txns = txns.map(|(call, ret, steps)| Txn {
-        steps: steps.into(),
-        outcome: crate::EventKind::Ok,
+    let txn = |call, ret, steps| Txn {
+        steps,
+        outcome: EventKind::Ok,
         process: call,
         call,
         ret,
         commit_ts: None,
-    });
+    };
+    let txns = [
+        txn(0, 1, vec![Step::Write(0, 1), Step::Write(1, 2)]),
+        txn(2, 4, vec![Step::Read(1, vec![2]), Step::Write(0, 3)]),
+        txn(3, 5, vec![Step::Read(0, vec![1]), Step::Write(1, 4)]),
+    ];
     let verifier = Verifier {
         txns: &txns,
         is_list: false,
         level: Level::StrictSerializable,
     };
-    let mut anomaly = check(
-        ModelKind::RwRegister,
-        verifier.level,
-        &to_history(ModelKind::RwRegister, &txns),
-    )
-    .violations
-    .remove(0);
-    assert_eq!(
-        (verifier.verify(&anomaly), &anomaly.ops),
-        (Ok(()), &vec![1, 2])
-    );
+
+    let history = to_history(ModelKind::RwRegister, &txns);
+    let mut report = check(ModelKind::RwRegister, verifier.level, &history);
+    let mut anomaly = report.violations.remove(0);
+    assert_eq!(verifier.verify(&anomaly), Ok(()));
+    assert_eq!(anomaly.ops, [1, 2]);
+
     anomaly.steps.remove(0);
     assert!(verifier.verify(&anomaly).is_err(), "a premise is missing");
-    let old = [
-        "Op 3 wrote 3 to key 0 before op 1 wrote 1.",
-        "Op 3 read 2 from key 1, which op 1 wrote.",
-    ];
-    anomaly.steps = old.map(|it| it.to_owned().into()).into();
-    assert_eq!(verifier.verify(&anomaly), Err(old[0].to_owned()));
+
+    let hypothesis = "Op 3 wrote 3 to key 0 before op 1 wrote 1.".to_owned();
+    let fact = "Op 3 read 2 from key 1, which op 1 wrote.".to_owned();
+    anomaly.steps = vec![hypothesis.clone().into(), fact.into()];
+    assert_eq!(verifier.verify(&anomaly), Err(hypothesis));
 }
 
 fn large_history(model: ModelKind, reads: Reads, seed: u64) -> History {
@@ -218,49 +242,39 @@ fn large_history(model: ModelKind, reads: Reads, seed: u64) -> History {
 
 #[test]
 fn stores_satisfy_their_own_level_and_not_the_next() {
-    for (reads, holds, violated) in [
-        (Reads::Latest, Level::StrictSerializable, None),
-        (
-            Reads::StaleIfReadOnly,
-            Level::Serializable,
-            Some(Level::StrictSerializable),
-        ),
-        (
-            Reads::Snapshot,
-            Level::SnapshotIsolation,
-            Some(Level::Serializable),
-        ),
-        (
-            Reads::Unchecked,
-            Level::ReadAtomic,
-            Some(Level::SnapshotIsolation),
-        ),
-        (
-            Reads::Committed,
-            Level::StrongReadCommitted,
-            Some(Level::MonotonicAtomicView),
-        ),
+    use Level::*;
+
+    assert_store_levels(Reads::Latest, StrictSerializable, None);
+    assert_store_levels(
+        Reads::StaleIfReadOnly,
+        Serializable,
+        Some(StrictSerializable),
+    );
+    assert_store_levels(Reads::Snapshot, SnapshotIsolation, Some(Serializable));
+    assert_store_levels(Reads::Unchecked, ReadAtomic, Some(SnapshotIsolation));
+    assert_store_levels(
+        Reads::Committed,
+        StrongReadCommitted,
+        Some(MonotonicAtomicView),
+    );
+}
+
+/// Asserts that large histories of a store satisfy `own_level` and violate `next_level`.
+fn assert_store_levels(reads: Reads, own_level: Level, next_level: Option<Level>) {
+    for (model, seed) in [
+        (ModelKind::ListAppend, 1),
+        (ModelKind::RwRegister, 2),
+        (ModelKind::RwRegister, 3),
     ] {
-        for (model, seed) in [
-            (ModelKind::ListAppend, 1),
-            (ModelKind::RwRegister, 2),
-            (ModelKind::RwRegister, 3),
-        ] {
-            let history = large_history(model, reads, seed);
-            let report = check(model, holds, &history);
-            assert_eq!(
-                report.verdict(),
-                Verdict::Valid,
-                "{reads:?} {model:?}: {report}"
-            );
-            for level in violated.into_iter() {
-                let report = check(model, level, &history);
-                assert_eq!(
-                    report.verdict(),
-                    Verdict::Invalid,
-                    "{reads:?} {model:?}: {report}"
-                );
-            }
+        let history = large_history(model, reads, seed);
+        let assert_verdict = |level, expected: Verdict| {
+            let report = check(model, level, &history);
+            assert_eq!(report.verdict(), expected, "{reads:?} {model:?}: {report}");
+        };
+
+        assert_verdict(own_level, Verdict::Valid);
+        if let Some(level) = next_level {
+            assert_verdict(level, Verdict::Invalid);
         }
     }
 }
@@ -268,26 +282,23 @@ fn stores_satisfy_their_own_level_and_not_the_next() {
 #[test]
 fn exhausted_budget_is_not_a_pass() {
     let history = large_history(ModelKind::RwRegister, Reads::Latest, 1);
-    let guarantee = (ModelKind::RwRegister, Level::Serializable);
-    let run = |budget: &Budget<'_>| super::check(guarantee, &Settings::default(), &history, budget);
-    let report = Budget::DEFAULT
-        .with_step_limit(100, run)
-        .expect("the history is well-formed");
+    let report = check_with_step_limit(ModelKind::RwRegister, Level::Serializable, &history, 100);
     assert_eq!(report.verdict(), Verdict::Unknown);
 }
 
 #[test]
 fn components_yield_a_cycle_without_a_budget() {
     let history = large_history(ModelKind::ListAppend, Reads::Snapshot, 1);
-    let mut txns = Transactions::parse(ModelKind::ListAppend, crate::history::Val::NULL, &history)
-        .expect("well-formed");
+    let mut txns =
+        Transactions::parse(ModelKind::ListAppend, Val::NULL, &history).expect("well-formed");
     direct::resolve_reads(&mut txns, &mut Findings::default());
     let versions = VersionOrder::new(&mut txns, &mut Findings::default());
     let graph = &DependencyGraph::new(&txns, &versions);
+
     let kind = |isolation| {
         let cycle = find_any_cycle(View {
             graph,
-            rules: Rules(isolation, Precedence::None),
+            rules: Rules::new(isolation, Precedence::None),
         });
         cycle.map(|cycle| cycle.class().kind())
     };

@@ -3,7 +3,7 @@
 //! The definitions use the states that transactions may read (Crooks et al., "Seeing is Believing",
 //! 2017) rather than a dependency graph, so they share nothing with the checker.
 
-use super::store::{Step, Txn, visible};
+use super::store::{Step, Txn, register_value, visible};
 use crate::history::EventKind;
 use crate::level::Level;
 
@@ -13,7 +13,6 @@ const KEYS: usize = 3;
 struct Observation {
     key: usize,
     step: usize,
-
     /// The result, without the reader's own writes at its end.
     external: Vec<u32>,
     /// Whether it is a register read that returned the reader's own write.
@@ -27,46 +26,52 @@ struct Observation {
 
 /// Returns those of `levels` that hold, if each empty read may have observed any delete.
 pub(super) fn satisfied_levels(txns: &[Txn], is_list: bool, levels: &[Level]) -> Vec<Level> {
-    let mut variants = vec![txns.to_vec()];
-    for (id, txn) in txns
-        .iter()
-        .enumerate()
-        .filter(|it| it.1.outcome == EventKind::Ok)
-    {
-        for (at, step) in txn.steps.iter().enumerate() {
-            let Step::Read(key, list) = step else {
-                continue;
-            };
-            if list.last().copied().and_then(visible).is_none() {
-                let deletes = txns
-                    .iter()
-                    .flat_map(|it| it.writes(*key))
-                    .filter(|it| visible(*it).is_none());
-                let results = deletes.map(|it| vec![it]).chain([Vec::new()]);
-                variants = results
-                    .flat_map(|result| {
-                        variants.clone().into_iter().map(move |mut it| {
-                            it[id].steps[at] = Step::Read(*key, result.clone());
-                            it
-                        })
-                    })
-                    .collect();
-            }
+    let mut open_levels = levels.to_vec();
+    for variant in resolve_empty_reads(txns) {
+        let oracle = Oracle::new(&variant, is_list);
+        if !oracle.has_impossible_read() {
+            oracle.extend(&mut Vec::new(), &mut open_levels);
         }
     }
-    let mut open = levels.to_vec();
-    for oracle in variants
-        .iter()
-        .map(|it| Oracle::new(it, is_list))
-        .filter(|it| !it.has_impossible_read())
-    {
-        oracle.extend(&mut Vec::new(), &mut open);
-    }
+
     levels
         .iter()
         .copied()
-        .filter(|it| !open.contains(it))
+        .filter(|level| !open_levels.contains(level))
         .collect()
+}
+
+/// Returns a variant of the history for each way to match its empty reads with versions.
+fn resolve_empty_reads(txns: &[Txn]) -> Vec<Vec<Txn>> {
+    let mut variants = vec![txns.to_vec()];
+    for (id, txn) in txns.iter().enumerate() {
+        for (index, step) in txn.steps.iter().enumerate() {
+            let Step::Read(key, list) = step else {
+                continue;
+            };
+            if txn.outcome != EventKind::Ok || register_value(list).is_some() {
+                continue;
+            }
+
+            let previous_variants = std::mem::take(&mut variants);
+            for result in empty_results(txns, *key) {
+                for mut variant in previous_variants.iter().cloned() {
+                    variant[id].steps[index] = Step::Read(*key, result.clone());
+                    variants.push(variant);
+                }
+            }
+        }
+    }
+    variants
+}
+
+/// Returns the results of a read of `key` that look empty: each delete, and the initial version.
+fn empty_results(txns: &[Txn], key: usize) -> impl Iterator<Item = Vec<u32>> {
+    txns.iter()
+        .flat_map(move |txn| txn.writes(key))
+        .filter(|value| visible(*value).is_none())
+        .map(|delete| vec![delete])
+        .chain([Vec::new()])
 }
 
 struct Oracle<'a> {
@@ -85,200 +90,237 @@ impl<'a> Oracle<'a> {
         }
     }
 
-    /// Removes the levels from `open` that some extension of `order` satisfies.
-    fn extend(&self, order: &mut Vec<usize>, open: &mut Vec<Level>) {
-        if open.is_empty() {
+    /// Removes the levels from `open_levels` that some extension of `order` satisfies.
+    fn extend(&self, order: &mut Vec<usize>, open_levels: &mut Vec<Level>) {
+        if open_levels.is_empty() {
             return;
         }
+
         let rest: Vec<usize> = (0..self.txns.len())
-            .filter(|it| !order.contains(it))
+            .filter(|txn| !order.contains(txn))
             .collect();
-        if rest
+        let is_complete = rest
             .iter()
-            .all(|it| self.txns[*it].outcome != EventKind::Ok)
-        {
-            open.retain(|level| !(0..order.len()).all(|at| self.allows(*level, order, at)));
+            .all(|txn| self.txns[*txn].outcome != EventKind::Ok);
+        if is_complete {
+            let holds = |level| (0..order.len()).all(|index| self.allows(level, order, index));
+            open_levels.retain(|level| !holds(*level));
         }
-        for next in rest
-            .into_iter()
-            .filter(|it| self.txns[*it].outcome != EventKind::Fail)
-        {
-            order.push(next);
-            self.extend(order, open);
-            order.pop();
+
+        for next in rest {
+            if self.txns[next].outcome != EventKind::Fail {
+                order.push(next);
+                self.extend(order, open_levels);
+                order.pop();
+            }
         }
     }
 
     fn writer(&self, key: usize, value: u32) -> Option<usize> {
         self.txns
             .iter()
-            .position(|txn| txn.writes(key).any(|it| it == value))
+            .position(|txn| txn.writes_value(key, value))
     }
 
     /// Returns whether a read has a duplicate, or a last element whose write had not started.
     fn has_impossible_read(&self) -> bool {
-        self.txns.iter().zip(&self.reads).any(|(txn, reads)| {
-            reads.iter().any(|read| {
-                let Step::Read(_, list) = &txn.steps[read.step] else {
-                    return false;
-                };
-                let has_duplicate = (0..list.len()).any(|at| list[..at].contains(&list[at]));
-                let writer = read
-                    .external
-                    .last()
-                    .and_then(|it| self.writer(read.key, *it));
-                self.is_list && has_duplicate
-                    || writer.is_some_and(|it| self.txns[it].call > txn.ret)
-            })
-        })
+        for (txn, reads) in self.txns.iter().zip(&self.reads) {
+            for read in reads {
+                if self.is_list
+                    && let Step::Read(_, list) = &txn.steps[read.step]
+                    && has_duplicate(list)
+                {
+                    return true;
+                }
+                if let Some(&last) = read.external.last()
+                    && let Some(writer) = self.writer(read.key, last)
+                    && self.txns[writer].call > txn.ret
+                {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
     /// Returns the value of `key` after the transactions of `order`.
     fn state(&self, order: &[usize], key: usize) -> Vec<u32> {
-        let all: Vec<u32> = order
+        let writes: Vec<u32> = order
             .iter()
-            .flat_map(|it| self.txns[*it].writes(key))
+            .flat_map(|txn| self.txns[*txn].writes(key))
             .collect();
-        if self.is_list {
-            all
-        } else {
-            Vec::from_iter(all.last().copied())
-        }
+        value_after(&writes, self.is_list).to_vec()
     }
 
-    /// Returns whether `level` allows the transaction at position `at` of the commit order.
-    fn allows(&self, level: Level, order: &[usize], at: usize) -> bool {
-        let (txn, reads) = (&self.txns[order[at]], &self.reads[order[at]]);
-        // The number of transactions up to the last one that must precede this one.
-        let must_precede = |other: &usize| {
-            let other = &self.txns[*other];
-            other.outcome == EventKind::Ok
-                && other.ret < txn.call
-                && (level.implies(Level::StrongReadUncommitted)
-                    || level.implies(Level::StrongSessionReadUncommitted)
-                        && other.process == txn.process)
-        };
-        let required = order
-            .iter()
-            .rposition(must_precede)
-            .map_or(0, |last| last + 1);
-        let is_read_from = |read: &Observation, len: usize| {
-            read.is_own || read.external == self.state(&order[..len], read.key)
-        };
-        let is_snapshot = |len: usize| {
-            reads
-                .iter()
-                .all(|it| it.has_own_writes && is_read_from(it, len))
-        };
-        let shares_key = |other: &usize| {
-            (0..KEYS).any(|key| {
-                txn.writes(key)
-                    .zip(self.txns[*other].writes(key))
-                    .next()
-                    .is_some()
-            })
-        };
-        let is_later_commit = |other: &usize| {
-            let times = [txn, &self.txns[*other]]
-                .map(|it| it.commit_ts.filter(|_| it.outcome == EventKind::Ok));
-            matches!(times, [Some(own), Some(earlier)] if earlier > own) && shares_key(other)
-        };
-        if required > at || !self.is_list && order[..at].iter().any(is_later_commit) {
+    /// Returns whether a read fits the state after the transactions of `prefix`.
+    fn is_read_from(&self, read: &Observation, prefix: &[usize]) -> bool {
+        read.is_own || read.external == self.state(prefix, read.key)
+    }
+
+    /// Returns whether two transactions write to a common key.
+    fn have_write_conflict(&self, first: usize, second: usize) -> bool {
+        (0..KEYS).any(|key| self.txns[first].writes_key(key) && self.txns[second].writes_key(key))
+    }
+
+    /// Returns whether `level` allows the transaction at `index` of the commit order.
+    fn allows(&self, level: Level, order: &[usize], index: usize) -> bool {
+        let txn = order[index];
+        let reads = &self.reads[txn];
+        let required_len = self.required_prefix_len(level, order, &self.txns[txn]);
+        if required_len > index || self.contradicts_timestamps(&order[..index], txn) {
             return false;
         }
+
         if !level.implies(Level::ReadCommitted) {
             return !self.is_list
                 || reads
                     .iter()
                     .all(|read| self.is_uncommitted_prefix(order, read));
         }
-        if !reads
-            .iter()
-            .all(|read| !read.has_own_future && (0..=at).any(|len| is_read_from(read, len)))
-        {
+        let is_committed = |read: &Observation| {
+            !read.has_own_future && (0..=index).any(|len| self.is_read_from(read, &order[..len]))
+        };
+        if !reads.iter().all(is_committed) {
             return false;
         }
-        match level {
-            _ if level.implies(Level::RepeatableRead) => is_snapshot(at),
-            _ if level.implies(Level::SnapshotIsolation) => (required..=at)
-                .any(|len| is_snapshot(len) && !order[len..at].iter().any(shares_key)),
-            Level::CursorStability => reads.iter().all(|it| !it.is_cursor || is_read_from(it, at)),
-            _ => self.sees_enough(level, order, at),
-        }
-    }
 
-    /// Returns whether the transaction at `at` sees the writes that `level` obliges it to see.
-    fn sees_enough(&self, level: Level, order: &[usize], at: usize) -> bool {
-        let reads = &self.reads[order[at]];
-        match level {
-            Level::ConsistentView => reads
+        let is_snapshot = |len: usize| {
+            reads
                 .iter()
-                .all(|read| self.includes(order, read, &self.ancestors(order, at))),
-            Level::MonotonicAtomicView | Level::ReadAtomic => reads.iter().all(|read| {
-                let is_atomic = level == Level::ReadAtomic;
-                let others = reads
-                    .iter()
-                    .filter(|other| is_atomic || other.step < read.step);
-                let seen: Vec<usize> = others.flat_map(|other| self.writers(other)).collect();
-                self.includes(order, read, &seen) && (!is_atomic || read.has_own_writes)
-            }),
-            _ => {
-                let seen = self.must_see(level, order, at);
-                reads.iter().all(|it| {
-                    self.includes(order, it, &seen)
-                        && (level != Level::TxnCausal || it.has_own_writes)
-                })
-            }
+                .all(|read| read.has_own_writes && self.is_read_from(read, &order[..len]))
+        };
+        let has_conflict_since = |len: usize| {
+            order[len..index]
+                .iter()
+                .any(|other| self.have_write_conflict(txn, *other))
+        };
+
+        if level.implies(Level::RepeatableRead) {
+            is_snapshot(index)
+        } else if level.implies(Level::SnapshotIsolation) {
+            (required_len..=index).any(|len| is_snapshot(len) && !has_conflict_since(len))
+        } else if level == Level::CursorStability {
+            reads
+                .iter()
+                .all(|read| !read.is_cursor || self.is_read_from(read, &order[..index]))
+        } else {
+            self.sees_enough(level, order, index)
         }
     }
 
-    /// Returns the transactions that a session guarantee or causality obliges the one at `at` to
-    /// see.
-    fn must_see(&self, level: Level, order: &[usize], at: usize) -> Vec<usize> {
-        let sources = |all: &[usize]| {
-            Vec::from_iter(
-                all.iter()
-                    .flat_map(|it| &self.reads[*it])
-                    .flat_map(|it| self.writers(it)),
-            )
+    /// Returns the number of transactions up to the last one that must precede `txn`.
+    fn required_prefix_len(&self, level: Level, order: &[usize], txn: &Txn) -> usize {
+        let has_real_time = level.implies(Level::StrongReadUncommitted);
+        let has_sessions = level.implies(Level::StrongSessionReadUncommitted);
+        let last_required = order.iter().rposition(|id| {
+            let other = &self.txns[*id];
+            let is_same_session = has_sessions && other.process == txn.process;
+            other.precedes(txn) && (has_real_time || is_same_session)
+        });
+        last_required.map_or(0, |index| index + 1)
+    }
+
+    /// Returns whether `txn` overwrites a register write in `prefix` that has a later timestamp.
+    fn contradicts_timestamps(&self, prefix: &[usize], txn: usize) -> bool {
+        if self.is_list {
+            return false;
+        }
+
+        let timestamp = |id: usize| match self.txns[id].outcome {
+            EventKind::Ok => self.txns[id].commit_ts,
+            _ => None,
         };
-        let precedes = |a: &Txn, b: &Txn| {
-            a.outcome == EventKind::Ok && a.process == b.process && a.call < b.call
+        let Some(own_time) = timestamp(txn) else {
+            return false;
         };
-        let earlier = |all: &[usize]| {
-            Vec::from_iter(
-                order
-                    .iter()
-                    .copied()
-                    .filter(|a| all.iter().any(|b| precedes(&self.txns[*a], &self.txns[*b]))),
-            )
-        };
-        let own = &order[at..=at];
-        match level {
-            Level::TxnReadYourWrites => earlier(own),
-            Level::TxnMonotonicReads => sources(&earlier(own)),
-            Level::TxnMonotonicWrites => earlier(&sources(own)),
-            Level::TxnWritesFollowReads => {
-                sources(&[earlier(&sources(own)), sources(own)].concat())
+        prefix.iter().any(|&other| {
+            timestamp(other).is_some_and(|time| time > own_time)
+                && self.have_write_conflict(txn, other)
+        })
+    }
+
+    /// Returns whether the transaction at `index` sees the writes that `level` obliges it to see.
+    fn sees_enough(&self, level: Level, order: &[usize], index: usize) -> bool {
+        let reads = &self.reads[order[index]];
+        let needs_own_writes = matches!(level, Level::ReadAtomic | Level::TxnCausal);
+        if needs_own_writes && !reads.iter().all(|read| read.has_own_writes) {
+            return false;
+        }
+
+        let mut required_txns = self.must_see(level, order, index);
+        for read in reads {
+            if !self.includes(order, read, &required_txns) {
+                return false;
             }
-            Level::TxnCausal => (0..at).fold(Vec::new(), |seen, _| {
-                let all = [&seen, own].concat();
-                let next = [sources(&all), earlier(&all)].concat();
-                order
-                    .iter()
-                    .copied()
-                    .filter(|it| next.contains(it))
-                    .collect()
-            }),
+            if level == Level::MonotonicAtomicView {
+                required_txns.extend(self.writers(read));
+            }
+        }
+        true
+    }
+
+    /// Returns the transactions that `level` obliges all reads of the one at `index` to see.
+    fn must_see(&self, level: Level, order: &[usize], index: usize) -> Vec<usize> {
+        let reader = &[order[index]];
+        match level {
+            Level::ConsistentView => self.ancestors(order, index),
+            Level::ReadAtomic => self.sources(reader),
+            Level::TxnReadYourWrites => self.session_past(order, reader),
+            Level::TxnMonotonicReads => self.sources(&self.session_past(order, reader)),
+            Level::TxnMonotonicWrites => self.session_past(order, &self.sources(reader)),
+            Level::TxnWritesFollowReads => {
+                let writers = self.sources(reader);
+                let before_writers = self.session_past(order, &writers);
+                self.sources(&[before_writers, writers].concat())
+            }
+            Level::TxnCausal => self.causal_past(order, index),
             _ => Vec::new(),
         }
+    }
+
+    /// Returns the transactions whose writes one of the `readers` observed.
+    fn sources(&self, readers: &[usize]) -> Vec<usize> {
+        readers
+            .iter()
+            .flat_map(|reader| &self.reads[*reader])
+            .flat_map(|read| self.writers(read))
+            .collect()
+    }
+
+    /// Returns the transactions of `order` that precede one of `txns` in its session.
+    fn session_past(&self, order: &[usize], txns: &[usize]) -> Vec<usize> {
+        let precedes = |earlier: usize, later: usize| {
+            let first = &self.txns[earlier];
+            let second = &self.txns[later];
+            first.outcome == EventKind::Ok
+                && first.process == second.process
+                && first.call < second.call
+        };
+        order
+            .iter()
+            .copied()
+            .filter(|earlier| txns.iter().any(|later| precedes(*earlier, *later)))
+            .collect()
+    }
+
+    /// Returns the transactions from which reads and sessions lead to the one at `index`.
+    fn causal_past(&self, order: &[usize], index: usize) -> Vec<usize> {
+        let mut past = Vec::new();
+        // Each round follows one more edge.
+        for _ in 0..index {
+            past.push(order[index]);
+            let predecessors = [self.sources(&past), self.session_past(order, &past)].concat();
+            past = order.to_vec();
+            past.retain(|txn| predecessors.contains(txn));
+        }
+        past
     }
 
     /// Returns whether the committed elements of a list are a prefix of all committed appends.
     fn is_uncommitted_prefix(&self, order: &[usize], read: &Observation) -> bool {
         let is_committed = |value: &u32| {
             self.writer(read.key, *value)
-                .is_some_and(|it| order.contains(&it))
+                .is_some_and(|writer| order.contains(&writer))
         };
         let committed: Vec<u32> = read.external.iter().copied().filter(is_committed).collect();
         self.state(order, read.key).starts_with(&committed)
@@ -291,83 +333,90 @@ impl<'a> Oracle<'a> {
             .collect()
     }
 
-    /// Returns whether a read reflects the writes of all transactions in `seen`.
-    fn includes(&self, order: &[usize], read: &Observation, seen: &[usize]) -> bool {
-        let position = |txn: &usize| order.iter().position(|it| it == txn);
-        let version = self.writers(read).last().and_then(position);
-        let mut writers = seen
+    /// Returns whether a read reflects the writes of all `required_txns`.
+    fn includes(&self, order: &[usize], read: &Observation, required_txns: &[usize]) -> bool {
+        if read.is_own {
+            return true;
+        }
+
+        let position = |txn: &usize| order.iter().position(|other| other == txn);
+        let version_position = self.writers(read).last().and_then(position);
+        required_txns
             .iter()
-            .filter(|it| self.txns[**it].writes(read.key).next().is_some());
-        read.is_own || writers.all(|writer| position(writer) <= version)
+            .filter(|txn| self.txns[**txn].writes_key(read.key))
+            .all(|writer| position(writer) <= version_position)
     }
 
-    /// Returns the transactions whose writes the one at `at` read or overwrote, transitively.
-    fn ancestors(&self, order: &[usize], at: usize) -> Vec<usize> {
-        let mut all = vec![order[at]];
-        for earlier in order[..at].iter().rev() {
-            let depends = |later: &usize| {
-                self.reads[*later]
-                    .iter()
-                    .any(|read| self.writers(read).contains(earlier))
-                    || (0..KEYS).any(|key| {
-                        self.txns[*later]
-                            .writes(key)
-                            .zip(self.txns[*earlier].writes(key))
-                            .next()
-                            .is_some()
-                    })
+    /// Returns the transactions whose writes the one at `index` read or overwrote, transitively.
+    fn ancestors(&self, order: &[usize], index: usize) -> Vec<usize> {
+        let mut ancestors = Vec::new();
+        for &earlier in order[..index].iter().rev() {
+            let depends_on_earlier = |&later: &usize| {
+                self.sources(&[later]).contains(&earlier)
+                    || self.have_write_conflict(later, earlier)
             };
-            all.extend(all.iter().any(depends).then_some(*earlier));
+            if depends_on_earlier(&order[index]) || ancestors.iter().any(depends_on_earlier) {
+                ancestors.push(earlier);
+            }
         }
-        all.split_off(1)
+        ancestors
     }
 }
 
 fn observations(txn: &Txn, is_list: bool) -> Vec<Observation> {
-    let mut all: Vec<Observation> = Vec::new();
-    let mut written = vec![Vec::new(); KEYS];
-    for (step, micro_op) in txn
-        .steps
-        .iter()
-        .enumerate()
-        .filter(|_| txn.outcome == EventKind::Ok)
-    {
+    if txn.outcome != EventKind::Ok {
+        return Vec::new();
+    }
+
+    let mut reads: Vec<Observation> = Vec::new();
+    let mut own_writes = vec![Vec::new(); KEYS];
+    for (step, micro_op) in txn.steps.iter().enumerate() {
         match micro_op {
             Step::Write(key, value) => {
-                let cursor = all
+                let last_read = reads
                     .iter_mut()
                     .rfind(|read| read.key == *key && !read.is_own);
-                cursor
-                    .into_iter()
-                    .for_each(|read| read.is_cursor |= written[*key].is_empty());
-                written[*key].push(*value);
+                if own_writes[*key].is_empty()
+                    && let Some(read) = last_read
+                {
+                    read.is_cursor = true;
+                }
+                own_writes[*key].push(*value);
             }
             Step::Read(key, list) => {
-                let visible = |all: &[u32]| {
-                    all[if is_list {
-                        0
-                    } else {
-                        all.len().saturating_sub(1)
-                    }..]
-                        .to_vec()
-                };
-                let mut external = visible(list);
-                let len = external
+                let result = value_after(list, is_list);
+                let own_len = result
                     .iter()
-                    .rposition(|it| txn.writes(*key).all(|own| own != *it));
-                let own = external.split_off(len.map_or(0, |last| last + 1));
-                all.push(Observation {
+                    .rev()
+                    .take_while(|value| txn.writes_value(*key, **value))
+                    .count();
+                let (external, own) = result.split_at(result.len() - own_len);
+
+                reads.push(Observation {
                     key: *key,
                     step,
-
-                    external,
+                    external: external.to_vec(),
                     is_own: !is_list && !own.is_empty(),
-                    has_own_writes: own == visible(&written[*key]),
-                    has_own_future: own.iter().any(|it| !written[*key].contains(it)),
+                    has_own_writes: own == value_after(&own_writes[*key], is_list),
+                    has_own_future: own.iter().any(|value| !own_writes[*key].contains(value)),
                     is_cursor: false,
                 });
             }
         }
     }
-    all
+    reads
+}
+
+/// Returns the value of a key after `writes`: all of them for a list, or else only the last.
+fn value_after(writes: &[u32], is_list: bool) -> &[u32] {
+    if is_list {
+        writes
+    } else {
+        &writes[writes.len().saturating_sub(1)..]
+    }
+}
+
+/// Returns whether a list contains an element twice.
+fn has_duplicate(list: &[u32]) -> bool {
+    (0..list.len()).any(|index| list[..index].contains(&list[index]))
 }

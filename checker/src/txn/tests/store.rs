@@ -29,9 +29,24 @@ pub(super) struct Txn {
 impl Txn {
     pub(super) fn writes(&self, key: usize) -> impl Iterator<Item = u32> {
         self.steps.iter().filter_map(move |step| match step {
-            Step::Write(written, value) if *written == key => Some(*value),
+            Step::Write(written_key, value) if *written_key == key => Some(*value),
             _ => None,
         })
+    }
+
+    /// Returns whether the transaction writes to `key`.
+    pub(super) fn writes_key(&self, key: usize) -> bool {
+        self.writes(key).next().is_some()
+    }
+
+    /// Returns whether the transaction writes `value` to `key`.
+    pub(super) fn writes_value(&self, key: usize, value: u32) -> bool {
+        self.writes(key).any(|written_value| written_value == value)
+    }
+
+    /// Returns whether the transaction was acknowledged before `other` started.
+    pub(super) fn precedes(&self, other: &Self) -> bool {
+        self.outcome == EventKind::Ok && self.ret < other.call
     }
 }
 
@@ -43,17 +58,23 @@ pub(super) fn visible(value: u32) -> Option<u32> {
     (value < DELETE).then_some(value)
 }
 
+/// Returns the result of a register read as the history shows it.
+pub(super) fn register_value(list: &[u32]) -> Option<u32> {
+    list.last().copied().and_then(visible)
+}
+
 /// Turns about a third of the writes into deletes.
 pub(super) fn add_deletes(txns: &mut [Txn]) {
-    for step in txns.iter_mut().flat_map(|it| &mut it.steps) {
+    for step in txns.iter_mut().flat_map(|txn| &mut txn.steps) {
         let values = match step {
             Step::Read(_, list) => &mut list[..],
             Step::Write(_, value) => std::slice::from_mut(value),
         };
-        values
-            .iter_mut()
-            .filter(|it| **it % 3 == 0)
-            .for_each(|it| *it |= DELETE);
+        for value in values {
+            if *value % 3 == 0 {
+                *value |= DELETE;
+            }
+        }
     }
 }
 
@@ -83,43 +104,73 @@ pub(super) struct Store {
     pub(super) max_lag: usize,
 }
 
+/// A committed write.
+#[derive(Clone)]
+struct Version {
+    /// The number of the transaction that wrote it.
+    writer: usize,
+    value: u32,
+}
+
 impl Store {
     /// Returns transactions in commit order. Each commits between its invocation and completion.
     pub(super) fn run(self, random: &mut SeededRng) -> Vec<Txn> {
-        let mut lists = vec![Vec::<(usize, u32)>::new(); self.keys];
-        let mut txns: Vec<Txn> = Vec::new();
+        let mut lists: Vec<Vec<Version>> = vec![Vec::new(); self.keys];
+        let mut txns = Vec::new();
         for number in 0..self.txns {
-            let steps = (0..random.random_range(1..=4)).map(|step| {
-                let key = random.random_range(0..self.keys);
-                match one_in(random, 2) {
-                    true => Step::Read(key, Vec::new()),
-                    false => Step::Write(key, 10 * number as u32 + step + 1),
-                }
-            });
-            let mut txn = Txn {
-                steps: steps.collect(),
-                outcome: EventKind::Ok,
-                process: 0,
-                call: 0,
-                ret: 0,
-                commit_ts: None,
-            };
+            let mut txn = self.generate_request(number, random);
             let has_conflict = self.execute(&mut txn, number, &lists, random);
             txn.outcome = match random.random_range(0..12) {
-                _ if has_conflict => EventKind::Fail,
                 0 => EventKind::Fail,
                 1 => EventKind::Info,
                 _ => EventKind::Ok,
             };
-            if txn.outcome == EventKind::Ok || txn.outcome == EventKind::Info && one_in(random, 2) {
+            if has_conflict {
+                txn.outcome = EventKind::Fail;
+            }
+
+            let takes_effect = match txn.outcome {
+                EventKind::Ok => true,
+                EventKind::Info => one_in(random, 2),
+                _ => false,
+            };
+            if takes_effect {
                 for (key, list) in lists.iter_mut().enumerate() {
-                    list.extend(txn.writes(key).map(|value| (number, value)));
+                    list.extend(txn.writes(key).map(|value| Version {
+                        writer: number,
+                        value,
+                    }));
                 }
             }
             txns.push(txn);
         }
+
         self.schedule(&mut txns, random);
         txns
+    }
+
+    /// Generates transaction `number`, without results or times.
+    fn generate_request(self, number: usize, random: &mut SeededRng) -> Txn {
+        let step_count: u32 = random.random_range(1..=4);
+        let mut steps = Vec::new();
+        for step in 0..step_count {
+            let key = random.random_range(0..self.keys);
+            if one_in(random, 2) {
+                steps.push(Step::Read(key, Vec::new()));
+            } else {
+                let unique_value = 10 * number as u32 + step + 1;
+                steps.push(Step::Write(key, unique_value));
+            }
+        }
+
+        Txn {
+            steps,
+            outcome: EventKind::Ok,
+            process: 0,
+            call: 0,
+            ret: 0,
+            commit_ts: None,
+        }
     }
 
     /// Fills in the reads of transaction `number`, and returns whether it must abort.
@@ -127,73 +178,82 @@ impl Store {
         self,
         txn: &mut Txn,
         number: usize,
-        lists: &[Vec<(usize, u32)>],
+        lists: &[Vec<Version>],
         random: &mut SeededRng,
     ) -> bool {
-        let mut older = || number.saturating_sub(random.random_range(0..=self.max_lag));
-        let written: Vec<usize> = (0..self.keys)
-            .filter(|key| txn.writes(*key).next().is_some())
-            .collect();
+        let mut random_snapshot = || number.saturating_sub(random.random_range(0..=self.max_lag));
+        let written_keys: Vec<usize> = (0..self.keys).filter(|key| txn.writes_key(*key)).collect();
         let snapshot = match self.reads {
             Reads::Latest => number,
-            Reads::StaleIfReadOnly if !written.is_empty() => number,
-            _ => older(),
+            Reads::StaleIfReadOnly if !written_keys.is_empty() => number,
+            _ => random_snapshot(),
         };
-        let mut own = vec![Vec::new(); self.keys];
+
+        let mut own_writes = vec![Vec::new(); self.keys];
         for step in &mut txn.steps {
             match step {
-                Step::Write(key, value) => own[*key].push(*value),
+                Step::Write(key, value) => own_writes[*key].push(*value),
                 Step::Read(key, result) => {
                     let end = if self.reads == Reads::Committed {
-                        older()
+                        random_snapshot()
                     } else {
                         snapshot
                     };
-                    let visible = lists[*key].iter().take_while(|(writer, _)| *writer < end);
-                    *result = visible
-                        .map(|(_, value)| *value)
-                        .chain(own[*key].clone())
+                    *result = lists[*key]
+                        .iter()
+                        .take_while(|version| version.writer < end)
+                        .map(|version| version.value)
                         .collect();
+                    result.extend_from_slice(&own_writes[*key]);
                 }
             }
         }
+
         let has_changed = |key: &usize| {
             lists[*key]
                 .last()
-                .is_some_and(|(writer, _)| *writer >= snapshot)
+                .is_some_and(|version| version.writer >= snapshot)
         };
-        self.reads == Reads::Snapshot && written.iter().any(has_changed)
+        self.reads == Reads::Snapshot && written_keys.iter().any(has_changed)
     }
 
     /// Assigns processes and times, so that the commits are in real-time order.
     fn schedule(self, txns: &mut [Txn], random: &mut SeededRng) {
         const TICK: usize = 1 << 20;
-        let mut last = vec![None::<usize>; self.processes];
+        let commit_time = |number: usize| (number + 2) * TICK;
+
+        let mut last_by_process: Vec<Option<usize>> = vec![None; self.processes];
         for number in 0..txns.len() {
-            let (process, commit) = (random.random_range(0..self.processes), (number + 2) * TICK);
-            let earliest = match last[process].replace(number) {
-                Some(previous) => {
-                    let end = random.random_range((previous + 2) * TICK + 1..commit - 2);
-                    txns[previous].ret = end;
-                    end + 1
-                }
-                None => 0,
-            };
+            let process = random.random_range(0..self.processes);
+            let commit = commit_time(number);
+
+            // The previous transaction of the process must complete first.
+            let mut earliest_call = 0;
+            if let Some(previous) = last_by_process[process] {
+                txns[previous].ret = random.random_range(commit_time(previous) + 1..commit - 2);
+                earliest_call = txns[previous].ret + 1;
+            }
+            last_by_process[process] = Some(number);
+
             let txn = &mut txns[number];
-            (txn.process, txn.call) = (process, random.random_range(earliest..commit));
+            txn.process = process;
+            txn.call = random.random_range(earliest_call..commit);
             txn.ret = commit + random.random_range(1..3 * TICK);
         }
-        let mut events: Vec<_> = (0..txns.len())
-            .flat_map(|it| [(txns[it].call, it, false), (txns[it].ret, it, true)])
-            .collect();
-        events.sort_unstable();
-        for (time, (_, txn, is_return)) in events.into_iter().enumerate() {
-            *(if is_return {
-                &mut txns[txn].ret
-            } else {
-                &mut txns[txn].call
-            }) = time;
-        }
+
+        renumber_times(txns);
+    }
+}
+
+/// Replaces each time with its rank among all times, which makes them distinct.
+fn renumber_times(txns: &mut [Txn]) {
+    let mut times: Vec<&mut usize> = txns
+        .iter_mut()
+        .flat_map(|txn| [&mut txn.call, &mut txn.ret])
+        .collect();
+    times.sort();
+    for (rank, time) in times.into_iter().enumerate() {
+        *time = rank;
     }
 }
 
@@ -218,25 +278,62 @@ pub(super) fn small_history(random: &mut SeededRng) -> Vec<Txn> {
         txns.shuffle(random);
         store.schedule(&mut txns, random);
     }
-    let (is_corrupt, has_timestamps) = (one_in(random, 2), one_in(random, 4));
-    let all = txns.clone();
+
+    let is_corrupt = one_in(random, 2);
+    let has_timestamps = one_in(random, 4);
+    let originals = txns.clone();
     for (number, txn) in txns.iter_mut().enumerate() {
-        txn.commit_ts = (has_timestamps && !one_in(random, 5)).then_some(number);
-        for step in txn.steps.iter_mut().filter(|_| is_corrupt) {
-            let Step::Read(key, list) = step else {
-                continue;
-            };
-            let other = all[random.random_range(0..all.len())].writes(*key);
-            match random.random_range(0..12) {
-                0 => list.reverse(),
-                1 | 2 => _ = list.pop(),
-                3 | 4 => list.extend(other),
-                5 => *list = other.collect(),
-                _ => {}
-            }
+        if has_timestamps && !one_in(random, 5) {
+            txn.commit_ts = Some(number);
+        }
+        if is_corrupt {
+            corrupt_reads(txn, &originals, random);
         }
     }
     txns
+}
+
+/// Alters about half of the reads of a transaction, some with the writes of one of `txns`.
+fn corrupt_reads(txn: &mut Txn, txns: &[Txn], random: &mut SeededRng) {
+    for step in &mut txn.steps {
+        let Step::Read(key, list) = step else {
+            continue;
+        };
+
+        let writer = &txns[random.random_range(0..txns.len())];
+        match random.random_range(0..12) {
+            0 => list.reverse(),
+            1 | 2 => {
+                list.pop();
+            }
+            3 | 4 => list.extend(writer.writes(*key)),
+            5 => *list = writer.writes(*key).collect(),
+            _ => {}
+        }
+    }
+}
+
+/// Converts the invocation or completion of a transaction to JSON.
+fn to_event(txn: &Txn, kind: EventKind, is_list: bool) -> Value {
+    let write_function = if is_list { "append" } else { "w" };
+    let micro_ops: Value = txn
+        .steps
+        .iter()
+        .map(|step| match step {
+            Step::Write(key, value) => json!([write_function, key, visible(*value)]),
+            Step::Read(key, _) if kind != EventKind::Ok => json!(["r", key, null]),
+            Step::Read(key, list) if is_list => json!(["r", key, list]),
+            Step::Read(key, list) => json!(["r", key, register_value(list)]),
+        })
+        .collect();
+
+    let mut event = json!({"process": txn.process, "type": kind, "f": "txn", "value": micro_ops});
+    if kind == EventKind::Ok
+        && let Some(commit_ts) = txn.commit_ts
+    {
+        event["commit_ts"] = commit_ts.into();
+    }
+    event
 }
 
 /// Writes the transactions as JSON Lines, and reads them as a history.
@@ -245,24 +342,12 @@ pub(super) fn to_history(model: ModelKind, txns: &[Txn]) -> History {
     let mut events = Vec::new();
     for txn in txns {
         for (time, kind) in [(txn.call, EventKind::Invoke), (txn.ret, txn.outcome)] {
-            let step = |step: &Step| match step {
-                Step::Write(key, value) => {
-                    json!([if is_list { "append" } else { "w" }, key, visible(*value)])
-                }
-                Step::Read(key, _) if kind != EventKind::Ok => json!(["r", key, null]),
-                Step::Read(key, list) if is_list => json!(["r", key, list]),
-                Step::Read(key, list) => json!(["r", key, list.last().copied().and_then(visible)]),
-            };
-            let value: Value = txn.steps.iter().map(step).collect();
-            let mut event =
-                json!({"process": txn.process, "type": kind, "f": "txn", "value": value});
-            if let Some(time) = txn.commit_ts.filter(|_| kind == EventKind::Ok) {
-                event["commit_ts"] = time.into();
-            }
+            let event = to_event(txn, kind, is_list);
             events.push((time, format!("{event}\n")));
         }
     }
     events.sort_unstable();
+
     let text: String = events.into_iter().map(|(_, line)| line).collect();
     let (history, error) = read_json_lines(text.as_bytes());
     assert_eq!(error, None);

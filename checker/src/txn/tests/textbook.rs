@@ -13,111 +13,295 @@ use crate::report::{AnomalyKind, Verdict};
 /// EDN. The transactions of a process run in order, and `|` waits for all earlier ones. `!` marks a
 /// transaction that aborts, and `~` one that stays open until the end.
 fn history(text: &str) -> (ModelKind, History) {
-    let (mut events, mut open) = (String::new(), Vec::<(&str, String)>::new());
-    let mut last = String::new();
+    let mut events = String::new();
+    let mut final_events = String::new();
     for phase in text.split('|') {
+        // The process and the completion of each open transaction.
+        let mut open_txns: Vec<(&str, String)> = Vec::new();
         for txn in phase.split(';') {
-            let (process, steps) = txn.split_once(':').expect("a process");
-            let (steps, fields) = steps
-                .split_once('@')
-                .map_or((steps, String::new()), |(steps, time)| {
-                    (steps, format!(":commit-ts {time}"))
-                });
-            let steps: String = steps
-                .split(',')
-                .map(|step| format!("[:{}]", step.trim()))
-                .collect();
-            let name = process.trim_matches([' ', '!', '~']);
-            events.extend(
-                open.extract_if(.., |(other, _)| *other == name)
-                    .map(|(_, event)| event),
-            );
-            let event = |kind| {
-                format!("{{:process {name} :type :{kind} :f :txn :value [{steps}] {fields}}}\n")
-            };
-            events += &event("invoke");
-            match process.trim().chars().next() {
-                Some('~') => last += &event("ok"),
-                Some('!') => open.push((name, event("fail"))),
-                _ => open.push((name, event("ok"))),
+            let (prefix, body) = txn.split_once(':').expect("a process");
+            let process = prefix.trim_matches([' ', '!', '~']);
+            for (_, completion) in open_txns.extract_if(.., |(owner, _)| *owner == process) {
+                events += &completion;
+            }
+
+            events += &format_event(process, "invoke", body);
+            match prefix.trim().chars().next() {
+                Some('~') => final_events += &format_event(process, "ok", body),
+                Some('!') => open_txns.push((process, format_event(process, "fail", body))),
+                _ => open_txns.push((process, format_event(process, "ok", body))),
             }
         }
-        events.extend(open.drain(..).map(|(_, event)| event));
+
+        for (_, completion) in open_txns {
+            events += &completion;
+        }
     }
-    let (history, error) = read_edn((events + &last).as_bytes());
+    events += &final_events;
+
+    let (history, error) = read_edn(events.as_bytes());
     assert_eq!(error, None);
-    let is_list = text.contains("append");
-    (
-        if is_list {
-            ModelKind::ListAppend
-        } else {
-            ModelKind::RwRegister
-        },
-        history,
-    )
+    let model = if text.contains("append") {
+        ModelKind::ListAppend
+    } else {
+        ModelKind::RwRegister
+    };
+    (model, history)
+}
+
+/// Formats an event in EDN. `body` has the micro-operations, and perhaps `@` and a timestamp.
+fn format_event(process: &str, kind: &str, body: &str) -> String {
+    let (steps, fields) = match body.split_once('@') {
+        Some((steps, time)) => (steps, format!(":commit-ts {time}")),
+        None => (body, String::new()),
+    };
+    let micro_ops: String = steps
+        .split(',')
+        .map(|step| format!("[:{}]", step.trim()))
+        .collect();
+    format!("{{:process {process} :type :{kind} :f :txn :value [{micro_ops}] {fields}}}\n")
+}
+
+/// A history with an anomaly.
+struct Example {
+    kind: &'static str,
+    /// The weakest levels that the history violates. The first one reports `kind`.
+    weakest: &'static [Level],
+    text: &'static str,
 }
 
 /// Each anomaly, with the weakest levels that its history violates.
-#[rustfmt::skip]
-const EXAMPLES: &[(&str, &[Level], &str)] = &[
-    ("thin-air-read", &[ReadUncommitted], "0: w x 7; 1: r y 7"),
-    ("future-read", &[ReadUncommitted], "0: r x 7 | 1: w x 7"),
-    ("duplicate-element", &[ReadUncommitted], "0: append x 7; 1: r x [7 7]"),
-    ("aborted-read", &[ReadCommitted], "!0: w x 7; 1: r x 7"),
-    ("dirty-update", &[ReadCommitted], "!0: append x 7; 1: append x 8; 2: r x [7 8]"),
-    ("intermediate-read", &[ReadCommitted], "0: w x 7, w x 8; 1: r x 7"),
-    ("intermediate-read", &[ReadCommitted], "0: append x 7, append x 8; 1: r x [7]"),
-    ("own-future-read", &[ReadCommitted], "0: r x [7], append x 7"),
-    ("incompatible-order", &[ReadCommitted], "0: append x 7; 1: append x 8; 2: r x [7]; 3: r x [8 7]"),
-    ("incompatible-order", &[ReadCommitted], "0: append x 7, append x 8; 1: r x [8 7]"),
-    ("internal", &[ReadAtomic], "0: append x 7, r x nil"),
-    ("lost-update", &[CursorStability], "0: r x nil, w x 7; 1: r x nil, w x 8"),
-    ("lost-update", &[CursorStability], "0: r x [], append x 7; 1: append x 8; 2: r x [8 7]"),
-    ("fractured-read", &[MonotonicAtomicView], "0: w x 1, w y 1; 1: r x 1, r y nil"),
-    ("fractured-read", &[ReadAtomic, ConsistentView], "0: append x 1, append y 1; 1: r x [], r y [1]"),
-    ("fractured-read", &[MonotonicAtomicView], "0: w x 1; 1: r x 1, w x 2, w y 2; 2: r y 2, r x 1"),
-    ("G0", &[ReadUncommitted], "0: append x 1, append y 1; 1: append x 2, append y 2; 2: r x [1 2], r y [2 1]"),
-    ("G0-process", &[StrongSessionReadUncommitted], "0: append x 1; 0: append x 2; ~1: r x [2 1]"),
-    ("G0-realtime", &[StrongReadUncommitted], "0: append x 1 | 1: append x 2 | 2: r x [2 1]"),
-    ("G0-realtime", &[StrongReadUncommitted], "0: w x 1 @9 | 1: w x 2, r x 2 @5"),
-    ("G1c", &[ReadCommitted], "0: w x 1, r y 2; 1: w y 2, r x 1"),
-    ("G1c-process", &[StrongSessionReadCommitted], "~1: w x 3, r y 2; 0: r x 3; 0: w y 2"),
-    ("G1c-realtime", &[StrongReadCommitted], "~1: w x 3, r y 2; 0: r x 3 | 2: w y 2"),
-    ("G-single", &[ConsistentView, Level::TxnWritesFollowReads], "0: append x 1; 1: r x [1], append y 2; 2: r y [2], r x []"),
-    ("G-single", &[ConsistentView, Level::TxnWritesFollowReads], "0: w x 1; 1: r x 1, w z 1; 2: r z 1, w x 2; 3: r x 2, w y 1; 4: r y 1, r x 1"),
-    ("G-single-process", &[StrongSessionSnapshotIsolation, Level::TxnReadYourWrites], "0: append x 1; 0: r x []"),
-    ("stale-read", &[Level::TxnMonotonicReads], "0: w x 1; 1: r x 1; 1: r x nil"),
-    ("stale-read", &[Level::TxnMonotonicWrites], "0: w x 1; 0: w y 1; 1: r y 1, r x nil"),
-    ("stale-read", &[Level::TxnCausal], "0: w x 1; 0: w y 1; 1: r y 1; 1: r x nil"),
-    ("lost-element", &[StrongReadUncommitted], "0: append x 1 | 1: append x 2 | 2: r x [2]"),
-    ("aborted-read", &[ReadCommitted], "!0: w x 7; 1: r x 7 | 0: w x 7"),
-    ("aborted-read", &[ReadCommitted], "!0: append x 7; 0: append x 7; 1: r x [7 7]"),
-    ("G-single-realtime", &[StrongSnapshotIsolation], "0: w x nil | 1: w x 1 | 2: r x nil"),
-    ("G2-item", &[Serializable], "0: w x 1, w y 2 | 1: r y 2, w x 3; 2: r x 1, w y 4"),
-    ("G-single-realtime", &[StrongSnapshotIsolation], "0: w x 1 | 1: w x 2 | 2: r x 1"),
-    ("G-nonadjacent", &[SnapshotIsolation], "0: w x 1; 1: w y 1; 2: r x 1, r y nil; 3: r x nil, r y 1"),
-    ("G-nonadjacent-process", &[StrongSessionSnapshotIsolation], "0: w x 1; 1: w y 1; 0: r y nil; 1: r x nil"),
-    ("G-nonadjacent-realtime", &[StrongSnapshotIsolation], "~2: w y 1; ~3: r y 1, r x nil; 0: w x 1 | 1: r y nil"),
-    ("G2-item", &[Serializable], "0: r x [], append y 1; 1: r y [], append x 1"),
-    ("G2-item-process", &[StrongSessionSerializable], "~1: r x nil, w y 1; 0: w x 1; 0: r y nil"),
-    ("G2-item-realtime", &[StrictSerializable], "~1: r x nil, w y 1; 0: w x 1 | 2: r y nil"),
+const EXAMPLES: &[Example] = &[
+    Example {
+        kind: "thin-air-read",
+        weakest: &[ReadUncommitted],
+        text: "0: w x 7; 1: r y 7",
+    },
+    Example {
+        kind: "future-read",
+        weakest: &[ReadUncommitted],
+        text: "0: r x 7 | 1: w x 7",
+    },
+    Example {
+        kind: "duplicate-element",
+        weakest: &[ReadUncommitted],
+        text: "0: append x 7; 1: r x [7 7]",
+    },
+    Example {
+        kind: "aborted-read",
+        weakest: &[ReadCommitted],
+        text: "!0: w x 7; 1: r x 7",
+    },
+    Example {
+        kind: "dirty-update",
+        weakest: &[ReadCommitted],
+        text: "!0: append x 7; 1: append x 8; 2: r x [7 8]",
+    },
+    Example {
+        kind: "intermediate-read",
+        weakest: &[ReadCommitted],
+        text: "0: w x 7, w x 8; 1: r x 7",
+    },
+    Example {
+        kind: "intermediate-read",
+        weakest: &[ReadCommitted],
+        text: "0: append x 7, append x 8; 1: r x [7]",
+    },
+    Example {
+        kind: "own-future-read",
+        weakest: &[ReadCommitted],
+        text: "0: r x [7], append x 7",
+    },
+    Example {
+        kind: "incompatible-order",
+        weakest: &[ReadCommitted],
+        text: "0: append x 7; 1: append x 8; 2: r x [7]; 3: r x [8 7]",
+    },
+    Example {
+        kind: "incompatible-order",
+        weakest: &[ReadCommitted],
+        text: "0: append x 7, append x 8; 1: r x [8 7]",
+    },
+    Example {
+        kind: "internal",
+        weakest: &[ReadAtomic],
+        text: "0: append x 7, r x nil",
+    },
+    Example {
+        kind: "lost-update",
+        weakest: &[CursorStability],
+        text: "0: r x nil, w x 7; 1: r x nil, w x 8",
+    },
+    Example {
+        kind: "lost-update",
+        weakest: &[CursorStability],
+        text: "0: r x [], append x 7; 1: append x 8; 2: r x [8 7]",
+    },
+    Example {
+        kind: "fractured-read",
+        weakest: &[MonotonicAtomicView],
+        text: "0: w x 1, w y 1; 1: r x 1, r y nil",
+    },
+    Example {
+        kind: "fractured-read",
+        weakest: &[ReadAtomic, ConsistentView],
+        text: "0: append x 1, append y 1; 1: r x [], r y [1]",
+    },
+    Example {
+        kind: "fractured-read",
+        weakest: &[MonotonicAtomicView],
+        text: "0: w x 1; 1: r x 1, w x 2, w y 2; 2: r y 2, r x 1",
+    },
+    Example {
+        kind: "G0",
+        weakest: &[ReadUncommitted],
+        text: "0: append x 1, append y 1; 1: append x 2, append y 2; 2: r x [1 2], r y [2 1]",
+    },
+    Example {
+        kind: "G0-process",
+        weakest: &[StrongSessionReadUncommitted],
+        text: "0: append x 1; 0: append x 2; ~1: r x [2 1]",
+    },
+    Example {
+        kind: "G0-realtime",
+        weakest: &[StrongReadUncommitted],
+        text: "0: append x 1 | 1: append x 2 | 2: r x [2 1]",
+    },
+    Example {
+        kind: "G0-realtime",
+        weakest: &[StrongReadUncommitted],
+        text: "0: w x 1 @9 | 1: w x 2, r x 2 @5",
+    },
+    Example {
+        kind: "G1c",
+        weakest: &[ReadCommitted],
+        text: "0: w x 1, r y 2; 1: w y 2, r x 1",
+    },
+    Example {
+        kind: "G1c-process",
+        weakest: &[StrongSessionReadCommitted],
+        text: "~1: w x 3, r y 2; 0: r x 3; 0: w y 2",
+    },
+    Example {
+        kind: "G1c-realtime",
+        weakest: &[StrongReadCommitted],
+        text: "~1: w x 3, r y 2; 0: r x 3 | 2: w y 2",
+    },
+    Example {
+        kind: "G-single",
+        weakest: &[ConsistentView, TxnWritesFollowReads],
+        text: "0: append x 1; 1: r x [1], append y 2; 2: r y [2], r x []",
+    },
+    Example {
+        kind: "G-single",
+        weakest: &[ConsistentView, TxnWritesFollowReads],
+        text: "0: w x 1; 1: r x 1, w z 1; 2: r z 1, w x 2; 3: r x 2, w y 1; 4: r y 1, r x 1",
+    },
+    Example {
+        kind: "G-single-process",
+        weakest: &[StrongSessionSnapshotIsolation, TxnReadYourWrites],
+        text: "0: append x 1; 0: r x []",
+    },
+    Example {
+        kind: "stale-read",
+        weakest: &[TxnMonotonicReads],
+        text: "0: w x 1; 1: r x 1; 1: r x nil",
+    },
+    Example {
+        kind: "stale-read",
+        weakest: &[TxnMonotonicWrites],
+        text: "0: w x 1; 0: w y 1; 1: r y 1, r x nil",
+    },
+    Example {
+        kind: "stale-read",
+        weakest: &[TxnCausal],
+        text: "0: w x 1; 0: w y 1; 1: r y 1; 1: r x nil",
+    },
+    Example {
+        kind: "lost-element",
+        weakest: &[StrongReadUncommitted],
+        text: "0: append x 1 | 1: append x 2 | 2: r x [2]",
+    },
+    Example {
+        kind: "aborted-read",
+        weakest: &[ReadCommitted],
+        text: "!0: w x 7; 1: r x 7 | 0: w x 7",
+    },
+    Example {
+        kind: "aborted-read",
+        weakest: &[ReadCommitted],
+        text: "!0: append x 7; 0: append x 7; 1: r x [7 7]",
+    },
+    Example {
+        kind: "G-single-realtime",
+        weakest: &[StrongSnapshotIsolation],
+        text: "0: w x nil | 1: w x 1 | 2: r x nil",
+    },
+    Example {
+        kind: "G2-item",
+        weakest: &[Serializable],
+        text: "0: w x 1, w y 2 | 1: r y 2, w x 3; 2: r x 1, w y 4",
+    },
+    Example {
+        kind: "G-single-realtime",
+        weakest: &[StrongSnapshotIsolation],
+        text: "0: w x 1 | 1: w x 2 | 2: r x 1",
+    },
+    Example {
+        kind: "G-nonadjacent",
+        weakest: &[SnapshotIsolation],
+        text: "0: w x 1; 1: w y 1; 2: r x 1, r y nil; 3: r x nil, r y 1",
+    },
+    Example {
+        kind: "G-nonadjacent-process",
+        weakest: &[StrongSessionSnapshotIsolation],
+        text: "0: w x 1; 1: w y 1; 0: r y nil; 1: r x nil",
+    },
+    Example {
+        kind: "G-nonadjacent-realtime",
+        weakest: &[StrongSnapshotIsolation],
+        text: "~2: w y 1; ~3: r y 1, r x nil; 0: w x 1 | 1: r y nil",
+    },
+    Example {
+        kind: "G2-item",
+        weakest: &[Serializable],
+        text: "0: r x [], append y 1; 1: r y [], append x 1",
+    },
+    Example {
+        kind: "G2-item-process",
+        weakest: &[StrongSessionSerializable],
+        text: "~1: r x nil, w y 1; 0: w x 1; 0: r y nil",
+    },
+    Example {
+        kind: "G2-item-realtime",
+        weakest: &[StrictSerializable],
+        text: "~1: r x nil, w y 1; 0: w x 1 | 2: r y nil",
+    },
 ];
 
 #[test]
 fn each_anomaly_violates_exactly_the_levels_that_forbid_it() {
-    for (kind, weakest, text) in EXAMPLES {
+    for Example {
+        kind,
+        weakest,
+        text,
+    } in EXAMPLES
+    {
         let (model, history) = history(text);
         for level in Level::ISOLATION {
             let report = check(model, level, &history);
-            let is_forbidden = weakest.iter().any(|weakest| implies(level, *weakest));
+            let is_forbidden = weakest.iter().any(|weak_level| implies(level, *weak_level));
             assert_eq!(
                 report.verdict() == Verdict::Invalid,
                 is_forbidden,
                 "{text}: {report}"
             );
             if level == weakest[0] {
-                let mut kinds = report.violations.iter().map(|it| it.kind.as_str());
-                assert!(kinds.any(|it| it == *kind), "{text}: {report}");
+                let has_kind = report
+                    .violations
+                    .iter()
+                    .any(|anomaly| anomaly.kind.as_str() == *kind);
+                assert!(has_kind, "{text}: {report}");
             }
         }
     }
@@ -125,23 +309,31 @@ fn each_anomaly_violates_exactly_the_levels_that_forbid_it() {
 
 #[test]
 fn examples_cover_every_anomaly_and_separate_every_level() {
-    let kinds: BTreeSet<_> = EXAMPLES.iter().map(|(kind, ..)| *kind).collect();
-    let mut cycles = AnomalyKind::ALL
+    let kinds: BTreeSet<_> = EXAMPLES.iter().map(|example| example.kind).collect();
+    for kind in AnomalyKind::ALL {
+        let is_cycle = kind.as_str().starts_with('G');
+        if is_cycle {
+            assert!(kinds.contains(kind.as_str()), "{kind}");
+        }
+    }
+
+    let levels: BTreeSet<_> = EXAMPLES
         .iter()
-        .filter(|it| it.as_str().starts_with('G'));
-    assert!(cycles.all(|kind| kinds.contains(kind.as_str())));
-    let levels: BTreeSet<_> = EXAMPLES.iter().flat_map(|(_, levels, _)| *levels).collect();
+        .flat_map(|example| example.weakest)
+        .collect();
     // Repeatable read equals serializability without predicates.
     assert_eq!(levels.len(), Level::ISOLATION.len() - 1);
 }
 
 #[test]
 fn explanations_are_stable() {
-    let explained = EXAMPLES.iter().map(|(_, weakest, text)| {
+    let mut explanations = String::new();
+    for Example { weakest, text, .. } in EXAMPLES {
         let (model, history) = history(text);
-        format!("{text}\n{}\n\n", check(model, weakest[0], &history))
-    });
-    insta::assert_snapshot!(explained.collect::<String>());
+        let report = check(model, weakest[0], &history);
+        explanations += &format!("{text}\n{report}\n\n");
+    }
+    insta::assert_snapshot!(explanations);
 }
 
 #[test]
@@ -164,6 +356,7 @@ fn nothing_passes_that_was_not_observed() {
         check(model, ReadUncommitted, &blind).verdict(),
         Verdict::Unknown
     );
+
     let (untimed, _) = read_edn(b"{:type :ok :value [[:w :x 1]]} {:type :ok :value [[:r :x nil]]}");
     assert_eq!(
         check(model, Serializable, &untimed).verdict(),
@@ -185,10 +378,7 @@ fn report_counts_the_versions_whose_order_is_known() {
     ] {
         let (model, history) = history(text);
         let stats = check(model, Serializable, &history).stats;
-        assert_eq!(
-            (&stats["ordered_versions"], &stats["versions"]),
-            (&ordered.into(), &3.into()),
-            "{text}"
-        );
+        assert_eq!(stats["ordered_versions"], ordered, "{text}");
+        assert_eq!(stats["versions"], 3, "{text}");
     }
 }

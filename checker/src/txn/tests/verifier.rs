@@ -4,27 +4,42 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use regex::Regex;
+use regex::{Captures, Regex};
 
-use super::store::{Step, Txn, visible};
+use super::store::{Step, Txn, register_value, visible};
 use crate::{Anomaly, EventKind, Level};
+use EdgeKind::{Process, ReadWrite, RealTime, WriteRead, WriteWrite};
 
-/// A dependency between two transactions, with its key. The kinds are `w` (write-write), `r`
-/// (write-read), `a` (read-write), `p` (process) and `t` (real time).
-type Edge = (usize, char, usize, usize);
+/// The kind of a dependency.
+#[derive(Clone, Copy, PartialEq)]
+enum EdgeKind {
+    WriteWrite,
+    WriteRead,
+    ReadWrite,
+    Process,
+    RealTime,
+}
 
-/// Each form of clause with its kind. A transaction `x` wrote `v` and `y` wrote `w`, and `z` read
-/// `r`.
-static CLAUSES: LazyLock<[(char, Regex); 5]> = LazyLock::new(|| {
-    [('w', r"op <x> \w+ <v> to key <k> before op <y> \w+ <w>( \((op <z> read <r>)?[^)]*\))?"),
-('r', r"op <z> read <r> from key <k>, (which|with the <v> that) op <x> \w+"),
-('a', r"op <z> read <r> from key <k>, (before|without the <v> that) op <x> (appended|(wrote|overwrote it with) <w>)"),
-('p', "op <x> came before op <y> in the same process"),
-('t', "op <x> completed before op <y> started")].map(|(kind, form)| {
- let pattern = form.replace('<', "(?<").replace('>', r">\w+|\[[\d,]*\])");
- (kind, Regex::new(&format!("^{pattern}(, and |, | and |$)")).expect("a pattern"))
-})
-});
+/// A dependency between two transactions.
+#[derive(Clone, Copy, PartialEq)]
+struct Edge {
+    from: usize,
+    kind: EdgeKind,
+    to: usize,
+    /// The key, or 0 if the dependency has none.
+    key: usize,
+}
+
+impl Edge {
+    fn new(from: usize, kind: EdgeKind, to: usize, key: usize) -> Self {
+        Self {
+            from,
+            kind,
+            to,
+            key,
+        }
+    }
+}
 
 pub(super) struct Verifier<'a> {
     pub(super) txns: &'a [Txn],
@@ -33,7 +48,7 @@ pub(super) struct Verifier<'a> {
 }
 
 /// The facts established within one case, or outside all cases.
-#[derive(Default, Clone)]
+#[derive(Default)]
 struct Scope {
     hypothesis: Vec<Edge>,
     facts: Vec<Edge>,
@@ -41,6 +56,7 @@ struct Scope {
     cycle: Vec<Edge>,
 }
 
+/// Returns `None`, which rejects the current step, unless `condition` holds.
 fn ensure(condition: bool) -> Option<()> {
     condition.then_some(())
 }
@@ -48,305 +64,471 @@ fn ensure(condition: bool) -> Option<()> {
 impl Verifier<'_> {
     /// Returns the first step that does not follow.
     pub(super) fn verify(&self, anomaly: &Anomaly<u32>) -> Result<(), String> {
+        if anomaly.steps.is_empty() {
+            return Ok(());
+        }
+
         let mut scopes = vec![Scope::default()];
         for step in &anomaly.steps {
-            self.verify_step(step.text.to_lowercase().trim_end_matches('.'), &mut scopes)
+            let text = step.text.to_lowercase();
+            self.verify_step(text.trim_end_matches('.'), &mut scopes)
                 .ok_or(&step.text)?;
         }
-        ensure(anomaly.steps.is_empty() || scopes.len() == 1 && self.forbids(&scopes[0].cycle))
-            .ok_or("no forbidden cycle".to_owned())
+
+        match &scopes[..] {
+            [scope] if self.forbids(&scope.cycle) => Ok(()),
+            _ => Err("no forbidden cycle".to_owned()),
+        }
     }
 
     fn verify_step(&self, mut text: &str, scopes: &mut Vec<Scope>) -> Option<()> {
         if text.starts_with("that is a cycle") {
-            let case = scopes.pop().filter(|it| self.forbids(&it.cycle))?;
-            return scopes.last_mut().map(|it| it.refuted.push(case.hypothesis));
+            let case = scopes.pop()?;
+            ensure(self.forbids(&case.cycle))?;
+            scopes.last_mut()?.refuted.push(case.hypothesis);
+            return Some(());
         }
+
         // Whatever depends on a hypothesis must say so.
         if scopes.len() > 1 {
-            text = text.strip_prefix("in case ")?.split_once(", ")?.1;
+            let (_case_number, rest) = text.strip_prefix("in case ")?.split_once(", ")?;
+            text = rest;
         }
+
         let scope = scopes.last_mut()?;
         if text.starts_with("suppose") {
-            let hypothesis = self.parse(text.split_once(" that ")?.1)?;
+            let (_, clauses) = text.split_once(" that ")?;
+            let hypothesis = self.parse(clauses)?;
             let facts = [&scope.facts[..], &hypothesis].concat();
             scopes.push(Scope {
                 hypothesis,
                 facts,
                 ..Scope::default()
             });
-        } else if let Some(claim) = text.strip_prefix("the only possibility left is that ") {
-            let claim = self.parse(claim)?;
+        } else if let Some(clauses) = text.strip_prefix("the only possibility left is that ") {
+            let claim = self.parse(clauses)?;
             ensure(self.is_only_possibility(&claim, scope))?;
             scope.facts.extend(claim);
-        } else if let Some((claim, reason)) = text.split_once(", because ") {
-            let claim @ (older, _, newer, key) = self.parse(claim)?[0];
-            if let Some((read, path)) = reason.split_once(", although ") {
-                let (writer, _, reader, read_key) = self.parse_facts(read, scope)?[0];
-                ensure(
-                    (writer, read_key) == (newer, key)
-                        && self.forbids(
-                            &[
-                                self.parse_facts(path, scope)?,
-                                vec![(reader, 'a', older, key)],
-                            ]
-                            .concat(),
-                        ),
-                )?;
-            } else {
-                let mut path = self.parse_facts(reason, scope)?;
-                let closing = *path.push_mut((path.last()?.2, 'w', path[0].0, key));
-                scope.refuted.push(vec![closing]);
-                ensure(self.forbids(&path) && self.is_only_possibility(&[claim], scope))?;
-            }
+        } else if let Some((clause, reason)) = text.split_once(", because ") {
+            let claim = self.parse(clause)?[0];
+            self.verify_write_order(claim, reason, scope)?;
             scope.facts.push(claim);
         } else if !text.ends_with("would be lost") && !text.contains(" empty, ") {
             // Those two announce a choice, which `is_only_possibility` derives independently.
-            scope.cycle.extend(self.parse_facts(text, scope)?);
+            let edges = self.parse_facts(text, scope)?;
+            scope.cycle.extend(edges);
         }
         Some(())
     }
 
-    /// Parses a list of clauses, and checks the reads and writes that they quote.
-    fn parse(&self, mut text: &str) -> Option<Vec<Edge>> {
-        let mut edges = Vec::new();
-        while !text.is_empty() {
-            let (kind, found) = CLAUSES
-                .iter()
-                .find_map(|(kind, it)| Some((*kind, it.captures(text)?)))?;
-            let [x, y, z, v, w, r, k] =
-                ["x", "y", "z", "v", "w", "r", "k"].map(|it| found.name(it).map(|it| it.as_str()));
-            let [x, y, z] = [x, y, z].map(|name| {
-                self.txns
-                    .iter()
-                    .position(|it| name == Some(&(it.call + 1).to_string()))
-            });
-            let key = k.map_or(Some(0), |it| it.parse().ok())?;
-            let values = |text: &str| {
-                Vec::from_iter(
-                    text.split(['[', ',', ']'])
-                        .filter_map(|it| it.parse::<u32>().ok()),
-                )
-            };
-            let wrote = |txn: usize, text| {
-                self.txns[txn]
-                    .writes(key)
-                    .any(|it| visible(it) == values(text).pop())
-            };
-            ensure(
-                v.is_none_or(|it| x.is_some_and(|x| wrote(x, it)))
-                    && w.is_none_or(|it| y.or(x).is_some_and(|y| wrote(y, it))),
-            )?;
-            ensure(r.is_none_or(|it| z.is_some_and(|z| self.reads(z, key).contains(&values(it)))))?;
-            ensure(
-                !"ra".contains(kind)
-                    || (kind == 'r')
-                        == v.map_or(
-                            wrote(x?, r?) && r != Some("null") || r == Some("null") && kind == 'r',
-                            |it| r.is_some_and(|r| values(r).contains(&values(it)[0])),
-                        ),
-            )?;
-            edges.push(match kind {
-                'r' => (x?, kind, z?, key),
-                'a' => (z?, kind, x?, key),
-                _ => (x?, kind, y?, key),
-            });
-            text = &text[found[0].len()..];
+    /// Verifies the `reason` for a `claim` that one write precedes another.
+    fn verify_write_order(&self, claim: Edge, reason: &str, scope: &mut Scope) -> Option<()> {
+        if let Some((read_clause, path_clauses)) = reason.split_once(", although ") {
+            let read = self.parse_facts(read_clause, scope)?[0];
+            ensure(read.from == claim.to && read.key == claim.key)?;
+
+            // In the opposite order, the reader would have missed a write that it must see.
+            let mut cycle = self.parse_facts(path_clauses, scope)?;
+            cycle.push(Edge::new(read.to, ReadWrite, claim.from, claim.key));
+            return ensure(self.forbids(&cycle));
+        }
+
+        let mut cycle = self.parse_facts(reason, scope)?;
+        let path_end = cycle.last()?.to;
+        let closing_edge = Edge::new(path_end, WriteWrite, cycle[0].from, claim.key);
+        cycle.push(closing_edge);
+        ensure(self.forbids(&cycle))?;
+
+        scope.refuted.push(vec![closing_edge]);
+        ensure(self.is_only_possibility(&[claim], scope))
+    }
+
+    /// Parses a list of clauses, each of which must follow from the history and the scope.
+    fn parse_facts(&self, text: &str, scope: &Scope) -> Option<Vec<Edge>> {
+        let edges = self.parse(text)?;
+        for &edge in &edges {
+            ensure(self.follows(edge, &scope.facts))?;
         }
         Some(edges)
     }
 
-    fn parse_facts(&self, text: &str, scope: &Scope) -> Option<Vec<Edge>> {
-        let holds = |edge @ &(from, kind, to, key): &Edge| {
-            let (first, second) = (&self.txns[from], &self.txns[to]);
-            let precedes = first.outcome == EventKind::Ok && first.ret < second.call;
-            scope.facts.contains(edge)
-                || match kind {
-                    't' => precedes,
-                    'p' => precedes && first.process == second.process,
-                    'r' => self
-                        .reads(to, key)
-                        .concat()
-                        .iter()
-                        .any(|it| self.writer(key, *it) == from),
-                    'w' => self.version_order(key, &scope.facts).contains(&(from, to)),
-                    _ => {
-                        self.is_list
-                            || self
-                                .sources(from, key)
-                                .any(|it| self.version_order(key, &scope.facts).contains(&(it, to)))
-                    }
-                }
-        };
-        self.parse(text).filter(|it| it.iter().all(holds))
-    }
-
+    /// Returns whether the scope has refuted all alternatives to a claim.
     fn is_only_possibility(&self, claim: &[Edge], scope: &Scope) -> bool {
-        let (reader, writer, key) = match *claim {
-            [(older, 'w', newer, key)] => {
-                let order = self.version_order(
-                    key,
-                    &[&scope.facts[..], &[(newer, 'w', older, key)]].concat(),
-                );
-                return scope.refuted.iter().any(
-                    |it| matches!(it[..], [(a, 'w', b, k)] if k == key && order.contains(&(a, b))),
-                );
-            }
-            [(reader, 'a', writer, key)] | [(writer, 'w', _, key), (_, 'r', reader, _)] => {
-                (reader, writer, key)
+        let alternatives = match *claim {
+            [order] if order.kind == WriteWrite => return self.is_opposite_refuted(order, scope),
+            [miss] if miss.kind == ReadWrite => self.ways_to_miss(miss.from, miss.to, miss.key),
+            [delete, read] if delete.kind == WriteWrite && read.kind == WriteRead => {
+                self.ways_to_miss(read.to, delete.from, delete.key)
             }
             _ => return false,
         };
-        let is_too_old = |it: &usize| {
-            self.level.implies(Level::StrongReadUncommitted)
-                && self.txns[*it].outcome == EventKind::Ok
-                && self.txns[*it].ret < self.txns[writer].call
-        };
-        let deletes = self.deleters(reader, key).filter(|it| !is_too_old(it));
-        let cases = deletes.map(|it| vec![(writer, 'w', it, key), (it, 'r', reader, key)]);
-        cases
-            .chain([vec![(reader, 'a', writer, key)]])
-            .all(|it| it == claim || scope.refuted.contains(&it))
-    }
-
-    fn deleters(&self, reader: usize, key: usize) -> impl Iterator<Item = usize> {
-        (0..self.txns.len()).filter(move |id| {
-            let it = &self.txns[*id];
-            *id != reader
-                && it.outcome != EventKind::Fail
-                && it.call < self.txns[reader].ret
-                && it.writes(key).last().map(visible) == Some(None)
-        })
-    }
-
-    fn reads(&self, txn: usize, key: usize) -> Vec<Vec<u32>> {
-        let steps = self.txns[txn]
-            .steps
+        alternatives
             .iter()
-            .filter(|_| self.txns[txn].outcome == EventKind::Ok);
-        steps
-            .filter_map(|step| match step {
-                Step::Read(read, list) if *read == key => Some(if self.is_list {
-                    list.clone()
-                } else {
-                    Vec::from_iter(list.last().copied().and_then(visible))
-                }),
-                _ => None,
-            })
-            .collect()
+            .all(|alternative| alternative == claim || scope.refuted.contains(alternative))
     }
 
-    /// The initial version belongs to the transaction after the last.
-    fn writer(&self, key: usize, value: u32) -> usize {
-        self.txns
-            .iter()
-            .take_while(|txn| txn.writes(key).all(|it| it != value))
-            .count()
-    }
+    /// Returns whether the opposite of a write-write edge implies an order that was refuted.
+    fn is_opposite_refuted(&self, claim: Edge, scope: &Scope) -> bool {
+        let mut facts = scope.facts.clone();
+        facts.push(Edge::new(claim.to, WriteWrite, claim.from, claim.key));
+        let order = self.version_order(claim.key, &facts);
 
-    /// Returns the other transactions whose versions `txn` certainly read.
-    fn sources(&self, txn: usize, key: usize) -> impl Iterator<Item = usize> {
-        self.reads(txn, key).into_iter().filter_map(move |list| {
-            let is_initial =
-                (self.is_list || list.is_empty()) && self.deleters(txn, key).next().is_none();
-            list.iter()
-                .map(|it| self.writer(key, *it))
-                .rfind(|it| *it != txn)
-                .or(is_initial.then_some(self.txns.len()))
-        })
-    }
-
-    /// Returns the pairs of transactions that must have written a key in this order.
-    fn version_order(&self, key: usize, facts: &[Edge]) -> BTreeSet<(usize, usize)> {
-        let writers = Vec::from_iter(
-            (0..self.txns.len()).filter(|it| self.txns[*it].writes(key).next().is_some()),
-        );
-        let updates = Vec::from_iter(
-            writers
-                .iter()
-                .flat_map(|&to| self.sources(to, key).map(move |from| (from, to))),
-        );
-        let lists = Vec::from_iter(
-            (0..self.txns.len())
-                .filter(|_| self.is_list)
-                .flat_map(|it| self.reads(it, key)),
-        );
-        let is_evident = |&(a, b): &(usize, usize)| {
-            let (one, other) = (&self.txns[a], &self.txns[b]);
-            let is_listed = |list: &Vec<u32>| {
-                (0..list.len()).any(|at| {
-                    self.writer(key, list[at]) == a
-                        && other.writes(key).any(|it| !list[..at].contains(&it))
-                })
+        scope.refuted.iter().any(|hypothesis| {
+            let [edge] = hypothesis[..] else {
+                return false;
             };
-            a != b
-                && (facts.contains(&(a, 'w', b, key))
-                    || lists.iter().any(is_listed)
-                    || !self.is_list && one.commit_ts.is_some() && one.commit_ts < other.commit_ts)
-        };
-        let mut order = BTreeSet::from_iter(
-            writers
-                .iter()
-                .flat_map(|a| writers.iter().map(|b| (*a, *b)))
-                .filter(is_evident),
-        );
-        order.extend(
-            writers
-                .iter()
-                .map(|it| (self.txns.len(), *it))
-                .chain(updates.clone()),
-        );
-        loop {
-            let old = order.clone();
-            for &(a, b) in &old {
-                order.extend(old.range((b, 0)..(b + 1, 0)).map(|it| (a, it.1)));
-                // Nothing comes between the version that an update read and its own.
-                for &(from, to) in updates
-                    .iter()
-                    .filter(|it| **it != (a, b) && self.level.implies(Level::CursorStability))
-                {
-                    order.extend(
-                        (from == a)
-                            .then_some((to, b))
-                            .or((to == b).then_some((a, from))),
-                    );
-                }
-            }
-            if order.len() == old.len() {
-                return order;
+            edge.kind == WriteWrite
+                && edge.key == claim.key
+                && order.contains(&(edge.from, edge.to))
+        })
+    }
+
+    /// Returns the claims that could explain why `reader` found `key` empty despite `writer`.
+    fn ways_to_miss(&self, reader: usize, writer: usize, key: usize) -> Vec<Vec<Edge>> {
+        let has_real_time = self.level.implies(Level::StrongReadUncommitted);
+        let mut claims = Vec::new();
+        for deleter in self.deleters(reader, key) {
+            let is_too_old = has_real_time && self.txns[deleter].precedes(&self.txns[writer]);
+            if !is_too_old {
+                claims.push(vec![
+                    Edge::new(writer, WriteWrite, deleter, key),
+                    Edge::new(deleter, WriteRead, reader, key),
+                ]);
             }
         }
+
+        claims.push(vec![Edge::new(reader, ReadWrite, writer, key)]);
+        claims
     }
 
     /// Returns whether the edges form a cycle that the level forbids.
     fn forbids(&self, cycle: &[Edge]) -> bool {
-        let (kinds, has) = (String::from_iter(cycle.iter().map(|it| it.1)), |level| {
-            self.level.implies(level)
-        });
-        let is_closed = cycle.len() > 1
-            && cycle
-                .iter()
-                .zip(cycle.iter().cycle().skip(1))
-                .all(|(edge, next)| edge.2 == next.0);
-        let has_order = (!kinds.contains('t') || has(Level::StrongReadUncommitted))
-            && (!kinds.contains('p') || has(Level::StrongSessionReadUncommitted));
-        let is_visible = match kinds.as_str() {
-            "ra" => has(Level::MonotonicAtomicView),
-            "pa" => has(Level::TxnReadYourWrites),
-            "rpa" => has(Level::TxnMonotonicReads),
-            "pra" => has(Level::TxnMonotonicWrites),
-            "rra" | "rpra" => has(Level::TxnWritesFollowReads),
-            _ => !kinds.contains('w') && has(Level::TxnCausal),
+        let pairs = || cycle.iter().zip(cycle.iter().cycle().skip(1));
+        let is_closed = cycle.len() > 1 && pairs().all(|(edge, next)| edge.to == next.from);
+        if !is_closed {
+            return false;
+        }
+
+        let level = self.level;
+        let kinds: Vec<EdgeKind> = cycle.iter().map(|edge| edge.kind).collect();
+        if kinds.contains(&RealTime) && !level.implies(Level::StrongReadUncommitted) {
+            return false;
+        }
+        if kinds.contains(&Process) && !level.implies(Level::StrongSessionReadUncommitted) {
+            return false;
+        }
+
+        let read_write_count = kinds.iter().filter(|kind| **kind == ReadWrite).count();
+        let has_adjacent_read_writes =
+            pairs().any(|(edge, next)| edge.kind == ReadWrite && next.kind == ReadWrite);
+        match read_write_count {
+            0 => !kinds.contains(&WriteRead) || level.implies(Level::ReadCommitted),
+            1 => self.forbids_missed_write(&kinds) || level.implies(Level::ConsistentView),
+            _ if has_adjacent_read_writes => level.implies(Level::RepeatableRead),
+            _ => level.implies(Level::RepeatableRead) || level.implies(Level::SnapshotIsolation),
+        }
+    }
+
+    /// Returns whether a visibility guarantee forbids a cycle with one read-write edge.
+    fn forbids_missed_write(&self, kinds: &[EdgeKind]) -> bool {
+        let weakest = match kinds {
+            [WriteRead, ReadWrite] => Level::MonotonicAtomicView,
+            [Process, ReadWrite] => Level::TxnReadYourWrites,
+            [WriteRead, Process, ReadWrite] => Level::TxnMonotonicReads,
+            [Process, WriteRead, ReadWrite] => Level::TxnMonotonicWrites,
+            [WriteRead, WriteRead, ReadWrite] | [WriteRead, Process, WriteRead, ReadWrite] => {
+                Level::TxnWritesFollowReads
+            }
+            _ if kinds.contains(&WriteWrite) => return false,
+            _ => Level::TxnCausal,
         };
-        is_closed
-            && has_order
-            && match kinds.matches('a').count() {
-                0 => !kinds.contains('r') || has(Level::ReadCommitted),
-                1 => is_visible || has(Level::ConsistentView),
-                _ => {
-                    has(Level::RepeatableRead)
-                        || !kinds.repeat(2).contains("aa") && has(Level::SnapshotIsolation)
+        self.level.implies(weakest)
+    }
+}
+
+/// Each form of clause with its kind. A transaction `txn` wrote `value`, `later_txn` wrote
+/// `later_value`, and `reader` read `result`. Without a `later_txn`, `txn` wrote `later_value`.
+const CLAUSE_FORMS: [(EdgeKind, &str); 5] = [
+    (
+        WriteWrite,
+        concat!(
+            r"op <txn> \w+ <value> to key <key> before op <later_txn> \w+ <later_value>",
+            r"( \((op <reader> read <result>)?[^)]*\))?"
+        ),
+    ),
+    (
+        WriteRead,
+        r"op <reader> read <result> from key <key>, (which|with the <value> that) op <txn> \w+",
+    ),
+    (
+        ReadWrite,
+        "op <reader> read <result> from key <key>, (before|without the <value> that) op <txn> \
+         (appended|(wrote|overwrote it with) <later_value>)",
+    ),
+    (
+        Process,
+        "op <txn> came before op <later_txn> in the same process",
+    ),
+    (RealTime, "op <txn> completed before op <later_txn> started"),
+];
+
+static CLAUSES: LazyLock<[(EdgeKind, Regex); 5]> =
+    LazyLock::new(|| CLAUSE_FORMS.map(|(kind, form)| (kind, compile_form(form))));
+
+/// Compiles a clause and the separator after it. Each `<name>` captures a word or a list.
+fn compile_form(form: &str) -> Regex {
+    let pattern = form.replace('<', "(?<").replace('>', r">\w+|\[[\d,]*\])");
+    Regex::new(&format!("^{pattern}(, and |, | and |$)")).expect("a pattern")
+}
+
+/// Matches the clause at the start of `text`.
+fn match_clause(text: &str) -> Option<(EdgeKind, Captures<'_>)> {
+    for (kind, regex) in CLAUSES.iter() {
+        if let Some(captures) = regex.captures(text) {
+            return Some((*kind, captures));
+        }
+    }
+    None
+}
+
+/// Returns the numbers in a quoted value, which is a number, a list or `null`.
+fn parse_values(text: &str) -> Vec<u32> {
+    text.split(['[', ',', ']'])
+        .filter_map(|number| number.parse().ok())
+        .collect()
+}
+
+impl Verifier<'_> {
+    /// Parses a list of clauses, and checks the reads and writes that they quote.
+    fn parse(&self, mut text: &str) -> Option<Vec<Edge>> {
+        let mut edges = Vec::new();
+        while !text.is_empty() {
+            let (kind, captures) = match_clause(text)?;
+            edges.push(self.parse_clause(kind, &captures)?);
+            text = &text[captures[0].len()..];
+        }
+        Some(edges)
+    }
+
+    /// Checks the reads and writes that a clause quotes, and returns the edge that it states.
+    fn parse_clause(&self, kind: EdgeKind, captures: &Captures<'_>) -> Option<Edge> {
+        let field = |name| captures.name(name).map(|capture| capture.as_str());
+        let txn = self.find_txn(&captures["txn"])?;
+        let later_txn = match field("later_txn") {
+            Some(label) => self.find_txn(label)?,
+            None => txn,
+        };
+        let key = field("key").unwrap_or("0").parse().ok()?;
+
+        if let Some(value) = field("value") {
+            ensure(self.has_written(txn, key, value))?;
+        }
+        if let Some(value) = field("later_value") {
+            ensure(self.has_written(later_txn, key, value))?;
+        }
+
+        let Some(result) = field("result") else {
+            return Some(Edge::new(txn, kind, later_txn, key));
+        };
+        let reader = self.find_txn(&captures["reader"])?;
+        ensure(self.reads(reader, key).contains(&parse_values(result)))?;
+
+        let shows_write = || match field("value") {
+            Some(value) => parse_values(result).contains(&parse_values(value)[0]),
+            // An empty register does not reveal whose delete it shows, so either claim is possible.
+            None if result == "null" => kind == WriteRead,
+            None => self.has_written(txn, key, result),
+        };
+        match kind {
+            WriteRead if shows_write() => Some(Edge::new(txn, kind, reader, key)),
+            ReadWrite if !shows_write() => Some(Edge::new(reader, kind, txn, key)),
+            WriteRead | ReadWrite => None,
+            _ => Some(Edge::new(txn, kind, later_txn, key)),
+        }
+    }
+
+    /// Returns the transaction whose invocation is on this line of the history.
+    fn find_txn(&self, line: &str) -> Option<usize> {
+        self.txns
+            .iter()
+            .position(|txn| line == (txn.call + 1).to_string())
+    }
+
+    /// Returns whether a transaction wrote the quoted value to `key`.
+    fn has_written(&self, txn: usize, key: usize, quote: &str) -> bool {
+        let expected = parse_values(quote).pop();
+        self.txns[txn]
+            .writes(key)
+            .any(|value| visible(value) == expected)
+    }
+}
+
+/// Pairs of transactions, of which the first wrote a key before the second.
+type WriteOrder = BTreeSet<(usize, usize)>;
+
+impl Verifier<'_> {
+    /// Returns whether an edge follows from the history and the `facts`.
+    fn follows(&self, edge: Edge, facts: &[Edge]) -> bool {
+        if facts.contains(&edge) {
+            return true;
+        }
+
+        let Edge { from, to, key, .. } = edge;
+        let first = &self.txns[from];
+        let second = &self.txns[to];
+        match edge.kind {
+            RealTime => first.precedes(second),
+            Process => first.precedes(second) && first.process == second.process,
+            WriteRead => {
+                let values = self.reads(to, key).concat();
+                values.iter().any(|value| self.writer(key, *value) == from)
+            }
+            WriteWrite => self.version_order(key, facts).contains(&(from, to)),
+            // `parse` has checked that the list lacks the element.
+            ReadWrite if self.is_list => true,
+            ReadWrite => {
+                let order = self.version_order(key, facts);
+                let sources = self.sources(from, key);
+                sources.iter().any(|&source| order.contains(&(source, to)))
+            }
+        }
+    }
+
+    /// Returns the other transactions whose delete of `key` the `reader` may have seen.
+    fn deleters(&self, reader: usize, key: usize) -> impl Iterator<Item = usize> {
+        (0..self.txns.len()).filter(move |&id| {
+            let txn = &self.txns[id];
+            let last_write = txn.writes(key).last();
+            id != reader
+                && txn.outcome != EventKind::Fail
+                && txn.call < self.txns[reader].ret
+                && last_write.is_some_and(|value| visible(value).is_none())
+        })
+    }
+
+    /// Returns the results of a transaction's reads of `key`, as the history shows them.
+    fn reads(&self, txn: usize, key: usize) -> Vec<Vec<u32>> {
+        if self.txns[txn].outcome != EventKind::Ok {
+            return Vec::new();
+        }
+
+        let mut results = Vec::new();
+        for step in &self.txns[txn].steps {
+            if let Step::Read(read_key, list) = step
+                && *read_key == key
+            {
+                let result = if self.is_list {
+                    list.clone()
+                } else {
+                    register_value(list).into_iter().collect()
+                };
+                results.push(result);
+            }
+        }
+        results
+    }
+
+    /// Returns the transaction after the last, to which the initial version belongs.
+    fn initial_writer(&self) -> usize {
+        self.txns.len()
+    }
+
+    fn writer(&self, key: usize, value: u32) -> usize {
+        self.txns
+            .iter()
+            .position(|txn| txn.writes_value(key, value))
+            .unwrap_or(self.initial_writer())
+    }
+
+    /// Returns the other transactions whose versions `txn` certainly read.
+    fn sources(&self, txn: usize, key: usize) -> Vec<usize> {
+        let may_see_delete = self.deleters(txn, key).next().is_some();
+        let mut sources = Vec::new();
+        for result in self.reads(txn, key) {
+            let last_other_writer = result
+                .iter()
+                .map(|value| self.writer(key, *value))
+                .rfind(|writer| *writer != txn);
+            if let Some(writer) = last_other_writer {
+                sources.push(writer);
+            } else if (self.is_list || result.is_empty()) && !may_see_delete {
+                sources.push(self.initial_writer());
+            }
+        }
+        sources
+    }
+
+    /// Returns the pairs of transactions that must have written a key in this order.
+    fn version_order(&self, key: usize, facts: &[Edge]) -> WriteOrder {
+        let writers: Vec<usize> = (0..self.txns.len())
+            .filter(|txn| self.txns[*txn].writes_key(key))
+            .collect();
+
+        let mut updates = WriteOrder::new();
+        let mut order = WriteOrder::new();
+        for &newer in &writers {
+            order.insert((self.initial_writer(), newer));
+            for source in self.sources(newer, key) {
+                updates.insert((source, newer));
+            }
+            for &older in &writers {
+                let is_fact = facts.contains(&Edge::new(older, WriteWrite, newer, key));
+                if older != newer && (is_fact || self.shows_order(key, older, newer)) {
+                    order.insert((older, newer));
                 }
             }
+        }
+
+        order.extend(&updates);
+        self.saturate(order, &updates)
+    }
+
+    /// Returns whether a list or the commit timestamps show that `older` wrote before `newer`.
+    fn shows_order(&self, key: usize, older: usize, newer: usize) -> bool {
+        if !self.is_list {
+            let older_ts = self.txns[older].commit_ts;
+            return older_ts.is_some() && older_ts < self.txns[newer].commit_ts;
+        }
+
+        for list in (0..self.txns.len()).flat_map(|txn| self.reads(txn, key)) {
+            for (index, &element) in list.iter().enumerate() {
+                let is_still_missing = |value| !list[..index].contains(&value);
+                if self.writer(key, element) == older
+                    && self.txns[newer].writes(key).any(is_still_missing)
+                {
+                    return true;
+                }
+            }
+        }
+        false
+    }
+
+    /// Adds all pairs that follow from `order`. `updates` pairs the writer of a version with each
+    /// transaction that read it and also wrote the key.
+    fn saturate(&self, mut order: WriteOrder, updates: &WriteOrder) -> WriteOrder {
+        loop {
+            let previous = order.clone();
+            for &(older, newer) in &previous {
+                for &(_, newest) in previous.range((newer, 0)..(newer + 1, 0)) {
+                    order.insert((older, newest));
+                }
+                if !self.level.implies(Level::CursorStability) {
+                    continue;
+                }
+
+                // Nothing comes between the version that an update read and its own.
+                for &(source, updater) in updates {
+                    if source == older && updater != newer {
+                        order.insert((updater, newer));
+                    } else if source != older && updater == newer {
+                        order.insert((older, source));
+                    }
+                }
+            }
+
+            if order.len() == previous.len() {
+                return order;
+            }
+        }
     }
 }
