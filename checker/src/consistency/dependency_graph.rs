@@ -3,6 +3,7 @@
 //! Write-write and read-write edges depend on the consistency level and are stored in `order`.
 
 use std::hash::Hash;
+use std::ops::Range;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -65,6 +66,23 @@ pub(super) struct UnwrittenRead {
     pub aborted: Option<u32>,
 }
 
+/// The location of a node in its chain, which is a session or a single indeterminate write.
+#[derive(Clone, Copy)]
+pub(super) struct ChainPosition {
+    pub chain: u32,
+    /// The position in the chain, counting from 1.
+    pub position: u32,
+}
+
+/// The key that sorts operations into the order of [`DependencyGraph::nodes`].
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct NodeSortKey {
+    is_indeterminate: bool,
+    session: u32,
+    call: u32,
+    op: u32,
+}
+
 impl DependencyGraph {
     /// Builds the graph in `O(n log n)` time for n operations. An indeterminate write is included
     /// only if another node reads from it.
@@ -79,53 +97,57 @@ impl DependencyGraph {
     ) -> Result<Result<Self, UnwrittenRead>, DuplicateWriteError<V>> {
         let writers = index_writers(initial, ops)?;
         let is_included = match select_ops(initial, ops, &writers) {
-            Ok(needed) => needed,
+            Ok(is_included) => is_included,
             Err(unwritten) => return Ok(Err(unwritten)),
         };
+
         // Renumber sessions and keys densely from 0, preserving their order.
         let sessions = dense_ranks(ops.iter().map(|op| op.session));
         let keys = dense_ranks(ops.iter().map(|op| op.key));
-        let mut order: Vec<(bool, u32, u32, u32)> = Vec::with_capacity(ops.len());
-        for (number, op) in (0..)
-            .zip(ops)
-            .filter(|(number, _)| is_included[*number as usize])
-        {
-            let is_indeterminate = op.timed.is_indeterminate();
-            order.push((
-                is_indeterminate,
-                sessions[&op.session],
-                op.timed.call,
-                number,
-            ));
+        let mut order = Vec::with_capacity(ops.len());
+        for (index, op) in (0..).zip(ops) {
+            if is_included[index as usize] {
+                order.push(NodeSortKey {
+                    is_indeterminate: op.timed.is_indeterminate(),
+                    session: sessions[&op.session],
+                    call: op.timed.call,
+                    op: index,
+                });
+            }
         }
         order.sort_unstable();
+
         let mut node_by_op = vec![NONE; ops.len()];
-        for (node, (.., op)) in (0..).zip(&order) {
-            node_by_op[*op as usize] = node;
+        for (id, entry) in (0..).zip(&order) {
+            node_by_op[entry.op as usize] = id;
         }
+
         let mut graph = Self {
             nodes: Vec::with_capacity(order.len()),
             session_starts: vec![0; sessions.len() + 1],
             key_count: keys.len() as u32,
-            node_by_op: Vec::new(),
+            node_by_op,
         };
-        for &(is_indeterminate, session, _, number) in &order {
-            let op = &ops[number as usize];
-            let source = read_value(op).map_or(NONE, |value| {
-                let writer = writers.get(&(op.key, value));
-                writer.map_or(INITIAL, |writer| node_by_op[*writer as usize])
-            });
+        for entry in &order {
+            let op = &ops[entry.op as usize];
+            let source = match read_value(op) {
+                None => NONE,
+                Some(value) => match writers.get(&(op.key, value)) {
+                    Some(&writer) => graph.node_by_op[writer as usize],
+                    None => INITIAL,
+                },
+            };
             graph.push(Node {
-                op: number,
-                session,
+                op: entry.op,
+                session: entry.session,
                 key: keys[&op.key],
                 source,
                 prev: NONE,
                 is_write: op.timed.op.written_value().is_some(),
-                is_indeterminate,
+                is_indeterminate: entry.is_indeterminate,
             });
         }
-        graph.node_by_op = node_by_op;
+
         graph.finalize(ops);
         Ok(Ok(graph))
     }
@@ -144,35 +166,41 @@ impl DependencyGraph {
     /// Converts the per-session counts to start indices and links indeterminate writes to their
     /// session predecessors.
     fn finalize<V>(&mut self, ops: &[SessionOp<V>]) {
-        for at in 1..self.session_starts.len() {
-            self.session_starts[at] += self.session_starts[at - 1];
-        }
+        counts_to_starts(&mut self.session_starts);
+
         let call = |node: &Node| ops[node.op as usize].timed.call;
-        for at in self.determinate_count()..self.nodes.len() {
-            let node = self.nodes[at];
-            let (start, end) = self.session_range(node.session);
+        for id in self.determinate_count()..self.nodes.len() {
+            let node = self.nodes[id];
+            let Range { start, end } = self.session_range(node.session);
             let session_nodes = &self.nodes[start as usize..end as usize];
             let earlier = session_nodes.partition_point(|other| call(other) < call(&node));
             if earlier > 0 {
-                self.nodes[at].prev = start + earlier as u32 - 1;
+                self.nodes[id].prev = start + earlier as u32 - 1;
             }
         }
     }
 
-    pub(super) fn node(&self, at: u32) -> &Node {
-        &self.nodes[at as usize]
+    pub(super) fn node(&self, id: u32) -> &Node {
+        &self.nodes[id as usize]
     }
 
     pub(super) fn session_count(&self) -> u32 {
         self.session_starts.len() as u32 - 1
     }
 
-    /// Returns the half-open range of a session's determinate nodes as `(start, end)`.
-    pub(super) fn session_range(&self, session: u32) -> (u32, u32) {
-        (
-            self.session_starts[session as usize],
-            self.session_starts[session as usize + 1],
-        )
+    /// Returns the determinate nodes of a session.
+    pub(super) fn session_range(&self, session: u32) -> Range<u32> {
+        self.session_starts[session as usize]..self.session_starts[session as usize + 1]
+    }
+
+    /// Returns the nodes that write, sorted by key and then by chain.
+    pub(super) fn writes_by_key(&self) -> Vec<u32> {
+        let mut writes: Vec<u32> = (0..self.nodes.len() as u32)
+            .filter(|id| self.node(*id).is_write)
+            .collect();
+        // The sort is stable: within a key, writes stay ordered by chain.
+        writes.sort_by_key(|id| self.node(*id).key);
+        writes
     }
 
     /// Returns the index of the first indeterminate write, which is also the number of determinate
@@ -191,25 +219,26 @@ impl DependencyGraph {
 
     /// Returns the chain of a node and its 1-based position in that chain. Nodes are sorted by
     /// chain.
-    pub(super) fn chain_position(&self, at: u32) -> (u32, u32) {
-        let node = self.node(at);
+    pub(super) fn chain_position(&self, id: u32) -> ChainPosition {
+        let node = self.node(id);
         if node.is_indeterminate {
-            return (
-                self.session_count() + at - self.determinate_count() as u32,
-                1,
-            );
+            ChainPosition {
+                chain: self.session_count() + id - self.determinate_count() as u32,
+                position: 1,
+            }
+        } else {
+            ChainPosition {
+                chain: node.session,
+                position: id + 1 - self.session_starts[node.session as usize],
+            }
         }
-        (
-            node.session,
-            at + 1 - self.session_starts[node.session as usize],
-        )
     }
 
     /// Returns the number of determinate operations in the node's session, up to and including the
     /// node.
-    pub(super) fn session_position(&self, at: u32) -> u32 {
-        let node = self.node(at);
-        let last = if node.is_indeterminate { node.prev } else { at };
+    pub(super) fn session_position(&self, id: u32) -> u32 {
+        let node = self.node(id);
+        let last = if node.is_indeterminate { node.prev } else { id };
         match last {
             NONE => 0,
             last => last + 1 - self.session_starts[node.session as usize],
@@ -218,8 +247,20 @@ impl DependencyGraph {
 
     /// Returns a number that sorts the node within its session. A determinate node has a unique
     /// rank in its session, and precedes all nodes of higher rank in session order.
-    pub(super) fn rank(&self, at: u32) -> u32 {
-        2 * self.session_position(at) + u32::from(self.node(at).is_indeterminate)
+    pub(super) fn rank(&self, id: u32) -> u32 {
+        let even_rank = 2 * self.session_position(id);
+        if self.node(id).is_indeterminate {
+            even_rank + 1
+        } else {
+            even_rank
+        }
+    }
+}
+
+/// Turns a 0 followed by the sizes of consecutive groups into their starts followed by the total.
+pub(super) fn counts_to_starts(counts: &mut [u32]) {
+    for index in 1..counts.len() {
+        counts[index] += counts[index - 1];
     }
 }
 
@@ -229,8 +270,8 @@ pub(super) fn read_value<V: Copy + Eq>(op: &SessionOp<V>) -> Option<V> {
 }
 
 fn dense_ranks(numbers: impl Iterator<Item = u32>) -> FxHashMap<u32, u32> {
-    let known: FxHashSet<u32> = numbers.collect();
-    let mut sorted: Vec<u32> = known.into_iter().collect();
+    let distinct: FxHashSet<u32> = numbers.collect();
+    let mut sorted: Vec<u32> = distinct.into_iter().collect();
     sorted.sort_unstable();
     sorted.into_iter().zip(0..).collect()
 }
@@ -244,15 +285,17 @@ fn index_writers<V: Copy + Eq + Hash>(
 ) -> Result<Writers<V>, DuplicateWriteError<V>> {
     let mut writers = Writers::default();
     writers.reserve(ops.len() / 2);
-    for (number, op) in (0..).zip(ops) {
+    for (index, op) in (0..).zip(ops) {
         let Some(value) = op.timed.op.written_value() else {
             continue;
         };
-        let first = writers.insert((op.key, value), number);
+        let first = writers.insert((op.key, value), index);
         if first.is_some() || value == initial {
-            let ops = [first, Some(number)];
-            let key = op.key;
-            return Err(DuplicateWriteError { key, value, ops });
+            return Err(DuplicateWriteError {
+                key: op.key,
+                value,
+                ops: [first, Some(index)],
+            });
         }
     }
     Ok(writers)
@@ -268,23 +311,28 @@ fn select_ops<V: Copy + Eq + Hash>(
         !op.timed.is_indeterminate() && !matches!(op.timed.op, Access::Aborted(_))
     };
     let mut is_included: Vec<bool> = ops.iter().map(is_committed).collect();
-    let mut chain = Vec::new();
-    for first in (0..ops.len()).filter(|at| is_committed(&ops[*at])) {
+
+    let mut path = Vec::new();
+    for first in (0..ops.len()).filter(|index| is_committed(&ops[*index])) {
         // Follow reads-from edges through indeterminate writes, which must have taken effect.
-        let mut at = first;
-        chain.clear();
-        while let Some(value) = read_value(&ops[at]).filter(|value| *value != initial) {
-            chain.push(at as u32);
-            let Some(&writer) = writers.get(&(ops[at].key, value)) else {
+        let mut reader = first;
+        path.clear();
+        while let Some(value) = read_value(&ops[reader])
+            && value != initial
+        {
+            path.push(reader as u32);
+            let Some(&writer) = writers.get(&(ops[reader].key, value)) else {
                 return Err(UnwrittenRead {
-                    aborted: find_aborted_write(ops, &ops[at], value),
-                    ops: chain,
+                    aborted: find_aborted_write(ops, &ops[reader], value),
+                    ops: path,
                 });
             };
-            at = writer as usize;
-            if std::mem::replace(&mut is_included[at], true) {
+
+            if is_included[writer as usize] {
                 break;
             }
+            is_included[writer as usize] = true;
+            reader = writer as usize;
         }
     }
     Ok(is_included)
@@ -296,9 +344,10 @@ fn find_aborted_write<V: Copy + Eq>(
     read: &SessionOp<V>,
     value: V,
 ) -> Option<u32> {
-    let is_match = |op: &SessionOp<V>| {
-        let is_in_time = op.key == read.key && op.timed.call < read.timed.ret;
-        is_in_time && matches!(op.timed.op, Access::Aborted(it) if it == value)
-    };
-    ops.iter().position(is_match).map(|at| at as u32)
+    let index = ops.iter().position(|op| {
+        op.key == read.key
+            && op.timed.call < read.timed.ret
+            && op.timed.op == Access::Aborted(value)
+    })?;
+    Some(index as u32)
 }

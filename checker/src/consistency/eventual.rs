@@ -11,7 +11,7 @@ use rustc_hash::FxHashMap;
 
 use super::dependency_graph::DependencyGraph;
 use super::input::SessionOp;
-use super::witness::{Witness, WitnessStep, build_witness, reads_from_step};
+use super::witness::{Witness, WitnessStep, build_witness, push_reads_from};
 use crate::history::NEVER;
 use crate::report::AnomalyKind;
 
@@ -33,28 +33,30 @@ pub(super) fn check<V: Copy + Eq>(ops: &[SessionOp<V>], graph: &DependencyGraph)
     let mut last_write_ret: Vec<Option<u32>> = vec![None; graph.key_count as usize];
     for node in graph.nodes.iter().filter(|node| node.is_write) {
         let ret = ops[node.op as usize].timed.ret;
-        let known = &mut last_write_ret[node.key as usize];
-        *known = Some(known.map_or(ret, |known| known.max(ret)));
+        let key = node.key as usize;
+        last_write_ret[key] = last_write_ret[key].max(Some(ret));
     }
-    let mut first: Vec<Option<u32>> = vec![None; graph.key_count as usize];
+
+    // For each key, the read of the first session, with which the others must agree.
+    let mut reference_reads: Vec<Option<u32>> = vec![None; graph.key_count as usize];
     let mut has_compared = false;
     for session in 0..graph.session_count() {
-        let (start, end) = graph.session_range(session);
-        let mut last: FxHashMap<u32, u32> = FxHashMap::default();
-        for at in start..end {
-            let node = graph.node(at);
+        let mut last_read_by_key: FxHashMap<u32, u32> = FxHashMap::default();
+        for id in graph.session_range(session) {
+            let node = graph.node(id);
             let call = ops[node.op as usize].timed.call;
             let is_quiescent =
                 last_write_ret[node.key as usize].is_none_or(|ret| ret != NEVER && ret < call);
             if node.is_read() && is_quiescent {
-                last.insert(node.key, at);
+                last_read_by_key.insert(node.key, id);
             }
         }
-        let mut last: Vec<(u32, u32)> = last.into_iter().collect();
-        last.sort_unstable();
-        for (key, read) in last {
-            let Some(other) = first[key as usize] else {
-                first[key as usize] = Some(read);
+
+        let mut last_reads: Vec<(u32, u32)> = last_read_by_key.into_iter().collect();
+        last_reads.sort_unstable();
+        for (key, read) in last_reads {
+            let Some(other) = reference_reads[key as usize] else {
+                reference_reads[key as usize] = Some(read);
                 continue;
             };
             has_compared = true;
@@ -63,6 +65,7 @@ pub(super) fn check<V: Copy + Eq>(ops: &[SessionOp<V>], graph: &DependencyGraph)
             }
         }
     }
+
     if has_compared {
         Convergence::Converged
     } else {
@@ -73,16 +76,15 @@ pub(super) fn check<V: Copy + Eq>(ops: &[SessionOp<V>], graph: &DependencyGraph)
 fn divergence_witness<V: Copy + Eq>(
     ops: &[SessionOp<V>],
     graph: &DependencyGraph,
-    one: u32,
-    other: u32,
+    first_read: u32,
+    second_read: u32,
 ) -> Witness<V> {
-    let mut steps: Vec<WitnessStep> = [one, other]
-        .iter()
-        .filter_map(|at| reads_from_step(graph, *at))
-        .collect();
+    let mut steps = Vec::new();
+    push_reads_from(&mut steps, graph, first_read);
+    push_reads_from(&mut steps, graph, second_read);
     steps.push(WitnessStep::Disagreement {
-        one: graph.node(one).op,
-        other: graph.node(other).op,
+        one: graph.node(first_read).op,
+        other: graph.node(second_read).op,
     });
     build_witness(ops, graph, AnomalyKind::Disagreement, steps)
 }

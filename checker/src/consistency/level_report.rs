@@ -41,56 +41,55 @@ pub fn build_level_report(
     let initial = settings.initial;
     let accesses = parse_accesses(history)?;
     if settings.failed_cas == FailedCas::Mismatch && accesses.has_failed_cas {
-        return Ok(LevelReport {
-            unknown_reason: Some(
-                "weaker consistency levels cannot be checked if a failed cas counts as a read"
-                    .to_owned(),
-            ),
-            ..LevelReport::default()
-        });
+        let reason = "weaker consistency levels cannot be checked if a failed cas counts as a read";
+        return Ok(unknown_report(reason.to_owned()));
     }
+
     let ops = &accesses.ops;
-    let steps = match settings.decides_all_levels {
-        true => u64::MAX,
-        false if ops.len() <= SMALL_HISTORY_OPS => SMALL_HISTORY_STEPS,
-        false => STEPS_PER_OP * ops.len() as u64,
+    let steps = if settings.decides_all_levels {
+        u64::MAX
+    } else if ops.len() <= SMALL_HISTORY_OPS {
+        SMALL_HISTORY_STEPS
+    } else {
+        STEPS_PER_OP * ops.len() as u64
     };
     let mut report = match budget.with_step_limit(steps, |budget| check_all(initial, ops, budget)) {
         Ok(report) => report,
-        Err(repeated) => {
-            return Ok(LevelReport {
-                unknown_reason: Some(describe_duplicate_write(
-                    history,
-                    &accesses.op_indices,
-                    &repeated,
-                )),
-                ..LevelReport::default()
-            });
+        Err(error) => {
+            let reason = describe_duplicate_write(history, &accesses.op_indices, &error);
+            return Ok(unknown_report(reason));
         }
     };
+
     if let Some(level) = requested
         && let LevelStatus::Unknown(UnknownReason::Exhausted(_)) = report.status(level)
         && let Ok(more) = check_selected(initial, ops, &[level], budget)
     {
         report.merge(more);
     }
-    let times = |number: &u32| {
-        let op = &history.ops[*number as usize];
-        (op.call_ns, op.ret_ns)
-    };
-    let times: Vec<(u64, u64)> = accesses.op_indices.iter().map(times).collect();
+
+    let times: Vec<(u64, u64)> = accesses
+        .op_indices
+        .iter()
+        .map(|index| &history.ops[*index as usize])
+        .map(|op| (op.call_ns, op.ret_ns))
+        .collect();
+    let out_of_steps = LevelStatus::Unknown(UnknownReason::Exhausted(Exhausted::Steps));
     Ok(LevelReport {
         levels: level_results(history, &accesses.op_indices, ops, &report),
         strongest: report.strongest(),
-        has_step_limited_levels: report.statuses().any(|(_, status)| {
-            matches!(
-                status,
-                LevelStatus::Unknown(UnknownReason::Exhausted(Exhausted::Steps))
-            )
-        }),
-        staleness: measure_staleness(initial, ops, &times).ok().flatten(),
+        has_step_limited_levels: report.statuses().any(|(_, status)| *status == out_of_steps),
+        staleness: measure_staleness(initial, ops, &times).unwrap_or(None),
         unknown_reason: None,
     })
+}
+
+/// Returns a report in which no level is decided.
+fn unknown_report(reason: String) -> LevelReport {
+    LevelReport {
+        unknown_reason: Some(reason),
+        ..LevelReport::default()
+    }
 }
 
 fn level_results(
@@ -99,23 +98,25 @@ fn level_results(
     ops: &[SessionOp<Val>],
     report: &ConsistencyReport<Val>,
 ) -> Vec<LevelResult> {
-    let level = |(level, status): (Level, &LevelStatus<Val>)| {
-        let (holds, violation, unknown) = match status {
-            LevelStatus::Holds => (Some(true), None, None),
-            LevelStatus::Violated(witness) => {
-                let violation = build_violation(history, op_indices, ops, witness);
-                (Some(false), Some(violation), None)
-            }
-            LevelStatus::Unknown(reason) => (None, None, Some(describe_unknown(*reason))),
-        };
-        LevelResult {
+    let mut results = Vec::new();
+    for (level, status) in report.statuses() {
+        let mut result = LevelResult {
             level,
-            holds,
-            violation,
-            unknown_reason: unknown,
+            holds: None,
+            violation: None,
+            unknown_reason: None,
+        };
+        match status {
+            LevelStatus::Holds => result.holds = Some(true),
+            LevelStatus::Violated(witness) => {
+                result.holds = Some(false);
+                result.violation = Some(build_violation(history, op_indices, ops, witness));
+            }
+            LevelStatus::Unknown(reason) => result.unknown_reason = Some(describe_unknown(*reason)),
         }
-    };
-    report.statuses().map(level).collect()
+        results.push(result);
+    }
+    results
 }
 
 fn build_violation(
@@ -124,43 +125,56 @@ fn build_violation(
     ops: &[SessionOp<Val>],
     witness: &Witness<Val>,
 ) -> Anomaly<u32> {
+    let history_index = |op: u32| op_indices[op as usize];
+    let mut involved_ops: Vec<u32> = witness.ops.iter().copied().map(history_index).collect();
+    involved_ops.sort_unstable();
+    involved_ops.dedup();
+
     // If all operations have the same key, name it once in the label rather than in each step.
-    let mut keys = witness
-        .ops
-        .iter()
-        .map(|op| history.ops[op_indices[*op as usize] as usize].key);
-    let key = keys.next().filter(|first| keys.all(|key| key == *first));
-    let name = |op: u32| history.op_label(op_indices[op as usize]);
+    let key = common_key(history, &involved_ops);
+    let name = |op: u32| history.op_label(history_index(op));
     let clause = |op: u32| {
-        let (number, timed) = (op_indices[op as usize], &ops[op as usize].timed);
-        describe_access(history, number, timed, key.is_none())
+        let timed = &ops[op as usize].timed;
+        describe_access(history, history_index(op), timed, key.is_none())
     };
-    let (last, earlier) = witness.steps.split_last().unzip();
-    let summary = last.map_or_else(String::new, |step| step.message(name, clause));
-    let steps = earlier.unwrap_or_default().iter().map(|step| Step {
-        text: capitalize(&step.message(name, clause)),
-        edge: step
-            .edge()
-            .map(|edge| edge.map_ops(|op| op_indices[op as usize])),
-    });
-    // `ops` is sorted by invocation.
-    let at = |call: u32| ops.binary_search_by_key(&call, |op| op.timed.call).ok();
-    let history_index = |op: &SessionOp<Val>| Some(op_indices[at(op.timed.call)?]);
-    let sorted = |mut ops: Vec<u32>| {
-        ops.sort_unstable();
-        ops.dedup();
-        ops
-    };
-    let involved = witness.ops.iter().map(|op| op_indices[*op as usize]);
-    let involved = sorted(involved.collect());
-    let witness_ops = witness.subhistory.iter().filter_map(history_index);
-    Anomaly {
-        steps: steps.collect(),
-        witness: sorted(witness_ops.chain(involved.iter().copied()).collect()),
-        ops: involved,
-        ..Anomaly::new(witness.anomaly, summary)
+
+    let mut summary = String::new();
+    let mut steps = Vec::new();
+    if let Some((conclusion, premises)) = witness.steps.split_last() {
+        summary = conclusion.message(&name, &clause);
+        for step in premises {
+            steps.push(Step {
+                text: capitalize(&step.message(&name, &clause)),
+                edge: step.edge().map(|edge| edge.map_ops(history_index)),
+            });
+        }
     }
-    .with_object(key.unwrap_or(Val::NULL), Val::NULL, history)
+
+    let mut witness_ops = involved_ops.clone();
+    for witness_op in &witness.subhistory {
+        // `ops` is sorted by invocation.
+        if let Ok(index) = ops.binary_search_by_key(&witness_op.timed.call, |op| op.timed.call) {
+            witness_ops.push(op_indices[index]);
+        }
+    }
+    witness_ops.sort_unstable();
+    witness_ops.dedup();
+
+    let anomaly = Anomaly {
+        steps,
+        witness: witness_ops,
+        ops: involved_ops,
+        ..Anomaly::new(witness.anomaly, summary)
+    };
+    anomaly.with_object(key.unwrap_or(Val::NULL), Val::NULL, history)
+}
+
+/// Returns the key of these operations, if they all have the same.
+fn common_key(history: &History, ops: &[u32]) -> Option<Val> {
+    let (first, rest) = ops.split_first()?;
+    let key = history.ops[*first as usize].key;
+    let is_common = rest.iter().all(|op| history.ops[*op as usize].key == key);
+    is_common.then_some(key)
 }
 
 fn describe_unknown(reason: UnknownReason) -> String {
@@ -176,10 +190,12 @@ fn describe_unknown(reason: UnknownReason) -> String {
 fn describe_duplicate_write(
     history: &History,
     op_indices: &[u32],
-    repeated: &DuplicateWriteError<Val>,
+    error: &DuplicateWriteError<Val>,
 ) -> String {
-    let ops = repeated.ops.iter().flatten();
-    let ops: Vec<String> = ops
+    let ops: Vec<String> = error
+        .ops
+        .iter()
+        .flatten()
         .map(|op| history.op_label(op_indices[*op as usize]))
         .collect();
     let problem = match ops.len() {
@@ -188,7 +204,7 @@ fn describe_duplicate_write(
     };
     format!(
         "reads cannot be matched to writes, because {} {problem} ({})",
-        history.values.display(repeated.value),
+        history.values.display(error.value),
         ops.join(" and ")
     )
 }

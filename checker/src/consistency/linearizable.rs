@@ -32,16 +32,17 @@ pub(super) fn check<V: Copy + Eq + Hash>(
         !matches!(timed.op, Access::Aborted(_))
     });
     order.sort_unstable_by_key(|op| (ops[*op as usize].key, ops[*op as usize].timed.call));
-    let same_key = |a: &u32, b: &u32| ops[*a as usize].key == ops[*b as usize].key;
-    for numbers in order.chunk_by(same_key) {
-        let part: Vec<_> = numbers
+
+    let same_key = |op: &u32, next: &u32| ops[*op as usize].key == ops[*next as usize].key;
+    for op_indices in order.chunk_by(same_key) {
+        let part: Vec<_> = op_indices
             .iter()
             .filter_map(|op| to_register_op(&ops[*op as usize].timed))
             .collect();
         match register::fast_path::check(&Register { initial }, &part, false) {
             Some(FastPathResult::Linearizable(_)) => {}
             Some(FastPathResult::NotLinearizable(witness)) => {
-                return LinearizabilityResult::Violated(convert_witness(ops, numbers, &witness));
+                return LinearizabilityResult::Violated(convert_witness(ops, op_indices, &witness));
             }
             None => return LinearizabilityResult::Unknown,
         }
@@ -60,8 +61,11 @@ fn to_register_op<V: Copy + Eq>(timed: &TimedOp<Access<V>>) -> Option<TimedOp<Re
         },
         Access::Aborted(_) => return None,
     };
-    let (call, ret) = (timed.call, timed.ret);
-    Some(TimedOp { call, ret, op })
+    Some(TimedOp {
+        call: timed.call,
+        ret: timed.ret,
+        op,
+    })
 }
 
 /// Converts a witness from the register fast path. `op_indices` maps its operation indices to
@@ -74,20 +78,24 @@ fn convert_witness<V: Copy + Eq>(
     let mut indices: Vec<u32> = Vec::new();
     let mut witness_ops = Vec::new();
     for timed in &witness.subhistory {
-        let is_match = |op: &&u32| {
-            let known = &ops[**op as usize].timed;
-            known.call == timed.call && known.ret == timed.ret
+        let is_match = |index: &u32| {
+            let candidate = &ops[*index as usize].timed;
+            candidate.call == timed.call && candidate.ret == timed.ret
         };
-        let Some(&number) = op_indices.iter().find(is_match) else {
+        let Some(index) = op_indices.iter().copied().find(is_match) else {
             continue;
         };
-        indices.push(number);
-        let mut op = ops[number as usize];
-        if let (RegisterOp::Write(value), Access::Update { .. }) = (timed.op, op.timed.op) {
+
+        let mut op = ops[index as usize];
+        if let RegisterOp::Write(value) = timed.op
+            && matches!(op.timed.op, Access::Update { .. })
+        {
             op.timed.op = Access::Write(value);
         }
+        indices.push(index);
         witness_ops.push(op);
     }
+
     Witness {
         anomaly: witness.kind,
         steps: build_steps(&indices, &witness_ops),
@@ -104,29 +112,34 @@ fn convert_witness<V: Copy + Eq>(
 /// transitivity.
 fn build_steps<V: Copy + Eq>(op_indices: &[u32], ops: &[SessionOp<V>]) -> Vec<WitnessStep> {
     let mut steps = Vec::new();
-    for (read, op) in op_indices.iter().zip(ops) {
+    for (&read, op) in op_indices.iter().zip(ops) {
         let Some(value) = op.timed.op.read_value() else {
             continue;
         };
-        let wrote = |op: &SessionOp<V>| op.timed.op.written_value() == Some(value);
-        steps.push(match ops.iter().position(wrote) {
-            Some(at) => WitnessStep::ReadsFrom {
-                write: op_indices[at],
-                read: *read,
+        let source = ops
+            .iter()
+            .position(|writer| writer.timed.op.written_value() == Some(value));
+        let step = match source {
+            Some(index) => WitnessStep::ReadsFrom {
+                write: op_indices[index],
+                read,
             },
-            None => WitnessStep::InitialRead { read: *read },
-        });
+            None => WitnessStep::InitialRead { read },
+        };
+        steps.push(step);
     }
-    for (a, first) in op_indices.iter().zip(ops) {
-        for (b, then) in op_indices.iter().zip(ops) {
-            let is_between =
-                |c: &SessionOp<V>| first.timed.precedes(&c.timed) && c.timed.precedes(&then.timed);
-            if first.timed.precedes(&then.timed) && !ops.iter().any(is_between) {
-                let (first, then) = (*a, *b);
+
+    for (&first, earlier) in op_indices.iter().zip(ops) {
+        for (&then, later) in op_indices.iter().zip(ops) {
+            let is_between = |op: &SessionOp<V>| {
+                earlier.timed.precedes(&op.timed) && op.timed.precedes(&later.timed)
+            };
+            if earlier.timed.precedes(&later.timed) && !ops.iter().any(is_between) {
                 steps.push(WitnessStep::RealTimeOrder { first, then });
             }
         }
     }
+
     let count = ops.len() as u32;
     steps.push(WitnessStep::NoOrder { count });
     steps

@@ -19,38 +19,43 @@ pub(super) fn sequential_witness<V: Copy + Eq + Hash>(
     graph: &DependencyGraph,
     budget: &Budget<'_>,
 ) -> Witness<V> {
-    let mut all: Vec<u32> = graph.nodes.iter().map(|node| node.op).collect();
-    all.sort_unstable_by_key(|op| ops[*op as usize].timed.call);
-    let kept = delta_debug(all, budget, |subset| {
+    let mut candidates: Vec<u32> = graph.nodes.iter().map(|node| node.op).collect();
+    candidates.sort_unstable_by_key(|op| ops[*op as usize].timed.call);
+    let kept_ops = delta_debug(candidates, budget, |subset| {
         budget.run_trial(|budget| has_no_order(initial, ops, subset, budget))
     });
-    let count = kept.len() as u32;
+
+    let count = kept_ops.len() as u32;
     Witness {
         anomaly: AnomalyKind::NoOrder,
         steps: vec![WitnessStep::NoOrder { count }],
-        subhistory: kept.iter().map(|op| ops[*op as usize]).collect(),
-        ops: kept,
+        subhistory: kept_ops.iter().map(|op| ops[*op as usize]).collect(),
+        ops: kept_ops,
     }
 }
 
 fn has_no_order<V: Copy + Eq + Hash>(
     initial: V,
     ops: &[SessionOp<V>],
-    kept: &[u32],
+    kept_ops: &[u32],
     budget: &Budget<'_>,
 ) -> bool {
-    let kept: Vec<SessionOp<V>> = kept.iter().map(|op| ops[*op as usize]).collect();
+    let subhistory: Vec<SessionOp<V>> = kept_ops.iter().map(|op| ops[*op as usize]).collect();
     // Removing a write can leave reads of a value that nobody wrote. That violation is not in the
     // original history, so it does not count.
-    let Ok(Ok(graph)) = DependencyGraph::new(initial, &kept) else {
+    let Ok(Ok(graph)) = DependencyGraph::new(initial, &subhistory) else {
         return false;
     };
     let Ok(analysis) = causal::check(&graph, budget) else {
         return false;
     };
-    analysis.convergence_violation.is_some()
-        || matches!(
-            sequential::check(&graph, &analysis.derived_edges, budget),
-            Ok(SequentialResult::NoOrder | SequentialResult::Contradiction(..))
-        )
+    if analysis.convergence_violation.is_some() {
+        return true;
+    }
+
+    let result = sequential::check(&graph, &analysis.derived_edges, budget);
+    matches!(
+        result,
+        Ok(SequentialResult::NoOrder | SequentialResult::Contradiction(..))
+    )
 }

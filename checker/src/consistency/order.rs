@@ -9,8 +9,9 @@ use petgraph::visit::{DfsPostOrder, GraphBase, GraphRef, IntoNeighbors, VisitMap
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
-use super::witness::{WitnessStep, reads_from_step};
+use super::witness::{WitnessStep, push_reads_from};
 use crate::budget::Budget;
+use crate::report::AnomalyKind;
 
 /// An ordering constraint that is inferred from other edges or assumed during a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,6 +22,11 @@ pub(super) struct DerivedEdge {
     /// earlier rounds.
     pub round: u32,
     pub reason: EdgeReason,
+}
+
+impl DerivedEdge {
+    /// The estimated memory use per edge while a check runs, including copies.
+    pub(super) const PEAK_BYTES: usize = 4 * size_of::<Self>();
 }
 
 /// The justification for a derived edge.
@@ -48,6 +54,20 @@ pub(super) struct PartialOrder<'a> {
 
 /// Budget steps charged per visited node.
 const VISIT_COST: u64 = 16;
+
+/// The cost of explaining a session-order edge. One step covers any number of them.
+const SESSION_EDGE_COST: u32 = 0;
+/// The cost of explaining a reads-from edge.
+const READS_FROM_EDGE_COST: u32 = 1;
+/// The cost of explaining a derived edge.
+const DERIVED_EDGE_COST: u32 = 3;
+
+/// The cheapest known way from a node to the target of a search.
+struct Route {
+    cost: u32,
+    /// The next node on the way.
+    next: u32,
+}
 
 impl<'a> PartialOrder<'a> {
     pub(super) fn new(
@@ -79,24 +99,26 @@ impl<'a> PartialOrder<'a> {
     }
 
     /// Returns whether the order includes the reads-from edge into a node.
-    fn includes_read(&self, at: u32) -> bool {
-        let node = self.graph.node(at);
+    fn includes_read(&self, id: u32) -> bool {
+        let node = self.graph.node(id);
         let is_own = |reader| node.session == reader && !node.is_indeterminate;
         self.reader_session.is_none_or(is_own)
     }
 
     /// Returns the direct predecessors of a node as `(node, cost)`, where `cost` estimates the
     /// length of the edge's explanation. Includes only derived edges from before `round`.
-    fn predecessors(&self, at: u32, round: u32) -> impl Iterator<Item = (u32, u32)> {
-        let node = self.graph.node(at);
-        let from = (self.includes_read(at) && node.source < INITIAL).then_some((node.source, 1));
-        let before = (node.prev != NONE).then_some((node.prev, 0));
-        let derived = self.incoming_derived_edges(at).iter();
-        let derived = derived.filter(move |edge| edge.round < round);
-        before
-            .into_iter()
-            .chain(from)
-            .chain(derived.map(|edge| (edge.from, 3)))
+    fn predecessors(&self, id: u32, round: u32) -> impl Iterator<Item = (u32, u32)> {
+        let node = self.graph.node(id);
+        let has_source = self.includes_read(id) && node.source < INITIAL;
+
+        let previous = (node.prev != NONE).then_some((node.prev, SESSION_EDGE_COST));
+        let source = has_source.then_some((node.source, READS_FROM_EDGE_COST));
+        let derived = self
+            .incoming_derived_edges(id)
+            .iter()
+            .filter(move |edge| edge.round < round)
+            .map(|edge| (edge.from, DERIVED_EDGE_COST));
+        previous.into_iter().chain(source).chain(derived)
     }
 
     /// Returns the path from `from` to `to` that is cheapest to explain, or a cycle if they are
@@ -105,39 +127,44 @@ impl<'a> PartialOrder<'a> {
     /// Returns `None` if there is no path or the budget runs out.
     pub(super) fn shortest_path(&self, from: u32, to: u32, round: u32) -> Option<Vec<u32>> {
         // Dijkstra's algorithm, backwards, because edges are stored by target.
-        let mut open = BinaryHeap::new();
-        let mut next: FxHashMap<u32, (u32, u32)> = FxHashMap::default();
-        open.push(Reverse((0, to)));
+        let mut queue = BinaryHeap::new();
+        let mut routes: FxHashMap<u32, Route> = FxHashMap::default();
         let mut done = FxHashSet::default();
-        while let Some(Reverse((cost, at))) = open.pop() {
-            if at == from && next.contains_key(&from) {
-                return Some(Self::reconstruct_path(&next, from, to));
+        queue.push(Reverse((0, to)));
+
+        while let Some(Reverse((node_cost, node))) = queue.pop() {
+            if node == from && routes.contains_key(&from) {
+                return Some(Self::reconstruct_path(&routes, from, to));
             }
-            if !done.insert(at) {
+            let is_new = done.insert(node);
+            if !is_new {
                 continue;
             }
             if !self.budget.try_spend(VISIT_COST) {
                 return None;
             }
-            for (before, edge_cost) in self.predecessors(at, round) {
-                let cost = cost + edge_cost;
-                let is_better = next.get(&before).is_none_or(|(known, _)| cost < *known);
-                if is_better && (before == from || !done.contains(&before)) {
-                    next.insert(before, (cost, at));
-                    open.push(Reverse((cost, before)));
+
+            for (predecessor, edge_cost) in self.predecessors(node, round) {
+                let cost = node_cost + edge_cost;
+                let is_better = routes
+                    .get(&predecessor)
+                    .is_none_or(|route| cost < route.cost);
+                if is_better && (predecessor == from || !done.contains(&predecessor)) {
+                    routes.insert(predecessor, Route { cost, next: node });
+                    queue.push(Reverse((cost, predecessor)));
                 }
             }
         }
         None
     }
 
-    fn reconstruct_path(next: &FxHashMap<u32, (u32, u32)>, from: u32, to: u32) -> Vec<u32> {
+    fn reconstruct_path(routes: &FxHashMap<u32, Route>, from: u32, to: u32) -> Vec<u32> {
         let mut path = vec![from];
-        let mut at = from;
+        let mut node = from;
         loop {
-            at = next[&at].1;
-            path.push(at);
-            if at == to {
+            node = routes[&node].next;
+            path.push(node);
+            if node == to {
                 return path;
             }
         }
@@ -147,21 +174,30 @@ impl<'a> PartialOrder<'a> {
     pub(super) fn explain(&self, path: &[u32]) -> Vec<WitnessStep> {
         let mut steps = Vec::new();
         let mut paths = vec![path.to_vec()];
-        let mut explained = FxHashSet::default();
+        let mut justified_edges = FxHashSet::default();
+
         while let Some(path) = paths.pop() {
-            let mut at = 0;
-            while at + 1 < path.len() {
-                let run = self.session_prefix_len(&path[at..]);
-                let (first, then) = (path[at], path[at + run.max(1)]);
-                if run > 0 {
-                    let [first, then] = [first, then].map(|node| self.graph.node(node).op);
-                    steps.push(WitnessStep::SessionOrder { first, then });
-                } else if self.graph.node(then).source == first && self.includes_read(then) {
-                    steps.extend(reads_from_step(self.graph, then));
-                } else if explained.insert((first, then)) {
-                    self.justify(first, then, &mut steps, &mut paths);
+            let mut rest = &path[..];
+            while let [first, second, ..] = *rest {
+                let session_len = self.session_prefix_len(rest);
+                if session_len > 0 {
+                    steps.push(WitnessStep::SessionOrder {
+                        first: self.graph.node(first).op,
+                        then: self.graph.node(rest[session_len]).op,
+                    });
+                    rest = &rest[session_len..];
+                    continue;
                 }
-                at += run.max(1);
+
+                if self.graph.node(second).source == first && self.includes_read(second) {
+                    push_reads_from(&mut steps, self.graph, second);
+                } else {
+                    let is_new = justified_edges.insert((first, second));
+                    if is_new {
+                        self.justify(first, second, &mut steps, &mut paths);
+                    }
+                }
+                rest = &rest[1..];
             }
         }
         steps
@@ -169,10 +205,12 @@ impl<'a> PartialOrder<'a> {
 
     /// Returns the number of consecutive session-order edges at the start of `path`.
     fn session_prefix_len(&self, path: &[u32]) -> usize {
-        let is_step = |pair: &&[u32]| self.graph.node(pair[1]).prev == pair[0];
-        path.windows(2).take_while(is_step).count()
+        path.array_windows()
+            .take_while(|[node, next]| self.graph.node(*next).prev == *node)
+            .count()
     }
 
+    /// Adds the steps for a derived edge to `steps`, and the path that they rely on to `paths`.
     fn justify(
         &self,
         first: u32,
@@ -187,32 +225,34 @@ impl<'a> PartialOrder<'a> {
         let Some(edge) = edge else {
             return;
         };
+
         let op = |node| self.graph.node(node).op;
-        let (read, start, end, step) = match edge.reason {
+        let (start, end) = match edge.reason {
             EdgeReason::WriteDependency(read) => {
-                let (older, newer) = (op(first), op(then));
-                let step = WitnessStep::WriteDependency {
-                    older,
-                    newer,
+                push_reads_from(steps, self.graph, read);
+                steps.push(WitnessStep::WriteDependency {
+                    older: op(first),
+                    newer: op(then),
                     read: op(read),
-                };
-                (read, first, read, step)
+                });
+                (first, read)
             }
-            EdgeReason::AntiDependency(write) => {
-                let (read, write_op) = (op(first), op(then));
-                let step = WitnessStep::AntiDependency {
-                    read,
-                    write: write_op,
-                };
-                (first, write, then, step)
+            EdgeReason::AntiDependency(source) => {
+                push_reads_from(steps, self.graph, first);
+                steps.push(WitnessStep::AntiDependency {
+                    read: op(first),
+                    write: op(then),
+                });
+                (source, then)
             }
             EdgeReason::Assumed => return,
         };
-        steps.extend(reads_from_step(self.graph, read));
-        steps.push(step);
+
         // The initial value comes before all others.
-        if start != INITIAL {
-            paths.extend(self.shortest_path(start, end, edge.round));
+        if start != INITIAL
+            && let Some(path) = self.shortest_path(start, end, edge.round)
+        {
+            paths.push(path);
         }
     }
 
@@ -228,6 +268,7 @@ impl<'a> PartialOrder<'a> {
         if !reversed.reaches_cycle(nodes.clone()) {
             return is_on_cycle;
         }
+
         let edges = nodes.flat_map(|node| reversed.neighbors(node).map(move |to| (node, to)));
         // `tarjan_scc` is recursive, so a long session would overflow the stack.
         let components = kosaraju_scc(&DiGraph::<(), ()>::from_edges(edges));
@@ -251,22 +292,44 @@ impl<'a> PartialOrder<'a> {
     /// names only one operation on a cycle.
     pub(super) fn find_cycle(&self) -> Option<Vec<WitnessStep>> {
         let is_on_cycle = self.cycle_membership();
-        let is_inner =
-            |edge: &&DerivedEdge| is_on_cycle[edge.from as usize] && is_on_cycle[edge.to as usize];
-        let targets = self.derived.iter().filter(is_inner).map(|edge| edge.to);
-        let all = (0..is_on_cycle.len() as u32).filter(|node| is_on_cycle[*node as usize]);
-        let starts: Vec<u32> = targets.chain(all).take(MAX_CYCLE_CANDIDATES).collect();
-        let cycles = starts.iter().filter_map(|start| {
-            let path = self.shortest_path(*start, *start, NONE)?;
-            let mut steps = self.explain(&path);
-            steps.push(WitnessStep::Cycle {
-                op: self.graph.node(*start).op,
-            });
-            Some(steps)
+        let targets = self
+            .derived
+            .iter()
+            .filter(|edge| is_on_cycle[edge.from as usize] && is_on_cycle[edge.to as usize])
+            .map(|edge| edge.to);
+        let cycle_nodes = (0..is_on_cycle.len() as u32).filter(|node| is_on_cycle[*node as usize]);
+        let starts: Vec<u32> = targets
+            .chain(cycle_nodes)
+            .take(MAX_CYCLE_CANDIDATES)
+            .collect();
+
+        let shortest = starts
+            .iter()
+            .filter_map(|start| self.explain_cycle_through(*start))
+            .min_by_key(Vec::len);
+        if shortest.is_some() {
+            return shortest;
+        }
+
+        let start = *starts.first()?;
+        let op = self.graph.node(start).op;
+        Some(vec![WitnessStep::Cycle { op }])
+    }
+
+    /// Like [`Self::find_cycle`], but also returns the kind of the anomaly.
+    pub(super) fn find_cycle_violation(&self) -> Option<(AnomalyKind, Vec<WitnessStep>)> {
+        let steps = self.find_cycle()?;
+        Some((AnomalyKind::OrderCycle, steps))
+    }
+
+    /// Returns the steps of the cycle through `node` that is cheapest to explain.
+    fn explain_cycle_through(&self, node: u32) -> Option<Vec<WitnessStep>> {
+        let path = self.shortest_path(node, node, NONE)?;
+        let mut steps = self.explain(&path);
+        steps.push(WitnessStep::Cycle {
+            op: self.graph.node(node).op,
         });
-        let first = || starts.first().map(|start| self.graph.node(*start).op);
-        let fallback = || first().map(|op| vec![WitnessStep::Cycle { op }]);
-        cycles.min_by_key(Vec::len).or_else(fallback)
+        Some(steps)
     }
 }
 
@@ -283,7 +346,7 @@ struct ReversedOrder<'a> {
 
 impl ReversedOrder<'_> {
     /// Returns whether a depth-first search from `roots` finds a back edge.
-    fn reaches_cycle(self, mut roots: impl Iterator<Item = u32>) -> bool {
+    fn reaches_cycle(self, roots: impl Iterator<Item = u32>) -> bool {
         type NodeSet = <DiGraph<(), ()> as Visitable>::Map;
         let node_count = self.order.graph.nodes.len();
         let mut search = DfsPostOrder {
@@ -291,19 +354,20 @@ impl ReversedOrder<'_> {
             discovered: NodeSet::with_capacity(node_count),
             finished: NodeSet::with_capacity(node_count),
         };
-        roots.any(|root| {
+
+        for root in roots {
             search.move_to(root);
             while let Some(node) = search.next(self) {
                 // In an acyclic graph, every neighbor of a node finishes before the node does.
-                if self
+                let has_back_edge = self
                     .neighbors(node)
-                    .any(|to| !search.finished.is_visited(&to))
-                {
+                    .any(|neighbor| !search.finished.is_visited(&neighbor));
+                if has_back_edge {
                     return true;
                 }
             }
-            false
-        })
+        }
+        false
     }
 }
 
@@ -322,7 +386,8 @@ impl<'a> IntoNeighbors for ReversedOrder<'a> {
         let predecessors = self
             .order
             .predecessors(node, NONE)
-            .map(|(before, _)| before);
-        Box::new(predecessors.filter(move |before| group(*before) == group(node)))
+            .map(|(predecessor, _)| predecessor)
+            .filter(move |predecessor| group(*predecessor) == group(node));
+        Box::new(predecessors)
     }
 }

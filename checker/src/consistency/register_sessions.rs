@@ -22,45 +22,42 @@ pub(super) struct RegisterAccesses {
 /// Fails if an operation is not a valid read, write or compare-and-set.
 pub(super) fn parse_accesses(history: &History) -> Result<RegisterAccesses, UnsupportedOp> {
     let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
-    let mut all: Vec<(u32, SessionOp<Val>)> = Vec::with_capacity(history.ops.len());
+    let mut indexed_ops: Vec<(u32, SessionOp<Val>)> = Vec::with_capacity(history.ops.len());
     let mut has_failed_cas = false;
+
     let by_key = OpsByKey::new(history);
     for (key, key_ops) in (0..).zip(by_key.groups()) {
         let Some(part) = parse_parts(&registers, history, key_ops)?.all.pop() else {
             continue;
         };
-        let is_cas = |(_, op): &(u32, RegisterOp<Val>)| matches!(op, RegisterOp::Cas { .. });
-        has_failed_cas |= part.failed.iter().any(is_cas);
-        let effective = part.op_indices.iter().zip(&part.ops);
-        let effective = effective.map(|(number, timed)| (*number, timed.ret, to_access(&timed.op)));
-        let failed = part.failed.iter();
-        let failed = failed.map(|(number, op)| {
-            let ret = history.ops[*number as usize].ret;
-            (*number, ret, to_aborted_access(op))
-        });
-        for (number, ret, access) in effective.chain(failed) {
-            let recorded = &history.ops[number as usize];
-            let timed = TimedOp {
-                call: recorded.call,
-                ret,
-                op: access,
-            };
-            let session = recorded.process;
-            all.push((
-                number,
-                SessionOp {
-                    session,
-                    key,
-                    timed,
+        let session_op = |index: u32, ret, access| {
+            let op = &history.ops[index as usize];
+            SessionOp {
+                session: op.process,
+                key,
+                timed: TimedOp {
+                    call: op.call,
+                    ret,
+                    op: access,
                 },
-            ));
+            }
+        };
+
+        for (&index, timed) in part.op_indices.iter().zip(&part.ops) {
+            indexed_ops.push((index, session_op(index, timed.ret, to_access(&timed.op))));
+        }
+        for &(index, op) in &part.failed {
+            has_failed_cas |= matches!(op, RegisterOp::Cas { .. });
+            let ret = history.ops[index as usize].ret;
+            indexed_ops.push((index, session_op(index, ret, to_aborted_access(&op))));
         }
     }
-    all.sort_unstable_by_key(|(number, _)| *number);
-    let (numbers, ops) = all.into_iter().unzip();
+
+    indexed_ops.sort_unstable_by_key(|(index, _)| *index);
+    let (op_indices, ops) = indexed_ops.into_iter().unzip();
     Ok(RegisterAccesses {
         ops,
-        op_indices: numbers,
+        op_indices,
         has_failed_cas,
     })
 }
@@ -91,7 +88,6 @@ pub(super) fn describe_access(
     timed: &TimedOp<Access<Val>>,
     with_key: bool,
 ) -> String {
-    let recorded = &history.ops[op_index as usize];
     let show = |value| history.values.display(value);
     let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
     let action = match timed.op {
@@ -99,17 +95,13 @@ pub(super) fn describe_access(
         Access::Write(value) | Access::Aborted(value) => {
             registers.describe_op(&RegisterOp::Write(value), &history.values)
         }
-        Access::Update {
-            read: found,
-            written,
-        } => {
-            format!("changed {} to {}", show(found), show(written))
-        }
+        Access::Update { read, written } => format!("changed {} to {}", show(read), show(written)),
     };
-    match recorded.key {
-        key if with_key && key != Val::NULL => {
-            history.describe(op_index, &format!("{action} (key {})", show(key)))
-        }
-        _ => history.describe(op_index, &action),
+
+    let key = history.ops[op_index as usize].key;
+    if with_key && key != Val::NULL {
+        history.describe(op_index, &format!("{action} (key {})", show(key)))
+    } else {
+        history.describe(op_index, &action)
     }
 }

@@ -7,9 +7,9 @@
 //!
 //! Takes `O(n log n)` time for n operations.
 
-use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
+use super::dependency_graph::{DependencyGraph, INITIAL, NONE, counts_to_starts};
 use super::input::SessionOp;
-use super::witness::{Witness, WitnessStep, build_witness, reads_from_step};
+use super::witness::{Witness, WitnessStep, build_witness, push_reads_from};
 use crate::history::TimedOp;
 use crate::report::AnomalyKind;
 
@@ -18,62 +18,57 @@ pub(super) fn find_violation<V: Copy + Eq>(
     ops: &[SessionOp<V>],
     graph: &DependencyGraph,
 ) -> Option<Witness<V>> {
-    let completed = CompletedWrites::new(ops, graph);
+    let writes = CompletedWrites::new(ops, graph);
     let timed = |node: u32| &ops[graph.node(node).op as usize].timed;
     let mut reads: Vec<u32> = (0..graph.determinate_count() as u32)
         .filter(|node| graph.node(*node).is_read())
         .collect();
     reads.sort_unstable_by_key(|read| timed(*read).call);
-    reads.into_iter().find_map(|read| {
+
+    for read in reads {
         let node = graph.node(read);
-        let write = (node.source != INITIAL).then_some(node.source);
-        if let Some(write) = write.filter(|write| timed(read).precedes(timed(*write))) {
-            let (first, then) = (node.op, graph.node(write).op);
-            let steps = reads_from_step(graph, read)
-                .into_iter()
-                .chain([WitnessStep::RealTimeOrder { first, then }]);
-            return Some(build_witness(
-                ops,
-                graph,
-                AnomalyKind::FutureRead,
-                steps.collect(),
-            ));
+        let source = node.source;
+        if source != INITIAL && timed(read).precedes(timed(source)) {
+            let mut steps = Vec::new();
+            push_reads_from(&mut steps, graph, read);
+            steps.push(WitnessStep::RealTimeOrder {
+                first: node.op,
+                then: graph.node(source).op,
+            });
+            return Some(build_witness(ops, graph, AnomalyKind::FutureRead, steps));
         }
-        let newer = completed.latest_before(node.key, timed(read).call);
-        let is_overwritten_by =
-            |newer: u32| write.is_none_or(|write| timed(write).precedes(timed(newer)));
-        (newer != NONE && is_overwritten_by(newer)).then(|| {
-            build_witness(
-                ops,
-                graph,
-                AnomalyKind::StaleRead,
-                explain_stale_read(graph, read, newer),
-            )
-        })
-    })
+
+        let Some(latest) = writes.latest_before(node.key, timed(read).call) else {
+            continue;
+        };
+        if source == INITIAL || timed(source).precedes(timed(latest)) {
+            let steps = explain_stale_read(graph, read, latest);
+            return Some(build_witness(ops, graph, AnomalyKind::StaleRead, steps));
+        }
+    }
+    None
 }
 
 fn explain_stale_read(graph: &DependencyGraph, read: u32, newer: u32) -> Vec<WitnessStep> {
-    let (from, read_op, newer) = (
-        graph.node(read).source,
-        graph.node(read).op,
-        graph.node(newer).op,
-    );
+    let source = graph.node(read).source;
+    let read_op = graph.node(read).op;
+    let newer_op = graph.node(newer).op;
+
     let mut steps = Vec::new();
-    if from != INITIAL {
+    if source != INITIAL {
         steps.push(WitnessStep::RealTimeOrder {
-            first: graph.node(from).op,
-            then: newer,
+            first: graph.node(source).op,
+            then: newer_op,
         });
     }
     steps.push(WitnessStep::RealTimeOrder {
-        first: newer,
+        first: newer_op,
         then: read_op,
     });
-    steps.extend(reads_from_step(graph, read));
+    push_reads_from(&mut steps, graph, read);
     steps.push(WitnessStep::StaleRead {
         read: read_op,
-        newer,
+        newer: newer_op,
     });
     steps
 }
@@ -81,9 +76,15 @@ fn explain_stale_read(graph: &DependencyGraph, read: u32, newer: u32) -> Vec<Wit
 /// The completed writes of each key, sorted by return position.
 pub(super) struct CompletedWrites {
     key_starts: Vec<u32>,
-    /// For each write, its return position and the node of the last-invoked write to the same key
-    /// among those that had returned by then.
-    writes: Vec<(u32, u32)>,
+    completions: Vec<Completion>,
+}
+
+/// The completion of a write.
+struct Completion {
+    /// The return position.
+    ret: u32,
+    /// The node of the last-invoked write to the same key among those that had returned by then.
+    latest: u32,
 }
 
 impl CompletedWrites {
@@ -94,34 +95,39 @@ impl CompletedWrites {
             .filter(is_write)
             .collect();
         order.sort_unstable_by_key(|node| (graph.node(*node).key, timed(*node).ret));
-        let mut key_starts = vec![0u32; graph.key_count as usize + 1];
-        order
-            .iter()
-            .for_each(|node| key_starts[graph.node(*node).key as usize + 1] += 1);
-        for at in 1..key_starts.len() {
-            key_starts[at] += key_starts[at - 1];
+
+        let mut key_starts = vec![0; graph.key_count as usize + 1];
+        for &node in &order {
+            key_starts[graph.node(node).key as usize + 1] += 1;
         }
-        let mut writes: Vec<(u32, u32)> = Vec::with_capacity(order.len());
-        let mut last = NONE;
+        counts_to_starts(&mut key_starts);
+
+        let mut completions = Vec::with_capacity(order.len());
+        let mut latest = NONE;
         for node in order {
-            let is_same_key = last != NONE && graph.node(last).key == graph.node(node).key;
-            if !is_same_key || timed(node).call > timed(last).call {
-                last = node;
+            let is_same_key = latest != NONE && graph.node(latest).key == graph.node(node).key;
+            if !is_same_key || timed(node).call > timed(latest).call {
+                latest = node;
             }
-            writes.push((timed(node).ret, last));
+            completions.push(Completion {
+                ret: timed(node).ret,
+                latest,
+            });
         }
-        Self { key_starts, writes }
+        Self {
+            key_starts,
+            completions,
+        }
     }
 
-    /// Returns the last-invoked write to `key` among those that returned before `position`, or
-    /// `NONE`.
-    pub(super) fn latest_before(&self, key: u32, position: u32) -> u32 {
-        let (start, end) = (
-            self.key_starts[key as usize],
-            self.key_starts[key as usize + 1],
-        );
-        let writes = &self.writes[start as usize..end as usize];
-        let completed = writes.partition_point(|(ret, _)| *ret < position);
-        completed.checked_sub(1).map_or(NONE, |at| writes[at].1)
+    /// Returns the last-invoked write to `key` among those that returned before `position`.
+    pub(super) fn latest_before(&self, key: u32, position: u32) -> Option<u32> {
+        let start = self.key_starts[key as usize] as usize;
+        let end = self.key_starts[key as usize + 1] as usize;
+        let completions = &self.completions[start..end];
+
+        let earlier_count = completions.partition_point(|completion| completion.ret < position);
+        let last = completions[..earlier_count].last()?;
+        Some(last.latest)
     }
 }

@@ -7,7 +7,8 @@ use super::causal::{self, CausalAnalysis};
 use super::dependency_graph::DependencyGraph;
 use super::eventual::{self, Convergence};
 use super::input::{DuplicateWriteError, SessionOp};
-use super::order::DerivedEdge;
+use super::linearizable::LinearizabilityResult;
+use super::sequential::SequentialResult;
 use super::witness::{LevelCheckResult, Witness, build_witness, unwritten_read_witness};
 use super::{linearizable, minimize, regular, sequential, sessions, views};
 use crate::budget::{Budget, Exhausted};
@@ -22,6 +23,13 @@ pub enum LevelStatus<V> {
     Violated(Box<Witness<V>>),
     /// The check was inconclusive.
     Unknown(UnknownReason),
+}
+
+impl<V> LevelStatus<V> {
+    /// Returns the status of a level that `witness` violates.
+    fn violated(witness: Witness<V>) -> Self {
+        Self::Violated(Box::new(witness))
+    }
 }
 
 /// The reason that a level could not be decided.
@@ -68,11 +76,22 @@ impl<V> ConsistencyReport<V> {
     /// Returns the levels that hold and are not implied by another level that holds.
     #[must_use]
     pub fn strongest(&self) -> Vec<Level> {
-        let holds = |level: &Level| matches!(self.status(*level), LevelStatus::Holds);
-        let all = || Level::CONSISTENCY.into_iter().filter(holds);
-        let is_implied =
-            |level: &Level| all().any(|other| other != *level && other.implies(*level));
-        all().filter(|level| !is_implied(level)).collect()
+        Level::CONSISTENCY
+            .into_iter()
+            .filter(|level| self.holds(*level) && !self.has_stronger_level(*level))
+            .collect()
+    }
+
+    /// Returns whether `level` is known to hold.
+    fn holds(&self, level: Level) -> bool {
+        matches!(self.status(level), LevelStatus::Holds)
+    }
+
+    /// Returns whether another level holds that implies `level`.
+    fn has_stronger_level(&self, level: Level) -> bool {
+        Level::CONSISTENCY
+            .into_iter()
+            .any(|other| other != level && other.implies(level) && self.holds(other))
     }
 }
 
@@ -120,17 +139,16 @@ pub(crate) fn check_selected<V: Copy + Eq + Hash>(
         report.set_all(Level::CONSISTENCY, &unknown);
         return Ok(report);
     }
+
     let graph = match DependencyGraph::new(initial, ops)? {
         Ok(graph) => graph,
         Err(unwritten) => {
             let witness = unwritten_read_witness(ops, &unwritten);
-            report.set_all(
-                Level::CONSISTENCY,
-                &LevelStatus::Violated(Box::new(witness)),
-            );
+            report.set_all(Level::CONSISTENCY, &LevelStatus::violated(witness));
             return Ok(report);
         }
     };
+
     let mut checker = LevelChecker {
         initial,
         ops,
@@ -140,10 +158,7 @@ pub(crate) fn check_selected<V: Copy + Eq + Hash>(
         report,
     };
     checker.check_real_time_levels();
-    if !matches!(
-        checker.report.status(Level::Linearizable),
-        LevelStatus::Holds
-    ) {
+    if !checker.report.holds(Level::Linearizable) {
         checker.check_session_order_levels();
     }
     Ok(checker.report)
@@ -175,9 +190,9 @@ impl<V: Copy + Eq + Hash> LevelChecker<'_, V> {
     fn set_result(&mut self, level: Level, result: LevelCheckResult) {
         let status = match result {
             Ok(None) => LevelStatus::Holds,
-            Ok(Some((anomaly, steps))) => LevelStatus::Violated(Box::new(build_witness(
-                self.ops, self.graph, anomaly, steps,
-            ))),
+            Ok(Some((anomaly, steps))) => {
+                LevelStatus::violated(build_witness(self.ops, self.graph, anomaly, steps))
+            }
             Err(exhausted) => LevelStatus::Unknown(UnknownReason::Exhausted(exhausted)),
         };
         self.set(level, status);
@@ -185,31 +200,28 @@ impl<V: Copy + Eq + Hash> LevelChecker<'_, V> {
 
     /// Checks the levels that depend on real time. If the history is linearizable, all levels hold.
     fn check_real_time_levels(&mut self) {
-        let status = match linearizable::check(self.initial, self.ops) {
-            linearizable::LinearizabilityResult::Holds => {
+        let linearizable = match linearizable::check(self.initial, self.ops) {
+            LinearizabilityResult::Holds => {
                 self.report.set_all(Level::CONSISTENCY, &LevelStatus::Holds);
                 return;
             }
-            linearizable::LinearizabilityResult::Violated(witness) => {
-                LevelStatus::Violated(Box::new(witness))
-            }
-            linearizable::LinearizabilityResult::Unknown => {
-                LevelStatus::Unknown(UnknownReason::NotChecked)
-            }
+            LinearizabilityResult::Violated(witness) => LevelStatus::violated(witness),
+            LinearizabilityResult::Unknown => LevelStatus::Unknown(UnknownReason::NotChecked),
         };
-        self.set(Level::Linearizable, status);
-        let violation = regular::find_violation(self.ops, self.graph);
-        let violated = |witness| LevelStatus::Violated(Box::new(witness));
-        self.set(
-            Level::Regular,
-            violation.map_or(LevelStatus::Holds, violated),
-        );
+        self.set(Level::Linearizable, linearizable);
+
+        let regular = match regular::find_violation(self.ops, self.graph) {
+            Some(witness) => LevelStatus::violated(witness),
+            None => LevelStatus::Holds,
+        };
+        self.set(Level::Regular, regular);
+
         let eventual = match eventual::check(self.ops, self.graph) {
             Convergence::Converged => LevelStatus::Holds,
             Convergence::InsufficientReads => {
                 LevelStatus::Unknown(UnknownReason::InsufficientReads)
             }
-            Convergence::Diverged(witness) => violated(witness),
+            Convergence::Diverged(witness) => LevelStatus::violated(witness),
         };
         self.set(Level::Eventual, eventual);
     }
@@ -218,55 +230,48 @@ impl<V: Copy + Eq + Hash> LevelChecker<'_, V> {
     /// because a violation of one also violates every stronger level.
     fn check_session_order_levels(&mut self) {
         self.check_session_guarantees();
-        let analysis = causal::check(self.graph, self.budget);
-        let (causal, convergent) = match &analysis {
-            Ok(analysis) => (
-                Ok(analysis.causal_violation.clone()),
-                Ok(analysis.convergence_violation.clone()),
-            ),
-            Err(exhausted) => (Err(*exhausted), Err(*exhausted)),
-        };
-        self.set_result(Level::Causal, causal);
-        self.set_result(Level::CausalConvergence, convergent);
-        let writes_follow_reads = |analysis: &CausalAnalysis| {
-            sessions::check(self.graph, &analysis.suspects, self.budget).writes_follow_reads
-        };
-        let result = analysis.as_ref().map_err(|exhausted| *exhausted);
-        self.set_result(
-            Level::WritesFollowReads,
-            result.and_then(writes_follow_reads),
-        );
+
+        let causal_result = causal::check(self.graph, self.budget);
+        let analysis = causal_result.as_ref().map_err(|exhausted| *exhausted);
+        self.check_causal_levels(analysis);
+
         if let Some(witness) = self.implied_violation(Level::Sequential) {
             self.set(Level::Sequential, LevelStatus::Violated(witness));
         } else if self.levels.contains(&Level::Sequential) {
-            self.check_sequential(
-                analysis
-                    .as_ref()
-                    .map(|analysis| &analysis.derived_edges[..]),
-            );
+            self.check_sequential(analysis);
         }
-        let is_sequential = matches!(self.report.status(Level::Sequential), LevelStatus::Holds);
-        let contested = analysis.as_ref().map(|causes| &causes.contested[..]);
-        let levels = [
-            (Level::CausalMemory, contested.map(Some)),
-            (Level::Pram, Ok(None)),
-        ];
-        for (level, contested) in levels {
-            let holds = |strong: &Level| matches!(self.report.status(*strong), LevelStatus::Holds);
-            let mut stronger = Level::CONSISTENCY
-                .iter()
-                .filter(|strong| strong.implies(level));
-            if is_sequential || stronger.any(holds) {
-                self.set(level, LevelStatus::Holds);
-            } else if let Some(witness) = self.implied_violation(level) {
-                self.set(level, LevelStatus::Violated(witness));
-            } else if self.levels.contains(&level) {
-                let result = contested.map_err(|exhausted| *exhausted);
-                let result = result.and_then(|contested| {
-                    self.with_partial_budget(|budget| views::check(self.graph, contested, budget))
-                });
-                self.set_result(level, result);
-            }
+
+        let contested = analysis.map(|analysis| Some(&analysis.contested[..]));
+        self.check_views(Level::CausalMemory, contested);
+        self.check_views(Level::Pram, Ok(None));
+    }
+
+    /// Checks the levels that follow from the causal analysis.
+    fn check_causal_levels(&mut self, analysis: Result<&CausalAnalysis, Exhausted>) {
+        let causal = analysis.map(|analysis| analysis.causal_violation.clone());
+        self.set_result(Level::Causal, causal);
+
+        let convergence = analysis.map(|analysis| analysis.convergence_violation.clone());
+        self.set_result(Level::CausalConvergence, convergence);
+
+        let writes_follow_reads = analysis.and_then(|analysis| {
+            sessions::check(self.graph, &analysis.suspects, self.budget).writes_follow_reads
+        });
+        self.set_result(Level::WritesFollowReads, writes_follow_reads);
+    }
+
+    /// Checks causal memory or PRAM, unless other levels decide it. `contested` is the argument for
+    /// [`views::check`], or an error if the budget did not suffice to compute it.
+    fn check_views(&mut self, level: Level, contested: Result<Option<&[bool]>, Exhausted>) {
+        if self.report.has_stronger_level(level) {
+            self.set(level, LevelStatus::Holds);
+        } else if let Some(witness) = self.implied_violation(level) {
+            self.set(level, LevelStatus::Violated(witness));
+        } else if self.levels.contains(&level) {
+            let result = contested.and_then(|contested| {
+                self.with_partial_budget(|budget| views::check(self.graph, contested, budget))
+            });
+            self.set_result(level, result);
         }
     }
 
@@ -278,11 +283,13 @@ impl<V: Copy + Eq + Hash> LevelChecker<'_, V> {
 
     /// Returns the shortest witness among the violated levels that `level` implies.
     fn implied_violation(&self, level: Level) -> Option<Box<Witness<V>>> {
-        let weaker = self.report.statuses();
-        let witnesses = weaker.filter_map(|(weak, status)| match status {
-            LevelStatus::Violated(witness) if level.implies(weak) => Some(witness),
-            _ => None,
-        });
+        let witnesses = self
+            .report
+            .statuses()
+            .filter_map(|(weak, status)| match status {
+                LevelStatus::Violated(witness) if level.implies(weak) => Some(witness),
+                _ => None,
+            });
         witnesses.min_by_key(|witness| witness.ops.len()).cloned()
     }
 
@@ -294,24 +301,24 @@ impl<V: Copy + Eq + Hash> LevelChecker<'_, V> {
         self.set_result(Level::MonotonicWrites, results.monotonic_writes);
     }
 
-    fn check_sequential(&mut self, edges: Result<&[DerivedEdge], &Exhausted>) {
-        let search = edges.map_err(|exhausted| *exhausted);
-        let search = search.and_then(|edges| {
+    fn check_sequential(&mut self, analysis: Result<&CausalAnalysis, Exhausted>) {
+        let result = analysis.and_then(|analysis| {
+            let edges = &analysis.derived_edges;
             self.with_partial_budget(|budget| sequential::check(self.graph, edges, budget))
         });
-        let result = match search {
-            Ok(sequential::SequentialResult::Consistent) => Ok(None),
-            Ok(sequential::SequentialResult::Contradiction(anomaly, steps)) => {
-                Ok(Some((anomaly, steps)))
+
+        let status = match result {
+            Ok(SequentialResult::Consistent) => LevelStatus::Holds,
+            Ok(SequentialResult::Contradiction(anomaly, steps)) => {
+                LevelStatus::violated(build_witness(self.ops, self.graph, anomaly, steps))
             }
-            Ok(sequential::SequentialResult::NoOrder) => {
+            Ok(SequentialResult::NoOrder) => {
                 let witness =
                     minimize::sequential_witness(self.initial, self.ops, self.graph, self.budget);
-                self.set(Level::Sequential, LevelStatus::Violated(Box::new(witness)));
-                return;
+                LevelStatus::violated(witness)
             }
-            Err(exhausted) => Err(exhausted),
+            Err(exhausted) => LevelStatus::Unknown(UnknownReason::Exhausted(exhausted)),
         };
-        self.set_result(Level::Sequential, result);
+        self.set(Level::Sequential, status);
     }
 }

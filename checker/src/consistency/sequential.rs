@@ -48,48 +48,72 @@ pub(super) fn check(
 ) -> Result<SequentialResult, Exhausted> {
     let readers = Readers::new(graph);
     let mut edges = causal_edges.to_vec();
-    // The backtracking stack. Each entry holds the previous length of `edges` and a batch of
-    // assumed edges.
-    let mut assumed: Vec<(usize, Vec<DerivedEdge>)> = Vec::new();
+    // The backtracking stack.
+    let mut guesses: Vec<Guess> = Vec::new();
+
+    // The causal analysis was round 1.
     for round in 2.. {
-        let count = edges.len();
-        let exhausted = budget.spend(
-            EDGE_COST * count as u64,
-            4 * count * size_of::<DerivedEdge>(),
-        );
-        if let Some(exhausted) = exhausted {
+        let steps = EDGE_COST * edges.len() as u64;
+        if let Some(exhausted) = budget.spend(steps, edges.len() * DerivedEdge::PEAK_BYTES) {
             return Err(exhausted);
         }
+
         let order = PartialOrder::new(graph, None, edges.clone(), budget);
-        let Some(mut derived) = derive_edges(graph, &order, &readers, round, budget)? else {
-            let Some((previous_len, mut pairs)) = assumed.pop() else {
-                let is_certain = edges.iter().all(|edge| edge.reason != EdgeReason::Assumed);
-                let steps = order.find_cycle().filter(|_| is_certain);
-                let contradiction =
-                    |steps| SequentialResult::Contradiction(AnomalyKind::OrderCycle, steps);
-                return Ok(steps.map_or(SequentialResult::NoOrder, contradiction));
-            };
-            edges.truncate(previous_len);
-            if let [pair] = &pairs[..] {
-                let (from, to) = (pair.to, pair.from);
-                edges.push(DerivedEdge { to, from, ..*pair });
-            } else {
-                pairs.truncate(pairs.len() / 2);
-                edges.extend_from_slice(&pairs);
-                assumed.push((previous_len, pairs));
+        let Some(new_edges) = derive_edges(graph, &order, &readers, round, budget)? else {
+            match guesses.pop() {
+                Some(guess) => backtrack(guess, &mut guesses, &mut edges),
+                None => return Ok(explain_cycle(&order, &edges)),
             }
             continue;
         };
-        if derived.implied.is_empty() {
-            if derived.unordered.is_empty() {
-                return Ok(SequentialResult::Consistent);
-            }
-            assumed.push((edges.len(), derived.unordered.clone()));
-            edges.append(&mut derived.unordered);
+
+        if !new_edges.implied.is_empty() {
+            edges.extend(new_edges.implied);
+        } else if !new_edges.unordered.is_empty() {
+            guesses.push(Guess {
+                previous_len: edges.len(),
+                edges: new_edges.unordered.clone(),
+            });
+            edges.extend(new_edges.unordered);
+        } else {
+            return Ok(SequentialResult::Consistent);
         }
-        edges.append(&mut derived.implied);
     }
     Ok(SequentialResult::NoOrder)
+}
+
+/// A batch of assumed edges.
+struct Guess {
+    /// The number of edges that the search had before this batch.
+    previous_len: usize,
+    edges: Vec<DerivedEdge>,
+}
+
+/// Replaces a guess that led to a cycle with its first half, or reverses its only edge.
+fn backtrack(mut guess: Guess, guesses: &mut Vec<Guess>, edges: &mut Vec<DerivedEdge>) {
+    edges.truncate(guess.previous_len);
+    if let [edge] = guess.edges[..] {
+        edges.push(DerivedEdge {
+            to: edge.from,
+            from: edge.to,
+            ..edge
+        });
+    } else {
+        guess.edges.truncate(guess.edges.len() / 2);
+        edges.extend_from_slice(&guess.edges);
+        guesses.push(guess);
+    }
+}
+
+/// Returns the result for a cyclic order. Its cycle is an explanation only if nothing was assumed.
+fn explain_cycle(order: &PartialOrder<'_>, edges: &[DerivedEdge]) -> SequentialResult {
+    let is_certain = edges.iter().all(|edge| edge.reason != EdgeReason::Assumed);
+    match order.find_cycle() {
+        Some(steps) if is_certain => {
+            SequentialResult::Contradiction(AnomalyKind::OrderCycle, steps)
+        }
+        _ => SequentialResult::NoOrder,
+    }
 }
 
 /// The readers of each value.
@@ -105,11 +129,11 @@ impl Readers {
             by_write: vec![Vec::new(); graph.nodes.len()],
             initial_by_key: vec![Vec::new(); graph.key_count as usize],
         };
-        for (at, node) in (0..).zip(&graph.nodes) {
+        for (id, node) in (0..).zip(&graph.nodes) {
             match node.source {
                 NONE => {}
-                INITIAL => push_reader(graph, &mut readers.initial_by_key[node.key as usize], at),
-                from => push_reader(graph, &mut readers.by_write[from as usize], at),
+                INITIAL => push_reader(graph, &mut readers.initial_by_key[node.key as usize], id),
+                write => push_reader(graph, &mut readers.by_write[write as usize], id),
             }
         }
         readers
@@ -126,19 +150,18 @@ impl Readers {
 
 /// Adds a reader, replacing an earlier reader from the same session. Session order makes the
 /// earlier one redundant.
-fn push_reader(graph: &DependencyGraph, readers: &mut Vec<u32>, at: u32) {
-    let is_same_session = |last: &u32| {
-        let (last, node) = (graph.node(*last), graph.node(at));
-        last.session == node.session && !last.is_indeterminate && !node.is_indeterminate
-    };
-    if readers.last().is_some_and(is_same_session) {
-        readers.pop();
+fn push_reader(graph: &DependencyGraph, readers: &mut Vec<u32>, id: u32) {
+    if let Some(&last_id) = readers.last() {
+        let last = graph.node(last_id);
+        let node = graph.node(id);
+        if last.session == node.session && !last.is_indeterminate && !node.is_indeterminate {
+            readers.pop();
+        }
     }
-    readers.push(at);
+    readers.push(id);
 }
 
 /// Edges from one derivation round that the order does not contain yet.
-#[derive(Default)]
 struct NewEdges {
     /// Edges that the order implies. A write that precedes a read of another write precedes that
     /// write too (write-write dependency). A read precedes the write that overwrote its value
@@ -157,58 +180,56 @@ fn derive_edges(
     budget: &Budget<'_>,
 ) -> Result<Option<NewEdges>, Exhausted> {
     let mut versions = VersionIndex::new(graph);
-    let (mut derived, mut older) = (NewEdges::default(), Vec::new());
-    let mut last = vec![NONE; graph.key_count as usize];
+    let mut implied = Vec::new();
+    let mut unordered = Vec::new();
+    let mut older_writes = Vec::new();
+    let mut last_write_by_key = vec![NONE; graph.key_count as usize];
+    let new_edge = |from, to, reason| DerivedEdge {
+        to,
+        from,
+        round,
+        reason,
+    };
+
     let is_complete = walk(graph, order, budget, |visit| {
-        let (at, node) = (visit.node, graph.node(visit.node));
-        let is_in_past = |other: u32| {
-            let (chain, position) = graph.chain_position(other);
-            visit.past.get(chain) >= position
-        };
-        older.clear();
-        versions.collect_newest(graph, visit, &mut older);
+        let id = visit.node;
+        let node = graph.node(id);
+        let is_in_past = |other: u32| visit.past.includes(graph.chain_position(other));
+
+        older_writes.clear();
+        versions.collect_newest(graph, visit, &mut older_writes);
         if node.source < INITIAL {
-            let (to, reason) = (node.source, EdgeReason::WriteDependency(at));
-            let before = older.drain(..).map(|from| DerivedEdge {
-                to,
-                from,
-                round,
-                reason,
-            });
-            derived.implied.extend(before);
-            older.push(to);
+            let reason = EdgeReason::WriteDependency(id);
+            for write in older_writes.drain(..) {
+                implied.push(new_edge(write, node.source, reason));
+            }
+            older_writes.push(node.source);
         }
         if !node.is_write {
             return;
         }
+
         // Only the first writes of a key need edges from readers of the initial value. Later writes
         // follow by transitivity.
-        let is_first = older.is_empty();
-        older.extend(is_first.then_some(INITIAL));
-        for write in &older {
-            let others = readers.get(*write, node.key).iter();
-            let others = others.filter(|reader| **reader != at && !is_in_past(**reader));
-            let reason = EdgeReason::AntiDependency(*write);
-            let before = others.map(|from| DerivedEdge {
-                to: at,
-                from: *from,
-                round,
-                reason,
-            });
-            derived.implied.extend(before);
+        if older_writes.is_empty() {
+            older_writes.push(INITIAL);
         }
-        let before = std::mem::replace(&mut last[node.key as usize], at);
-        if before != NONE && !is_in_past(before) {
-            let (to, from, reason) = (at, before, EdgeReason::Assumed);
-            derived.unordered.push(DerivedEdge {
-                to,
-                from,
-                round,
-                reason,
-            });
+        for &write in &older_writes {
+            for &reader in readers.get(write, node.key) {
+                if reader != id && !is_in_past(reader) {
+                    implied.push(new_edge(reader, id, EdgeReason::AntiDependency(write)));
+                }
+            }
         }
+
+        let last_write = &mut last_write_by_key[node.key as usize];
+        if *last_write != NONE && !is_in_past(*last_write) {
+            unordered.push(new_edge(*last_write, id, EdgeReason::Assumed));
+        }
+        *last_write = id;
     })?;
-    derived.implied.sort_unstable();
-    derived.implied.dedup_by_key(|edge| (edge.to, edge.from));
-    Ok(is_complete.then_some(derived))
+
+    implied.sort_unstable();
+    implied.dedup_by_key(|edge| (edge.to, edge.from));
+    Ok(is_complete.then_some(NewEdges { implied, unordered }))
 }

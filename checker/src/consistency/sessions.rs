@@ -26,7 +26,7 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashMap;
 
 use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
-use super::witness::{LevelCheckResult, WitnessStep, reads_from_step};
+use super::witness::{LevelCheckResult, WitnessStep, push_reads_from};
 use crate::budget::{Budget, Exhausted};
 use crate::report::AnomalyKind;
 
@@ -60,16 +60,18 @@ pub(super) fn check(
     suspects: &[bool],
     budget: &Budget<'_>,
 ) -> SessionResults {
-    let found = find_violations(graph, suspects, budget);
-    let to_result = |steps: Option<Vec<WitnessStep>>| match (steps, found.exhausted) {
+    let violations = find_violations(graph, suspects, budget);
+    let to_result = |steps: Option<Vec<WitnessStep>>| match (steps, violations.exhausted) {
+        (Some(steps), _) => Ok(Some((AnomalyKind::StaleRead, steps))),
         (None, Some(exhausted)) => Err(exhausted),
-        (steps, _) => Ok(steps.map(|steps| (AnomalyKind::StaleRead, steps))),
+        (None, None) => Ok(None),
     };
+
     SessionResults {
-        read_your_writes: to_result(found.read_your_writes),
-        monotonic_reads: to_result(found.monotonic_reads),
-        monotonic_writes: to_result(found.monotonic_writes),
-        writes_follow_reads: to_result(found.writes_follow_reads),
+        read_your_writes: to_result(violations.read_your_writes),
+        monotonic_reads: to_result(violations.monotonic_reads),
+        monotonic_writes: to_result(violations.monotonic_writes),
+        writes_follow_reads: to_result(violations.writes_follow_reads),
     }
 }
 
@@ -77,23 +79,24 @@ fn find_violations(graph: &DependencyGraph, suspects: &[bool], budget: &Budget<'
     let index = AccessIndex::new(graph, suspects.contains(&true));
     let mut violations = Violations::default();
     for session in 0..graph.session_count() {
-        let mut view = SessionView::default();
-        let (start, end) = graph.session_range(session);
-        let exhausted = budget.spend(OP_COST * u64::from(end - start), 0);
+        let nodes = graph.session_range(session);
+        let exhausted = budget.spend(OP_COST * nodes.len() as u64, 0);
         violations.exhausted = violations.exhausted.or(exhausted);
         if violations.exhausted.is_some() {
             break;
         }
-        for at in start..end {
-            if graph.node(at).is_read() {
-                view.check_read(graph, &index, at, &mut violations);
-                if suspects.get(at as usize).copied().unwrap_or(false) {
-                    view.check_writes_follow_reads(graph, &index, at, &mut violations, budget);
+
+        let mut view = SessionView::default();
+        for id in nodes {
+            if graph.node(id).is_read() {
+                view.check_read(graph, &index, id, &mut violations);
+                if suspects.get(id as usize).copied().unwrap_or(false) {
+                    view.check_writes_follow_reads(graph, &index, id, &mut violations, budget);
                 }
-                view.record_read(graph, at);
+                view.record_read(graph, id);
             }
-            if graph.node(at).is_write {
-                view.record_write(graph, at);
+            if graph.node(id).is_write {
+                view.record_write(graph, id);
             }
         }
     }
@@ -116,21 +119,22 @@ impl AccessIndex {
         let mut next_write = vec![NONE; graph.determinate_count()];
         let mut first_writes = vec![Vec::new(); graph.key_count as usize];
         let mut accesses: FxHashMap<(u32, u32), Vec<u32>> = FxHashMap::default();
-        let mut last = vec![NONE; graph.key_count as usize];
-        for at in 0..graph.determinate_count() as u32 {
-            let node = graph.node(at);
+        let mut last_by_key = vec![NONE; graph.key_count as usize];
+
+        for id in 0..graph.determinate_count() as u32 {
+            let node = graph.node(id);
             if with_accesses {
                 accesses
                     .entry((node.key, node.session))
                     .or_default()
-                    .push(at);
+                    .push(id);
             }
             if node.is_write {
-                let last = std::mem::replace(&mut last[node.key as usize], at);
+                let last = std::mem::replace(&mut last_by_key[node.key as usize], id);
                 if last != NONE && graph.node(last).session == node.session {
-                    next_write[last as usize] = at;
+                    next_write[last as usize] = id;
                 } else {
-                    first_writes[node.key as usize].push(at);
+                    first_writes[node.key as usize].push(id);
                 }
             }
         }
@@ -142,9 +146,41 @@ impl AccessIndex {
     }
 }
 
-/// A pair of the rank of a write in its session (see `DependencyGraph::rank`) and the node of the
-/// read that observed it.
-type Observation = (u32, u32);
+/// A write that a read observed. The default has a lower rank than any write.
+#[derive(Clone, Copy, Default)]
+struct Observation {
+    /// The rank of the write in its session. See `DependencyGraph::rank`.
+    rank: u32,
+    /// The node of the read.
+    read: u32,
+}
+
+impl Observation {
+    /// Replaces the observation if `read` observed a later write of the same session.
+    fn keep_latest(&mut self, graph: &DependencyGraph, read: u32) {
+        let rank = graph.rank(graph.node(read).source);
+        if rank > self.rank {
+            *self = Self { rank, read };
+        }
+    }
+}
+
+/// A write, and a read that observed it or a later write of its session. Both fields are nodes.
+#[derive(Clone, Copy)]
+struct VisibleWrite {
+    write: u32,
+    observer: u32,
+}
+
+impl VisibleWrite {
+    /// Returns the write that `observer` itself read.
+    fn read_by(graph: &DependencyGraph, observer: u32) -> Self {
+        Self {
+            write: graph.node(observer).source,
+            observer,
+        }
+    }
+}
 
 /// The writes that one session has observed or made so far.
 #[derive(Default)]
@@ -169,35 +205,38 @@ struct SessionView {
 }
 
 impl SessionView {
-    fn record_read(&mut self, graph: &DependencyGraph, at: u32) {
-        let node = graph.node(at);
-        self.last_read.insert(node.key, at);
-        self.recent_reads.entry(node.key).or_default().push(at);
+    fn record_read(&mut self, graph: &DependencyGraph, id: u32) {
+        let node = graph.node(id);
+        self.last_read.insert(node.key, id);
+        self.recent_reads.entry(node.key).or_default().push(id);
         if node.source == INITIAL {
             return;
         }
-        self.reads.insert(node.source, at);
-        let (rank, session) = (graph.rank(node.source), graph.node(node.source).session);
-        keep_latest(
-            self.latest_by_session.entry(session).or_default(),
-            (rank, at),
-        );
-        let version = self
-            .latest_by_key_and_session
-            .entry((node.key, session))
-            .or_default();
-        keep_latest(version, (rank, at));
+
+        let writer_session = graph.node(node.source).session;
+        self.reads.insert(node.source, id);
+        self.latest_by_session
+            .entry(writer_session)
+            .or_default()
+            .keep_latest(graph, id);
+        self.latest_by_key_and_session
+            .entry((node.key, writer_session))
+            .or_default()
+            .keep_latest(graph, id);
     }
 
-    fn record_write(&mut self, graph: &DependencyGraph, at: u32) {
-        let key = graph.node(at).key;
-        self.last_write.insert(key, at);
+    fn record_write(&mut self, graph: &DependencyGraph, id: u32) {
+        let key = graph.node(id).key;
+        self.last_write.insert(key, id);
         for read in self.recent_reads.remove(&key).unwrap_or_default() {
-            let from = graph.node(read).source;
-            if from != INITIAL {
-                let prior = self.prior.entry((key, graph.node(from).session));
-                keep_latest(prior.or_default(), (graph.rank(from), read));
-                self.prior_reads.insert(from, read);
+            let source = graph.node(read).source;
+            if source != INITIAL {
+                let writer_session = graph.node(source).session;
+                self.prior
+                    .entry((key, writer_session))
+                    .or_default()
+                    .keep_latest(graph, read);
+                self.prior_reads.insert(source, read);
             }
         }
     }
@@ -206,102 +245,107 @@ impl SessionView {
         &self,
         graph: &DependencyGraph,
         index: &AccessIndex,
-        at: u32,
+        read: u32,
         violations: &mut Violations,
     ) {
-        let results = [
-            violations
-                .read_your_writes
-                .is_none()
-                .then(|| self.check_read_your_writes(graph, at)),
-            violations
-                .monotonic_reads
-                .is_none()
-                .then(|| self.check_monotonic_reads(graph, at)),
-            violations
-                .monotonic_writes
-                .is_none()
-                .then(|| self.check_monotonic_writes(graph, index, at)),
-        ];
-        let [read_your_writes, monotonic_reads, monotonic_writes] = results.map(Option::flatten);
-        violations.read_your_writes = violations.read_your_writes.take().or(read_your_writes);
-        violations.monotonic_reads = violations.monotonic_reads.take().or(monotonic_reads);
-        violations.monotonic_writes = violations.monotonic_writes.take().or(monotonic_writes);
+        if violations.read_your_writes.is_none() {
+            violations.read_your_writes = self.check_read_your_writes(graph, read);
+        }
+        if violations.monotonic_reads.is_none() {
+            violations.monotonic_reads = self.check_monotonic_reads(graph, read);
+        }
+        if violations.monotonic_writes.is_none() {
+            violations.monotonic_writes = self.check_monotonic_writes(graph, index, read);
+        }
+    }
+
+    /// Returns the latest observed write to `key` by `session`, or the default if there is none.
+    fn latest_observation(&self, key: u32, session: u32) -> Observation {
+        self.latest_by_key_and_session
+            .get(&(key, session))
+            .copied()
+            .unwrap_or_default()
     }
 
     /// Returns a violation if the read observed a version older than the session's last write.
-    fn check_read_your_writes(&self, graph: &DependencyGraph, at: u32) -> Option<Vec<WitnessStep>> {
-        let source = graph.node(at).source;
-        let own = *self.last_write.get(&graph.node(at).key)?;
-        let mut steps = StepBuilder::new(graph);
-        if source == INITIAL {
-            return Some(steps.session_order(own, at).stale_read(at, own));
-        }
-        let writer = graph.node(source);
-        let is_own = writer.session == graph.node(at).session && !writer.is_indeterminate;
-        if is_own && graph.rank(source) < graph.rank(own) {
-            return Some(
-                steps
-                    .session_order(source, own)
-                    .session_order(own, at)
-                    .stale_read(at, own),
-            );
-        }
-        let prior = match self.prior.get(&(writer.key, writer.session)) {
-            Some((rank, read)) if !writer.is_indeterminate && *rank >= graph.rank(source) => *read,
-            _ => *self.prior_reads.get(&source)?,
-        };
-        if source == own {
+    fn check_read_your_writes(
+        &self,
+        graph: &DependencyGraph,
+        read: u32,
+    ) -> Option<Vec<WitnessStep>> {
+        let node = graph.node(read);
+        let source = node.source;
+        let own_write = *self.last_write.get(&node.key)?;
+        if source == own_write {
             return None;
         }
-        let seen = graph.node(prior).source;
-        Some(
-            steps
-                .session_order(source, seen)
-                .reads_from(prior)
-                .session_order(prior, own)
-                .session_order(own, at)
-                .stale_read(at, own),
-        )
+
+        let mut steps = StepBuilder::new(graph);
+        if is_older(graph, source, own_write) {
+            steps.session_order(source, own_write);
+        } else {
+            let prior_read = self.find_prior_read(graph, source)?;
+            steps.visible_through(source, prior_read);
+            steps.session_order(prior_read, own_write);
+        }
+        steps.session_order(own_write, read);
+        Some(steps.stale_read(read, own_write))
+    }
+
+    /// Returns a read that observed `write` or a newer version before this session last wrote the
+    /// key.
+    fn find_prior_read(&self, graph: &DependencyGraph, write: u32) -> Option<u32> {
+        let writer = graph.node(write);
+        if let Some(prior) = self.prior.get(&(writer.key, writer.session))
+            && !writer.is_indeterminate
+            && prior.rank >= graph.rank(write)
+        {
+            return Some(prior.read);
+        }
+        self.prior_reads.get(&write).copied()
     }
 
     /// Returns a violation if the read observed an older version than an earlier read did.
-    fn check_monotonic_reads(&self, graph: &DependencyGraph, at: u32) -> Option<Vec<WitnessStep>> {
-        let node = graph.node(at);
-        let last = *self.last_read.get(&node.key)?;
+    fn check_monotonic_reads(
+        &self,
+        graph: &DependencyGraph,
+        read: u32,
+    ) -> Option<Vec<WitnessStep>> {
+        let node = graph.node(read);
+        let last_read = *self.last_read.get(&node.key)?;
+        if let Some(newer) = self.find_newer_observation(graph, node.source) {
+            return Some(explain_missed_write(graph, read, newer));
+        }
+
+        let last_source = graph.node(last_read).source;
+        if last_source == node.source {
+            return None;
+        }
+
+        // The value has changed. It must be neither the initial one, nor one that was read before.
         let mut steps = StepBuilder::new(graph);
-        if node.source == INITIAL {
-            let is_regression = graph.node(last).source != INITIAL;
-            return is_regression.then(|| {
-                steps
-                    .reads_from(last)
-                    .session_order(last, at)
-                    .stale_read(at, graph.node(last).source)
-            });
+        if node.source != INITIAL {
+            let earlier_read = *self.reads.get(&node.source)?;
+            steps.reads_from(earlier_read);
+            steps.session_order(earlier_read, last_read);
         }
-        let writer = graph.node(node.source);
-        if let Some((rank, read)) = self
-            .latest_by_key_and_session
-            .get(&(node.key, writer.session))
-            && !writer.is_indeterminate
-            && *rank > graph.rank(node.source)
-        {
-            let seen = graph.node(*read).source;
-            let steps = steps
-                .session_order(node.source, seen)
-                .reads_from(*read)
-                .session_order(*read, at);
-            return Some(steps.stale_read(at, seen));
+        steps.reads_from(last_read);
+        steps.session_order(last_read, read);
+        Some(steps.stale_read(read, last_source))
+    }
+
+    /// Returns an observed write that follows `write` in its session and has the same key.
+    fn find_newer_observation(&self, graph: &DependencyGraph, write: u32) -> Option<VisibleWrite> {
+        if write == INITIAL || graph.node(write).is_indeterminate {
+            return None;
         }
-        let first = *self.reads.get(&node.source)?;
-        (graph.node(last).source != node.source).then(|| {
-            let steps = steps
-                .reads_from(first)
-                .session_order(first, last)
-                .reads_from(last)
-                .session_order(last, at);
-            steps.stale_read(at, graph.node(last).source)
-        })
+
+        let writer = graph.node(write);
+        let latest = self.latest_observation(writer.key, writer.session);
+        if latest.rank <= graph.rank(write) {
+            return None;
+        }
+        Some(VisibleWrite::read_by(graph, latest.read))
     }
 
     /// Returns a violation if the read misses a write although a later write by the same session
@@ -310,58 +354,67 @@ impl SessionView {
         &self,
         graph: &DependencyGraph,
         index: &AccessIndex,
-        at: u32,
+        read: u32,
     ) -> Option<Vec<WitnessStep>> {
-        let node = graph.node(at);
-        let mut steps = StepBuilder::new(graph);
-        if node.source == INITIAL {
-            // Sorted by session.
-            let firsts = &index.first_writes[node.key as usize];
-            let session = |write: &u32| graph.node(*write).session;
-            let find_session = |wanted: &u32| firsts.binary_search_by_key(wanted, session).ok();
-            let mut missed = self
-                .latest_by_session
-                .iter()
-                .filter_map(|(session, (rank, read))| {
-                    let first = firsts[find_session(session)?];
-                    (graph.rank(first) < *rank).then_some((first, *read))
+        let node = graph.node(read);
+        let newer = if node.source == INITIAL {
+            self.find_visible_first_write(graph, index, node.key)?
+        } else {
+            self.find_visible_overwrite(graph, index, node.source)?
+        };
+        Some(explain_missed_write(graph, read, newer))
+    }
+
+    /// Returns a session's first write to `key`, if a later write of that session was observed.
+    fn find_visible_first_write(
+        &self,
+        graph: &DependencyGraph,
+        index: &AccessIndex,
+        key: u32,
+    ) -> Option<VisibleWrite> {
+        // Sorted by session.
+        let first_writes = &index.first_writes[key as usize];
+        let session_of = |write: &u32| graph.node(*write).session;
+
+        for (session, latest) in &self.latest_by_session {
+            let Ok(position) = first_writes.binary_search_by_key(session, session_of) else {
+                continue;
+            };
+            let write = first_writes[position];
+            if graph.rank(write) < latest.rank {
+                return Some(VisibleWrite {
+                    write,
+                    observer: latest.read,
                 });
-            let (first, read) = missed.next()?;
-            let steps = steps
-                .session_order(first, graph.node(read).source)
-                .reads_from(read);
-            return Some(steps.session_order(read, at).stale_read(at, first));
+            }
         }
-        let writer = graph.node(node.source);
+        None
+    }
+
+    /// Returns a visible write that follows `write` in its session and has the same key.
+    fn find_visible_overwrite(
+        &self,
+        graph: &DependencyGraph,
+        index: &AccessIndex,
+        write: u32,
+    ) -> Option<VisibleWrite> {
+        let writer = graph.node(write);
         if writer.is_indeterminate {
             return None;
         }
-        let next = index.next_write[node.source as usize];
-        let seen = self
-            .latest_by_session
-            .get(&writer.session)
-            .copied()
-            .unwrap_or_default();
-        let (newer, read) = if next != NONE && graph.rank(next) <= seen.0 {
-            (next, seen.1)
-        } else {
-            let (rank, read) = *self
-                .latest_by_key_and_session
-                .get(&(node.key, writer.session))?;
-            if rank <= graph.rank(node.source) {
-                return None;
-            }
-            (graph.node(read).source, read)
-        };
-        let steps = steps
-            .session_order(node.source, newer)
-            .session_order(newer, graph.node(read).source);
-        Some(
-            steps
-                .reads_from(read)
-                .session_order(read, at)
-                .stale_read(at, newer),
-        )
+
+        let next = index.next_write[write as usize];
+        if next != NONE
+            && let Some(latest) = self.latest_by_session.get(&writer.session)
+            && graph.rank(next) <= latest.rank
+        {
+            return Some(VisibleWrite {
+                write: next,
+                observer: latest.read,
+            });
+        }
+        // The index lacks the indeterminate writes.
+        self.find_newer_observation(graph, write)
     }
 
     /// Records a violation if the session observed a write, but this read misses a version that the
@@ -370,39 +423,47 @@ impl SessionView {
         &self,
         graph: &DependencyGraph,
         index: &AccessIndex,
-        at: u32,
+        read: u32,
         violations: &mut Violations,
         budget: &Budget<'_>,
     ) {
         if violations.writes_follow_reads.is_some() || violations.exhausted.is_some() {
             return;
         }
-        let key = graph.node(at).key;
-        for (session, (until, observer)) in &self.latest_by_session {
-            let Some(accesses) = index.accesses.get(&(key, *session)) else {
+
+        let key = graph.node(read).key;
+        for (&session, latest) in &self.latest_by_session {
+            let Some(accesses) = index.accesses.get(&(key, session)) else {
                 continue;
             };
-            let accesses = accesses.iter().take_while(|a| graph.rank(**a) <= *until);
-            let last_write = accesses.clone().filter(|a| graph.node(**a).is_write).last();
-            let seen = self
-                .latest_by_key_and_session
-                .get(&(key, *session))
+            let visible_accesses = accesses
+                .iter()
                 .copied()
-                .unwrap_or_default();
-            for cause in accesses.filter(|access| graph.node(**access).is_read()) {
+                .take_while(|access| graph.rank(*access) <= latest.rank);
+            let last_write = visible_accesses
+                .clone()
+                .filter(|access| graph.node(*access).is_write)
+                .last();
+            let latest_on_key = self.latest_observation(key, session);
+            let observer = latest.read;
+
+            for cause in visible_accesses.filter(|access| graph.node(*access).is_read()) {
                 violations.exhausted = budget.spend(OP_COST, 0);
                 if violations.exhausted.is_some() {
                     return;
                 }
-                let write = last_write
-                    .filter(|write| *write >= cause)
-                    .map(|w| (*w, *observer));
-                let write = write.or_else(|| {
-                    (seen.0 >= graph.rank(*cause)).then(|| (graph.node(seen.1).source, seen.1))
-                });
-                let steps = explain_missed_cause(graph, at, *cause, *observer, write);
-                if steps.is_some() {
-                    violations.writes_follow_reads = steps;
+
+                let overwrite = if let Some(write) = last_write
+                    && write >= cause
+                {
+                    Some(VisibleWrite { write, observer })
+                } else if latest_on_key.rank >= graph.rank(cause) {
+                    Some(VisibleWrite::read_by(graph, latest_on_key.read))
+                } else {
+                    None
+                };
+                if let Some(steps) = explain_missed_cause(graph, read, cause, observer, overwrite) {
+                    violations.writes_follow_reads = Some(steps);
                     return;
                 }
             }
@@ -410,47 +471,67 @@ impl SessionView {
     }
 }
 
-/// Returns the steps of a writes-follow-reads violation by the read `at`, if there is one.
-///
-/// `observer` is an earlier read in the session of `at`. It observed a write by a session that had
-/// first performed the read `cause`. `write`, if any, is a pair of nodes: a write to the key of
-/// `at` that the writer's session made after `cause`, and the read that made it visible.
-fn explain_missed_cause(
-    graph: &DependencyGraph,
-    at: u32,
-    cause: u32,
-    observer: u32,
-    write: Option<(u32, u32)>,
-) -> Option<Vec<WitnessStep>> {
-    let (source, seen) = (graph.node(at).source, graph.node(cause).source);
-    let is_older = source != seen
-        && seen != INITIAL
-        && (source == INITIAL || {
-            let (old, new) = (graph.node(source), graph.node(seen));
-            !old.is_indeterminate
-                && old.session == new.session
-                && graph.rank(source) < graph.rank(seen)
-        });
-    let mut steps = StepBuilder::new(graph);
-    if is_older {
-        let steps = steps.session_order(source, seen).reads_from(cause);
-        let steps = steps
-            .session_order(cause, graph.node(observer).source)
-            .reads_from(observer);
-        return Some(steps.session_order(observer, at).stale_read(at, seen));
+/// Returns whether `older` is the initial value and `newer` is not, or one session wrote both in
+/// this order.
+fn is_older(graph: &DependencyGraph, older: u32, newer: u32) -> bool {
+    if newer == INITIAL {
+        return false;
     }
-    let (newer, observer) = write.filter(|_| source == seen || source == INITIAL)?;
-    let steps = steps.reads_from(cause).session_order(cause, newer);
-    let steps = steps
-        .session_order(newer, graph.node(observer).source)
-        .reads_from(observer);
-    Some(steps.session_order(observer, at).stale_read(at, newer))
+    if older == INITIAL {
+        return true;
+    }
+
+    let writer = graph.node(older);
+    !writer.is_indeterminate
+        && writer.session == graph.node(newer).session
+        && graph.rank(older) < graph.rank(newer)
 }
 
-fn keep_latest(latest: &mut Observation, candidate: Observation) {
-    if candidate.0 > latest.0 {
-        *latest = candidate;
+/// Returns the steps that show that `read` missed a `newer` write that its session had to see.
+fn explain_missed_write(
+    graph: &DependencyGraph,
+    read: u32,
+    newer: VisibleWrite,
+) -> Vec<WitnessStep> {
+    let mut steps = StepBuilder::new(graph);
+    steps.session_order(graph.node(read).source, newer.write);
+    steps.visible_through(newer.write, newer.observer);
+    steps.session_order(newer.observer, read);
+    steps.stale_read(read, newer.write)
+}
+
+/// Returns the steps of a writes-follow-reads violation by `read`, if there is one.
+///
+/// `observer` is an earlier read in the session of `read`. It observed a write by a session that
+/// had first performed the read `cause`. `overwrite`, if any, is a write to the key of `read` that
+/// the writer's session made after `cause`.
+fn explain_missed_cause(
+    graph: &DependencyGraph,
+    read: u32,
+    cause: u32,
+    observer: u32,
+    overwrite: Option<VisibleWrite>,
+) -> Option<Vec<WitnessStep>> {
+    let source = graph.node(read).source;
+    let cause_source = graph.node(cause).source;
+    let mut steps = StepBuilder::new(graph);
+
+    if is_older(graph, source, cause_source) {
+        steps.visible_through(source, cause);
+        steps.visible_through(cause, observer);
+        steps.session_order(observer, read);
+        return Some(steps.stale_read(read, cause_source));
     }
+
+    if source != cause_source {
+        return None;
+    }
+    let overwrite = overwrite?;
+    steps.reads_from(cause);
+    steps.session_order(cause, overwrite.write);
+    steps.visible_through(overwrite.write, overwrite.observer);
+    steps.session_order(overwrite.observer, read);
+    Some(steps.stale_read(read, overwrite.write))
 }
 
 /// Builds the steps of a violation.
@@ -465,29 +546,40 @@ impl<'a> StepBuilder<'a> {
         Self { graph, steps }
     }
 
-    fn session_order(&mut self, first: u32, then: u32) -> &mut Self {
+    /// States that `first` precedes `then`, unless they are equal or one is the initial value.
+    fn session_order(&mut self, first: u32, then: u32) {
         if first != then && first < INITIAL && then < INITIAL {
-            let [first, then] = [first, then].map(|node| self.graph.node(node).op);
-            self.steps.push(WitnessStep::SessionOrder { first, then });
+            self.steps.push(WitnessStep::SessionOrder {
+                first: self.graph.node(first).op,
+                then: self.graph.node(then).op,
+            });
         }
-        self
     }
 
-    fn reads_from(&mut self, at: u32) -> &mut Self {
-        self.steps.extend(reads_from_step(self.graph, at));
-        self
+    /// States which write `read` observed.
+    fn reads_from(&mut self, read: u32) {
+        push_reads_from(&mut self.steps, self.graph, read);
     }
 
-    fn stale_read(&mut self, at: u32, newer: u32) -> Vec<WitnessStep> {
-        self.reads_from(at);
-        let read = self.graph.node(at).op;
-        self.steps.push(match newer {
+    /// States that `observer` read from `node` or from a later write of its session.
+    fn visible_through(&mut self, node: u32, observer: u32) {
+        self.session_order(node, self.graph.node(observer).source);
+        self.reads_from(observer);
+    }
+
+    /// Concludes that the read `id` missed the write `newer`, and returns all steps.
+    fn stale_read(mut self, id: u32, newer: u32) -> Vec<WitnessStep> {
+        self.reads_from(id);
+
+        let read = self.graph.node(id).op;
+        let conclusion = match newer {
             INITIAL => WitnessStep::InitialRead { read },
-            newer => WitnessStep::StaleRead {
+            _ => WitnessStep::StaleRead {
                 read,
                 newer: self.graph.node(newer).op,
             },
-        });
-        std::mem::take(&mut self.steps)
+        };
+        self.steps.push(conclusion);
+        self.steps
     }
 }

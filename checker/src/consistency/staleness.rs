@@ -37,24 +37,24 @@ pub fn measure_staleness<V: Copy + Eq + Hash>(
     let Ok(graph) = DependencyGraph::new(initial, ops)? else {
         return Ok(None);
     };
+
     let mut order: Vec<u32> = (0..graph.nodes.len() as u32).collect();
-    order.sort_unstable_by_key(|at| {
-        let node = graph.node(*at);
+    order.sort_unstable_by_key(|id| {
+        let node = graph.node(*id);
         (node.key, ops[node.op as usize].timed.call)
     });
     let mut samples = LagSamples::default();
-    for nodes in order.chunk_by(|a, b| graph.node(*a).key == graph.node(*b).key) {
+    for nodes in order.chunk_by(|id, next| graph.node(*id).key == graph.node(*next).key) {
         KeyOps::new(ops, &graph, times_ns, nodes).measure(&mut samples);
     }
-    let mut staleness = Staleness {
+
+    Ok(Some(Staleness {
         reads: samples.versions.len() as u64,
-        stale_reads: samples.versions.iter().filter(|n| **n > 0).count() as u64,
+        stale_reads: samples.versions.iter().filter(|lag| **lag > 0).count() as u64,
         inversions: count_inversions(ops, &graph),
-        ..Staleness::default()
-    };
-    staleness.version_lag = quantiles(samples.versions);
-    staleness.time_lag_ns = quantiles(samples.lag_ns);
-    Ok(Some(staleness))
+        version_lag: quantiles(samples.versions),
+        time_lag_ns: quantiles(samples.lag_ns),
+    }))
 }
 
 #[derive(Default)]
@@ -80,145 +80,175 @@ impl<'a, V> KeyOps<'a, V> {
         times_ns: &'a [(u64, u64)],
         nodes: &[u32],
     ) -> Self {
-        let select = |predicate: fn(&DependencyGraph, u32) -> bool| {
-            nodes
-                .iter()
-                .copied()
-                .filter(|at| predicate(graph, *at))
-                .collect()
-        };
+        let ids = || nodes.iter().copied();
         Self {
             ops,
             graph,
             times_ns,
-            writes: select(|graph, at| graph.node(at).is_write),
-            reads: select(|graph, at| graph.node(at).is_read()),
+            writes: ids().filter(|id| graph.node(*id).is_write).collect(),
+            reads: ids().filter(|id| graph.node(*id).is_read()).collect(),
         }
     }
 
-    fn timed(&self, at: u32) -> &'a TimedOp<super::Access<V>> {
-        &self.ops[self.graph.node(at).op as usize].timed
+    fn timed(&self, id: u32) -> &'a TimedOp<super::Access<V>> {
+        &self.ops[self.graph.node(id).op as usize].timed
     }
 
     /// Records the lag of each read. Sweeps over the reads in invocation order while tracking which
     /// writes have returned.
     fn measure(&self, samples: &mut LagSamples) {
-        let calls: Vec<u32> = self.writes.iter().map(|at| self.timed(*at).call).collect();
-        let mut returned: Vec<u32> = (0..self.writes.len() as u32).collect();
-        returned.sort_unstable_by_key(|index| self.timed(self.writes[*index as usize]).ret);
+        let write_calls: Vec<u32> = self.writes.iter().map(|id| self.timed(*id).call).collect();
+        let write_ret = |index: u32| self.timed(self.writes[index as usize]).ret;
+        let mut return_order: Vec<u32> = (0..self.writes.len() as u32).collect();
+        return_order.sort_unstable_by_key(|index| write_ret(*index));
         let first_returns = self.first_returns();
-        let mut tree = FenwickTree::new(self.writes.len());
-        let mut completed = 0;
-        for read in &self.reads {
-            let call = self.timed(*read).call;
-            while completed < returned.len() {
-                let index = returned[completed] as usize;
-                if self.timed(self.writes[index]).ret >= call {
-                    break;
-                }
-                tree.increment(index);
-                completed += 1;
+
+        let mut completed_writes = FenwickTree::new(self.writes.len());
+        let mut completed_count = 0;
+        for &read in &self.reads {
+            let read_call = self.timed(read).call;
+            while let Some(&index) = return_order.get(completed_count)
+                && write_ret(index) < read_call
+            {
+                completed_writes.increment(index as usize);
+                completed_count += 1;
             }
-            let after = match self.graph.node(*read).source {
+
+            let first_newer = match self.graph.node(read).source {
                 INITIAL => 0,
-                from => {
-                    let ret = self.timed(from).ret;
-                    calls.partition_point(|call| *call <= ret)
+                source => {
+                    let source_ret = self.timed(source).ret;
+                    write_calls.partition_point(|call| *call <= source_ret)
                 }
             };
-            let versions = completed as u64 - tree.prefix_sum(after);
-            let mut lag_ns = 0;
-            if let Some(write) = first_returns.get(after).filter(|_| versions > 0) {
-                let read_ns = self.times_ns[self.graph.node(*read).op as usize].0;
-                let write_ns = self.times_ns[self.graph.node(*write).op as usize].1;
-                lag_ns = read_ns.saturating_sub(write_ns);
-            }
-            samples.versions.push(versions);
+            let missed_count = completed_count as u64 - completed_writes.prefix_sum(first_newer);
+            let lag_ns = match first_returns.get(first_newer) {
+                Some(&write) if missed_count > 0 => self.lag_ns(write, read),
+                _ => 0,
+            };
+
+            samples.versions.push(missed_count);
             samples.lag_ns.push(lag_ns);
         }
+    }
+
+    /// Returns the time from the return of `write` to the invocation of `read`.
+    fn lag_ns(&self, write: u32, read: u32) -> u64 {
+        let (_, write_ret_ns) = self.times_ns[self.graph.node(write).op as usize];
+        let (read_call_ns, _) = self.times_ns[self.graph.node(read).op as usize];
+        read_call_ns.saturating_sub(write_ret_ns)
     }
 
     /// Returns, for each index `i`, the write in `writes[i..]` that returned first.
     fn first_returns(&self) -> Vec<u32> {
         let mut first = self.writes.clone();
-        for at in (1..first.len()).rev() {
-            if self.timed(first[at]).ret < self.timed(first[at - 1]).ret {
-                first[at - 1] = first[at];
+        for index in (1..first.len()).rev() {
+            if self.timed(first[index]).ret < self.timed(first[index - 1]).ret {
+                first[index - 1] = first[index];
             }
         }
         first
     }
 }
 
+/// The newest version of a key that had been observed when a read returned.
+struct Watermark {
+    key: u32,
+    /// The return position of the read.
+    ret: u32,
+    /// The latest invocation among the writes observed by then.
+    write_call: u32,
+}
+
 /// Counts the reads that observed a definitely older version than an earlier read.
 fn count_inversions<V: Copy + Eq>(ops: &[SessionOp<V>], graph: &DependencyGraph) -> u64 {
-    let timed = |at: u32| &ops[graph.node(at).op as usize].timed;
-    let mut reads: Vec<u32> = (0..graph.determinate_count() as u32)
-        .filter(|at| graph.node(*at).is_read() && graph.node(*at).source != INITIAL)
+    let timed = |id: u32| &ops[graph.node(id).op as usize].timed;
+    let reads = || (0..graph.determinate_count() as u32).filter(|id| graph.node(*id).is_read());
+
+    let mut reads_of_writes: Vec<u32> = reads()
+        .filter(|read| graph.node(*read).source != INITIAL)
         .collect();
-    reads.sort_unstable_by_key(|at| (graph.node(*at).key, timed(*at).ret));
-    // Each entry holds a key, the return position of a read, and the latest invocation among the
-    // writes observed by then.
-    let mut best: Vec<(u32, u32, u32)> = Vec::with_capacity(reads.len());
-    for at in &reads {
-        let (key, call) = (graph.node(*at).key, timed(graph.node(*at).source).call);
-        let known = best.last().filter(|(known, ..)| *known == key);
-        let latest = known.map_or(call, |(_, _, known)| call.max(*known));
-        best.push((key, timed(*at).ret, latest));
+    reads_of_writes.sort_unstable_by_key(|read| (graph.node(*read).key, timed(*read).ret));
+
+    let mut watermarks: Vec<Watermark> = Vec::with_capacity(reads_of_writes.len());
+    for read in reads_of_writes {
+        let node = graph.node(read);
+        let mut write_call = timed(node.source).call;
+        if let Some(previous) = watermarks.last()
+            && previous.key == node.key
+        {
+            write_call = write_call.max(previous.write_call);
+        }
+        watermarks.push(Watermark {
+            key: node.key,
+            ret: timed(read).ret,
+            write_call,
+        });
     }
-    let is_inverted = |at: &u32| {
-        let node = graph.node(*at);
-        let before =
-            best.partition_point(|(key, ret, _)| (*key, *ret) < (node.key, timed(*at).call));
-        let last = before.checked_sub(1).map(|last| best[last]);
-        let last = last.filter(|(key, ..)| *key == node.key);
-        let found_ret = if node.source == INITIAL {
-            0
-        } else {
-            timed(node.source).ret
-        };
-        last.is_some_and(|(_, _, call)| node.source == INITIAL || found_ret < call)
-    };
-    let all = (0..graph.determinate_count() as u32).filter(|at| graph.node(*at).is_read());
-    all.filter(is_inverted).count() as u64
+
+    let mut inversions = 0;
+    for read in reads() {
+        let node = graph.node(read);
+        let call = timed(read).call;
+        let earlier_count = watermarks.partition_point(|mark| {
+            mark.key < node.key || (mark.key == node.key && mark.ret < call)
+        });
+        if let Some(mark) = watermarks[..earlier_count].last()
+            && mark.key == node.key
+            && (node.source == INITIAL || timed(node.source).ret < mark.write_call)
+        {
+            inversions += 1;
+        }
+    }
+    inversions
 }
 
 fn quantiles(mut values: Vec<u64>) -> Quantiles {
     values.sort_unstable();
     // Nearest-rank percentile.
-    let at = |percent: usize| {
+    let percentile = |percent: usize| {
         let rank = (values.len() * percent).div_ceil(100).max(1);
         values.get(rank - 1).copied().unwrap_or(0)
     };
     Quantiles {
-        p50: at(50),
-        p99: at(99),
-        max: at(100),
+        p50: percentile(50),
+        p99: percentile(99),
+        max: percentile(100),
     }
 }
 
 /// A Fenwick tree of counters (Fenwick, 1994), with `O(log n)` increments and prefix sums.
-struct FenwickTree(Vec<u64>);
+struct FenwickTree {
+    sums: Vec<u64>,
+}
 
 impl FenwickTree {
     fn new(count: usize) -> Self {
-        Self(vec![0; count + 1])
+        Self {
+            sums: vec![0; count + 1],
+        }
     }
 
     fn increment(&mut self, index: usize) {
-        let mut at = index + 1;
-        while at < self.0.len() {
-            self.0[at] += 1;
-            at += at & at.wrapping_neg();
+        let mut node = index + 1;
+        while node < self.sums.len() {
+            self.sums[node] += 1;
+            node += lowest_bit(node);
         }
     }
 
     fn prefix_sum(&self, end: usize) -> u64 {
-        let (mut at, mut sum) = (end, 0);
-        while at > 0 {
-            sum += self.0[at];
-            at -= at & at.wrapping_neg();
+        let mut node = end;
+        let mut sum = 0;
+        while node > 0 {
+            sum += self.sums[node];
+            node -= lowest_bit(node);
         }
         sum
     }
+}
+
+/// Clears all set bits but the lowest.
+fn lowest_bit(number: usize) -> usize {
+    number & number.wrapping_neg()
 }

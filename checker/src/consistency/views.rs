@@ -16,9 +16,11 @@
 //! Each pass takes `O(nk log n)` time for n operations in k sessions. There are usually two passes,
 //! and at most n. Uses `O(n)` memory.
 
-use super::dependency_graph::{DependencyGraph, INITIAL, NONE};
+use std::ops::Range;
+
+use super::dependency_graph::{DependencyGraph, INITIAL, NONE, Node, counts_to_starts};
 use super::order::{DerivedEdge, EdgeReason, PartialOrder};
-use super::witness::{WitnessStep, reads_from_step};
+use super::witness::{WitnessStep, push_reads_from};
 use crate::budget::{Budget, Exhausted};
 use crate::report::AnomalyKind;
 
@@ -37,21 +39,22 @@ pub(super) fn check(
     budget: &Budget<'_>,
 ) -> Result<Option<(AnomalyKind, Vec<WitnessStep>)>, Exhausted> {
     let writes = WriteIndex::new(graph);
-    let mut first = vec![NONE; graph.nodes.len()];
+    let mut first_successor = vec![NONE; graph.nodes.len()];
     for session in 0..graph.session_count() {
-        let (start, end) = graph.session_range(session);
-        let has_contested_read =
-            |contested: &[bool]| contested[start as usize..end as usize].contains(&true);
-        if !contested.is_none_or(has_contested_read) {
+        let Range { start, end } = graph.session_range(session);
+        if let Some(contested) = contested
+            && !contested[start as usize..end as usize].contains(&true)
+        {
             continue;
         }
-        first.fill(NONE);
+
+        first_successor.fill(NONE);
         let mut view = View {
             graph,
             writes: &writes,
             session,
             contested,
-            first_successor: &mut first,
+            first_successor: &mut first_successor,
             derived_edges: Vec::new(),
             budget,
         };
@@ -76,28 +79,30 @@ struct WriteIndex {
 
 impl WriteIndex {
     fn new(graph: &DependencyGraph) -> Self {
-        let is_write = |at: &u32| graph.node(*at).is_write;
-        let mut writes: Vec<u32> = (0..graph.nodes.len() as u32).filter(is_write).collect();
-        writes.sort_by_key(|at| graph.node(*at).key);
-        let (mut keys, mut groups) = (vec![0; graph.key_count as usize + 1], Vec::new());
-        for (index, at) in writes.iter().enumerate() {
-            let node = graph.node(*at);
-            let last = index.checked_sub(1).map(|last| graph.node(writes[last]));
-            let is_same = last.is_some_and(|last| {
-                last.key == node.key && last.session == node.session && !node.is_indeterminate
+        let writes = graph.writes_by_key();
+        let mut key_starts = vec![0; graph.key_count as usize + 1];
+        let mut group_starts = Vec::new();
+
+        let mut previous: Option<&Node> = None;
+        for (index, &write) in (0..).zip(&writes) {
+            let node = graph.node(write);
+            let continues_group = previous.is_some_and(|previous| {
+                previous.key == node.key
+                    && previous.session == node.session
+                    && !node.is_indeterminate
             });
-            if !is_same {
-                groups.push(index as u32);
-                keys[node.key as usize + 1] += 1;
+            if !continues_group {
+                group_starts.push(index);
+                key_starts[node.key as usize + 1] += 1;
             }
+            previous = Some(node);
         }
-        for key in 1..keys.len() {
-            keys[key] += keys[key - 1];
-        }
-        groups.push(writes.len() as u32);
+        group_starts.push(writes.len() as u32);
+        counts_to_starts(&mut key_starts);
+
         Self {
-            key_starts: keys,
-            group_starts: groups,
+            key_starts,
+            group_starts,
             writes,
         }
     }
@@ -109,13 +114,11 @@ impl WriteIndex {
 
     /// Returns the writes of `key`, one slice per group.
     fn groups(&self, key: u32) -> impl Iterator<Item = &[u32]> {
-        let (start, end) = (
-            self.key_starts[key as usize],
-            self.key_starts[key as usize + 1],
-        );
-        let bounds = &self.group_starts[start as usize..=end as usize];
-        let part = |pair: &[u32]| pair[0] as usize..pair[1] as usize;
-        bounds.windows(2).map(move |pair| &self.writes[part(pair)])
+        let first_group = self.key_starts[key as usize] as usize;
+        let end_group = self.key_starts[key as usize + 1] as usize;
+        self.group_starts[first_group..=end_group]
+            .array_windows()
+            .map(|&[start, end]| &self.writes[start as usize..end as usize])
     }
 }
 
@@ -145,46 +148,60 @@ struct View<'a> {
 
 impl View<'_> {
     fn try_spend(&self, steps: usize) -> Result<(), ViewError> {
-        let exhausted = self.budget.spend(steps as u64, 0);
-        exhausted.map_or(Ok(()), |exhausted| Err(ViewError::Exhausted(exhausted)))
+        match self.budget.spend(steps as u64, 0) {
+            Some(exhausted) => Err(ViewError::Exhausted(exhausted)),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the only session whose reads-from edges count, which is this one for PRAM.
+    fn reader_session(&self) -> Option<u32> {
+        self.contested.is_none().then_some(self.session)
     }
 
     fn build(&mut self) -> Result<(), ViewError> {
         // Every session may visit the whole graph, so charge for that up front.
         self.try_spend(self.first_successor.len() / NODES_PER_STEP)?;
-        let (start, end) = self.graph.session_range(self.session);
-        for at in start..end {
-            self.first_successor[at as usize] = at - start + 1;
+
+        let nodes = self.graph.session_range(self.session);
+        for (position, id) in (1..).zip(nodes.clone()) {
+            self.first_successor[id as usize] = position;
         }
-        for at in start..end {
-            let from = self.graph.node(at).source;
-            if from < INITIAL {
-                self.order_before(from, at - start + 1)?;
+        for (position, id) in (1..).zip(nodes) {
+            let source = self.graph.node(id).source;
+            if source < INITIAL {
+                self.order_before(source, position)?;
             }
         }
-        while self.saturate_once()? {}
+
+        let mut is_changed = true;
+        while is_changed {
+            is_changed = self.saturate_once()?;
+        }
         self.check_acyclic()
     }
 
-    /// Orders `node` and all its predecessors before the session's `i`-th operation, counting from
-    /// 1.
-    fn order_before(&mut self, node: u32, i: u32) -> Result<(), ViewError> {
-        let mut stack = vec![node];
-        while let Some(mut at) = stack.pop() {
-            while at != NONE {
-                let first = &mut self.first_successor[at as usize];
-                let node = self.graph.node(at);
-                if node.session == self.session && !node.is_indeterminate && *first >= i {
+    /// Orders `write` and all its predecessors before the session's operation at `position`,
+    /// counting from 1.
+    fn order_before(&mut self, write: u32, position: u32) -> Result<(), ViewError> {
+        let mut stack = vec![write];
+        while let Some(mut id) = stack.pop() {
+            while id != NONE {
+                let first_successor = &mut self.first_successor[id as usize];
+                let node = self.graph.node(id);
+                let is_own = node.session == self.session && !node.is_indeterminate;
+                if is_own && *first_successor >= position {
                     return Err(ViewError::Cycle);
                 }
-                if *first <= i {
+                if *first_successor <= position {
                     break;
                 }
-                *first = i;
+
+                *first_successor = position;
                 if self.contested.is_some() && node.source < INITIAL {
                     stack.push(node.source);
                 }
-                at = node.prev;
+                id = node.prev;
             }
         }
         Ok(())
@@ -199,17 +216,16 @@ impl View<'_> {
 
     /// Applies the saturation rule to every read in the session. Returns whether the order changed.
     fn saturate_once(&mut self) -> Result<bool, ViewError> {
-        let (start, end) = self.graph.session_range(self.session);
         let mut is_changed = false;
-        for read in start..end {
+        for (position, read) in (1..).zip(self.graph.session_range(self.session)) {
             let node = self.graph.node(read);
-            let has_no_derived_edges = self.derived_edges.is_empty();
-            if !node.is_read() || has_no_derived_edges && !self.is_contested(read) {
+            if !node.is_read() || (self.derived_edges.is_empty() && !self.is_contested(read)) {
                 continue;
             }
+
             self.try_spend(self.writes.group_count(node.key))?;
             for group in self.writes.groups(node.key) {
-                let Some(write) = self.last_write_before(group, read - start + 1, read) else {
+                let Some(write) = self.last_write_before(group, position, read) else {
                     continue;
                 };
                 if node.source == INITIAL {
@@ -226,11 +242,13 @@ impl View<'_> {
         Ok(is_changed)
     }
 
-    /// Returns the last write in `group` that precedes `read`, the session's `i`-th operation.
-    fn last_write_before(&self, group: &[u32], i: u32, read: u32) -> Option<u32> {
-        let before = group
-            .partition_point(|write| self.first_successor[*write as usize] <= i && *write != read);
-        before.checked_sub(1).map(|last| group[last])
+    /// Returns the last write in `group` that precedes `read`, which is at `position` in the
+    /// session.
+    fn last_write_before(&self, group: &[u32], position: u32, read: u32) -> Option<u32> {
+        let earlier_count = group.partition_point(|&write| {
+            self.first_successor[write as usize] <= position && write != read
+        });
+        group[..earlier_count].last().copied()
     }
 
     fn add_write_dependency(&mut self, write: u32, read: u32) {
@@ -244,17 +262,19 @@ impl View<'_> {
 
     /// Checks the saturated order for cycles. All nodes on a cycle have the same `first_successor`.
     fn check_acyclic(&mut self) -> Result<(), ViewError> {
-        let (start, end) = self.graph.session_range(self.session);
+        let Range { start, end } = self.graph.session_range(self.session);
         let has_no_derived_edges = self.derived_edges.is_empty();
         let edge_count = self.derived_edges.len();
-        for read in start..end {
+
+        for (position, read) in (1..).zip(start..end) {
             let node = self.graph.node(read);
-            if !node.is_read()
-                || node.source == INITIAL
-                || has_no_derived_edges && !self.is_contested(read)
-            {
+            if !node.is_read() || node.source == INITIAL {
                 continue;
             }
+            if has_no_derived_edges && !self.is_contested(read) {
+                continue;
+            }
+
             let first = self.first_successor[node.source as usize];
             // Without derived edges, every node that has the same `first_successor` as the observed
             // write already precedes that write.
@@ -265,22 +285,23 @@ impl View<'_> {
             {
                 continue;
             }
+
             for group in self.writes.groups(node.key) {
-                let write = self.last_write_before(group, read - start + 1, read);
-                let has_same_first = |write: &u32| self.first_successor[*write as usize] == first;
-                if let Some(write) = write
-                    .filter(|write| *write != node.source)
-                    .filter(has_same_first)
+                if let Some(write) = self.last_write_before(group, position, read)
+                    && write != node.source
+                    && self.first_successor[write as usize] == first
                 {
                     self.add_write_dependency(write, read);
                 }
             }
         }
-        let reader = self.contested.is_none().then_some(self.session);
-        let has_cycle = self.derived_edges.len() > edge_count
-            && PartialOrder::new(self.graph, reader, self.derived_edges.clone(), self.budget)
-                .has_cycle(self.first_successor);
-        if has_cycle {
+
+        if self.derived_edges.len() == edge_count {
+            return Ok(());
+        }
+        let edges = self.derived_edges.clone();
+        let order = PartialOrder::new(self.graph, self.reader_session(), edges, self.budget);
+        if order.has_cycle(self.first_successor) {
             Err(ViewError::Cycle)
         } else {
             Ok(())
@@ -288,17 +309,15 @@ impl View<'_> {
     }
 
     fn explain(self, failure: ViewError) -> Option<(AnomalyKind, Vec<WitnessStep>)> {
-        let reader = self.contested.is_none().then_some(self.session);
+        let reader = self.reader_session();
         let order = PartialOrder::new(self.graph, reader, self.derived_edges, self.budget);
         match failure {
             ViewError::Exhausted(_) => None,
-            ViewError::Cycle => order
-                .find_cycle()
-                .map(|steps| (AnomalyKind::OrderCycle, steps)),
+            ViewError::Cycle => order.find_cycle_violation(),
             ViewError::StaleInitialRead { read, write } => {
                 let path = order.shortest_path(write, read, NONE).unwrap_or_default();
                 let mut steps = order.explain(&path);
-                steps.extend(reads_from_step(self.graph, read));
+                push_reads_from(&mut steps, self.graph, read);
                 steps.push(WitnessStep::StaleRead {
                     read: self.graph.node(read).op,
                     newer: self.graph.node(write).op,

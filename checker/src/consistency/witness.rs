@@ -115,8 +115,8 @@ impl WitnessStep {
     /// ("op 7 read 5").
     pub fn message(
         &self,
-        name: impl Fn(u32) -> String,
-        describe: impl Fn(u32) -> String,
+        name: &dyn Fn(u32) -> String,
+        describe: &dyn Fn(u32) -> String,
     ) -> String {
         match *self {
             Self::ThinAirRead { read } => format!(
@@ -145,14 +145,17 @@ impl WitnessStep {
                 name(then)
             ),
             Self::WriteDependency { older, newer, read } => {
-                let [older, newer, read] = [older, newer, read].map(name);
+                let older = name(older);
+                let newer = name(newer);
+                let read = name(read);
                 format!(
                     "{read} comes after {older} but observed {newer}, so {older} must come before \
                      {newer}."
                 )
             }
             Self::AntiDependency { read, write } => {
-                let [read, write] = [read, write].map(name);
+                let read = name(read);
+                let write = name(write);
                 format!(
                     "{read} must come before {write}, which overwrote the value that {read} \
                     observed."
@@ -198,30 +201,79 @@ impl WitnessStep {
         Some(Edge { from, relation, to })
     }
 
-    /// Returns the operations in the step as `(index in the history, uses_read)`. `uses_read` is
-    /// `true` if the step depends on the value that the operation read.
-    fn involved_ops(&self) -> [Option<(u32, bool)>; 3] {
-        let one = |a| [Some(a), None, None];
-        let two = |a, b| [Some(a), Some(b), None];
+    /// Adds the operations of the step to `members`.
+    fn add_members(&self, members: &mut Members) {
         match *self {
-            Self::ThinAirRead { read } | Self::InitialRead { read } => one((read, true)),
+            Self::ThinAirRead { read } | Self::InitialRead { read } => members.add_reader(read),
             Self::AbortedRead { read, write } | Self::ReadsFrom { write, read } => {
-                two((write, false), (read, true))
+                members.add(write);
+                members.add_reader(read);
             }
             Self::SessionOrder { first, then } | Self::RealTimeOrder { first, then } => {
-                two((first, false), (then, false))
+                members.add(first);
+                members.add(then);
             }
-            Self::WriteDependency { older, newer, read } => [
-                Some((older, false)),
-                Some((newer, false)),
-                Some((read, true)),
-            ],
-            Self::AntiDependency { read, write } => two((read, true), (write, false)),
-            Self::StaleRead { read, newer } => two((read, true), (newer, false)),
-            Self::Cycle { op } => one((op, false)),
-            Self::Disagreement { one, other } => two((one, true), (other, true)),
-            Self::NoOrder { .. } => [None; 3],
+            Self::WriteDependency { older, newer, read } => {
+                members.add(older);
+                members.add(newer);
+                members.add_reader(read);
+            }
+            Self::AntiDependency { read, write } | Self::StaleRead { read, newer: write } => {
+                members.add_reader(read);
+                members.add(write);
+            }
+            Self::Cycle { op } => members.add(op),
+            Self::Disagreement { one, other } => {
+                members.add_reader(one);
+                members.add_reader(other);
+            }
+            Self::NoOrder { .. } => {}
         }
+    }
+}
+
+/// An operation of a witness.
+#[derive(Clone, Copy)]
+struct Member {
+    /// The index of the operation in the history.
+    op: u32,
+    /// Whether the witness depends on the value that the operation read.
+    uses_read: bool,
+}
+
+/// The distinct operations of a witness, in the order in which they were added.
+#[derive(Default)]
+struct Members {
+    list: Vec<Member>,
+}
+
+impl Members {
+    /// Adds an operation, unless it is already a member.
+    fn add(&mut self, op: u32) {
+        if !self.list.iter().any(|member| member.op == op) {
+            self.list.push(Member {
+                op,
+                uses_read: false,
+            });
+        }
+    }
+
+    /// Like [`Self::add`], and records that the witness depends on the value that `op` read.
+    fn add_reader(&mut self, op: u32) {
+        match self.list.iter_mut().find(|member| member.op == op) {
+            Some(member) => member.uses_read = true,
+            None => self.list.push(Member {
+                op,
+                uses_read: true,
+            }),
+        }
+    }
+
+    /// Returns whether the witness depends on the value that `op` read.
+    fn has_reader(&self, op: u32) -> bool {
+        self.list
+            .iter()
+            .any(|member| member.op == op && member.uses_read)
     }
 }
 
@@ -234,28 +286,34 @@ pub(super) fn build_witness<V: Copy + Eq>(
 ) -> Witness<V> {
     let mut seen = rustc_hash::FxHashSet::default();
     steps.retain(|step| seen.insert(*step));
-    let mut involved: Vec<(u32, bool)> = Vec::new();
-    for (op, reads) in steps.iter().flat_map(WitnessStep::involved_ops).flatten() {
-        match involved.iter_mut().find(|(known, _)| *known == op) {
-            Some((_, known)) => *known |= reads,
-            None => involved.push((op, reads)),
-        }
+
+    let mut members = Members::default();
+    for step in &steps {
+        step.add_members(&mut members);
     }
-    let indices = involved.iter().map(|(op, _)| *op).collect();
-    add_dependencies(ops, graph, &mut involved);
-    involved.sort_unstable_by_key(|(op, _)| ops[*op as usize].timed.call);
-    let subhistory = involved.iter().map(|(op, reads)| {
-        let mut op = ops[*op as usize];
-        if let (false, Some(written)) = (*reads, op.timed.op.written_value()) {
-            op.timed.op = Access::Write(written);
+    let mentioned_ops = members.list.iter().map(|member| member.op).collect();
+
+    add_dependencies(ops, graph, &mut members);
+    members
+        .list
+        .sort_unstable_by_key(|member| ops[member.op as usize].timed.call);
+
+    let mut subhistory = Vec::with_capacity(members.list.len());
+    for member in members.list {
+        let mut op = ops[member.op as usize];
+        if !member.uses_read
+            && let Some(value) = op.timed.op.written_value()
+        {
+            op.timed.op = Access::Write(value);
         }
-        op
-    });
+        subhistory.push(op);
+    }
+
     Witness {
         anomaly,
-        ops: indices,
+        ops: mentioned_ops,
         steps,
-        subhistory: subhistory.collect(),
+        subhistory,
     }
 }
 
@@ -265,90 +323,79 @@ pub(super) fn unwritten_read_witness<V: Copy + Eq>(
     unwritten: &UnwrittenRead,
 ) -> Witness<V> {
     let mut steps: Vec<WitnessStep> = Vec::new();
-    for pair in unwritten.ops.windows(2) {
-        let (read, write) = (pair[0], pair[1]);
+    for &[read, write] in unwritten.ops.array_windows() {
         steps.push(WitnessStep::ReadsFrom { write, read });
     }
-    steps.extend(unwritten.ops.last().map(|read| match unwritten.aborted {
-        Some(write) => WitnessStep::AbortedRead { read: *read, write },
-        None => WitnessStep::ThinAirRead { read: *read },
-    }));
+    if let Some(&read) = unwritten.ops.last() {
+        let conclusion = match unwritten.aborted {
+            Some(write) => WitnessStep::AbortedRead { read, write },
+            None => WitnessStep::ThinAirRead { read },
+        };
+        steps.push(conclusion);
+    }
+
+    let mut mentioned_ops = unwritten.ops.clone();
+    if let Some(write) = unwritten.aborted {
+        mentioned_ops.push(write);
+    }
+    let mut sorted_ops = mentioned_ops.clone();
+    sorted_ops.sort_unstable_by_key(|op| ops[*op as usize].timed.call);
+
     let anomaly = match unwritten.aborted {
         Some(_) => AnomalyKind::AbortedRead,
         None => AnomalyKind::ThinAirRead,
     };
-    let mut all: Vec<u32> = unwritten
-        .ops
-        .iter()
-        .copied()
-        .chain(unwritten.aborted)
-        .collect();
-    all.sort_unstable_by_key(|op| ops[*op as usize].timed.call);
     Witness {
         anomaly,
-        ops: unwritten
-            .ops
-            .iter()
-            .copied()
-            .chain(unwritten.aborted)
-            .collect(),
+        ops: mentioned_ops,
         steps,
-        subhistory: all.iter().map(|op| ops[*op as usize]).collect(),
+        subhistory: sorted_ops.iter().map(|op| ops[*op as usize]).collect(),
     }
 }
 
 /// Makes a witness self-contained by adding the write of each value that was read, and one reader
-/// of each indeterminate write. The entries of `involved` have the form that
-/// `WitnessStep::involved_ops` returns.
+/// of each indeterminate write.
 fn add_dependencies<V: Copy + Eq>(
     ops: &[SessionOp<V>],
     graph: &DependencyGraph,
-    involved: &mut Vec<(u32, bool)>,
+    members: &mut Members,
 ) {
-    let mut at = 0;
-    while let Some(&(op, reads)) = involved.get(at) {
-        at += 1;
-        let node_index = graph.node_by_op[op as usize];
-        if node_index == NONE {
+    let mut next = 0;
+    while let Some(&member) = members.list.get(next) {
+        next += 1;
+        let id = graph.node_by_op[member.op as usize];
+        if id == NONE {
             continue;
         }
-        let node = *graph.node(node_index);
-        let is_read = matches!(ops[op as usize].timed.op, Access::Read(_));
-        if node.source < INITIAL && (reads || is_read) {
-            let write = graph.node(node.source).op;
-            if involved.iter().all(|(known, _)| *known != write) {
-                involved.push((write, false));
-            }
+
+        let node = graph.node(id);
+        let is_read = matches!(ops[member.op as usize].timed.op, Access::Read(_));
+        if node.source < INITIAL && (member.uses_read || is_read) {
+            members.add(graph.node(node.source).op);
         }
-        if node.is_indeterminate {
-            let readers = || {
-                graph
-                    .nodes
-                    .iter()
-                    .filter(|reader| reader.source == node_index)
-            };
-            let is_listed = |reader: u32| involved.contains(&(reader, true));
-            if !readers().any(|reader| is_listed(reader.op)) {
-                let reader = readers()
-                    .min_by_key(|reader| reader.is_indeterminate)
-                    .map(|node| node.op);
-                involved.retain(|(known, _)| Some(*known) != reader);
-                involved.extend(reader.map(|reader| (reader, true)));
-                at = 0;
-            }
+
+        let readers = || graph.nodes.iter().filter(|reader| reader.source == id);
+        let needs_reader =
+            node.is_indeterminate && !readers().any(|reader| members.has_reader(reader.op));
+        if needs_reader && let Some(reader) = readers().min_by_key(|reader| reader.is_indeterminate)
+        {
+            // Moving the reader to the end can shift the other members, so start over.
+            members.list.retain(|other| other.op != reader.op);
+            members.add_reader(reader.op);
+            next = 0;
         }
     }
 }
 
-/// Returns the reads-from edge of `node` as a step, or `None` if the node does not read.
-pub(super) fn reads_from_step(graph: &DependencyGraph, node: u32) -> Option<WitnessStep> {
+/// Appends the reads-from edge of `node` to `steps`, unless the node does not read.
+pub(super) fn push_reads_from(steps: &mut Vec<WitnessStep>, graph: &DependencyGraph, node: u32) {
     let reader = graph.node(node);
     let read = reader.op;
     match reader.source {
-        NONE => None,
-        INITIAL => Some(WitnessStep::InitialRead { read }),
-        from => Some(WitnessStep::ReadsFrom {
-            write: graph.node(from).op,
+        NONE => {}
+        INITIAL => steps.push(WitnessStep::InitialRead { read }),
+        source => steps.push(WitnessStep::ReadsFrom {
+            write: graph.node(source).op,
             read,
         }),
     }

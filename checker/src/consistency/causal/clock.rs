@@ -9,6 +9,8 @@
 
 use std::rc::Rc;
 
+use crate::consistency::dependency_graph::ChainPosition;
+
 /// Number of children of a branch, or of counters in a leaf.
 const WIDTH: usize = 1 << BITS;
 const BITS: u32 = 4;
@@ -33,6 +35,17 @@ enum Node {
 /// Approximate heap size of a node in bytes, including the reference counts.
 pub(super) const NODE_BYTES: usize = size_of::<Node>() + 2 * size_of::<usize>();
 
+/// A chain for which one clock is ahead of another.
+#[cfg_attr(test, derive(Debug, PartialEq))]
+pub(super) struct Lead {
+    /// The index of the chain among those that were compared.
+    pub index: u32,
+    /// The counter of the clock that is behind.
+    pub behind: u32,
+    /// The counter of the clock that is ahead.
+    pub ahead: u32,
+}
+
 impl VectorClock {
     /// Creates an all-zero clock with room for `chains` counters.
     pub(super) fn new(chains: u32) -> Self {
@@ -41,10 +54,16 @@ impl VectorClock {
         Self { root: None, height }
     }
 
+    /// Returns whether the clock includes an operation.
+    pub(in crate::consistency) fn includes(&self, op: ChainPosition) -> bool {
+        self.get(op.chain) >= op.position
+    }
+
     /// Returns the counter for `chain`, which is the number of its operations that the clock
     /// includes.
-    pub(in crate::consistency) fn get(&self, chain: u32) -> u32 {
-        let (mut tree, mut height) = (&self.root, self.height);
+    fn get(&self, chain: u32) -> u32 {
+        let mut tree = &self.root;
+        let mut height = self.height;
         loop {
             match tree.as_deref() {
                 None => return 0,
@@ -57,7 +76,8 @@ impl VectorClock {
 
     /// Sets the counter for `chain`, copying any shared nodes on the path to it.
     pub(super) fn set(&mut self, chain: u32, position: u32) {
-        let (mut tree, mut height) = (&mut self.root, self.height);
+        let mut tree = &mut self.root;
+        let mut height = self.height;
         loop {
             let node = tree.get_or_insert_with(|| {
                 Rc::new(match height {
@@ -84,15 +104,14 @@ impl VectorClock {
         }
     }
 
-    /// Finds the chains for which this clock is ahead of `other`. `chains` must be sorted. Appends
-    /// `(index in chains, counter in other, counter in self)` to `out` for each.
-    pub(super) fn diff(&self, other: &Self, chains: &[u32], out: &mut Vec<(u32, u32, u32)>) {
-        let all = ChainSlice {
+    /// Appends to `out` those of the sorted `chains` for which this clock is ahead of `other`.
+    pub(super) fn diff(&self, other: &Self, chains: &[u32], out: &mut Vec<Lead>) {
+        let slice = ChainSlice {
             chains,
             offset: 0,
             min_chain: 0,
         };
-        diff_trees(&self.root, &other.root, self.height, all, out);
+        diff_trees(&self.root, &other.root, self.height, slice, out);
     }
 }
 
@@ -104,52 +123,63 @@ fn slot_index(chain: u32, height: u32) -> usize {
 /// Returns the join of two trees, or `None` if `left` needs no change. A join that equals `right`
 /// reuses that tree, so that both clocks share it.
 fn join_trees(left: &Tree, right: &Tree, visited: &mut u64) -> Option<Tree> {
-    let other = right.as_ref()?;
-    let Some(own) = left else {
+    let right_node = right.as_ref()?;
+    let Some(left_node) = left else {
         return Some(right.clone());
     };
-    if Rc::ptr_eq(own, other) {
+    if Rc::ptr_eq(left_node, right_node) {
         return None;
     }
+
     *visited += 1;
-    match (&**own, &**other) {
-        (Node::Leaf(own), Node::Leaf(other)) => {
-            let mut merged = *own;
-            let pairs = merged.iter_mut().zip(other);
-            pairs.for_each(|(own, other)| *own = (*own).max(*other));
-            if merged == *other {
+    match (&**left_node, &**right_node) {
+        (Node::Leaf(left_counters), Node::Leaf(right_counters)) => {
+            let mut counters = *left_counters;
+            for (counter, right_counter) in counters.iter_mut().zip(right_counters) {
+                *counter = u32::max(*counter, *right_counter);
+            }
+
+            if counters == *right_counters {
                 Some(right.clone())
+            } else if counters == *left_counters {
+                None
             } else {
-                (merged != *own).then(|| Some(Rc::new(Node::Leaf(merged))))
+                Some(new_tree(Node::Leaf(counters)))
             }
         }
-        (Node::Branch(own), Node::Branch(other)) => {
-            let mut merged = None;
-            for (at, (part, other)) in own.iter().zip(other).enumerate() {
-                if let Some(part) = join_trees(part, other, visited) {
-                    merged.get_or_insert_with(|| own.clone())[at] = part;
+        (Node::Branch(left_children), Node::Branch(right_children)) => {
+            // The children are copied only once one of them changes.
+            let mut new_children = None;
+            for slot in 0..WIDTH {
+                if let Some(child) =
+                    join_trees(&left_children[slot], &right_children[slot], visited)
+                {
+                    let children = new_children.get_or_insert_with(|| left_children.clone());
+                    children[slot] = child;
                 }
             }
-            let is_same = |(one, other)| ptr_eq(one, other);
-            if merged
-                .as_ref()
-                .unwrap_or(own)
-                .iter()
-                .zip(other)
-                .all(is_same)
-            {
+
+            let children = new_children.as_ref().unwrap_or(left_children);
+            let equals_right =
+                (0..WIDTH).all(|slot| ptr_eq(&children[slot], &right_children[slot]));
+            if equals_right {
                 return Some(right.clone());
             }
-            merged.map(|parts| Some(Rc::new(Node::Branch(parts))))
+            new_children.map(|children| new_tree(Node::Branch(children)))
         }
         // Unreachable, because both trees have the same height.
         _ => None,
     }
 }
 
-fn ptr_eq(one: &Tree, other: &Tree) -> bool {
-    match (one, other) {
-        (Some(one), Some(other)) => Rc::ptr_eq(one, other),
+/// Creates an unshared tree.
+fn new_tree(root: Node) -> Tree {
+    Some(Rc::new(root))
+}
+
+fn ptr_eq(left: &Tree, right: &Tree) -> bool {
+    match (left, right) {
+        (Some(left), Some(right)) => Rc::ptr_eq(left, right),
         (None, None) => true,
         _ => false,
     }
@@ -180,39 +210,40 @@ impl ChainSlice<'_> {
     }
 }
 
-fn diff_trees(
-    left: &Tree,
-    right: &Tree,
-    height: u32,
-    slice: ChainSlice<'_>,
-    out: &mut Vec<(u32, u32, u32)>,
-) {
-    match (left.as_deref(), right.as_deref()) {
-        (Some(Node::Leaf(counters)), right) => {
-            let known = match right {
-                Some(Node::Leaf(known)) => known,
+fn diff_trees(left: &Tree, right: &Tree, height: u32, slice: ChainSlice<'_>, out: &mut Vec<Lead>) {
+    match left.as_deref() {
+        Some(Node::Leaf(left_counters)) => {
+            let right_counters = match right.as_deref() {
+                Some(Node::Leaf(counters)) => counters,
                 _ => &[0; WIDTH],
             };
-            for (at, chain) in (slice.offset..).zip(slice.chains) {
+            for (index, chain) in (slice.offset..).zip(slice.chains) {
                 let slot = slot_index(*chain, 0);
-                if known[slot] < counters[slot] {
-                    out.push((at, known[slot], counters[slot]));
+                let behind = right_counters[slot];
+                let ahead = left_counters[slot];
+                if behind < ahead {
+                    out.push(Lead {
+                        index,
+                        behind,
+                        ahead,
+                    });
                 }
             }
         }
-        (Some(Node::Branch(children)), right) => {
-            let known = match right {
-                Some(Node::Branch(known)) => known,
+        Some(Node::Branch(left_children)) => {
+            let right_children = match right.as_deref() {
+                Some(Node::Branch(children)) => children,
                 _ => &[const { None }; WIDTH],
             };
-            for (child, (left, right)) in children.iter().zip(known).enumerate() {
-                if !ptr_eq(left, right) {
-                    let child_slice = slice.for_child(child, height);
-                    diff_trees(left, right, height - 1, child_slice, out);
+            for (slot, left_child) in left_children.iter().enumerate() {
+                let right_child = &right_children[slot];
+                if !ptr_eq(left_child, right_child) {
+                    let child_slice = slice.for_child(slot, height);
+                    diff_trees(left_child, right_child, height - 1, child_slice, out);
                 }
             }
         }
-        (None, _) => {}
+        None => {}
     }
 }
 
@@ -227,40 +258,45 @@ mod tests {
     fn matches_dense_vector_clock() {
         for_each_case(|seed, random| {
             let chains = [1, 16, 17, 256, 257, 5_000][random.random_range(0..6)];
-            let mut clocks = vec![(VectorClock::new(chains), vec![0; chains as usize]); 4];
+            let mut clocks = vec![VectorClock::new(chains); 4];
+            let mut dense_clocks = vec![vec![0; chains as usize]; 4];
             for _ in 0..30 {
-                let (one, other) = (random.random_range(0..4), random.random_range(0..4));
+                let target: usize = random.random_range(0..4);
+                let source: usize = random.random_range(0..4);
                 let chain = random.random_range(0..chains);
                 if random.random_range(0..3) == 0 {
-                    let (from, known) = clocks[other].clone();
-                    let (clock, list) = &mut clocks[one];
-                    clock.join(&from, &mut 0);
-                    list.iter_mut()
-                        .zip(known)
-                        .for_each(|(own, other)| *own = other.max(*own));
+                    let source_clock = clocks[source].clone();
+                    clocks[target].join(&source_clock, &mut 0);
+
+                    let source_counters = dense_clocks[source].clone();
+                    for (counter, other) in dense_clocks[target].iter_mut().zip(source_counters) {
+                        *counter = u32::max(*counter, other);
+                    }
                 } else {
-                    let (clock, list) = &mut clocks[one];
-                    list[chain as usize] += 1;
-                    clock.set(chain, list[chain as usize]);
+                    let counter = &mut dense_clocks[target][chain as usize];
+                    *counter += 1;
+                    clocks[target].set(chain, *counter);
                 }
             }
-            let ([(here, known_here), (there, known_there), ..], all) =
-                (&clocks[..], (0..chains).collect::<Vec<u32>>())
-            else {
-                panic!("the test creates four clocks");
-            };
-            assert!(
-                all.iter()
-                    .all(|chain| here.get(*chain) == known_here[*chain as usize])
-            );
-            let mut found = Vec::new();
-            here.diff(there, &all, &mut found);
-            let pairs = all.iter().map(|at| {
-                let chain = *at as usize;
-                (*at, known_there[chain], known_here[chain])
-            });
-            let expected: Vec<_> = pairs.filter(|(_, from, until)| from < until).collect();
-            assert_eq!(found, expected, "seed {seed}");
+
+            let mut expected = Vec::new();
+            for index in 0..chains {
+                let ahead = dense_clocks[0][index as usize];
+                let behind = dense_clocks[1][index as usize];
+                assert_eq!(clocks[0].get(index), ahead, "seed {seed}");
+                if behind < ahead {
+                    expected.push(Lead {
+                        index,
+                        behind,
+                        ahead,
+                    });
+                }
+            }
+
+            let all_chains: Vec<u32> = (0..chains).collect();
+            let mut actual = Vec::new();
+            clocks[0].diff(&clocks[1], &all_chains, &mut actual);
+            assert_eq!(actual, expected, "seed {seed}");
         });
     }
 }

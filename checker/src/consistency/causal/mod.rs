@@ -30,10 +30,9 @@ pub(super) use walk::walk;
 
 use super::dependency_graph::{DependencyGraph, INITIAL};
 use super::order::{DerivedEdge, EdgeReason, PartialOrder};
-use super::witness::{WitnessStep, reads_from_step};
+use super::witness::{WitnessStep, push_reads_from};
 use crate::budget::{Budget, Exhausted};
 use crate::report::AnomalyKind;
-use walk::Visit;
 
 /// Result of the causal checks.
 #[derive(Debug, Default)]
@@ -52,6 +51,13 @@ pub(super) struct CausalAnalysis {
     pub derived_edges: Vec<DerivedEdge>,
 }
 
+/// A read that missed a newer write in its causal past. Both fields are nodes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct StaleRead {
+    read: u32,
+    write: u32,
+}
+
 /// Checks every read for causal consistency and causal convergence.
 ///
 /// # Errors
@@ -66,8 +72,10 @@ pub(super) fn check(
         contested: vec![false; graph.nodes.len()],
         ..CausalAnalysis::default()
     };
-    let (mut stale, mut newer) = (Vec::new(), Vec::new());
+    let mut stale = Vec::new();
+    let mut newer = Vec::new();
     let happens_before = PartialOrder::new(graph, None, Vec::new(), budget);
+
     let is_complete = walk(graph, &happens_before, budget, |visit| {
         let node = graph.node(visit.node);
         if !node.is_read() {
@@ -77,7 +85,10 @@ pub(super) fn check(
         analysis.contested[visit.node as usize] = !newer.is_empty();
         for write in newer.drain(..) {
             if node.source == INITIAL {
-                stale.push((visit.node, write));
+                stale.push(StaleRead {
+                    read: visit.node,
+                    write,
+                });
             } else {
                 analysis.derived_edges.push(DerivedEdge {
                     to: node.source,
@@ -88,59 +99,57 @@ pub(super) fn check(
             }
         }
     })?;
+
     if !is_complete {
-        let violation = happens_before
-            .find_cycle()
-            .map(|steps| (AnomalyKind::OrderCycle, steps));
         analysis.suspects = vec![true; graph.nodes.len()];
-        (analysis.causal_violation, analysis.convergence_violation) =
-            (violation.clone(), violation);
+        analysis.causal_violation = happens_before.find_cycle_violation();
+        analysis.convergence_violation = analysis.causal_violation.clone();
         return Ok(analysis);
     }
-    let edges = std::mem::take(&mut analysis.derived_edges);
+
+    let mut edges = std::mem::take(&mut analysis.derived_edges);
     let steps = CYCLE_SEARCH_COST * (graph.nodes.len() + edges.len()) as u64;
-    if let Some(exhausted) = budget.spend(steps, 4 * edges.len() * size_of::<DerivedEdge>()) {
+    if let Some(exhausted) = budget.spend(steps, edges.len() * DerivedEdge::PEAK_BYTES) {
         return Err(exhausted);
     }
+
     let order = PartialOrder::new(graph, None, edges.clone(), budget);
     let is_on_cycle = order.cycle_membership();
     if !stale.is_empty() || is_on_cycle.contains(&true) {
-        let is_inner = |edge: &DerivedEdge| {
-            let ends = [edge.from, edge.to];
-            ends.iter().all(|node| is_on_cycle[*node as usize])
-        };
-        let inner = edges.into_iter().filter(is_inner).collect();
-        stale.extend(find_stale_reads(graph, &happens_before, inner, budget)?);
+        edges.retain(|edge| is_on_cycle[edge.from as usize] && is_on_cycle[edge.to as usize]);
+        stale.extend(find_stale_reads(graph, &happens_before, edges, budget)?);
         analysis.record_stale_reads(graph, &happens_before, &stale);
-        let cycle = || {
-            order
-                .find_cycle()
-                .map(|steps| (AnomalyKind::OrderCycle, steps))
+        analysis.convergence_violation = match &analysis.causal_violation {
+            Some(violation) => Some(violation.clone()),
+            None => order.find_cycle_violation(),
         };
-        analysis.convergence_violation = analysis.causal_violation.clone().or_else(cycle);
     }
+
     analysis.derived_edges = order.into_derived_edges();
     Ok(analysis)
 }
 
 impl CausalAnalysis {
-    /// Records causal violations. Each pair in `stale` is a read and the newer write that it
-    /// missed.
+    /// Records causal violations.
     fn record_stale_reads(
         &mut self,
         graph: &DependencyGraph,
         happens_before: &PartialOrder<'_>,
-        stale: &[(u32, u32)],
+        stale_reads: &[StaleRead],
     ) {
         self.suspects = vec![false; graph.nodes.len()];
-        for (read, _) in stale {
-            self.suspects[*read as usize] = true;
+        for stale_read in stale_reads {
+            self.suspects[stale_read.read as usize] = true;
         }
+
         // Explain the first few stale reads and keep the shortest explanation.
-        let explanations = stale.iter().take(MAX_CANDIDATES);
-        let explanations = explanations
-            .map(|(read, write)| explain_stale_read(graph, happens_before, *read, *write));
-        let shortest = explanations.min_by_key(Vec::len);
+        let shortest = stale_reads
+            .iter()
+            .take(MAX_CANDIDATES)
+            .map(|&StaleRead { read, write }| {
+                explain_stale_read(graph, happens_before, read, write)
+            })
+            .min_by_key(Vec::len);
         self.causal_violation = shortest.map(|steps| (AnomalyKind::StaleRead, steps));
     }
 }
@@ -151,33 +160,33 @@ const CYCLE_SEARCH_COST: u64 = 16;
 /// Maximum number of stale reads to explain when looking for the shortest explanation.
 const MAX_CANDIDATES: usize = 16;
 
-/// Finds the write-write dependencies in `edges` that contradict happens-before. Returns each as a
-/// pair of the stale read and the newer write that it missed.
+/// Finds the reads whose write-write dependencies in `edges` contradict happens-before.
 fn find_stale_reads(
     graph: &DependencyGraph,
     happens_before: &PartialOrder<'_>,
     mut edges: Vec<DerivedEdge>,
     budget: &Budget<'_>,
-) -> Result<Vec<(u32, u32)>, Exhausted> {
-    let mut stale = Vec::new();
+) -> Result<Vec<StaleRead>, Exhausted> {
+    if edges.is_empty() {
+        return Ok(Vec::new());
+    }
     edges.sort_unstable_by_key(|edge| edge.from);
-    let visit = |visit: &Visit<'_>| {
-        let start = edges.partition_point(|edge| edge.from < visit.node);
-        let remaining = edges[start..].iter();
-        for edge in remaining.take_while(|edge| edge.from == visit.node) {
-            let (chain, position) = graph.chain_position(edge.to);
+
+    let mut stale_reads = Vec::new();
+    walk(graph, happens_before, budget, |visit| {
+        let write = visit.node;
+        let start = edges.partition_point(|edge| edge.from < write);
+        for edge in edges[start..].iter().take_while(|edge| edge.from == write) {
             if let EdgeReason::WriteDependency(read) = edge.reason
-                && visit.past.get(chain) >= position
+                && visit.past.includes(graph.chain_position(edge.to))
             {
-                stale.push((read, edge.from));
+                stale_reads.push(StaleRead { read, write });
             }
         }
-    };
-    if !edges.is_empty() {
-        walk(graph, happens_before, budget, visit)?;
-    }
-    stale.sort_unstable();
-    Ok(stale)
+    })?;
+
+    stale_reads.sort_unstable();
+    Ok(stale_reads)
 }
 
 /// Returns the steps that show that `read` should have observed `write`.
@@ -199,7 +208,8 @@ fn explain_stale_read(
         explain(node.source, write);
     }
     explain(write, read);
-    steps.extend(reads_from_step(graph, read));
+
+    push_reads_from(&mut steps, graph, read);
     steps.push(WitnessStep::StaleRead {
         read: node.op,
         newer: graph.node(write).op,

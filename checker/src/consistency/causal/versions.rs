@@ -2,9 +2,9 @@
 
 use rustc_hash::FxHashMap;
 
-use super::clock::VectorClock;
+use super::clock::{Lead, VectorClock};
 use super::walk::Visit;
-use crate::consistency::dependency_graph::{DependencyGraph, INITIAL, NONE};
+use crate::consistency::dependency_graph::{DependencyGraph, INITIAL, counts_to_starts};
 
 /// If more chains than this wrote a key, `collect_newest` examines only the writes that are newer
 /// than the session's last access to the key.
@@ -20,33 +20,38 @@ pub(in crate::consistency) struct VersionIndex {
     /// The index in `writes` of each group's first write.
     group_starts: Vec<u32>,
     writes: Vec<u32>,
-    /// Maps `(session, key)` to the node of the write that the session last read or made, and the
-    /// vector clock of that write.
-    last_access: FxHashMap<(u32, u32), (u32, VectorClock)>,
-    scratch: Vec<(u32, u32, u32)>,
+    /// Maps `(session, key)` to the write that the session last read or made.
+    last_access: FxHashMap<(u32, u32), Version>,
+    scratch: Vec<Lead>,
+}
+
+/// The node of a write, and its vector clock.
+struct Version {
+    write: u32,
+    clock: VectorClock,
 }
 
 impl VersionIndex {
     pub(in crate::consistency) fn new(graph: &DependencyGraph) -> Self {
-        let is_write = |at: &u32| graph.node(*at).is_write;
-        let mut writes: Vec<u32> = (0..graph.nodes.len() as u32).filter(is_write).collect();
-        // The sort is stable: within a key, writes stay ordered by chain.
-        writes.sort_by_key(|at| graph.node(*at).key);
+        let writes = graph.writes_by_key();
         let mut key_starts = vec![0; graph.key_count as usize + 1];
-        let (mut chains, mut group_starts) = (Vec::new(), Vec::new());
-        let mut last = (NONE, NONE);
-        for (index, at) in (0..).zip(&writes) {
-            let group = (graph.node(*at).key, graph.chain_position(*at).0);
-            if std::mem::replace(&mut last, group) != group {
-                key_starts[group.0 as usize + 1] += 1;
-                chains.push(group.1);
+        let mut chains = Vec::new();
+        let mut group_starts = Vec::new();
+
+        let mut current_key = None;
+        for (index, &write) in (0..).zip(&writes) {
+            let key = graph.node(write).key;
+            let chain = graph.chain_position(write).chain;
+            if current_key != Some(key) || chains.last() != Some(&chain) {
+                current_key = Some(key);
+                key_starts[key as usize + 1] += 1;
+                chains.push(chain);
                 group_starts.push(index);
             }
         }
         group_starts.push(writes.len() as u32);
-        for key in 1..key_starts.len() {
-            key_starts[key] += key_starts[key - 1];
-        }
+        counts_to_starts(&mut key_starts);
+
         Self {
             key_starts,
             chains,
@@ -67,56 +72,76 @@ impl VersionIndex {
         out: &mut Vec<u32>,
     ) {
         let node = graph.node(visit.node);
-        let groups = self.key_starts[node.key as usize] as usize
-            ..self.key_starts[node.key as usize + 1] as usize;
-        let session_key = (node.session, node.key);
-        let use_last_access = groups.len() > MAX_CHAINS_FOR_FULL_SCAN && !node.is_indeterminate;
-        let last = self
-            .last_access
-            .get(&session_key)
-            .filter(|_| use_last_access);
+        let first_group = self.key_starts[node.key as usize] as usize;
+        let end_group = self.key_starts[node.key as usize + 1] as usize;
+        let chains = &self.chains[first_group..end_group];
+
+        let use_last_access = chains.len() > MAX_CHAINS_FOR_FULL_SCAN && !node.is_indeterminate;
+        let last_access = if use_last_access {
+            self.last_access.get(&(node.session, node.key))
+        } else {
+            None
+        };
+        let baseline = last_access.map_or(visit.source_clock, |version| &version.clock);
+
         let start = out.len();
-        let baseline = last.map_or(visit.source_clock, |(_, known)| known);
         self.scratch.clear();
-        visit
-            .past
-            .diff(baseline, &self.chains[groups.clone()], &mut self.scratch);
-        for (group, from, until) in &self.scratch {
-            let group = groups.start + *group as usize;
-            let writes = self.group_starts[group] as usize..self.group_starts[group + 1] as usize;
-            let writes = &self.writes[writes];
-            let count = writes.partition_point(|write| graph.chain_position(*write).1 <= *until);
-            let write = count.checked_sub(1).map(|last| writes[last]);
-            out.extend(write.filter(|write| graph.chain_position(*write).1 > *from));
+        visit.past.diff(baseline, chains, &mut self.scratch);
+        for lead in &self.scratch {
+            let writes = self.group_writes(first_group + lead.index as usize);
+            let position = |write: &u32| graph.chain_position(*write).position;
+            let past_count = writes.partition_point(|write| position(write) <= lead.ahead);
+            if let Some(newest) = writes[..past_count].last()
+                && position(newest) > lead.behind
+            {
+                out.push(*newest);
+            }
         }
-        if let Some((last, _)) = last {
-            out.push(*last);
-            let mut at = start;
-            while at < out.len() {
-                let (chain, position) = graph.chain_position(out[at]);
-                if visit.source_clock.get(chain) >= position {
-                    out.swap_remove(at);
+
+        if let Some(version) = last_access {
+            out.push(version.write);
+
+            // The baseline was not the write that was read, so its past remains to be removed.
+            let mut index = start;
+            while index < out.len() {
+                let position = graph.chain_position(out[index]);
+                if visit.source_clock.includes(position) {
+                    out.swap_remove(index);
                 } else {
-                    at += 1;
+                    index += 1;
                 }
             }
         }
+
         if use_last_access {
             self.record_access(graph, visit);
         }
+    }
+
+    /// Returns the writes of a group, in the order of their chain.
+    fn group_writes(&self, group: usize) -> &[u32] {
+        let start = self.group_starts[group] as usize;
+        let end = self.group_starts[group + 1] as usize;
+        &self.writes[start..end]
     }
 
     /// Records the version that this operation wrote or read as its session's last access to the
     /// key.
     fn record_access(&mut self, graph: &DependencyGraph, visit: &Visit<'_>) {
         let node = graph.node(visit.node);
-        let session_key = (node.session, node.key);
-        if node.is_write {
-            self.last_access
-                .insert(session_key, (visit.node, visit.past.clone()));
+        let version = if node.is_write {
+            Version {
+                write: visit.node,
+                clock: visit.past.clone(),
+            }
         } else if node.source < INITIAL {
-            self.last_access
-                .insert(session_key, (node.source, visit.source_clock.clone()));
-        }
+            Version {
+                write: node.source,
+                clock: visit.source_clock.clone(),
+            }
+        } else {
+            return;
+        };
+        self.last_access.insert((node.session, node.key), version);
     }
 }

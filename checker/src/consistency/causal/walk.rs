@@ -7,7 +7,9 @@ use rustc_hash::FxHashMap;
 
 use super::clock::{NODE_BYTES, VectorClock};
 use crate::budget::{Budget, Exhausted};
-use crate::consistency::dependency_graph::{DependencyGraph, INITIAL, NONE};
+use crate::consistency::dependency_graph::{
+    ChainPosition, DependencyGraph, INITIAL, NONE, counts_to_starts,
+};
 use crate::consistency::order::PartialOrder;
 
 /// An operation and its vector clocks, as passed to the traversal callback.
@@ -41,12 +43,13 @@ pub(in crate::consistency) fn walk(
     budget: &Budget<'_>,
     mut visit: impl FnMut(&Visit<'_>),
 ) -> Result<bool, Exhausted> {
-    let mut walk = Walker::new(graph, order);
+    let mut walker = Walker::new(graph, order);
     let zero_clock = VectorClock::new(graph.chain_count());
     let mut count = 0;
-    while let Some(Reverse((_, node))) = walk.ready.pop() {
-        let past = walk.compute_past(node);
-        let source_clock = walk
+
+    while let Some(Reverse((_, node))) = walker.ready.pop() {
+        let past = walker.compute_past(node);
+        let source_clock = walker
             .stored_clock(graph.node(node).source)
             .unwrap_or(&zero_clock);
         visit(&Visit {
@@ -54,17 +57,24 @@ pub(in crate::consistency) fn walk(
             past: &past,
             source_clock,
         });
-        walk.finish(node, past);
+        walker.finish(node, past);
+
         count += 1;
-        walk.uncharged_visits += 1;
-        if count % BUDGET_CHECK_INTERVAL == 0 || walk.ready.is_empty() {
-            let steps = VISIT_COST * std::mem::take(&mut walk.uncharged_visits);
-            if let Some(exhausted) = budget.spend(steps, walk.memory_bytes()) {
+        walker.uncharged_visits += 1;
+        if count % BUDGET_CHECK_INTERVAL == 0 || walker.ready.is_empty() {
+            let steps = VISIT_COST * std::mem::take(&mut walker.uncharged_visits);
+            if let Some(exhausted) = budget.spend(steps, walker.memory_bytes()) {
                 return Err(exhausted);
             }
         }
     }
     Ok(count as usize == graph.nodes.len())
+}
+
+/// The clock of a node, which is kept until all its successors have been visited.
+struct StoredClock {
+    clock: VectorClock,
+    unvisited_successors: u32,
 }
 
 struct Walker<'a> {
@@ -78,9 +88,8 @@ struct Walker<'a> {
     successors: Vec<u32>,
     /// The number of unvisited predecessors of each node.
     in_degree: Vec<u32>,
-    /// The clock of each visited node that has unvisited successors, and the number of those
-    /// successors.
-    clocks: FxHashMap<u32, (VectorClock, u32)>,
+    /// The clock of each visited node that has unvisited successors.
+    clocks: FxHashMap<u32, StoredClock>,
     /// The nodes whose predecessors have all been visited, as `(index in the history, node)`. The
     /// earliest operation is popped first.
     ready: BinaryHeap<Reverse<(u32, u32)>>,
@@ -93,7 +102,7 @@ struct Walker<'a> {
 impl<'a> Walker<'a> {
     fn new(graph: &'a DependencyGraph, order: &'a PartialOrder<'a>) -> Self {
         let count = graph.nodes.len();
-        let mut walk = Self {
+        let mut walker = Self {
             graph,
             order,
             session_clocks: vec![
@@ -108,112 +117,130 @@ impl<'a> Walker<'a> {
             predecessors: Vec::new(),
             uncharged_visits: 0,
         };
-        for at in 0..count as u32 {
-            let node = graph.node(at);
-            let mut in_degree = u32::from(!node.is_indeterminate && node.prev != NONE);
-            for predecessor in predecessors(graph, order, at) {
-                walk.successor_starts[predecessor as usize + 1] += 1;
+
+        walker.count_edges();
+        walker.index_successors();
+        walker
+    }
+
+    /// Counts the edges into and out of each node, and marks those without predecessors as ready.
+    fn count_edges(&mut self) {
+        for (id, node) in (0..).zip(&self.graph.nodes) {
+            let mut in_degree = 0;
+            if !node.is_indeterminate && node.prev != NONE {
                 in_degree += 1;
             }
-            walk.in_degree[at as usize] = in_degree;
+            for predecessor in predecessors(self.graph, self.order, id) {
+                self.successor_starts[predecessor as usize + 1] += 1;
+                in_degree += 1;
+            }
+
+            self.in_degree[id as usize] = in_degree;
             if in_degree == 0 {
-                walk.ready.push(Reverse((node.op, at)));
+                self.ready.push(Reverse((node.op, id)));
             }
         }
-        for at in 1..walk.successor_starts.len() {
-            walk.successor_starts[at] += walk.successor_starts[at - 1];
-        }
-        let edge_count = walk
-            .successor_starts
-            .last()
-            .map_or(0, |count| *count as usize);
-        walk.successors = vec![0; edge_count];
-        let mut ends = walk.successor_starts.clone();
-        for at in 0..count as u32 {
-            for predecessor in predecessors(graph, order, at) {
-                walk.successors[ends[predecessor as usize] as usize] = at;
-                ends[predecessor as usize] += 1;
+        counts_to_starts(&mut self.successor_starts);
+    }
+
+    /// Fills in the successors of each node, once they have been counted.
+    fn index_successors(&mut self) {
+        let node_count = self.graph.nodes.len();
+        let edge_count = self.successor_starts[node_count] as usize;
+        self.successors = vec![0; edge_count];
+
+        let mut next_slots = self.successor_starts.clone();
+        for id in 0..node_count as u32 {
+            for predecessor in predecessors(self.graph, self.order, id) {
+                let slot = &mut next_slots[predecessor as usize];
+                self.successors[*slot as usize] = id;
+                *slot += 1;
             }
         }
-        walk
     }
 
     fn stored_clock(&self, node: u32) -> Option<&VectorClock> {
-        self.clocks.get(&node).map(|(clock, _)| clock)
+        self.clocks.get(&node).map(|entry| &entry.clock)
     }
 
     /// Computes the vector clock of an operation's causal past.
-    fn compute_past(&mut self, at: u32) -> VectorClock {
-        let node = self.graph.node(at);
+    fn compute_past(&mut self, id: u32) -> VectorClock {
+        let node = self.graph.node(id);
         let mut clock = VectorClock::new(self.graph.chain_count());
         if !node.is_indeterminate {
             std::mem::swap(&mut clock, &mut self.session_clocks[node.session as usize]);
         }
+
         // Join the latest predecessor first, because its clock usually covers the others.
         self.predecessors.clear();
         self.predecessors
-            .extend(predecessors(self.graph, self.order, at));
+            .extend(predecessors(self.graph, self.order, id));
         self.predecessors
             .sort_unstable_by_key(|predecessor| Reverse(self.graph.node(*predecessor).op));
         self.uncharged_visits += self.predecessors.len() as u64 / LOOKUPS_PER_VISIT;
+
         for predecessor in &self.predecessors {
-            let (chain, position) = self.graph.chain_position(*predecessor);
-            if clock.get(chain) < position
-                && let Some((known, _)) = self.clocks.get(predecessor)
+            if !clock.includes(self.graph.chain_position(*predecessor))
+                && let Some(entry) = self.clocks.get(predecessor)
             {
-                clock.join(known, &mut self.uncharged_visits);
+                clock.join(&entry.clock, &mut self.uncharged_visits);
             }
         }
         clock
     }
 
     /// Stores the clock of a visited operation and unblocks its successors.
-    fn finish(&mut self, at: u32, mut clock: VectorClock) {
-        let (chain, position) = self.graph.chain_position(at);
+    fn finish(&mut self, id: u32, mut clock: VectorClock) {
+        let ChainPosition { chain, position } = self.graph.chain_position(id);
         clock.set(chain, position);
-        for predecessor in predecessors(self.graph, self.order, at) {
+        for predecessor in predecessors(self.graph, self.order, id) {
             self.release_clock(predecessor);
         }
-        let (start, end) = (
-            self.successor_starts[at as usize],
-            self.successor_starts[at as usize + 1],
-        );
+
+        let start = self.successor_starts[id as usize];
+        let end = self.successor_starts[id as usize + 1];
         if start < end {
-            self.clocks.insert(at, (clock.clone(), end - start));
+            let entry = StoredClock {
+                clock: clock.clone(),
+                unvisited_successors: end - start,
+            };
+            self.clocks.insert(id, entry);
         }
-        let node = self.graph.node(at);
-        if !node.is_indeterminate && at + 1 < self.graph.session_range(node.session).1 {
+
+        let node = self.graph.node(id);
+        if !node.is_indeterminate && id + 1 < self.graph.session_range(node.session).end {
             self.session_clocks[node.session as usize] = clock;
-            self.unblock(at + 1);
+            self.unblock(id + 1);
         }
         for index in start as usize..end as usize {
             self.unblock(self.successors[index]);
         }
     }
 
-    fn unblock(&mut self, at: u32) {
-        let in_degree = &mut self.in_degree[at as usize];
+    fn unblock(&mut self, id: u32) {
+        let in_degree = &mut self.in_degree[id as usize];
         *in_degree -= 1;
         if *in_degree == 0 {
-            self.ready.push(Reverse((self.graph.node(at).op, at)));
+            self.ready.push(Reverse((self.graph.node(id).op, id)));
         }
     }
 
-    fn release_clock(&mut self, at: u32) {
-        if let Some((_, left)) = self.clocks.get_mut(&at) {
-            *left -= 1;
-            if *left == 0 {
-                self.clocks.remove(&at);
+    fn release_clock(&mut self, id: u32) {
+        if let Some(entry) = self.clocks.get_mut(&id) {
+            entry.unvisited_successors -= 1;
+            if entry.unvisited_successors == 0 {
+                self.clocks.remove(&id);
             }
         }
     }
 
     /// Estimates the memory use in bytes, assuming that clocks share most of their nodes.
     fn memory_bytes(&self) -> usize {
-        let lists =
-            (self.successor_starts.len() + self.in_degree.len() + self.successors.len()) * 4;
-        let clocks = self.clocks.len() + self.session_clocks.len();
-        lists + clocks * (size_of::<VectorClock>() + UNSHARED_NODES_PER_CLOCK * NODE_BYTES)
+        let index_count =
+            self.successor_starts.len() + self.in_degree.len() + self.successors.len();
+        let clock_count = self.clocks.len() + self.session_clocks.len();
+        let clock_bytes = size_of::<VectorClock>() + UNSHARED_NODES_PER_CLOCK * NODE_BYTES;
+        index_count * size_of::<u32>() + clock_count * clock_bytes
     }
 }
 
@@ -225,14 +252,14 @@ const UNSHARED_NODES_PER_CLOCK: usize = 8;
 fn predecessors<'a>(
     graph: &'a DependencyGraph,
     order: &'a PartialOrder<'_>,
-    at: u32,
+    id: u32,
 ) -> impl Iterator<Item = u32> + 'a {
-    let node = graph.node(at);
-    let before = (node.is_indeterminate && node.prev != NONE).then_some(node.prev);
-    let from = (node.source < INITIAL).then_some(node.source);
+    let node = graph.node(id);
+    let previous = (node.is_indeterminate && node.prev != NONE).then_some(node.prev);
+    let source = (node.source < INITIAL).then_some(node.source);
     let derived = order
-        .incoming_derived_edges(at)
+        .incoming_derived_edges(id)
         .iter()
         .map(|edge| edge.from);
-    before.into_iter().chain(from).chain(derived)
+    previous.into_iter().chain(source).chain(derived)
 }

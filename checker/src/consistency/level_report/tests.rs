@@ -31,7 +31,8 @@ fn stale_read_can_be_sequentially_consistent() {
     assert_eq!(holds(Level::Causal), Some(true));
     assert_eq!(level_report.strongest, [Level::Sequential]);
     let staleness = level_report.staleness.expect("the history has reads");
-    assert_eq!((staleness.reads, staleness.stale_reads), (2, 1));
+    assert_eq!(staleness.reads, 2);
+    assert_eq!(staleness.stale_reads, 1);
 }
 
 #[test]
@@ -92,10 +93,8 @@ fn duplicate_writes_make_levels_unknown() {
         1: |- read 1 -|
     ",
     );
-    assert_eq!(
-        (level_report.levels.len(), level_report.strongest.len()),
-        (0, 0)
-    );
+    assert!(level_report.levels.is_empty());
+    assert!(level_report.strongest.is_empty());
     insta::assert_snapshot!(
         level_report.unknown_reason.as_deref().unwrap(),
         @"reads cannot be matched to writes, because 1 was written more than once (op 2 and op 2)"

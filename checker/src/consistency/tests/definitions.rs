@@ -1,11 +1,18 @@
 //! A brute-force oracle that checks each level from its definition by trying all orders.
 
+use std::ops::Range;
+
 use super::super::Access;
 use super::histories::Op;
 use crate::history::TimedOp;
 use crate::level::Level;
 use crate::models::{Register, RegisterOp};
 use crate::testing::oracle::is_linearizable;
+
+/// The number of keys that the checks of single keys cover.
+const KEYS: u32 = 2;
+/// An upper bound on the number of sessions.
+const MAX_SESSIONS: u32 = 20;
 
 /// A history prepared for brute-force checks. Aborted writes and unobserved indeterminate
 /// operations are removed.
@@ -17,427 +24,500 @@ pub(super) struct BruteForceOracle {
 }
 
 impl BruteForceOracle {
-    pub(super) fn new(all: &[Op]) -> Self {
-        let mut all = all.to_vec();
-        all.sort_by_key(|op| op.timed.call);
-        let real: Vec<Op> = all
-            .into_iter()
-            .filter(|op| !matches!(op.timed.op, Access::Aborted(_)))
-            .collect();
-        let mut is_included: Vec<bool> =
-            real.iter().map(|op| !op.timed.is_indeterminate()).collect();
-        let reads_from = |a: &Op, b: &Op| {
-            a.key == b.key
-                && a.timed.op.read_value().is_some()
-                && a.timed.op.read_value() == b.timed.op.written_value()
-        };
-        for _ in 0..real.len() {
-            for a in 0..real.len() {
-                for b in 0..real.len() {
-                    is_included[b] |= is_included[a] && reads_from(&real[a], &real[b]);
-                }
-            }
-        }
-        let ops: Vec<Op> = (0..real.len())
-            .filter(|at| is_included[*at])
-            .map(|at| real[at])
-            .collect();
-        let is_written = |op: &Op| {
-            op.timed.op.read_value().is_none_or(|value| value == 0)
-                || ops.iter().any(|other| reads_from(op, other))
-        };
-        let has_unwritten_read = !ops.iter().all(is_written);
+    pub(super) fn new(history: &[Op]) -> Self {
+        let ops = effective_ops(history);
+        let has_unwritten_read = ops.iter().any(|reader| {
+            let needs_writer = reader.timed.op.read_value().is_some_and(|value| value != 0);
+            needs_writer && !ops.iter().any(|writer| reads_from(reader, writer))
+        });
+
         let mut oracle = Self {
-            happens_before: Vec::new(),
-            has_unwritten_read,
             ops,
+            has_unwritten_read,
+            happens_before: Vec::new(),
         };
-        let n = oracle.ops.len();
-        let mut causes = vec![vec![false; n]; n];
-        for (a, causes) in causes.iter_mut().enumerate() {
-            for (b, is_cause) in causes.iter_mut().enumerate() {
-                *is_cause = oracle.precedes_in_session(a, b) || oracle.source(b) == Some(a);
-            }
-        }
-        for via in 0..n {
-            for a in 0..n {
-                for b in 0..n {
-                    causes[a][b] |= causes[a][via] && causes[via][b];
-                }
-            }
-        }
-        oracle.happens_before = causes;
+        oracle.happens_before = oracle.compute_happens_before();
         oracle
     }
 
-    fn key(&self, a: usize) -> u32 {
-        self.ops[a].key
+    /// Computes the transitive closure with Warshall's algorithm.
+    fn compute_happens_before(&self) -> Vec<Vec<bool>> {
+        let mut reaches = vec![vec![false; self.ops.len()]; self.ops.len()];
+        for from in self.ids() {
+            for to in self.ids() {
+                reaches[from][to] =
+                    self.precedes_in_session(from, to) || self.source(to) == Some(from);
+            }
+        }
+
+        for via in self.ids() {
+            for from in self.ids() {
+                for to in self.ids() {
+                    reaches[from][to] |= reaches[from][via] && reaches[via][to];
+                }
+            }
+        }
+        reaches
     }
 
-    fn is_indeterminate(&self, a: usize) -> bool {
-        self.ops[a].timed.is_indeterminate()
+    /// Returns the indices of all operations.
+    fn ids(&self) -> Range<usize> {
+        0..self.ops.len()
     }
 
-    /// Returns whether `a` precedes `b` in session order.
-    fn precedes_in_session(&self, a: usize, b: usize) -> bool {
-        a < b && self.ops[a].session == self.ops[b].session && !self.is_indeterminate(a)
+    fn key(&self, op: usize) -> u32 {
+        self.ops[op].key
     }
 
-    fn is_same_or_precedes_in_session(&self, a: usize, b: usize) -> bool {
-        a == b || self.precedes_in_session(a, b)
+    fn is_indeterminate(&self, op: usize) -> bool {
+        self.ops[op].timed.is_indeterminate()
     }
 
-    fn is_write(&self, a: usize) -> bool {
-        self.ops[a].timed.op.written_value().is_some()
+    /// Returns whether `op` is a determinate operation of `session`.
+    fn is_in_session(&self, op: usize, session: u32) -> bool {
+        self.ops[op].session == session && !self.is_indeterminate(op)
+    }
+
+    /// Returns whether `first` precedes `second` in session order.
+    fn precedes_in_session(&self, first: usize, second: usize) -> bool {
+        first < second && self.is_in_session(first, self.ops[second].session)
+    }
+
+    fn is_same_or_precedes_in_session(&self, first: usize, second: usize) -> bool {
+        first == second || self.precedes_in_session(first, second)
+    }
+
+    fn precedes_in_real_time(&self, first: usize, second: usize) -> bool {
+        self.ops[first].timed.precedes(&self.ops[second].timed)
+    }
+
+    fn is_write(&self, op: usize) -> bool {
+        self.ops[op].timed.op.written_value().is_some()
+    }
+
+    fn is_write_to(&self, op: usize, key: u32) -> bool {
+        self.key(op) == key && self.is_write(op)
     }
 
     /// Returns whether the operation read a value and completed.
-    fn is_read(&self, a: usize) -> bool {
-        self.ops[a].timed.op.read_value().is_some() && !self.is_indeterminate(a)
+    fn is_read(&self, op: usize) -> bool {
+        self.ops[op].timed.op.read_value().is_some() && !self.is_indeterminate(op)
     }
 
     /// Returns the write that an operation reads from, or `None` if it read the initial value or
     /// did not read.
-    fn source(&self, a: usize) -> Option<usize> {
-        let found = self.ops[a].timed.op.read_value()?;
-        let is_source = |b: &usize| {
-            self.key(*b) == self.key(a) && self.ops[*b].timed.op.written_value() == Some(found)
-        };
-        (0..self.ops.len()).find(is_source)
+    fn source(&self, op: usize) -> Option<usize> {
+        self.ops
+            .iter()
+            .position(|writer| reads_from(&self.ops[op], writer))
     }
 
-    fn all_ops(&self) -> Vec<usize> {
-        (0..self.ops.len()).collect()
+    fn reads(&self) -> impl Iterator<Item = usize> {
+        self.ids().filter(|op| self.is_read(*op))
     }
 
-    fn session_reads(&self, session: u32) -> impl Iterator<Item = usize> {
-        (0..self.ops.len()).filter(move |a| self.ops[*a].session == session && self.is_read(*a))
+    fn reads_of(&self, key: u32) -> impl Iterator<Item = usize> {
+        self.reads().filter(move |read| self.key(*read) == key)
+    }
+
+    fn session_reads(&self, session: u32, key: u32) -> impl Iterator<Item = usize> {
+        self.reads_of(key)
+            .filter(move |read| self.is_in_session(*read, session))
+    }
+
+    fn writes_to(&self, key: u32) -> impl Iterator<Item = usize> {
+        self.ids().filter(move |op| self.is_write_to(*op, key))
     }
 
     pub(super) fn holds(&self, level: Level) -> Option<bool> {
         if self.has_unwritten_read {
             return Some(false);
         }
+
         let sessions = || self.ops.iter().map(|op| op.session);
-        let n = || 0..self.ops.len();
-        let is_causal = n().all(|a| !self.happens_before[a][a]);
-        Some(match level {
-            Level::Linearizable => (0..2).all(|key| self.is_linearizable_key(key)),
-            Level::Sequential => self.has_order(
-                &self.all_ops(),
-                &|a, b| self.precedes_in_session(a, b),
-                &|order, at| self.reads_last_write(order, at, true),
-            ),
-            Level::Regular => n().filter(|a| self.is_read(*a)).all(|a| self.is_regular(a)),
-            Level::CausalConvergence => is_causal && self.is_convergent(),
-            Level::CausalMemory => is_causal && sessions().all(|s| self.is_causal_memory(s)),
-            Level::Causal => is_causal && n().all(|a| self.is_causal_read(a)),
-            Level::Pram => sessions().all(|s| self.is_pram(s)),
-            Level::ReadYourWrites => n().all(|a| !self.violates_read_your_writes(a)),
-            Level::MonotonicReads => sessions().all(|s| (0..2).all(|x| self.is_monotonic(s, x))),
-            Level::MonotonicWrites => n().all(|a| !self.violates_monotonic_writes(a)),
-            Level::WritesFollowReads => n().all(|a| !self.violates_writes_follow_reads(a)),
+        let is_acyclic = self.ids().all(|op| !self.happens_before[op][op]);
+        let holds = match level {
+            Level::Linearizable => (0..KEYS).all(|key| self.is_linearizable_key(key)),
+            Level::Sequential => self.is_sequential(),
+            Level::Regular => self.reads().all(|read| self.is_regular(read)),
+            Level::CausalConvergence => is_acyclic && self.is_convergent(),
+            Level::CausalMemory => {
+                is_acyclic && sessions().all(|session| self.is_causal_memory(session))
+            }
+            Level::Causal => is_acyclic && self.reads().all(|read| self.is_causal_read(read)),
+            Level::Pram => sessions().all(|session| self.is_pram(session)),
+            Level::ReadYourWrites => !self
+                .reads()
+                .any(|read| self.violates_read_your_writes(read)),
+            Level::MonotonicReads => {
+                sessions().all(|session| (0..KEYS).all(|key| self.is_monotonic(session, key)))
+            }
+            Level::MonotonicWrites => !self
+                .reads()
+                .any(|read| self.violates_monotonic_writes(read)),
+            Level::WritesFollowReads => !self
+                .reads()
+                .any(|read| self.violates_writes_follow_reads(read)),
             Level::Eventual => return self.is_eventual(),
             _ => unreachable!("the oracle does not support isolation levels"),
-        })
+        };
+        Some(holds)
     }
 
     fn is_linearizable_key(&self, key: u32) -> bool {
-        let op = |op: &Op| {
-            let (call, ret) = (op.timed.call, op.timed.ret);
-            let op = match op.timed.op {
-                Access::Read(value) | Access::Aborted(value) => RegisterOp::Read(value),
-                Access::Write(value) => RegisterOp::Write(value),
-                Access::Update { read, written } => RegisterOp::Cas {
-                    from: read,
-                    to: written,
-                    succeeded: Some(true),
-                },
-            };
-            TimedOp { call, ret, op }
-        };
-        let key_ops = self.ops.iter().filter(|op| op.key == key);
-        let ops: Vec<_> = key_ops.map(op).collect();
+        let ops: Vec<_> = self
+            .ops
+            .iter()
+            .filter(|op| op.key == key)
+            .map(to_register_op)
+            .collect();
         is_linearizable(&Register { initial: 0 }, &ops)
     }
 
-    /// Returns whether some permutation of `ops` respects `before` and satisfies `is_valid_at` at
-    /// every index.
-    fn has_order(
-        &self,
-        ops: &[usize],
-        before: &dyn Fn(usize, usize) -> bool,
-        is_valid_at: &dyn Fn(&[usize], usize) -> bool,
-    ) -> bool {
-        let mut open = vec![Vec::new()];
-        while let Some(order) = open.pop() {
-            if order.len() == ops.len() {
-                return true;
-            }
-            for next in ops.iter().filter(|a| !order.contains(*a)) {
-                let is_first = |other: &usize| order.contains(other) || !before(*other, *next);
-                let mut longer: Vec<usize> = order.clone();
-                longer.push(*next);
-                if ops.iter().all(is_first) && is_valid_at(&longer, order.len()) {
-                    open.push(longer);
-                }
-            }
-        }
-        false
-    }
-
-    /// Returns whether the operation at `order[at]` observed the last preceding write to its key.
-    /// Operations that do not read always pass.
-    fn reads_last_write(&self, order: &[usize], at: usize, include_indeterminate: bool) -> bool {
-        let a = order[at];
-        if !(self.is_read(a)
-            || include_indeterminate && self.ops[a].timed.op.read_value().is_some())
-        {
+    /// Returns whether `op` observed the last write to its key in `prefix`. Operations that do not
+    /// read always pass.
+    fn reads_last_write(&self, prefix: &[usize], op: usize) -> bool {
+        if self.ops[op].timed.op.read_value().is_none() {
             return true;
         }
-        let is_write = |b: &&usize| self.key(**b) == self.key(a) && self.is_write(**b);
-        order[..at].iter().rfind(is_write).copied() == self.source(a)
+
+        let last_write = prefix
+            .iter()
+            .copied()
+            .rfind(|earlier| self.is_write_to(*earlier, self.key(op)));
+        last_write == self.source(op)
+    }
+
+    fn is_sequential(&self) -> bool {
+        let ops: Vec<usize> = self.ids().collect();
+        let precedes = |first, second| self.precedes_in_session(first, second);
+        has_order(&ops, &precedes, &|prefix, op| {
+            self.reads_last_write(prefix, op)
+        })
     }
 
     /// Returns whether some order of `read` and the writes to its key respects real time and
     /// explains the read. The read and write halves of an update are treated as separate
     /// operations.
     fn is_regular(&self, read: usize) -> bool {
-        let marker = self.ops.len();
-        let timed = |a: usize| self.ops[if a == marker { read } else { a }].timed;
-        let key = self.key(read);
-        let mut ops: Vec<usize> = (0..marker)
-            .filter(|a| self.key(*a) == key && self.is_write(*a))
-            .collect();
-        ops.push(marker);
-        self.has_order(&ops, &|a, b| timed(a).precedes(&timed(b)), &|order, at| {
-            order[at] != marker || order[..at].last().copied() == self.source(read)
+        let read_half = self.ops.len();
+        let mut ops: Vec<usize> = self.writes_to(self.key(read)).collect();
+        ops.push(read_half);
+
+        let original = |op: usize| if op == read_half { read } else { op };
+        let precedes =
+            |first, second| self.precedes_in_real_time(original(first), original(second));
+        has_order(&ops, &precedes, &|prefix, op| {
+            op != read_half || prefix.last().copied() == self.source(read)
         })
+    }
+
+    /// Like [`has_order`], for an order that respects happens-before.
+    fn has_causal_order(
+        &self,
+        ops: &[usize],
+        may_follow: &dyn Fn(&[usize], usize) -> bool,
+    ) -> bool {
+        let precedes = |first: usize, second: usize| self.happens_before[first][second];
+        has_order(ops, &precedes, may_follow)
     }
 
     /// Returns whether there is one total order in which each read observes the last write in its
     /// causal past.
     fn is_convergent(&self) -> bool {
-        self.has_order(
-            &self.all_ops(),
-            &|a, b| self.happens_before[a][b],
-            &|order, at| {
-                let a = order[at];
-                let is_seen = |b: &&usize| {
-                    self.key(**b) == self.key(a)
-                        && self.is_write(**b)
-                        && self.happens_before[**b][a]
-                };
-                !self.is_read(a) || order[..at].iter().rfind(is_seen).copied() == self.source(a)
-            },
-        )
+        let ops: Vec<usize> = self.ids().collect();
+        self.has_causal_order(&ops, &|prefix, op| {
+            let is_visible = |&write: &usize| {
+                self.is_write_to(write, self.key(op)) && self.happens_before[write][op]
+            };
+            !self.is_read(op) || prefix.iter().copied().rfind(is_visible) == self.source(op)
+        })
     }
 
     fn is_causal_memory(&self, session: u32) -> bool {
-        let own = |a: usize| self.ops[a].session == session && !self.is_indeterminate(a);
-        let mut ops = self.all_ops();
-        ops.retain(|a| {
-            own(*a) || (0..self.ops.len()).any(|b| own(b) && self.happens_before[*a][b])
-        });
-        self.has_order(&ops, &|a, b| self.happens_before[a][b], &|order, at| {
-            !own(order[at]) || self.reads_last_write(order, at, false)
+        let is_own = |op| self.is_in_session(op, session);
+        let is_cause = |op: usize| {
+            self.ids()
+                .any(|later| is_own(later) && self.happens_before[op][later])
+        };
+        let ops: Vec<usize> = self
+            .ids()
+            .filter(|&op| is_own(op) || is_cause(op))
+            .collect();
+
+        self.has_causal_order(&ops, &|prefix, op| {
+            !is_own(op) || self.reads_last_write(prefix, op)
         })
     }
 
     fn is_causal_read(&self, read: usize) -> bool {
-        let mut ops = self.all_ops();
-        ops.retain(|a| *a == read || self.happens_before[*a][read]);
-        self.has_order(&ops, &|a, b| self.happens_before[a][b], &|order, at| {
-            order[at] != read || self.reads_last_write(order, at, false)
+        let ops: Vec<usize> = self
+            .ids()
+            .filter(|&op| op == read || self.happens_before[op][read])
+            .collect();
+        self.has_causal_order(&ops, &|prefix, op| {
+            op != read || self.reads_last_write(prefix, op)
         })
     }
 
     fn is_pram(&self, session: u32) -> bool {
-        let own = |a: usize| self.ops[a].session == session && !self.is_indeterminate(a);
-        let mut ops = self.all_ops();
-        ops.retain(|a| own(*a) || self.is_write(*a));
-        self.has_order(
-            &ops,
-            &|a, b| self.precedes_in_session(a, b),
-            &|order, at| !own(order[at]) || self.reads_last_write(order, at, false),
-        )
-    }
-
-    /// Returns whether the write `v` is older than the write `w`: `v` is the initial value (`None`)
-    /// and `w` is not, or one session wrote `v` and later `w`.
-    fn is_older(&self, v: Option<usize>, w: Option<usize>) -> bool {
-        match (v, w) {
-            (_, None) => false,
-            (None, Some(_)) => true,
-            (Some(v), Some(w)) => self.precedes_in_session(v, w),
-        }
-    }
-
-    /// Returns whether `read` violates the read-your-writes guarantee.
-    fn violates_read_your_writes(&self, read: usize) -> bool {
-        let v = self.source(read);
-        let same = |a: &usize| self.key(*a) == self.key(read);
-        self.is_read(read)
-            && (0..self.ops.len()).filter(same).any(|w| {
-                let is_own = self.is_write(w) && self.precedes_in_session(w, read);
-                let had_read = |r: usize| {
-                    let u = self.source(r);
-                    self.is_read(r)
-                        && self.is_same_or_precedes_in_session(r, w)
-                        && (v == u || self.is_older(v, u))
-                };
-                // Reading this write or a later write of the same session is allowed.
-                let is_own_last = v.is_some_and(|v| {
-                    self.is_same_or_precedes_in_session(w, v) && self.precedes_in_session(v, read)
-                });
-                is_own
-                    && !is_own_last
-                    && (self.is_older(v, Some(w)) || (0..self.ops.len()).filter(same).any(had_read))
-            })
-    }
-
-    /// Returns whether one order of the versions explains all of a session's reads of a key.
-    fn is_monotonic(&self, session: u32, key: u32) -> bool {
-        let mut versions = self.all_ops();
-        versions.retain(|a| self.key(*a) == key && self.is_write(*a));
-        let reads: Vec<usize> = self
-            .session_reads(session)
-            .filter(|a| self.key(*a) == key)
+        let is_own = |op| self.is_in_session(op, session);
+        let ops: Vec<usize> = self
+            .ids()
+            .filter(|&op| is_own(op) || self.is_write(op))
             .collect();
-        let is_last = |order: &[usize]| order.len() == versions.len();
-        let mut is_ok = false;
-        if versions.is_empty() {
-            return true;
-        }
-        self.has_order(
-            &versions,
-            &|a, b| self.precedes_in_session(a, b),
-            &|order, at| {
-                let version_index = |read: usize| {
-                    let version = self.source(read);
-                    version.map_or(Some(0), |v| {
-                        order.iter().position(|a| *a == v).map(|p| p + 1)
-                    })
-                };
-                at + 1 < versions.len()
-                    || is_last(order)
-                        && reads
-                            .windows(2)
-                            .all(|r| version_index(r[0]) <= version_index(r[1]))
-            },
-        )
-        .then(|| is_ok = true);
-        is_ok
-    }
 
-    fn violates_monotonic_writes(&self, read: usize) -> bool {
-        let n = 0..self.ops.len();
-        let v = self.source(read);
-        let is_observed = |w: usize| {
-            let observes = |r: usize| self.is_read(r) && self.source(r) == Some(w);
-            n.clone()
-                .any(|r| observes(r) && self.precedes_in_session(r, read))
-        };
-        self.is_read(read)
-            && n.clone().any(|u| {
-                self.is_write(u)
-                    && self.key(u) == self.key(read)
-                    && self.is_older(v, Some(u))
-                    && n.clone().any(|w| {
-                        let is_later = self.precedes_in_session(u, w) || v.is_some() && u == w;
-                        is_later && self.is_write(w) && is_observed(w)
-                    })
-            })
-    }
-
-    fn violates_writes_follow_reads(&self, read: usize) -> bool {
-        let n = 0..self.ops.len();
-        let v = self.source(read);
-        let same = |a: &usize| self.key(*a) == self.key(read);
-        let observed: Vec<usize> = n
-            .clone()
-            .filter(|r| self.is_read(*r) && self.precedes_in_session(*r, read))
-            .filter_map(|r| self.source(r))
-            .collect();
-        self.is_read(read)
-            && n.clone()
-                .filter(same)
-                .filter(|c| self.is_read(*c))
-                .any(|c| {
-                    let u = self.source(c);
-                    let known = observed
-                        .iter()
-                        .filter(|w| self.is_same_or_precedes_in_session(c, **w));
-                    let wrote = |w: &usize| {
-                        let is_between = |a: usize| {
-                            self.is_same_or_precedes_in_session(c, a)
-                                && self.is_same_or_precedes_in_session(a, *w)
-                        };
-                        n.clone()
-                            .filter(same)
-                            .any(|a| self.is_write(a) && is_between(a))
-                    };
-                    let (mut known, mut after) = (known.clone(), known);
-                    self.is_older(v, u) && known.next().is_some()
-                        || (v == u || self.is_older(v, u) || v.is_none()) && after.any(wrote)
-                })
+        let precedes = |first, second| self.precedes_in_session(first, second);
+        has_order(&ops, &precedes, &|prefix, op| {
+            !is_own(op) || self.reads_last_write(prefix, op)
+        })
     }
 
     fn is_eventual(&self) -> Option<bool> {
         let mut has_compared = false;
-        for key in 0..2 {
-            let has_key = |a: &usize| self.key(*a) == key;
-            let writes = || {
-                (0..self.ops.len())
-                    .filter(has_key)
-                    .filter(|a| self.is_write(*a))
+        for key in 0..KEYS {
+            let is_quiescent = |read: &usize| {
+                self.writes_to(key)
+                    .all(|write| self.precedes_in_real_time(write, *read))
             };
-            let is_quiescent =
-                |read: &usize| writes().all(|w| self.ops[w].timed.precedes(&self.ops[*read].timed));
-            let final_sources: Vec<Option<usize>> = (0..20)
-                .filter_map(|s| {
-                    self.session_reads(s)
-                        .filter(has_key)
-                        .filter(is_quiescent)
-                        .last()
-                })
+            let final_sources: Vec<Option<usize>> = (0..MAX_SESSIONS)
+                .filter_map(|session| self.session_reads(session, key).filter(is_quiescent).last())
                 .map(|read| self.source(read))
                 .collect();
-            if final_sources.windows(2).any(|pair| pair[0] != pair[1]) {
-                return Some(false);
+
+            for [source, next_source] in final_sources.array_windows() {
+                if source != next_source {
+                    return Some(false);
+                }
+                has_compared = true;
             }
-            has_compared |= final_sources.len() > 1;
         }
         has_compared.then_some(true)
     }
+}
 
-    /// Returns `(reads, stale reads, inversions, max version lag, max time lag in ns)`. Each
-    /// position counts as 10 ns.
-    pub(super) fn staleness(&self) -> Option<(u64, u64, u64, u64, u64)> {
+/// Returns whether `reader` read the value that `writer` wrote.
+fn reads_from(reader: &Op, writer: &Op) -> bool {
+    let value = reader.timed.op.read_value();
+    reader.key == writer.key && value.is_some() && value == writer.timed.op.written_value()
+}
+
+/// Returns the operations that must have taken effect, in invocation order.
+fn effective_ops(history: &[Op]) -> Vec<Op> {
+    let mut ops = history.to_vec();
+    ops.sort_by_key(|op| op.timed.call);
+    ops.retain(|op| !matches!(op.timed.op, Access::Aborted(_)));
+
+    let mut is_included: Vec<bool> = ops.iter().map(|op| !op.timed.is_indeterminate()).collect();
+    // Each round follows at least one more reads-from edge.
+    for _ in 0..ops.len() {
+        for reader in 0..ops.len() {
+            for writer in 0..ops.len() {
+                if is_included[reader] && reads_from(&ops[reader], &ops[writer]) {
+                    is_included[writer] = true;
+                }
+            }
+        }
+    }
+
+    (0..ops.len())
+        .filter(|index| is_included[*index])
+        .map(|index| ops[index])
+        .collect()
+}
+
+fn to_register_op(op: &Op) -> TimedOp<RegisterOp<u8>> {
+    let register_op = match op.timed.op {
+        Access::Read(value) | Access::Aborted(value) => RegisterOp::Read(value),
+        Access::Write(value) => RegisterOp::Write(value),
+        Access::Update { read, written } => RegisterOp::Cas {
+            from: read,
+            to: written,
+            succeeded: Some(true),
+        },
+    };
+    TimedOp {
+        call: op.timed.call,
+        ret: op.timed.ret,
+        op: register_op,
+    }
+}
+
+/// Returns whether `ops` has a permutation that respects `precedes`, and in which each operation
+/// `may_follow` the prefix before it.
+fn has_order(
+    ops: &[usize],
+    precedes: &dyn Fn(usize, usize) -> bool,
+    may_follow: &dyn Fn(&[usize], usize) -> bool,
+) -> bool {
+    let mut prefixes: Vec<Vec<usize>> = vec![Vec::new()];
+    while let Some(prefix) = prefixes.pop() {
+        if prefix.len() == ops.len() {
+            return true;
+        }
+
+        let remaining = || ops.iter().copied().filter(|op| !prefix.contains(op));
+        for next in remaining() {
+            let is_blocked = remaining().any(|other| precedes(other, next));
+            if !is_blocked && may_follow(&prefix, next) {
+                prefixes.push([&prefix[..], &[next]].concat());
+            }
+        }
+    }
+    false
+}
+
+impl BruteForceOracle {
+    /// Returns whether `older` is the initial value (`None`) and `newer` is not, or one session
+    /// wrote both in this order.
+    fn is_older(&self, older: Option<usize>, newer: Option<usize>) -> bool {
+        match (older, newer) {
+            (_, None) => false,
+            (None, Some(_)) => true,
+            (Some(older), Some(newer)) => self.precedes_in_session(older, newer),
+        }
+    }
+
+    /// Returns the writes that the session of `read` had observed before it, on any key.
+    fn observed_before(&self, read: usize) -> impl Iterator<Item = usize> {
+        self.reads()
+            .filter(move |earlier| self.precedes_in_session(*earlier, read))
+            .filter_map(|earlier| self.source(earlier))
+    }
+
+    /// Returns whether `read` violates the read-your-writes guarantee.
+    fn violates_read_your_writes(&self, read: usize) -> bool {
+        let key = self.key(read);
+        let version = self.source(read);
+        for own_write in self.writes_to(key) {
+            if !self.precedes_in_session(own_write, read) {
+                continue;
+            }
+            // Reading this write or a later write of the same session is allowed.
+            if let Some(source) = version
+                && self.is_same_or_precedes_in_session(own_write, source)
+                && self.precedes_in_session(source, read)
+            {
+                continue;
+            }
+
+            let was_overwritten = self
+                .reads_of(key)
+                .filter(|earlier| self.is_same_or_precedes_in_session(*earlier, own_write))
+                .map(|earlier| self.source(earlier))
+                .any(|prior| version == prior || self.is_older(version, prior));
+            if was_overwritten || self.is_older(version, Some(own_write)) {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Returns whether one order of the versions explains all of a session's reads of a key.
+    fn is_monotonic(&self, session: u32, key: u32) -> bool {
+        let versions: Vec<usize> = self.writes_to(key).collect();
+        let precedes = |first, second| self.precedes_in_session(first, second);
+
+        has_order(&versions, &precedes, &|prefix, next| {
+            let order = [prefix, &[next]].concat();
+            if order.len() < versions.len() {
+                return true;
+            }
+
+            // The initial value has the position `None`, which is the lowest.
+            self.session_reads(session, key)
+                .map(|read| self.source(read))
+                .map(|source| order.iter().position(|write| Some(*write) == source))
+                .is_sorted()
+        })
+    }
+
+    fn violates_monotonic_writes(&self, read: usize) -> bool {
+        let version = self.source(read);
+        for write in self.writes_to(self.key(read)) {
+            let is_visible = self.observed_before(read).any(|observed_write| {
+                self.precedes_in_session(write, observed_write)
+                    || (version.is_some() && write == observed_write)
+            });
+            if is_visible && self.is_older(version, Some(write)) {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn violates_writes_follow_reads(&self, read: usize) -> bool {
+        let key = self.key(read);
+        let version = self.source(read);
+        for effect in self.observed_before(read) {
+            for cause in self.reads_of(key) {
+                if !self.is_same_or_precedes_in_session(cause, effect) {
+                    continue;
+                }
+
+                let prior = self.source(cause);
+                let was_overwritten = self.writes_to(key).any(|write| {
+                    self.is_same_or_precedes_in_session(cause, write)
+                        && self.is_same_or_precedes_in_session(write, effect)
+                });
+                if self.is_older(version, prior) || (version == prior && was_overwritten) {
+                    return true;
+                }
+            }
+        }
+        false
+    }
+}
+
+/// The time that each position counts as.
+pub(super) const NS_PER_POSITION: u64 = 10;
+
+/// The measurements of staleness that the oracle computes.
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct StalenessSummary {
+    pub reads: u64,
+    pub stale_reads: u64,
+    pub inversions: u64,
+    pub max_version_lag: u64,
+    pub max_time_lag_ns: u64,
+}
+
+impl BruteForceOracle {
+    /// Measures the staleness of all reads, unless one observed a value that was never written.
+    pub(super) fn staleness(&self) -> Option<StalenessSummary> {
         if self.has_unwritten_read {
             return None;
         }
-        let mut stats = (0, 0, 0, 0, 0);
-        let timed = |a: usize| &self.ops[a].timed;
-        let follows = |v: Option<usize>, w: usize| v.is_none_or(|v| timed(v).precedes(timed(w)));
-        for read in (0..self.ops.len()).filter(|a| self.is_read(*a)) {
-            let v = self.source(read);
-            let same = (0..self.ops.len()).filter(|a| self.key(*a) == self.key(read));
-            let newer: Vec<usize> = same
-                .clone()
-                .filter(|w| self.is_write(*w) && timed(*w).precedes(timed(read)) && follows(v, *w))
+
+        let mut summary = StalenessSummary::default();
+        for read in self.reads() {
+            let key = self.key(read);
+            let source = self.source(read);
+            let is_newer =
+                |write| source.is_none_or(|source| self.precedes_in_real_time(source, write));
+            summary.reads += 1;
+
+            let missed_returns: Vec<u32> = self
+                .writes_to(key)
+                .filter(|&write| self.precedes_in_real_time(write, read) && is_newer(write))
+                .map(|write| self.ops[write].timed.ret)
                 .collect();
-            let since = newer.iter().map(|w| timed(*w).ret).min();
-            let lag_ns = since.map_or(0, |ret| 10 * u64::from(timed(read).call - ret));
-            let is_inverted = same
-                .filter(|r| self.is_read(*r) && timed(*r).precedes(timed(read)))
-                .any(|r| self.source(r).is_some_and(|w| follows(v, w)));
-            stats.0 += 1;
-            stats.1 += u64::from(!newer.is_empty());
-            stats.2 += u64::from(is_inverted);
-            stats.3 = stats.3.max(newer.len() as u64);
-            stats.4 = stats.4.max(lag_ns);
+            if let Some(first_return) = missed_returns.iter().min() {
+                let lag_ns = NS_PER_POSITION * u64::from(self.ops[read].timed.call - first_return);
+                summary.stale_reads += 1;
+                summary.max_version_lag = summary.max_version_lag.max(missed_returns.len() as u64);
+                summary.max_time_lag_ns = summary.max_time_lag_ns.max(lag_ns);
+            }
+
+            let is_inverted = self
+                .reads_of(key)
+                .filter(|earlier| self.precedes_in_real_time(*earlier, read))
+                .filter_map(|earlier| self.source(earlier))
+                .any(is_newer);
+            if is_inverted {
+                summary.inversions += 1;
+            }
         }
-        Some(stats)
+        Some(summary)
     }
 }

@@ -1,11 +1,28 @@
 //! Generators for small random histories.
 
 use super::super::{Access, SessionOp};
-use crate::history::{NEVER, TimedOp};
+use crate::history::{TimedOp, assign_positions};
 use crate::testing::oracle::{SeededRng, choose, one_in};
 use rand::RngExt;
 
 pub(super) type Op = SessionOp<u8>;
+
+/// Creates an operation that runs from the position `call` to the position `ret`.
+pub(super) fn new_op(session: u32, key: u32, call: u32, ret: u32, op: Access<u8>) -> Op {
+    SessionOp {
+        session,
+        key,
+        timed: TimedOp { call, ret, op },
+    }
+}
+
+/// Sets the positions so that the operations run one after another.
+pub(super) fn run_serially(ops: &mut [Op]) {
+    for (index, op) in (0..).zip(ops) {
+        op.timed.call = 2 * index;
+        op.timed.ret = 2 * index + 1;
+    }
+}
 
 /// Generates up to seven operations in up to three sessions on up to two keys. Reads may be stale
 /// or out of order, and some return values that were never written.
@@ -17,54 +34,55 @@ pub(super) fn generate(random: &mut SeededRng) -> Vec<Op> {
     for op in &mut ops {
         op.key = random.random_range(0..keys);
     }
+
     // A read returns a random earlier value with probability 1 / `freshness`, and otherwise the
     // latest.
     let freshness = random.random_range(1..=6);
     let mut values: Vec<Vec<u8>> = vec![vec![0]; keys as usize];
-    let mut next = 0;
+    let mut last_value = 0;
     let mut read_indices = Vec::new();
-    for (at, op) in ops.iter_mut().enumerate() {
-        let key = op.key as usize;
-        let read = match one_in(random, freshness) {
-            true => choose(random, &values[key]).copied().unwrap_or(0),
-            false => values[key].last().copied().unwrap_or(0),
+    for (index, op) in ops.iter_mut().enumerate() {
+        let key_values = &mut values[op.key as usize];
+        let version = if one_in(random, freshness) {
+            choose(random, key_values)
+        } else {
+            key_values.last()
         };
-        let access = match random.random_range(0..20) {
-            0..10 => {
-                read_indices.push(at);
-                Access::Read(read)
-            }
-            10..17 => {
-                next += 1;
-                Access::Write(next)
-            }
-            17..19 => {
-                next += 1;
-                let written = next;
-                Access::Update { read, written }
-            }
-            _ => {
-                next += 1;
-                Access::Aborted(next)
-            }
+        let read = version.copied().unwrap_or(0);
+        let written = last_value + 1;
+        op.timed.op = match random.random_range(0..20) {
+            0..10 => Access::Read(read),
+            10..17 => Access::Write(written),
+            17..19 => Access::Update { read, written },
+            _ => Access::Aborted(written),
         };
-        op.timed.op = access;
-        if let Some(value) = access.written_value() {
-            values[key].push(value);
+
+        match op.timed.op {
+            Access::Read(_) => read_indices.push(index),
+            _ => last_value = written,
+        }
+        if let Some(value) = op.timed.op.written_value() {
+            key_values.push(value);
         }
     }
+
+    // Sometimes replace the result of one read.
     if one_in(random, 3)
-        && let Some(at) = choose(random, &read_indices)
+        && let Some(&index) = choose(random, &read_indices)
     {
-        let max_value = next + u8::from(one_in(random, 9));
-        let wrong = random.random_range(0..=max_value);
-        let known = &values[ops[*at].key as usize];
-        let is_known = known.contains(&wrong) || one_in(random, 4);
-        ops[*at].timed.op = Access::Read(if is_known {
-            wrong
+        let max_value = if one_in(random, 9) {
+            last_value + 1
         } else {
-            known[known.len() - 1]
-        });
+            last_value
+        };
+        let candidate = random.random_range(0..=max_value);
+        let key_values = &values[ops[index].key as usize];
+        let value = if key_values.contains(&candidate) || one_in(random, 4) {
+            candidate
+        } else {
+            key_values[key_values.len() - 1]
+        };
+        ops[index].timed.op = Access::Read(value);
     }
     ops
 }
@@ -75,14 +93,15 @@ pub(super) fn generate_sequential(random: &mut SeededRng) -> Vec<Op> {
     let count = random.random_range(8..=16);
     let sessions = random.random_range(3..=5u32);
     let keys = random.random_range(2..=3u32);
-    let mut held = vec![0; keys as usize];
+
+    let mut registers = vec![0; keys as usize];
     // Each session's operations with their positions in the sequential order, last first.
     let mut by_session: Vec<Vec<(u8, Op)>> = vec![Vec::new(); sessions as usize];
     for position in 1..=count {
         let session = random.random_range(0..sessions);
         let key = random.random_range(0..keys);
-        let read = held[key as usize];
-        let op = match random.random_range(0..10) {
+        let read = registers[key as usize];
+        let access = match random.random_range(0..10) {
             0..5 => Access::Read(read),
             5..9 => Access::Write(position),
             _ => Access::Update {
@@ -90,34 +109,30 @@ pub(super) fn generate_sequential(random: &mut SeededRng) -> Vec<Op> {
                 written: position,
             },
         };
-        held[key as usize] = op.written_value().unwrap_or(read);
-        let timed = TimedOp {
-            call: 0,
-            ret: 0,
-            op,
-        };
-        let op = SessionOp {
-            session,
-            key,
-            timed,
-        };
-        by_session[session as usize].insert(0, (position, op));
+        registers[key as usize] = access.written_value().unwrap_or(read);
+        by_session[session as usize].insert(0, (position, new_op(session, key, 0, 0, access)));
     }
+
+    // Mostly continue with the session whose next operation is latest in the sequential order.
     let mut ops = Vec::new();
     while ops.len() < usize::from(count) {
-        let last = by_session
+        let (_, latest_op) = by_session
             .iter()
-            .max_by_key(|left| left.last().map(|(position, _)| *position));
-        let last = last.and_then(|left| left.last()).map(|(_, op)| op.session);
-        let any = Some(random.random_range(0..sessions));
-        let session = if one_in(random, 3) { any } else { last };
-        let next = session.and_then(|session| by_session[session as usize].pop());
-        ops.extend(next.map(|(_, mut op)| {
-            let call = 2 * ops.len() as u32;
-            (op.timed.call, op.timed.ret) = (call, call + 1);
-            op
-        }));
+            .filter_map(|remaining| remaining.last())
+            .max_by_key(|(position, _)| *position)
+            .expect("an operation remains");
+        let random_session = random.random_range(0..sessions);
+        let session = if one_in(random, 3) {
+            random_session
+        } else {
+            latest_op.session
+        };
+        if let Some((_, op)) = by_session[session as usize].pop() {
+            ops.push(op);
+        }
     }
+
+    run_serially(&mut ops);
     ops
 }
 
@@ -136,20 +151,12 @@ fn generate_intervals(random: &mut SeededRng, count: usize, sessions: u32) -> Ve
         free_at[session as usize] = if is_indeterminate { call + 1 } else { ret };
         times.push((call, (!is_indeterminate).then_some(ret), session));
     }
+
     times.sort_unstable();
-    let timed = crate::history::assign_positions(times);
-    let op = |timed: TimedOp<u32>| SessionOp {
-        session: timed.op,
-        key: 0,
-        timed: TimedOp {
-            call: timed.call,
-            ret: if timed.is_indeterminate() {
-                NEVER
-            } else {
-                timed.ret
-            },
-            op: Access::Read(0),
-        },
-    };
-    timed.into_iter().map(op).collect()
+    let mut ops = Vec::new();
+    for timed in assign_positions(times) {
+        let session = timed.op;
+        ops.push(new_op(session, 0, timed.call, timed.ret, Access::Read(0)));
+    }
+    ops
 }

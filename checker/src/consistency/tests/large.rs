@@ -1,11 +1,11 @@
 //! Tests on long and hard histories: the checks terminate, do not overflow the stack, and find an
 //! injected violation.
 
-use super::super::{Access, SessionOp, check_all};
-use super::histories::Op;
+use super::super::{Access, check_all};
+use super::histories::{Op, new_op};
 use super::{check_history, holds};
 use crate::budget::Budget;
-use crate::history::{NEVER, TimedOp};
+use crate::history::NEVER;
 use crate::level::Level;
 use crate::testing::oracle::{SeededRng, one_in};
 use rand::{RngExt, SeedableRng};
@@ -14,52 +14,47 @@ use rand::{RngExt, SeedableRng};
 /// up to 250 values.
 fn round_robin_history(count: u32) -> Vec<Op> {
     let mut random = SeededRng::seed_from_u64(1);
-    let (mut current, mut written) = ([0u8; 4], [0u8; 4]);
-    let ops = (0..count).map(|at| {
-        let key = random.random_range(0..4usize);
-        let op = if written[key] < 250 && one_in(&mut random, count / 1000 + 2) {
-            written[key] += 1;
-            current[key] = written[key];
-            Access::Write(written[key])
+    let mut registers = [0u8; 4];
+    let mut ops = Vec::new();
+    for index in 0..count {
+        let key = random.random_range(0..registers.len());
+        let access = if registers[key] < 250 && one_in(&mut random, count / 1000 + 2) {
+            registers[key] += 1;
+            Access::Write(registers[key])
         } else {
-            Access::Read(current[key])
+            Access::Read(registers[key])
         };
-        SessionOp {
-            session: at % 7,
-            key: key as u32,
-            timed: TimedOp {
-                call: 2 * at,
-                ret: 2 * at + 1,
-                op,
-            },
-        }
-    });
-    ops.collect()
+
+        let call = 2 * index;
+        ops.push(new_op(index % 7, key as u32, call, call + 1, access));
+    }
+    ops
 }
 
 #[test]
 fn long_valid_histories_pass() {
     let mut ops = round_robin_history(50_000);
-    let report_of = |ops: &[Op]| check_history(ops);
-    assert_eq!(report_of(&ops).strongest(), [Level::Linearizable]);
+    assert_eq!(check_history(&ops).strongest(), [Level::Linearizable]);
+
     // Delay the completions so that all operations overlap. Real-time order then no longer applies,
     // which leaves only session order.
     for op in &mut ops {
         op.timed.ret += 1_000_000;
     }
-    let report = report_of(&ops);
+    let report = check_history(&ops);
     assert_eq!(holds(&report, Level::Sequential), Some(true));
 }
 
 #[test]
 fn injected_stale_read_violates_sequential_causal_and_pram() {
     let mut ops = round_robin_history(20_000);
-    let at = ops.len() - 10;
-    let (key, session) = (ops[at].key, ops[at].session);
-    ops[at].timed.op = Access::Read(1);
-    ops[at - 7].key = key;
-    assert_eq!(ops[at - 7].session, session);
-    ops[at - 7].timed.op = Access::Read(0);
+    let second_read = ops.len() - 10;
+    let first_read = second_read - 7;
+    assert_eq!(ops[first_read].session, ops[second_read].session);
+    ops[first_read].key = ops[second_read].key;
+    ops[first_read].timed.op = Access::Read(0);
+    ops[second_read].timed.op = Access::Read(1);
+
     let report = check_history(&ops);
     for level in [
         Level::Sequential,
@@ -94,29 +89,30 @@ const HIGH_CONCURRENCY_HISTORY: &str = "\
     0w0=47@154-155 0w0=48@156-157 49r0=47@158-159 6w2=49@160-162 9r3=39@161-163";
 
 fn parse_history(text: &str) -> Vec<Op> {
-    let op = |word: &str| {
-        let (access, times) = word.split_once('@')?;
-        let (target, value) = access.split_once('=')?;
-        let (session, key) = target.split_once(['r', 'w'])?;
-        let (call, ret) = times.split_once('-')?;
-        let value = value.parse().ok()?;
-        let op = match target.contains('w') {
-            true => Access::Write(value),
-            false => Access::Read(value),
-        };
-        Some(SessionOp {
-            session: session.parse().ok()?,
-            key: key.parse().ok()?,
-            timed: TimedOp {
-                call: call.parse().ok()?,
-                ret: ret.parse().unwrap_or(NEVER),
-                op,
-            },
-        })
+    text.split(' ')
+        .map(|word| parse_op(word).expect("the test history is well-formed"))
+        .collect()
+}
+
+/// Parses an operation such as `24r4=3@0-27`.
+fn parse_op(word: &str) -> Option<Op> {
+    let (action, times) = word.split_once('@')?;
+    let (target, value) = action.split_once('=')?;
+    let (session, key) = target.split_once(['r', 'w'])?;
+    let (call, ret) = times.split_once('-')?;
+
+    let session = session.parse().ok()?;
+    let key = key.parse().ok()?;
+    let value = value.parse().ok()?;
+    let call = call.parse().ok()?;
+    let ret = ret.parse().unwrap_or(NEVER);
+
+    let access = if target.contains('w') {
+        Access::Write(value)
+    } else {
+        Access::Read(value)
     };
-    let ops = text.split(' ').map(op);
-    ops.collect::<Option<_>>()
-        .expect("the test history is well-formed")
+    Some(new_op(session, key, call, ret, access))
 }
 
 #[test]

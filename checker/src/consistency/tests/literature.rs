@@ -2,10 +2,13 @@
 
 use super::super::Access;
 use super::definitions::BruteForceOracle;
-use super::histories::Op;
+use super::histories::{Op, new_op};
 use super::{check_history, holds};
-use crate::history::{NEVER, TimedOp};
-use crate::level::Level;
+use crate::history::NEVER;
+use crate::level::Level::{
+    self, Causal, CausalConvergence, CausalMemory, Linearizable, MonotonicReads, MonotonicWrites,
+    Pram, ReadYourWrites, Regular, Sequential, WritesFollowReads,
+};
 use crate::report::AnomalyKind;
 
 /// Parses a history with one session per line. Operations are `w x 1` (write), `r x 1` (read),
@@ -18,10 +21,16 @@ fn parse_history(lines: &[&str], is_serial: bool) -> Vec<Op> {
     for (session, line) in (0..).zip(lines) {
         for (column, text) in (0..).zip(line.split(',')) {
             let words: Vec<&str> = text.split_whitespace().collect();
-            let [f, key, value] = words[..] else {
+            let [function, key_name, value] = words[..] else {
                 continue;
             };
-            let number = |text: &str| text.parse().expect("a number");
+            let key = match key_name {
+                "y" => 1,
+                "z" => 2,
+                _ => 0,
+            };
+            let access = parse_access(function, value);
+
             // Serial sessions are for tests in which real-time order is irrelevant.
             let slot = if is_serial {
                 session * 100 + column
@@ -29,30 +38,28 @@ fn parse_history(lines: &[&str], is_serial: bool) -> Vec<Op> {
                 column * 10
             };
             let call = slot * 4 + session;
-            let ret = match f {
+            let ret = match function {
                 "o" => NEVER,
                 _ if is_serial => call + 1,
                 _ => call + 30,
             };
-            ops.push(Op {
-                session,
-                key: u32::from(key == "y") + 2 * u32::from(key == "z"),
-                timed: TimedOp {
-                    call,
-                    ret,
-                    op: match value.split_once('>') {
-                        Some((found, written)) => Access::Update {
-                            read: number(found),
-                            written: number(written),
-                        },
-                        None if matches!(f, "w" | "o") => Access::Write(number(value)),
-                        None => Access::Read(number(value)),
-                    },
-                },
-            });
+            ops.push(new_op(session, key, call, ret, access));
         }
     }
     ops
+}
+
+fn parse_access(function: &str, value: &str) -> Access<u8> {
+    let number = |text: &str| text.parse().expect("a number");
+    match value.split_once('>') {
+        Some((read, written)) => update(number(read), number(written)),
+        None if matches!(function, "w" | "o") => Access::Write(number(value)),
+        None => Access::Read(number(value)),
+    }
+}
+
+fn update(read: u8, written: u8) -> Access<u8> {
+    Access::Update { read, written }
 }
 
 fn assert_levels(lines: &[&str], satisfied: &[Level], violated: &[Level]) {
@@ -69,10 +76,13 @@ fn assert_levels(lines: &[&str], satisfied: &[Level], violated: &[Level]) {
     }
 }
 
-use Level::{
-    Causal, CausalConvergence, CausalMemory, Linearizable, MonotonicReads, MonotonicWrites, Pram,
-    ReadYourWrites, Regular, Sequential, WritesFollowReads,
-};
+/// Asserts that both the checker and the oracle decide `level` as expected.
+fn assert_decides(ops: &[Op], level: Level, expected: bool) {
+    let by_checker = holds(&check_history(ops), level);
+    let by_oracle = BruteForceOracle::new(ops).holds(level);
+    assert_eq!(by_checker, Some(expected), "{level:?} {ops:?}");
+    assert_eq!(by_oracle, Some(expected), "{level:?} {ops:?}");
+}
 
 /// Returns a history with a stale read. It is sequentially consistent but not linearizable.
 pub(super) fn stale_read_history() -> Vec<Op> {
@@ -182,8 +192,10 @@ fn regular_register_allows_new_old_inversion() {
     let mut ops = parse_history(&["w x 1", "r x 1", "r x 0"], false);
     let spans = [(0, 100), (10, 20), (30, 40)];
     for (op, (call, ret)) in ops.iter_mut().zip(spans) {
-        (op.timed.call, op.timed.ret) = (call, ret);
+        op.timed.call = call;
+        op.timed.ret = ret;
     }
+
     let report = check_history(&ops);
     assert_eq!(holds(&report, Regular), Some(true));
     assert_eq!(holds(&report, Linearizable), Some(false));
@@ -212,17 +224,23 @@ fn witness_steps_are_described() {
     let super::LevelStatus::Violated(witness) = report.status(WritesFollowReads) else {
         panic!("the level should be violated");
     };
-    let name = |op: u32| {
-        let op = &ops[op as usize];
-        let (key, session) = (["x", "y"][op.key as usize], op.session);
+
+    let name = |index: u32| {
+        let op = &ops[index as usize];
+        let key = ["x", "y"][op.key as usize];
+        let session = op.session;
         match op.timed.op {
             Access::Read(value) => format!("r{session}({key}, {value})"),
             _ => format!("w{session}({key})"),
         }
     };
     let describe = |op: u32| format!("{} ran", name(op));
-    let steps = witness.steps.iter();
-    let descriptions: Vec<String> = steps.map(|step| step.message(name, describe)).collect();
+    let descriptions: Vec<String> = witness
+        .steps
+        .iter()
+        .map(|step| step.message(&name, &describe))
+        .collect();
+
     let expected = [
         "w0(x) ran, and r1(x, 1) observed that write.",
         "r1(x, 1) ran, and then w1(y) ran in the same session.",
@@ -243,163 +261,88 @@ fn anti_dependency_history(writers: &[&str]) -> Vec<Op> {
 
 #[test]
 fn search_finds_sequential_violation() {
-    let ops = anti_dependency_history(&["w x 1, r y 0", "w y 1, w x 2"]);
-    let sequential = holds(&check_history(&ops), Sequential);
-    assert_eq!(
-        (sequential, BruteForceOracle::new(&ops).holds(Sequential)),
-        (Some(false), Some(false))
-    );
+    let mut ops = anti_dependency_history(&["w x 1, r y 0", "w y 1, w x 2"]);
+    assert_decides(&ops, Sequential, false);
+
     // The violation remains if the write of 2 is indeterminate, because it still follows its
     // session's earlier write.
-    let mut pending = ops;
-    pending[3].timed.ret = NEVER;
-    let sequential = holds(&check_history(&pending), Sequential);
-    assert_eq!(
-        (
-            sequential,
-            BruteForceOracle::new(&pending).holds(Sequential)
-        ),
-        (Some(false), Some(false))
-    );
+    ops[3].timed.ret = NEVER;
+    assert_decides(&ops, Sequential, false);
+
     // If that write belongs to a separate session, a sequential order exists.
-    pending[3].session = 9;
-    let sequential = holds(&check_history(&pending), Sequential);
-    assert_eq!(
-        (
-            sequential,
-            BruteForceOracle::new(&pending).holds(Sequential)
-        ),
-        (Some(true), Some(true))
-    );
+    ops[3].session = 9;
+    assert_decides(&ops, Sequential, true);
 }
 
 #[test]
 fn search_backtracks_after_wrong_first_choice() {
     // Try both invocation orders of the two writes of x. The search first assumes that writes took
     // effect in invocation order, and must still find a sequential order.
-    for calls in [[0, 1], [1, 0]] {
+    for slots in [[0, 1], [1, 0]] {
         let mut ops = anti_dependency_history(&["w x 1", "w x 2"]);
         let times = [ops[0].timed, ops[1].timed];
-        for at in [0, 1] {
-            (ops[at].timed.call, ops[at].timed.ret) = (times[calls[at]].call, times[calls[at]].ret);
+        for (write, slot) in ops.iter_mut().zip(slots) {
+            write.timed.call = times[slot].call;
+            write.timed.ret = times[slot].ret;
         }
-        for is_swapped in [false, true] {
-            if is_swapped {
-                ops.swap(0, 1);
-            }
-            let sequential = holds(&check_history(&ops), Sequential);
-            let expected = BruteForceOracle::new(&ops).holds(Sequential);
-            assert_eq!((sequential, expected), (Some(true), Some(true)), "{ops:?}");
-        }
+        assert_decides(&ops, Sequential, true);
+
+        ops.swap(0, 1);
+        assert_decides(&ops, Sequential, true);
     }
 }
 
 #[test]
 fn no_op_update_is_treated_as_read() {
     let mut ops = parse_history(&["w x 1", "r x 1", "r x 1"], true);
-    ops[1].timed.op = Access::Update {
-        read: 1,
-        written: 1,
-    };
+    ops[1].timed.op = update(1, 1);
     assert_eq!(holds(&check_history(&ops), Linearizable), Some(true));
 }
 
 /// Builds a history on one key from `(session, invocation, completion, access)` tuples.
 fn single_key_history(ops: &[(u32, u32, u32, Access<u8>)]) -> Vec<Op> {
-    let op = |(session, call, ret, op): &(u32, u32, u32, Access<u8>)| Op {
-        session: *session,
-        key: 0,
-        timed: TimedOp {
-            call: *call,
-            ret: *ret,
-            op: *op,
-        },
-    };
-    ops.iter().map(op).collect()
+    ops.iter()
+        .map(|&(session, call, ret, access)| new_op(session, 0, call, ret, access))
+        .collect()
 }
 
 #[test]
 fn indeterminate_write_may_be_seen_without_its_predecessors() {
     let ops = single_key_history(&[
         (0, 1, NEVER, Access::Write(2)),
-        (
-            0,
-            3,
-            4,
-            Access::Update {
-                read: 0,
-                written: 3,
-            },
-        ),
+        (0, 3, 4, update(0, 3)),
         (0, 5, 6, Access::Read(4)),
         (0, 7, NEVER, Access::Write(4)),
         (0, 8, 9, Access::Read(2)),
         (0, 10, 11, Access::Write(5)),
     ]);
-    assert_eq!(
-        BruteForceOracle::new(&ops).holds(WritesFollowReads),
-        Some(true)
-    );
-    assert_eq!(holds(&check_history(&ops), WritesFollowReads), Some(true));
+    assert_decides(&ops, WritesFollowReads, true);
 }
 
 #[test]
 fn writes_follow_reads_covers_reads_of_updates() {
     let ops = single_key_history(&[
-        (
-            2,
-            0,
-            3,
-            Access::Update {
-                read: 0,
-                written: 1,
-            },
-        ),
+        (2, 0, 3, update(0, 1)),
         (0, 1, 2, Access::Write(2)),
         (0, 4, 5, Access::Write(3)),
-        (
-            2,
-            6,
-            9,
-            Access::Update {
-                read: 3,
-                written: 4,
-            },
-        ),
+        (2, 6, 9, update(3, 4)),
         (0, 7, 8, Access::Read(4)),
         (0, 10, 13, Access::Read(2)),
         (2, 11, 12, Access::Read(4)),
     ]);
-    assert_eq!(
-        BruteForceOracle::new(&ops).holds(WritesFollowReads),
-        Some(false)
-    );
-    assert_eq!(holds(&check_history(&ops), WritesFollowReads), Some(false));
+    assert_decides(&ops, WritesFollowReads, false);
 }
 
 #[test]
 fn indeterminate_update_depends_on_value_it_read() {
     let ops = single_key_history(&[
         (0, 0, NEVER, Access::Write(1)),
-        (
-            1,
-            2,
-            NEVER,
-            Access::Update {
-                read: 1,
-                written: 2,
-            },
-        ),
+        (1, 2, NEVER, update(1, 2)),
         (2, 4, 5, Access::Read(2)),
         (2, 6, 7, Access::Read(1)),
     ]);
     for level in [Causal, CausalConvergence, Sequential] {
-        assert_eq!(
-            BruteForceOracle::new(&ops).holds(level),
-            Some(false),
-            "{level:?}"
-        );
-        assert_eq!(holds(&check_history(&ops), level), Some(false), "{level:?}");
+        assert_decides(&ops, level, false);
     }
 }
 

@@ -6,10 +6,10 @@ mod histories;
 mod large;
 mod literature;
 
-use definitions::BruteForceOracle;
-use histories::{Op, generate, generate_sequential};
+use definitions::{BruteForceOracle, NS_PER_POSITION, StalenessSummary};
+use histories::{Op, generate, generate_sequential, new_op, run_serially};
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
 use crate::budget::{Budget, Exhausted};
@@ -57,10 +57,11 @@ fn every_level_agrees_with_its_definition() {
             *counts.borrow_mut().entry((level, actual)).or_default() += 1;
         }
     });
+
     for level in Level::CONSISTENCY {
-        for found in [true, false] {
-            let count = counts.borrow().get(&(level, found)).copied().unwrap_or(0);
-            assert!(count > 20, "{level:?} {found}: {count}");
+        for result in [true, false] {
+            let count = counts.borrow().get(&(level, result)).copied().unwrap_or(0);
+            assert!(count > 20, "{level:?} {result}: {count}");
         }
     }
     println!("{:?}", counts.borrow());
@@ -68,31 +69,28 @@ fn every_level_agrees_with_its_definition() {
 
 #[test]
 fn stronger_levels_imply_weaker_ones() {
-    let counterexamples: RefCell<BTreeMap<(Level, Level), u64>> = RefCell::default();
+    let counterexamples: RefCell<BTreeSet<(Level, Level)>> = RefCell::default();
     for_each_case(|seed, random| {
         let ops = generate(random);
         let report = check_history(&ops);
         for strong in Level::CONSISTENCY {
             for weak in Level::CONSISTENCY {
-                let both = (holds(&report, strong), holds(&report, weak));
-                if both == (Some(true), Some(false)) {
+                if holds(&report, strong) == Some(true) && holds(&report, weak) == Some(false) {
                     assert!(
                         !strong.implies(weak),
                         "seed {seed}: {strong:?} {weak:?} {ops:#?}"
                     );
-                    *counterexamples
-                        .borrow_mut()
-                        .entry((strong, weak))
-                        .or_default() += 1;
+                    counterexamples.borrow_mut().insert((strong, weak));
                 }
             }
         }
     });
+
     // Every pair of levels without an implication must have a counterexample.
     let mut missing: Vec<(Level, Level)> = Vec::new();
     for strong in Level::CONSISTENCY {
         for weak in Level::CONSISTENCY {
-            let has_counterexample = counterexamples.borrow().contains_key(&(strong, weak));
+            let has_counterexample = counterexamples.borrow().contains(&(strong, weak));
             if !has_counterexample && !strong.implies(weak) {
                 missing.push((strong, weak));
             }
@@ -127,14 +125,15 @@ fn witness_alone_violates_level() {
                 "{context}"
             );
             assert_eq!(
-                holds(&check_witness(&witness.subhistory), level),
+                holds(&check_history(&witness.subhistory), level),
                 Some(false),
                 "{context}"
             );
             assert_eq!(oracle.holds(level), Some(false), "{context}");
+
             for step in &witness.steps {
                 let name = |op: u32| format!("<{op}>");
-                let message = step.message(name, name);
+                let message = step.message(&name, &name);
                 assert!(
                     message.ends_with('.') && !message.contains("  "),
                     "{message}"
@@ -144,33 +143,22 @@ fn witness_alone_violates_level() {
     });
 }
 
-fn check_witness(ops: &[Op]) -> ConsistencyReport<u8> {
-    check_history(ops)
-}
-
 #[test]
 fn unread_indeterminate_operations_do_not_matter() {
     for_each_case(|seed, random| {
         let ops = generate(random);
         let expected = level_results(&check_history(&ops));
-        let mut more = ops.clone();
+
         // Add an indeterminate write that nothing reads, and an indeterminate read.
-        for (value, op) in [(200, Access::Write(200)), (201, Access::Read(201))] {
-            let call = 1000 + value;
-            let (session, key) = (random.random_range(0..3), random.random_range(0..2));
-            let timed = crate::history::TimedOp {
-                call,
-                ret: NEVER,
-                op,
-            };
-            more.push(SessionOp {
-                session,
-                key,
-                timed,
-            });
+        let mut extended_ops = ops.clone();
+        for (call, access) in [(1200, Access::Write(200)), (1201, Access::Read(201))] {
+            let session = random.random_range(0..3);
+            let key = random.random_range(0..2);
+            extended_ops.push(new_op(session, key, call, NEVER, access));
         }
+
         assert_eq!(
-            level_results(&check_history(&more)),
+            level_results(&check_history(&extended_ops)),
             expected,
             "seed {seed}: {ops:#?}"
         );
@@ -182,12 +170,11 @@ fn sequential_histories_satisfy_all_implied_levels() {
     for_each_case(|seed, random| {
         let ops = generate_sequential(random);
         let report = check_history(&ops);
-        for level in Level::CONSISTENCY
-            .into_iter()
-            .filter(|level| Level::Sequential.implies(*level))
-        {
-            let found = holds(&report, level);
-            assert_eq!(found, Some(true), "seed {seed}: {level:?} of {ops:?}");
+        for level in Level::CONSISTENCY {
+            if Level::Sequential.implies(level) {
+                let actual = holds(&report, level);
+                assert_eq!(actual, Some(true), "seed {seed}: {level:?} of {ops:?}");
+            }
         }
     });
 }
@@ -197,8 +184,9 @@ fn results_are_invariant_under_relabeling_and_shuffling() {
     for_each_case(|seed, random| {
         let ops = generate(random);
         let expected = level_results(&check_history(&ops));
-        let mut other = ops.clone();
-        for op in &mut other {
+
+        let mut variant = ops.clone();
+        for op in &mut variant {
             op.session = 17 - 3 * op.session;
             op.key = 9 - op.key;
             op.timed.call = 2 * op.timed.call + 5;
@@ -206,11 +194,12 @@ fn results_are_invariant_under_relabeling_and_shuffling() {
                 op.timed.ret = 2 * op.timed.ret + 5;
             }
         }
-        for at in (1..other.len()).rev() {
-            other.swap(at, random.random_range(0..=at));
+        for index in (1..variant.len()).rev() {
+            variant.swap(index, random.random_range(0..=index));
         }
+
         assert_eq!(
-            level_results(&check_history(&other)),
+            level_results(&check_history(&variant)),
             expected,
             "seed {seed}: {ops:#?}"
         );
@@ -221,69 +210,60 @@ fn results_are_invariant_under_relabeling_and_shuffling() {
 fn staleness_matches_oracle() {
     for_each_case(|seed, random| {
         let ops = generate(random);
+        let to_ns = |position: u32| NS_PER_POSITION * u64::from(position);
         let times: Vec<(u64, u64)> = ops
             .iter()
-            .map(|op| (10 * u64::from(op.timed.call), 10 * u64::from(op.timed.ret)))
+            .map(|op| (to_ns(op.timed.call), to_ns(op.timed.ret)))
             .collect();
-        let measured = measure_staleness(0, &ops, &times).expect("written values are unique");
-        let expected = BruteForceOracle::new(&ops).staleness();
-        let actual = measured.map(|m| {
-            (
-                m.reads,
-                m.stale_reads,
-                m.inversions,
-                m.version_lag.max,
-                m.time_lag_ns.max,
-            )
+
+        let staleness = measure_staleness(0, &ops, &times).expect("written values are unique");
+        let actual = staleness.map(|staleness| StalenessSummary {
+            reads: staleness.reads,
+            stale_reads: staleness.stale_reads,
+            inversions: staleness.inversions,
+            max_version_lag: staleness.version_lag.max,
+            max_time_lag_ns: staleness.time_lag_ns.max,
         });
+        let expected = BruteForceOracle::new(&ops).staleness();
         assert_eq!(actual, expected, "seed {seed}: {ops:#?}");
-        let is_regular = holds(&check_history(&ops), Level::Regular);
-        let is_stale = measured.is_none_or(|m| m.stale_reads > 0);
-        assert!(
-            !(is_stale && is_regular == Some(true)),
-            "seed {seed}: {ops:#?}"
-        );
+
+        if holds(&check_history(&ops), Level::Regular) == Some(true) {
+            let stale_reads = staleness.map(|staleness| staleness.stale_reads);
+            assert_eq!(stale_reads, Some(0), "seed {seed}: {ops:#?}");
+        }
     });
 }
 
 #[test]
 fn rejects_duplicate_writes() {
-    let op = |key, value, call| SessionOp {
-        session: 0,
-        key,
-        timed: crate::history::TimedOp {
-            call,
-            ret: call + 1,
-            op: Access::Write(value),
-        },
-    };
-    let twice = check_all(
-        0,
-        &[op(3, 1, 0), op(4, 1, 2), op(3, 1, 4)],
-        &Budget::DEFAULT,
-    );
+    let write = |key, value, call| new_op(0, key, call, call + 1, Access::Write(value));
+
+    let same_value = [write(3, 1, 0), write(4, 1, 2), write(3, 1, 4)];
     let expected = DuplicateWriteError {
         key: 3,
         value: 1,
         ops: [Some(0), Some(2)],
     };
-    assert_eq!(twice, Err(expected));
-    let initial = check_all(0, &[op(3, 0, 0)], &Budget::DEFAULT);
+    assert_eq!(check_all(0, &same_value, &Budget::DEFAULT), Err(expected));
+
+    let initial_value = [write(3, 0, 0)];
+    let expected = DuplicateWriteError {
+        key: 3,
+        value: 0,
+        ops: [None, Some(0)],
+    };
     assert_eq!(
-        initial,
-        Err(DuplicateWriteError {
-            key: 3,
-            value: 0,
-            ops: [None, Some(0)]
-        })
+        check_all(0, &initial_value, &Budget::DEFAULT),
+        Err(expected)
     );
 }
 
 #[test]
 fn exhausted_budget_is_reported_as_unknown() {
     let ops = literature::stale_read_history();
-    let report = Budget::DEFAULT.with_step_limit(0, |budget| check_all(0, &ops, budget));
-    let report = report.expect("written values are unique");
+    let report = Budget::DEFAULT
+        .with_step_limit(0, |budget| check_all(0, &ops, budget))
+        .expect("written values are unique");
     let status = report.status(Level::Sequential);
     assert_eq!(
         status,
@@ -293,53 +273,47 @@ fn exhausted_budget_is_reported_as_unknown() {
 
 #[test]
 fn smaller_budget_never_flips_a_result() {
-    let unknown = std::cell::Cell::new(0);
+    let unknown_count = std::cell::Cell::new(0);
     for_each_case(|seed, random| {
         let ops = generate(random);
-        let expected = level_results(&check_history(&ops));
+        let full_report = check_history(&ops);
         let steps = 1 << random.random_range(0..16);
-        let limited = Budget::DEFAULT.with_step_limit(steps, |budget| check_all(0, &ops, budget));
-        let limited = level_results(&limited.expect("written values are unique"));
-        for ((level, limited), (_, expected)) in limited.into_iter().zip(expected) {
-            assert!(
-                limited.is_none() || limited == expected,
-                "seed {seed}: {level:?} with {steps} steps of {ops:?}"
-            );
-            unknown.set(unknown.get() + u32::from(limited != expected));
+        let limited_report = Budget::DEFAULT
+            .with_step_limit(steps, |budget| check_all(0, &ops, budget))
+            .expect("written values are unique");
+
+        for level in Level::CONSISTENCY {
+            let actual = holds(&limited_report, level);
+            if actual != holds(&full_report, level) {
+                assert_eq!(
+                    actual, None,
+                    "seed {seed}: {level:?} with {steps} steps of {ops:?}"
+                );
+                unknown_count.update(|count| count + 1);
+            }
         }
     });
-    assert!(unknown.get() > 100, "{unknown:?}");
+    assert!(unknown_count.get() > 100, "{unknown_count:?}");
 }
 
 #[test]
 fn aborted_read_witness_includes_aborted_write() {
-    let op = |key, access| SessionOp {
-        session: key,
-        key,
-        timed: crate::history::TimedOp {
-            call: 0,
-            ret: 1,
-            op: access,
-        },
-    };
+    let op = |key, access| new_op(key, key, 0, 1, access);
     let mut ops = [
         op(1, Access::Aborted(3)),
         op(0, Access::Aborted(4)),
         op(0, Access::Aborted(3)),
         op(0, Access::Read(3)),
     ];
-    for (at, op) in (0..).zip(&mut ops) {
-        (op.timed.call, op.timed.ret) = (2 * at, 2 * at + 1);
-    }
+    run_serially(&mut ops);
+
     let report = check_history(&ops);
     for level in Level::CONSISTENCY {
         let LevelStatus::Violated(witness) = report.status(level) else {
             panic!("{level:?} of {report:?}");
         };
-        assert_eq!(
-            (witness.anomaly, &witness.ops[..]),
-            (AnomalyKind::AbortedRead, &[3, 2][..])
-        );
+        assert_eq!(witness.anomaly, AnomalyKind::AbortedRead);
+        assert_eq!(witness.ops, [3, 2]);
         assert_eq!(witness.subhistory, ops[2..]);
     }
 }
@@ -358,25 +332,19 @@ fn names_match_documentation() {
 
 #[test]
 fn computes_stale_fraction() {
-    let session = |access, call| SessionOp {
-        session: 0,
-        key: 0,
-        timed: crate::history::TimedOp {
-            call,
-            ret: call + 1,
-            op: access,
-        },
-    };
-    let mut ops = vec![session(Access::Write(1), 0)];
+    let op = |access| new_op(0, 0, 0, 1, access);
     let fraction = |ops: &[Op]| {
         let times = vec![(0, 0); ops.len()];
-        let measured = measure_staleness(0, ops, &times).expect("written values are unique");
-        measured.map(|measured| measured.stale_fraction())
+        let staleness = measure_staleness(0, ops, &times).expect("written values are unique");
+        staleness.map(|staleness| staleness.stale_fraction())
     };
+
+    let mut ops = vec![op(Access::Write(1))];
     assert_eq!(fraction(&ops), Some(0.0));
-    ops.extend([0, 1, 1, 1].map(|found| session(Access::Read(found), 2)));
-    for (at, op) in (0..).zip(&mut ops) {
-        (op.timed.call, op.timed.ret) = (2 * at, 2 * at + 1);
+
+    for value in [0, 1, 1, 1] {
+        ops.push(op(Access::Read(value)));
     }
+    run_serially(&mut ops);
     assert_eq!(fraction(&ops), Some(0.25));
 }
