@@ -18,7 +18,8 @@
 //!   algorithms on a view, and `cycle` classifies cycles.
 //! - `cycle_search` finds a shortest cycle, `solver` orders the remaining versions, and
 //!   `visibility` finds missed writes. `analysis` runs them until each level is decided.
-//! - `proof`, `reasons` and `explain` put cycles into words, and `findings` collects the anomalies.
+//! - `proof`, `shorten`, `reasons` and `explain` put cycles into words, and `findings` collects the
+//!   anomalies.
 
 mod analysis;
 mod cycle;
@@ -32,6 +33,7 @@ mod order;
 mod path;
 mod proof;
 mod reasons;
+mod shorten;
 mod solver;
 mod statistics;
 #[cfg(test)]

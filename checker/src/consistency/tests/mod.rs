@@ -6,7 +6,8 @@ mod histories;
 mod large;
 mod literature;
 
-use definitions::{BruteForceOracle, NS_PER_POSITION, StalenessSummary};
+use definitions::BruteForceOracle;
+use definitions::staleness::{NS_PER_POSITION, StalenessSummary};
 use histories::{Op, generate, generate_sequential, new_op, run_serially};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
