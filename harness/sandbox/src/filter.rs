@@ -14,9 +14,59 @@ use syscalls::Sysno;
 
 use crate::{Layers, Policy};
 
-/// A system call number and conditions on its arguments, each as
-/// `(argument index, comparison, value)`. The call is denied if all conditions hold.
-type DenyRule = (i64, Vec<(u8, SeccompCmpOp, i32)>);
+/// The bit that marks the system call numbers of the x32 ABI.
+const X32_SYSCALL_BIT: u32 = 0x4000_0000;
+/// The bits of a socket's `type` argument that are not flags.
+const SOCK_TYPE_MASK: u64 = 0xf;
+
+/// A system call that is denied if all conditions hold.
+struct DenyRule {
+    syscall: i64,
+    conditions: Vec<Condition>,
+}
+
+/// A comparison of the low 32 bits of an argument with a value.
+struct Condition {
+    arg_index: u8,
+    comparison: SeccompCmpOp,
+    value: i32,
+}
+
+impl DenyRule {
+    /// Denies every use of `syscall`.
+    fn new(syscall: i64) -> Self {
+        Self {
+            syscall,
+            conditions: Vec::new(),
+        }
+    }
+
+    /// Restricts the rule to the calls whose argument satisfies a comparison.
+    fn if_arg(mut self, arg_index: u8, comparison: SeccompCmpOp, value: i32) -> Self {
+        self.conditions.push(Condition {
+            arg_index,
+            comparison,
+            value,
+        });
+        self
+    }
+
+    /// Restricts the rule to the calls whose argument contains `flag`.
+    fn if_flag(self, arg_index: u8, flag: i32) -> Self {
+        self.if_arg(arg_index, MaskedEq(flag as u64), flag)
+    }
+}
+
+impl Condition {
+    fn compile(self) -> Result<SeccompCondition, BackendError> {
+        SeccompCondition::new(
+            self.arg_index,
+            SeccompCmpArgLen::Dword,
+            self.comparison,
+            self.value as u64,
+        )
+    }
+}
 
 /// System calls that fail with `ENOSYS`, as if the kernel did not implement them.
 const DENIED_SYSCALLS: [i64; 14] = [
@@ -77,6 +127,7 @@ pub(crate) fn build_filters(
     if policy.has_plain_files {
         programs.push(compile(attribute_rules(policy), libc::EOPNOTSUPP)?);
     }
+
     let sockets = socket_rules(policy, layers);
     if !sockets.is_empty() {
         programs.push(compile(sockets, libc::EAFNOSUPPORT)?);
@@ -85,31 +136,29 @@ pub(crate) fn build_filters(
 }
 
 fn enosys_rules(policy: &Policy, layers: Layers) -> Vec<DenyRule> {
-    let with_flag =
-        |syscall, index, flag: i32| (syscall, vec![(index, MaskedEq(flag as u64), flag)]);
-    let other_requests = policy
-        .is_traced
-        .then_some((0, Ne, libc::PTRACE_TRACEME as i32));
+    let mut ptrace = DenyRule::new(libc::SYS_ptrace);
+    if policy.is_traced {
+        ptrace = ptrace.if_arg(0, Ne, libc::PTRACE_TRACEME as i32);
+    }
+
     let mut rules = vec![
-        (libc::SYS_ptrace, other_requests.into_iter().collect()),
-        with_flag(libc::SYS_clone, 0, libc::CLONE_NEWUSER),
+        ptrace,
+        DenyRule::new(libc::SYS_clone).if_flag(0, libc::CLONE_NEWUSER),
         // These would let a process evade the tracer.
-        with_flag(libc::SYS_clone, 0, libc::CLONE_UNTRACED),
-        with_flag(libc::SYS_clone, 0, libc::CLONE_PARENT),
-        with_flag(
-            libc::SYS_seccomp,
-            1,
-            libc::SECCOMP_FILTER_FLAG_NEW_LISTENER as i32,
-        ),
+        DenyRule::new(libc::SYS_clone).if_flag(0, libc::CLONE_UNTRACED),
+        DenyRule::new(libc::SYS_clone).if_flag(0, libc::CLONE_PARENT),
+        DenyRule::new(libc::SYS_seccomp).if_flag(1, libc::SECCOMP_FILTER_FLAG_NEW_LISTENER as i32),
     ];
-    rules.extend(DENIED_SYSCALLS.map(|call| (call, Vec::new())));
+    rules.extend(DENIED_SYSCALLS.map(DenyRule::new));
+
     if !layers.namespaces {
-        let ipc = IPC_SYSCALLS.into_iter().filter(|_| !policy.is_traced);
-        rules.extend(
-            ipc.chain([libc::SYS_mq_open, libc::SYS_mq_unlink])
-                .map(|call| (call, Vec::new())),
-        );
-        rules.push((libc::SYS_prlimit64, vec![(0, Ne, 0)]));
+        if !policy.is_traced {
+            rules.extend(IPC_SYSCALLS.map(DenyRule::new));
+        }
+        rules.push(DenyRule::new(libc::SYS_mq_open));
+        rules.push(DenyRule::new(libc::SYS_mq_unlink));
+        // A process may access only its own limits, which have the PID 0.
+        rules.push(DenyRule::new(libc::SYS_prlimit64).if_arg(0, Ne, 0));
     }
     rules
 }
@@ -129,15 +178,15 @@ fn attribute_rules(policy: &Policy) -> Vec<DenyRule> {
 
     let mut rules = Vec::new();
     for syscall in Sysno::iter().filter(|syscall| syscall.name().contains("xattr")) {
-        rules.push((syscall.id().into(), Vec::new()));
+        rules.push(DenyRule::new(syscall.id().into()));
     }
+
     for (name, mode_index) in CHMOD_SYSCALLS {
         let Ok(syscall) = name.parse::<Sysno>() else {
             continue;
         };
         for &bit in &bits {
-            let has_bit = (mode_index, MaskedEq(bit.into()), bit.cast_signed());
-            rules.push((syscall.id().into(), vec![has_bit]));
+            rules.push(DenyRule::new(syscall.id().into()).if_flag(mode_index, bit.cast_signed()));
         }
     }
     rules
@@ -146,72 +195,74 @@ fn attribute_rules(policy: &Policy) -> Vec<DenyRule> {
 fn socket_rules(policy: &Policy, layers: Layers) -> Vec<DenyRule> {
     let mut rules = Vec::new();
     if !policy.is_traced {
-        let network = [libc::AF_INET, libc::AF_INET6, libc::AF_NETLINK];
-        let families = network
-            .into_iter()
-            .filter(|_| policy.has_network)
-            .chain([libc::AF_UNIX]);
-        rules.push((
-            libc::SYS_socket,
-            families.map(|family| (0, Ne, family)).collect(),
-        ));
+        let mut other_families = DenyRule::new(libc::SYS_socket);
+        if policy.has_network {
+            for family in [libc::AF_INET, libc::AF_INET6, libc::AF_NETLINK] {
+                other_families = other_families.if_arg(0, Ne, family);
+            }
+        }
+        rules.push(other_families.if_arg(0, Ne, libc::AF_UNIX));
     }
+
     if !layers.isolates_named_sockets(policy.has_network) {
         // A tracer builds TCP sockets from Unix sockets, and checks the program's own.
         if !policy.is_traced {
-            rules.push((libc::SYS_socket, vec![(0, Eq, libc::AF_UNIX)]));
+            rules.push(DenyRule::new(libc::SYS_socket).if_arg(0, Eq, libc::AF_UNIX));
         }
         // A datagram socket from `socketpair` can still send to any address.
-        let kinds = [libc::SOCK_DGRAM, libc::SOCK_RAW];
-        rules.extend(kinds.map(|kind| (libc::SYS_socketpair, vec![(1, MaskedEq(0xf), kind)])));
+        for kind in [libc::SOCK_DGRAM, libc::SOCK_RAW] {
+            rules.push(DenyRule::new(libc::SYS_socketpair).if_arg(
+                1,
+                MaskedEq(SOCK_TYPE_MASK),
+                kind,
+            ));
+        }
     }
     rules
 }
 
 fn compile(deny_rules: Vec<DenyRule>, errno: i32) -> Result<BpfProgram, BackendError> {
     let mut rules = BTreeMap::<i64, Vec<SeccompRule>>::new();
-    for (syscall, conditions) in deny_rules {
-        let syscall_rules = rules.entry(syscall).or_default();
-        if !conditions.is_empty() {
-            let condition = |(index, op, value)| {
-                SeccompCondition::new(index, SeccompCmpArgLen::Dword, op, value as u64)
-            };
-            syscall_rules.push(SeccompRule::new(
-                conditions
-                    .into_iter()
-                    .map(condition)
-                    .collect::<Result<_, _>>()?,
-            )?);
+    for rule in deny_rules {
+        // An entry without rules matches every use of its system call.
+        let syscall_rules = rules.entry(rule.syscall).or_default();
+        if !rule.conditions.is_empty() {
+            let conditions = rule
+                .conditions
+                .into_iter()
+                .map(Condition::compile)
+                .collect::<Result<_, _>>()?;
+            syscall_rules.push(SeccompRule::new(conditions)?);
         }
     }
+
     let deny_action = SeccompAction::Errno(errno.cast_unsigned());
-    SeccompFilter::new(
-        rules,
-        SeccompAction::Allow,
-        deny_action,
-        std::env::consts::ARCH.try_into()?,
-    )?
-    .try_into()
+    let architecture = std::env::consts::ARCH.try_into()?;
+    SeccompFilter::new(rules, SeccompAction::Allow, deny_action, architecture)?.try_into()
 }
 
 /// Returns a filter prefix that rejects x32 system calls, which seccompiler does not handle. The
 /// prefix is harmless on other architectures, which have no system call numbers this high.
 fn deny_x32_prefix() -> [sock_filter; 3] {
-    let instructions = [
-        (libc::BPF_LD | libc::BPF_ABS, 0, 0),
-        (libc::BPF_JMP | libc::BPF_JSET, 1, 0x4000_0000),
-        (
-            libc::BPF_RET,
-            0,
-            libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32,
-        ),
-    ];
-    instructions.map(|(code, jf, k)| sock_filter {
-        code: code as u16,
+    let load_number = sock_filter {
+        code: (libc::BPF_LD | libc::BPF_ABS) as u16,
         jt: 0,
-        jf,
-        k,
-    })
+        jf: 0,
+        k: 0,
+    };
+    let skip_unless_x32 = sock_filter {
+        code: (libc::BPF_JMP | libc::BPF_JSET) as u16,
+        jt: 0,
+        jf: 1,
+        k: X32_SYSCALL_BIT,
+    };
+    let deny = sock_filter {
+        code: libc::BPF_RET as u16,
+        jt: 0,
+        jf: 0,
+        k: libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32,
+    };
+    [load_number, skip_unless_x32, deny]
 }
 
 /// Installs a seccomp filter on the calling thread.

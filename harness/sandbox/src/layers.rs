@@ -27,8 +27,11 @@ pub struct Layers {
 impl Layers {
     /// Returns whether the layers keep a program from reaching the host's named Unix sockets.
     pub(crate) fn isolates_named_sockets(self, has_network: bool) -> bool {
-        self.landlock_abi >= LANDLOCK_ABI_SOCKET_PATHS
-            || self.namespaces && (!has_network || self.landlock_abi >= LANDLOCK_ABI_SCOPES)
+        if self.landlock_abi >= LANDLOCK_ABI_SOCKET_PATHS {
+            return true;
+        }
+        // Abstract sockets belong to a network namespace.
+        self.namespaces && (!has_network || self.landlock_abi >= LANDLOCK_ABI_SCOPES)
     }
 
     /// Returns the names of the protections that are missing with these layers, such as

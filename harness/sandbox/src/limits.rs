@@ -3,6 +3,7 @@
 use std::io;
 
 use crate::namespaces::with_dumpable;
+use crate::sys::CapabilitySets;
 use crate::{Layers, Policy, sys};
 
 /// Maximum number of processes and threads of a program.
@@ -22,17 +23,16 @@ impl ResourceLimits {
     pub(crate) fn new(policy: &Policy, layers: Layers) -> Self {
         // Outside a user namespace, `RLIMIT_NPROC` counts all of the user's threads.
         let existing_threads = if layers.namespaces {
-            None
+            0
         } else {
-            host_thread_count()
+            host_thread_count().unwrap_or(0)
         };
+        let max_processes = MAX_PROCESSES + existing_threads.next_multiple_of(1024);
+
         let all = [
             // Not `RLIMIT_AS`: Go, Java and Node.js reserve far more address space than they use.
             (libc::RLIMIT_DATA, policy.max_memory_bytes),
-            (
-                libc::RLIMIT_NPROC,
-                MAX_PROCESSES + existing_threads.unwrap_or(0).next_multiple_of(1024),
-            ),
+            (libc::RLIMIT_NPROC, max_processes),
             (libc::RLIMIT_NOFILE, MAX_OPEN_FILES),
             (libc::RLIMIT_FSIZE, MAX_FILE_SIZE_BYTES),
             (libc::RLIMIT_CORE, 0),
@@ -45,10 +45,8 @@ impl ResourceLimits {
         // `/proc` may be read-only.
         let _ = with_dumpable(|| crate::write_kernel_file(c"/proc/self/oom_score_adj", b"1000"));
         for (resource, max) in self.0 {
-            sys::setrlimit(
-                resource,
-                sys::getrlimit(resource)?.map(|limit| limit.min(max)),
-            )?;
+            let [soft, hard] = sys::getrlimit(resource)?;
+            sys::setrlimit(resource, [soft.min(max), hard.min(max)])?;
         }
         Ok(())
     }
@@ -56,6 +54,7 @@ impl ResourceLimits {
 
 fn host_thread_count() -> Option<u64> {
     let load = std::fs::read_to_string("/proc/loadavg").ok()?;
+    // In `0.20 0.18 0.12 1/80 11206`, the number of threads is 80.
     load.split(['/', ' ']).nth(4)?.parse().ok()
 }
 
@@ -65,10 +64,19 @@ pub(crate) fn drop_privileges() -> io::Result<()> {
     sys::set_cloexec_from(3);
     // Drop the bounding set. Otherwise root gains capabilities on exec, which re-enables ASLR. The
     // loop ends after the last capability, or immediately in an unprivileged process.
-    let _ = (0..64)
-        .filter(|cap| *cap != CAP_DAC_OVERRIDE)
-        .try_for_each(sys::drop_bounding_capability);
-    let [_, permitted, ..] = sys::capget()?;
-    let kept = permitted & (1 << CAP_DAC_OVERRIDE);
-    sys::capset([kept, kept, 0, 0, 0, 0])
+    for capability in (0..64).filter(|capability| *capability != CAP_DAC_OVERRIDE) {
+        let result = sys::drop_bounding_capability(capability);
+        if result.is_err() {
+            break;
+        }
+    }
+
+    let [low, _high] = sys::capget()?;
+    let kept = low.permitted & (1 << CAP_DAC_OVERRIDE);
+    let new_low = CapabilitySets {
+        effective: kept,
+        permitted: kept,
+        inheritable: 0,
+    };
+    sys::capset([new_low, CapabilitySets::default()])
 }

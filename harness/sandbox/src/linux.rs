@@ -19,7 +19,9 @@ pub const IS_SUPPORTED: bool = true;
 /// The precomputed state that a process needs to confine itself.
 #[derive(Debug)]
 pub struct Sandbox {
-    namespaces: Option<(namespaces::Namespaces, mounts::MountPlan)>,
+    namespaces: Option<namespaces::Namespaces>,
+    /// Present exactly if `namespaces` is.
+    mounts: Option<mounts::MountPlan>,
     working_dir: CString,
     limits: Option<limits::ResourceLimits>,
     user: Option<UserNamespace>,
@@ -35,24 +37,23 @@ impl Sandbox {
     /// # Errors
     /// Fails if the kernel rejects the ruleset, or seccompiler does not support the architecture.
     pub fn new(policy: &Policy, layers: Layers) -> io::Result<Self> {
-        let namespaces = || {
-            (
-                namespaces::Namespaces::new(policy.has_network),
-                mounts::MountPlan::for_program(&policy.view, layers),
-            )
-        };
+        let needs_user_namespace =
+            policy.is_unprivileged && !policy.is_traced && (crate::is_root() || !layers.namespaces);
+        let denies_tmp = !layers.namespaces && layers.landlock_abi > 0;
+
         Ok(Self {
-            namespaces: layers.namespaces.then(namespaces),
+            namespaces: layers
+                .namespaces
+                .then(|| namespaces::Namespaces::new(policy.has_network)),
+            mounts: layers
+                .namespaces
+                .then(|| mounts::MountPlan::for_program(&policy.view, layers)),
             working_dir: path_to_cstring(&policy.working_dir),
             limits: Some(limits::ResourceLimits::new(policy, layers)),
-            user: (policy.is_unprivileged
-                && !policy.is_traced
-                && (crate::is_root() || !layers.namespaces))
-                .then(UserNamespace::new),
+            user: needs_user_namespace.then(UserNamespace::new),
             ruleset: ruleset::Ruleset::for_program(policy, layers).map_err(io::Error::other)?,
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
-            tmp_entries: (!layers.namespaces && layers.landlock_abi > 0)
-                .then(|| policy.view.entries_of("/tmp".as_ref())),
+            tmp_entries: denies_tmp.then(|| policy.view.entries_of("/tmp".as_ref())),
             allows_unix_sockets: layers.isolates_named_sockets(policy.has_network),
         })
     }
@@ -62,6 +63,7 @@ impl Sandbox {
     pub fn unprivileged_only(working_dir: &Path, is_traced: bool) -> Self {
         Self {
             namespaces: None,
+            mounts: None,
             working_dir: path_to_cstring(working_dir),
             limits: None,
             user: (!is_traced).then(UserNamespace::new),
@@ -103,7 +105,10 @@ impl Sandbox {
             }
             sys::set_no_new_privs()?;
             sys::set_cloexec_from(3);
-            ruleset.as_ref().map_or(Ok(()), ruleset::Ruleset::apply)
+            if let Some(ruleset) = &ruleset {
+                ruleset.apply()?;
+            }
+            Ok(())
         };
         // SAFETY: the closure only makes raw system calls, which are async-signal-safe.
         unsafe { command.pre_exec(enter) };
@@ -135,7 +140,7 @@ impl Sandbox {
     /// mirrors its exit status.
     pub fn wrap_command(self, command: &mut Command) {
         let enter = move || {
-            if let Some((namespaces, _)) = &self.namespaces {
+            if let Some(namespaces) = &self.namespaces {
                 // SAFETY: this runs in a forked child, which then only confines itself and execs.
                 unsafe { namespaces.enter_as_child() }?;
             }
@@ -154,16 +159,19 @@ impl Sandbox {
     /// # Safety
     /// The child may only make raw system calls until it execs or exits.
     pub unsafe fn fork(sandbox: Option<&Self>) -> io::Result<ForkResult> {
-        match sandbox.and_then(|sandbox| sandbox.namespaces.as_ref()) {
+        if let Some(sandbox) = sandbox
+            && let Some(namespaces) = &sandbox.namespaces
+        {
             // SAFETY: our caller guarantees that the child makes only raw system calls until it
             // execs or exits.
-            Some((namespaces, _)) => unsafe { namespaces.fork() },
-            // SAFETY: `flags` is 0, and our caller guarantees that the child makes only raw system
-            // calls until it execs or exits.
-            None => Ok(match unsafe { sys::fork(0) }? {
-                0 => ForkResult::Child,
-                child => ForkResult::Parent { child, init: None },
-            }),
+            return unsafe { namespaces.fork() };
+        }
+
+        // SAFETY: `flags` is 0, and our caller guarantees that the child makes only raw system
+        // calls until it execs or exits.
+        match unsafe { sys::fork(0) }? {
+            0 => Ok(ForkResult::Child),
+            child => Ok(ForkResult::Parent { child, init: None }),
         }
     }
 
@@ -175,22 +183,28 @@ impl Sandbox {
         if let Some(limits) = &self.limits {
             limits.apply()?;
         }
-        let user = (self.user.as_ref()).map(|user| (user, UserNamespace::open_proc_dir()));
-        if let Some((_, mounts)) = &self.namespaces {
+
+        let proc_dir = self.user.is_some().then(UserNamespace::open_proc_dir);
+        if let Some(mounts) = &self.mounts {
             mounts.apply()?;
         }
+
         sys::chdir(&self.working_dir)?;
-        if let Some((user, Ok(proc_dir))) = user {
+        if let Some(user) = &self.user
+            && let Some(Ok(proc_dir)) = proc_dir
+        {
             // Most servers also run as root, and the others report the problem themselves.
             let _ = user.enter(&proc_dir);
         }
+
         limits::drop_privileges()?;
         if let Some(ruleset) = &self.ruleset {
             ruleset.apply()?;
         }
-        self.filters
-            .iter()
-            .try_for_each(|program| filter::apply(program))
+        for program in &self.filters {
+            filter::apply(program)?;
+        }
+        Ok(())
     }
 }
 
@@ -198,25 +212,35 @@ impl Layers {
     /// Detects the available layers by testing them in a child process. The result is cached.
     pub fn probe() -> Self {
         static DETECTED: OnceLock<Layers> = OnceLock::new();
-        *DETECTED.get_or_init(|| {
-            let version = sys::landlock_abi().ok();
-            // ABI version 1 forbids moving files between directories, which breaks correct
-            // programs.
-            let landlock = version
-                .filter(|version| *version >= LANDLOCK_ABI_REFER)
-                .unwrap_or(0);
-            let candidates =
-                [(true, true), (false, true), (false, false)].map(|(namespaces, seccomp)| Self {
-                    namespaces,
-                    landlock_abi: landlock,
-                    seccomp,
-                    has_namespaced_pid_max: namespaces && kernel_version() >= vec![6, 14],
-                });
-            candidates
-                .into_iter()
-                .find(|layers| layers.is_usable())
-                .unwrap_or_default()
-        })
+        *DETECTED.get_or_init(Self::detect)
+    }
+
+    /// Returns the strongest combination of layers that works.
+    fn detect() -> Self {
+        // ABI version 1 forbids moving files between directories, which breaks correct programs.
+        let landlock_abi = match sys::landlock_abi() {
+            Ok(version) if version >= LANDLOCK_ABI_REFER => version,
+            _ => 0,
+        };
+
+        let landlock_only = Self {
+            landlock_abi,
+            ..Self::default()
+        };
+        let with_seccomp = Self {
+            seccomp: true,
+            ..landlock_only
+        };
+        let with_namespaces = Self {
+            namespaces: true,
+            has_namespaced_pid_max: kernel_version() >= vec![6, 14],
+            ..with_seccomp
+        };
+
+        [with_namespaces, with_seccomp, landlock_only]
+            .into_iter()
+            .find(|layers| layers.is_usable())
+            .unwrap_or_default()
     }
 
     /// Returns whether a child process can confine itself with these layers.
@@ -230,14 +254,23 @@ impl Layers {
             is_unprivileged: false,
             max_memory_bytes: u64::MAX,
         };
-        Sandbox::new(&policy, self).is_ok_and(|sandbox| {
-            // SAFETY: the child only makes raw system calls to confine itself, then exits.
-            match unsafe { Sandbox::fork(Some(&sandbox)) } {
-                Ok(ForkResult::Child) => sys::exit(sandbox.confine().is_err().into()),
-                Ok(ForkResult::Parent { child, init: _kept }) => sys::wait(child, 0) == 0,
-                Err(_) => false,
+        let Ok(sandbox) = Sandbox::new(&policy, self) else {
+            return false;
+        };
+
+        // SAFETY: the child only makes raw system calls to confine itself, then exits.
+        match unsafe { Sandbox::fork(Some(&sandbox)) } {
+            Ok(ForkResult::Child) => match sandbox.confine() {
+                Ok(()) => sys::exit(0),
+                Err(_) => sys::exit(1),
+            },
+            Ok(ForkResult::Parent { child, init }) => {
+                let status = sys::wait(child, 0);
+                drop(init);
+                status == 0
             }
-        })
+            Err(_) => false,
+        }
     }
 }
 

@@ -43,44 +43,36 @@ pub(crate) struct MountPlan(Vec<(CString, MountStep)>);
 fn placeholder_steps(view: &View) -> BTreeMap<&Path, Vec<MountStep>> {
     // Ordered by path, so that a directory precedes its contents.
     let mut steps = BTreeMap::<&Path, Vec<MountStep>>::new();
-    let directories = view
-        .traversed_dirs
-        .iter()
-        .map(|dir| dir.as_path())
-        .chain([Path::new("/proc")]);
-    let links = view
-        .symlinks
-        .iter()
-        .map(|(at, to)| (at.as_path(), MountStep::Symlink(path_to_cstring(to))));
-    let mount_points = view.mount_points().map(|(at, _)| {
-        (
-            at,
-            if at.is_dir() {
-                MountStep::CreateDir
-            } else {
-                MountStep::CreateFile
-            },
-        )
-    });
-    for (path, step) in directories
-        .map(|dir| (dir, MountStep::CreateDir))
-        .chain(links)
-        .chain(mount_points)
-    {
-        if path
-            .parent()
-            .is_some_and(|dir| !view.access(dir).is_shared())
-        {
-            steps.insert(path, vec![step]);
-        }
+    for dir in &view.traversed_dirs {
+        steps.insert(dir, vec![MountStep::CreateDir]);
     }
+
+    steps.insert(Path::new("/proc"), vec![MountStep::CreateDir]);
+    for (link, target) in &view.symlinks {
+        steps.insert(link, vec![MountStep::Symlink(path_to_cstring(target))]);
+    }
+
+    for (path, _) in view.mount_points() {
+        let step = if path.is_dir() {
+            MountStep::CreateDir
+        } else {
+            MountStep::CreateFile
+        };
+        steps.insert(path, vec![step]);
+    }
+
+    // A directory that is shared with the host already has its entries.
+    steps.retain(|path, _| {
+        path.parent()
+            .is_some_and(|dir| !view.access(dir).is_shared())
+    });
     steps
 }
 
 /// Returns the directories in a private tmpfs that lead to a writable path. By renaming one, a
 /// program could give its files other paths than the harness expects.
 fn movable_ancestors(view: &View) -> BTreeSet<&Path> {
-    let mounts = BTreeMap::from_iter(view.mount_points());
+    let mounts: BTreeMap<_, _> = view.mount_points().collect();
     let is_movable = |dir: &&Path| {
         let nearest_mount = dir.ancestors().find_map(|parent| mounts.get(parent));
         nearest_mount == Some(&Access::Private) && !mounts.contains_key(dir)
@@ -119,53 +111,69 @@ impl MountPlan {
 
     fn new(view: &View, last_steps: Vec<(&Path, MountStep)>) -> Self {
         let root = Path::new("/");
-        let mut steps = placeholder_steps(view);
-        steps.insert(root, vec![MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS)]);
+        let mut steps_by_path = placeholder_steps(view);
+        steps_by_path.insert(root, vec![MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS)]);
+
+        // These become read-only at the end, after the mount points in them have been created.
         let mut read_only_mounts = vec![root];
         for (path, access) in view.mount_points() {
-            let read_only = |from| {
-                vec![
-                    MountStep::Bind(from),
-                    MountStep::SetReadOnly { recursive: true },
-                ]
-            };
-            steps.entry(path).or_default().extend(match access {
-                Access::Read | Access::Device => read_only(path_to_cstring(path)),
-                Access::Write => vec![MountStep::Bind(path_to_cstring(path))],
-                Access::Private => vec![MountStep::Mount(c"tmpfs", PRIVATE_TMPFS_OPTIONS)],
-                Access::Hidden if path.is_dir() => {
-                    read_only_mounts.push(path);
-                    vec![MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS)]
+            let steps = steps_by_path.entry(path).or_default();
+            match access {
+                Access::Read | Access::Device => {
+                    steps.push(MountStep::Bind(path_to_cstring(path)));
+                    steps.push(MountStep::SetReadOnly { recursive: true });
                 }
-                Access::Hidden => read_only(c"/dev/null".into()),
-            });
+                Access::Write => steps.push(MountStep::Bind(path_to_cstring(path))),
+                Access::Private => steps.push(MountStep::Mount(c"tmpfs", PRIVATE_TMPFS_OPTIONS)),
+                Access::Hidden if path.is_dir() => {
+                    steps.push(MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS));
+                    read_only_mounts.push(path);
+                }
+                Access::Hidden => {
+                    steps.push(MountStep::Bind(c"/dev/null".into()));
+                    steps.push(MountStep::SetReadOnly { recursive: true });
+                }
+            }
             if view.link_free_dirs.iter().any(|dir| path.starts_with(dir)) {
-                steps.entry(path).or_default().push(MountStep::DisableLinks);
+                steps.push(MountStep::DisableLinks);
             }
         }
+
         for dir in movable_ancestors(view) {
-            steps.entry(dir).or_default().push(MountStep::Pin);
+            steps_by_path.entry(dir).or_default().push(MountStep::Pin);
         }
-        let all = steps
-            .into_iter()
-            .flat_map(|(path, steps)| steps.into_iter().map(move |step| (path, step)));
-        let last = read_only_mounts
-            .into_iter()
-            .map(|path| (path, MountStep::SetReadOnly { recursive: false }));
-        let all = all
-            .chain(last_steps)
-            .chain(last)
-            .chain([(root, MountStep::PivotRoot)]);
-        let staged = |path: &Path| {
-            path_to_cstring(&Path::new(STAGING_DIR).join(path.strip_prefix(root).unwrap_or(path)))
-        };
-        Self(all.map(|(path, step)| (staged(path), step)).collect())
+
+        let mut plan = Self(Vec::new());
+        for (path, steps) in steps_by_path {
+            for step in steps {
+                plan.push(path, step);
+            }
+        }
+
+        for (path, step) in last_steps {
+            plan.push(path, step);
+        }
+        for path in read_only_mounts {
+            plan.push(path, MountStep::SetReadOnly { recursive: false });
+        }
+        plan.push(root, MountStep::PivotRoot);
+        plan
+    }
+
+    /// Appends a step for the file that the program will see at `path`.
+    fn push(&mut self, path: &Path, step: MountStep) {
+        let relative = path.strip_prefix("/").unwrap_or(path);
+        let staged_path = Path::new(STAGING_DIR).join(relative);
+        self.0.push((path_to_cstring(&staged_path), step));
     }
 
     /// Builds the new root and pivots into it. The caller must be in new mount and PID namespaces.
     pub(crate) fn apply(&self) -> io::Result<()> {
         sys::mount(None, c"/", None, MS_REC | MS_PRIVATE, None)?;
-        self.0.iter().try_for_each(|(path, step)| step.apply(path))
+        for (path, step) in &self.0 {
+            step.apply(path)?;
+        }
+        Ok(())
     }
 }
 

@@ -5,7 +5,7 @@
 //! an idle init and the program. When init exits, the kernel kills every process in the namespace.
 
 use std::io::{self, Read};
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 
 use libc::{
     CLONE_NEWIPC, CLONE_NEWNET, CLONE_NEWNS, CLONE_NEWPID, CLONE_NEWUSER, CLONE_PARENT, SIGCHLD,
@@ -37,7 +37,8 @@ pub struct InitProcess(pid_t);
 
 impl Drop for InitProcess {
     fn drop(&mut self) {
-        if let Ok(process) = sys::kill(self.0, SIGKILL).and_then(|()| sys::pidfd_open(self.0)) {
+        let is_killed = sys::kill(self.0, SIGKILL).is_ok();
+        if is_killed && let Ok(process) = sys::pidfd_open(self.0) {
             sys::wait_for_exit(process.as_fd(), INIT_EXIT_TIMEOUT_S);
         }
         sys::wait(self.0, libc::WNOHANG);
@@ -88,6 +89,7 @@ impl Namespaces {
         self.unshare()?;
         // SAFETY: `fork_init` permits 0 as `flags`.
         let init = unsafe { fork_init(0, &sys::pidfd_open(own_pid)?) }?;
+
         // Give the child the PID that this process has outside the namespace, because programs use
         // PIDs to distinguish themselves from other nodes.
         //
@@ -97,6 +99,7 @@ impl Namespaces {
         if child == 0 {
             return Ok(());
         }
+
         let init = InitProcess(init);
         sys::set_signal_mask(u64::MAX);
         // SAFETY: this process has one thread and exits at the end of this function, so no code
@@ -126,37 +129,49 @@ impl Namespaces {
         // SAFETY: `flags` is 0. The helper makes only raw system calls, and then exits.
         let helper = unsafe { sys::fork(0) }?;
         if helper == 0 {
-            let send_pid = |pid: pid_t| sys::write(writer.as_fd(), &pid.to_ne_bytes());
-            let child = self.unshare().and_then(|()| {
-                // SAFETY: `fork_init` permits `CLONE_PARENT` as `flags`.
-                send_pid(unsafe { fork_init(CLONE_PARENT, &owner) }?)?;
-                // SAFETY: `sys::fork` permits `CLONE_PARENT`, and our caller guarantees that the
-                // child makes only async-signal-safe calls until it execs or exits.
-                unsafe { sys::fork(CLONE_PARENT) }
-            });
-            if matches!(child, Ok(0)) {
-                return Ok(ForkResult::Child);
+            // SAFETY: this is the helper, and our caller's guarantee covers the program.
+            match unsafe { self.fork_from_helper(&owner, writer.as_fd()) } {
+                Ok(0) => return Ok(ForkResult::Child),
+                Ok(_) => sys::exit(0),
+                Err(error) => sys::exit(error.raw_os_error().unwrap_or(0)),
             }
-            let error = child.and_then(send_pid).err();
-            sys::exit(error.and_then(|error| error.raw_os_error()).unwrap_or(0));
         }
+
         drop(writer);
         let status = sys::wait(helper, 0);
         // EOF on the pipe also proves that init has closed the descriptors that it inherited from
         // this process.
         let mut pid_bytes = Vec::new();
         reader.read_to_end(&mut pid_bytes)?;
-        let mut ids = pid_bytes
-            .as_chunks()
-            .0
-            .iter()
-            .copied()
-            .map(pid_t::from_ne_bytes);
-        let init = ids.next().map(InitProcess);
-        let child = ids
-            .next()
-            .ok_or(io::Error::from_raw_os_error(libc::WEXITSTATUS(status)))?;
-        Ok(ForkResult::Parent { child, init })
+
+        let (chunks, _) = pid_bytes.as_chunks();
+        let mut pids = chunks.iter().copied().map(pid_t::from_ne_bytes);
+        let init = pids.next().map(InitProcess);
+        match pids.next() {
+            Some(child) => Ok(ForkResult::Parent { child, init }),
+            None => Err(io::Error::from_raw_os_error(libc::WEXITSTATUS(status))),
+        }
+    }
+
+    /// Creates the namespaces, forks init and the program, and writes their PIDs to `pipe`. Returns
+    /// 0 in the program's process.
+    ///
+    /// # Safety
+    /// That process may make only async-signal-safe calls until it execs or exits.
+    unsafe fn fork_from_helper(&self, owner: &OwnedFd, pipe: BorrowedFd<'_>) -> io::Result<pid_t> {
+        self.unshare()?;
+
+        // SAFETY: `fork_init` permits `CLONE_PARENT` as `flags`.
+        let init = unsafe { fork_init(CLONE_PARENT, owner) }?;
+        sys::write(pipe, &init.to_ne_bytes())?;
+
+        // SAFETY: `sys::fork` permits `CLONE_PARENT`, and our caller guarantees that the child
+        // makes only async-signal-safe calls until it execs or exits.
+        let child = unsafe { sys::fork(CLONE_PARENT) }?;
+        if child != 0 {
+            sys::write(pipe, &child.to_ne_bytes())?;
+        }
+        Ok(child)
     }
 }
 

@@ -34,8 +34,8 @@ impl Ruleset {
         layers: Layers,
     ) -> Result<Option<Self>, RulesetError> {
         // POSIX semaphores need `/dev/shm`. A tracer gives each node a private one instead.
-        let writable = (!policy.is_traced).then_some("/dev/shm");
-        Self::new(&policy.view, layers, writable.as_slice(), &[])
+        let writable: &[&str] = if policy.is_traced { &[] } else { &["/dev/shm"] };
+        Self::new(&policy.view, layers, writable, &[])
     }
 
     /// Builds the ruleset of a process that creates sandboxes. With namespaces there is none,
@@ -67,10 +67,12 @@ impl Ruleset {
                 .filter(move |(_, access)| *access == wanted)
                 .map(|(path, _)| path)
         };
-        let handled = match layers.namespaces {
-            true => AccessFs::from_write(abi),
-            false => AccessFs::from_all(abi),
+        let handled = if layers.namespaces {
+            AccessFs::from_write(abi)
+        } else {
+            AccessFs::from_all(abi)
         };
+
         let mut rules = landlock::Ruleset::default()
             .handle_access(handled)?
             .scope(Scope::from_all(MAX_ABI))?
@@ -95,12 +97,19 @@ impl Ruleset {
                 .add_rules(path_beneath_rules(listable, AccessFs::ReadDir))?
                 .add_rules(path_beneath_rules(writable, handled))?;
         }
-        Ok(Option::from(rules).map(|descriptor| Self {
-            fd: descriptor,
-            private_dirs: paths_with(Access::Private)
-                .filter(|_| layers.namespaces)
-                .map(path_to_cstring)
-                .collect(),
+
+        let Some(fd) = Option::<OwnedFd>::from(rules) else {
+            return Ok(None);
+        };
+
+        let private_dirs = if layers.namespaces {
+            paths_with(Access::Private).map(path_to_cstring).collect()
+        } else {
+            Vec::new()
+        };
+        Ok(Some(Self {
+            fd,
+            private_dirs,
             private_access: handled.bits(),
         }))
     }

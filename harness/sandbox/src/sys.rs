@@ -35,7 +35,11 @@ fn check_errno(result: c_long) -> io::Result<c_int> {
 }
 
 fn retry_on_eintr(mut call: impl FnMut() -> io::Result<c_int>) {
-    while call().is_err_and(|error| error.kind() == io::ErrorKind::Interrupted) {}
+    while let Err(error) = call() {
+        if error.kind() != io::ErrorKind::Interrupted {
+            return;
+        }
+    }
 }
 
 /// Forks with a raw `clone` system call. Returns 0 in the child.
@@ -57,7 +61,9 @@ pub(crate) unsafe fn fork_with_pid(pid: pid_t) -> io::Result<pid_t> {
     // SAFETY: all fields of `clone_args` are integers, so zero is valid.
     let mut args: libc::clone_args = unsafe { std::mem::zeroed() };
     args.exit_signal = SIGCHLD as u64;
-    (args.set_tid, args.set_tid_size) = (&raw const pid as u64, 1);
+    args.set_tid = &raw const pid as u64;
+    args.set_tid_size = 1;
+
     // SAFETY: `args` and `pid` outlive the call. Our caller guarantees that the child makes only
     // async-signal-safe calls.
     unsafe { syscall!(SYS_clone3, &raw const args, size_of_val(&args)) }
@@ -84,6 +90,7 @@ pub(crate) fn wait_for_exit(pidfd: BorrowedFd<'_>, timeout_s: i64) {
         events: libc::POLLIN,
         revents: 0,
     };
+
     // The kernel updates the remaining time, so retrying after `EINTR` does not extend the wait.
     let mut remaining = libc::timespec {
         tv_sec: timeout_s,
@@ -131,7 +138,8 @@ pub(crate) fn ignore_signal(signal: c_int) {
 
 /// Sets the mask of blocked signals. Bit 0 represents signal 1.
 pub(crate) fn set_signal_mask(mask: u64) {
-    let (how, size) = (libc::SIG_SETMASK, size_of_val(&mask));
+    let how = libc::SIG_SETMASK;
+    let size = size_of_val(&mask);
     // SAFETY: `mask` is readable for `size` bytes.
     let _ = unsafe { syscall!(SYS_rt_sigprocmask, how, &raw const mask, 0, size) };
 }
@@ -153,7 +161,8 @@ pub(crate) fn open(path: &CStr, flags: c_int) -> io::Result<OwnedFd> {
 
 /// Opens an existing file in the directory `dir`.
 pub(crate) fn openat(dir: BorrowedFd<'_>, path: &CStr, flags: c_int) -> io::Result<OwnedFd> {
-    let (dir, flags) = (dir.as_raw_fd(), flags | libc::O_CLOEXEC);
+    let dir = dir.as_raw_fd();
+    let flags = flags | libc::O_CLOEXEC;
     // SAFETY: `path` is a C string, and the new descriptor has no other owner.
     unsafe { syscall!(SYS_openat, dir, path.as_ptr(), flags, 0).map(|fd| OwnedFd::from_raw_fd(fd)) }
 }
@@ -181,17 +190,11 @@ pub(crate) unsafe fn close_all_except(kept: Option<BorrowedFd<'_>>) {
 
 /// Marks all descriptors from `first` upward close-on-exec. Before Linux 5.11, stops at 1024.
 pub(crate) fn set_cloexec_from(first: c_int) {
+    let flags = libc::CLOSE_RANGE_CLOEXEC;
     // SAFETY: the call takes no pointers, and closes nothing with this flag.
-    if unsafe {
-        syscall!(
-            SYS_close_range,
-            first,
-            c_int::MAX,
-            libc::CLOSE_RANGE_CLOEXEC
-        )
-    }
-    .is_err()
-    {
+    let result = unsafe { syscall!(SYS_close_range, first, c_int::MAX, flags) };
+
+    if result.is_err() {
         for fd in first..1024 {
             // SAFETY: `F_SETFD` takes no pointers.
             let _ = unsafe { syscall!(SYS_fcntl, fd, libc::F_SETFD, libc::FD_CLOEXEC) };
@@ -231,8 +234,9 @@ pub(crate) fn mount(
     flags: c_ulong,
     options: Option<&CStr>,
 ) -> io::Result<()> {
-    let [source, fs_type, options] =
-        [source, fs_type, options].map(|text| text.map_or(ptr::null(), CStr::as_ptr));
+    let source = source.map_or(ptr::null(), CStr::as_ptr);
+    let fs_type = fs_type.map_or(ptr::null(), CStr::as_ptr);
+    let options = options.map_or(ptr::null(), CStr::as_ptr);
     // SAFETY: each pointer is null or refers to a C string.
     unsafe { syscall!(SYS_mount, source, target.as_ptr(), fs_type, flags, options) }.map(drop)
 }
@@ -240,7 +244,8 @@ pub(crate) fn mount(
 /// Sets the `MOUNT_ATTR_*` bits in `attributes` on the mount at `path`.
 pub(crate) fn mount_setattr(path: &CStr, flags: c_int, attributes: u64) -> io::Result<()> {
     let attr = [attributes, 0, 0, 0];
-    let (path, size) = (path.as_ptr(), size_of_val(&attr));
+    let path = path.as_ptr();
+    let size = size_of_val(&attr);
     // SAFETY: `path` is a C string, and `attr` has the layout of `struct mount_attr`.
     unsafe {
         syscall!(
@@ -299,12 +304,19 @@ pub(crate) fn drop_bounding_capability(capability: u32) -> io::Result<()> {
     unsafe { syscall!(SYS_prctl, libc::PR_CAPBSET_DROP, capability, 0, 0, 0) }.map(drop)
 }
 
-/// The effective, permitted and inheritable sets for capabilities 0 to 31, and then for 32 to 63.
-pub(crate) type CapabilitySets = [u32; 6];
+/// The sets of 32 capabilities, as in `struct __user_cap_data_struct`.
+#[derive(Clone, Copy, Default)]
+#[repr(C)]
+pub(crate) struct CapabilitySets {
+    pub(crate) effective: u32,
+    pub(crate) permitted: u32,
+    pub(crate) inheritable: u32,
+}
 
-/// Returns the capabilities of this thread.
-pub(crate) fn capget() -> io::Result<CapabilitySets> {
-    let (mut header, mut sets) = ([LINUX_CAPABILITY_VERSION_3, 0], [0; 6]);
+/// Returns the capabilities 0 to 31 of this thread, and then 32 to 63.
+pub(crate) fn capget() -> io::Result<[CapabilitySets; 2]> {
+    let mut header = [LINUX_CAPABILITY_VERSION_3, 0];
+    let mut sets = [CapabilitySets::default(); 2];
     // SAFETY: both arrays are writable and have the layout of `_LINUX_CAPABILITY_VERSION_3` in
     // capget(2).
     unsafe { syscall!(SYS_capget, header.as_mut_ptr(), sets.as_mut_ptr()) }?;
@@ -312,7 +324,7 @@ pub(crate) fn capget() -> io::Result<CapabilitySets> {
 }
 
 /// Sets the capabilities of this thread.
-pub(crate) fn capset(sets: CapabilitySets) -> io::Result<()> {
+pub(crate) fn capset(sets: [CapabilitySets; 2]) -> io::Result<()> {
     let mut header = [LINUX_CAPABILITY_VERSION_3, 0];
     // SAFETY: both arrays have the layout of `_LINUX_CAPABILITY_VERSION_3` in capset(2), and
     // `header` is writable.
@@ -339,9 +351,17 @@ pub(crate) fn landlock_add_rule(
     access: u64,
 ) -> io::Result<()> {
     #[repr(C, packed)]
-    struct PathBeneath(u64, i32);
-    let (ruleset, kind) = (ruleset.as_raw_fd(), LANDLOCK_RULE_PATH_BENEATH);
-    let rule = PathBeneath(access, dir.as_raw_fd());
+    struct PathBeneath {
+        allowed_access: u64,
+        parent_fd: i32,
+    }
+
+    let ruleset = ruleset.as_raw_fd();
+    let kind = LANDLOCK_RULE_PATH_BENEATH;
+    let rule = PathBeneath {
+        allowed_access: access,
+        parent_fd: dir.as_raw_fd(),
+    };
     // SAFETY: `rule` has the layout of `struct landlock_path_beneath_attr`.
     unsafe { syscall!(SYS_landlock_add_rule, ruleset, kind, &raw const rule, 0) }.map(drop)
 }

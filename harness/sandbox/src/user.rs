@@ -46,10 +46,11 @@ impl UserNamespace {
             (c"gid_map", &self.gid_map),
         ];
         with_dumpable(|| {
-            files.into_iter().try_for_each(|(name, text)| {
+            for (name, text) in files {
                 let file = sys::openat(proc_dir.as_fd(), name, libc::O_WRONLY)?;
-                sys::write(file.as_fd(), text.as_bytes())
-            })
+                sys::write(file.as_fd(), text.as_bytes())?;
+            }
+            Ok(())
         })
     }
 }

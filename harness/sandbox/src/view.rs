@@ -7,8 +7,23 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
 /// System directories that programs and their runtimes need to read.
-const SYSTEM_DIRS: &str = "/bin /etc /gnu/store /lib /lib32 /lib64 /nix/store /opt /sbin /snap /usr \
-                      /sys/devices/system /sys/fs/cgroup /sys/kernel/mm /var/lib/gems";
+const SYSTEM_DIRS: &[&str] = &[
+    "/bin",
+    "/etc",
+    "/gnu/store",
+    "/lib",
+    "/lib32",
+    "/lib64",
+    "/nix/store",
+    "/opt",
+    "/sbin",
+    "/snap",
+    "/usr",
+    "/sys/devices/system",
+    "/sys/fs/cgroup",
+    "/sys/kernel/mm",
+    "/var/lib/gems",
+];
 const DEVICES: [&str; 5] = ["full", "null", "random", "urandom", "zero"];
 const FD_SYMLINKS: [(&str, &str); 4] = [
     ("fd", "fd"),
@@ -55,18 +70,17 @@ impl View {
     #[must_use]
     pub fn with_system_defaults() -> Self {
         let mut view = Self::default();
-        view.set_access(Access::Read, SYSTEM_DIRS.split(' '));
+        view.set_access(Access::Read, SYSTEM_DIRS);
         // Container images often keep project sources in `/usr/src`.
         view.set_access(Access::Hidden, ["/dev", "/usr/src"]);
         view.set_access(Access::Device, DEVICES.map(|name| format!("/dev/{name}")));
         view.set_access(Access::Private, ["/tmp", "/dev/shm"]);
-        let link = |(name, to)| {
-            (
-                Path::new("/dev").join(name),
-                Path::new("/proc/self").join(to),
-            )
-        };
-        view.symlinks.extend(FD_SYMLINKS.map(link));
+
+        for (name, target) in FD_SYMLINKS {
+            let link = Path::new("/dev").join(name);
+            view.symlinks
+                .insert(link, Path::new("/proc/self").join(target));
+        }
         if crate::is_root() {
             view.hide_unreadable(Path::new("/etc"));
         }
@@ -93,15 +107,26 @@ impl View {
         paths: impl IntoIterator<Item = impl AsRef<Path>>,
     ) {
         for path in paths {
-            let path = std::path::absolute(path).ok();
-            // The sandbox sets up `/proc` separately.
-            let path = path.filter(|path| path.exists() && !path.starts_with("/proc"));
-            let resolved = path.and_then(|path| match access {
-                Access::Hidden => path.canonicalize().ok(),
-                _ => self.resolve(&path, MAX_SYMLINKS),
-            });
-            self.access_by_path
-                .extend(resolved.map(|resolved| (resolved, access)));
+            self.set_path_access(access, path.as_ref());
+        }
+    }
+
+    /// Like [`Self::set_access`], for one path.
+    fn set_path_access(&mut self, access: Access, path: &Path) {
+        let Ok(path) = std::path::absolute(path) else {
+            return;
+        };
+        // The sandbox sets up `/proc` separately.
+        if !path.exists() || path.starts_with("/proc") {
+            return;
+        }
+
+        let real_path = match access {
+            Access::Hidden => path.canonicalize().ok(),
+            _ => self.resolve(&path, MAX_SYMLINKS),
+        };
+        if let Some(real_path) = real_path {
+            self.access_by_path.insert(real_path, access);
         }
     }
 
@@ -109,10 +134,13 @@ impl View {
     /// level.
     pub fn expose_without_following(&mut self, path: &Path) {
         let Ok(target) = path.read_link() else {
-            return self.set_access(Access::Read, [path]);
+            self.set_access(Access::Read, [path]);
+            return;
         };
-        if let Some((dir, name)) = path.parent().zip(path.file_name())
-            && let Some(dir) = self.resolve(dir, MAX_SYMLINKS)
+
+        if let Some(parent) = path.parent()
+            && let Some(name) = path.file_name()
+            && let Some(dir) = self.resolve(parent, MAX_SYMLINKS)
         {
             self.symlinks.insert(dir.join(name), target);
             self.traversed_dirs.insert(dir);
@@ -133,7 +161,9 @@ impl View {
     /// Makes the symbolic links in the listed paths below `dir` fail with `ELOOP`. This needs
     /// namespaces.
     pub fn disable_links_below(&mut self, dir: &Path) {
-        self.link_free_dirs.extend(dir.canonicalize());
+        if let Ok(dir) = dir.canonicalize() {
+            self.link_free_dirs.push(dir);
+        }
     }
 
     /// Forgets which paths in and below `dir` were hidden.
@@ -147,20 +177,21 @@ impl View {
     /// Canonicalizes `path`. Records the directories and symbolic links that it traverses, so that
     /// the original path also resolves inside the sandbox.
     fn resolve(&mut self, path: &Path, links_left: u32) -> Option<PathBuf> {
-        let mut at = PathBuf::from("/");
+        let mut current = PathBuf::from("/");
         for part in path.components().skip(1) {
-            self.traversed_dirs.insert(at.clone());
-            let next = at.join(part);
+            self.traversed_dirs.insert(current.clone());
+
+            let next = current.join(part);
             if part == Component::ParentDir {
-                at.pop();
+                current.pop();
             } else if let Ok(target) = next.read_link() {
-                at = self.resolve(&at.join(&target), links_left.checked_sub(1)?)?;
+                current = self.resolve(&current.join(&target), links_left.checked_sub(1)?)?;
                 self.symlinks.insert(next, target);
             } else {
-                at = next;
+                current = next;
             }
         }
-        Some(at)
+        Some(current)
     }
 
     /// Returns the access level of a canonical path.
@@ -174,24 +205,25 @@ impl View {
 
     /// Returns the entries of `dir` that are listed, or lead to a listed path.
     pub(crate) fn entries_of(&self, dir: &Path) -> Vec<PathBuf> {
-        let all = self
-            .traversed_dirs
+        self.traversed_dirs
             .iter()
             .chain(self.symlinks.keys())
-            .chain(self.access_by_path.keys());
-        all.filter(|it| it.parent() == Some(dir)).cloned().collect()
+            .chain(self.access_by_path.keys())
+            .filter(|path| path.parent() == Some(dir))
+            .cloned()
+            .collect()
     }
 
     /// Returns the paths whose access level differs from their parent's, ancestors first.
     pub(crate) fn mount_points(&self) -> impl Iterator<Item = (&Path, Access)> {
-        let all = self
-            .access_by_path
+        self.access_by_path
             .iter()
-            .map(|(path, access)| (path.as_path(), *access));
-        all.filter(|(path, access)| {
-            let inherited = path.parent().map_or(Access::Hidden, |dir| self.access(dir));
-            *access != inherited && (*access, inherited) != (Access::Hidden, Access::Private)
-        })
+            .map(|(path, access)| (path.as_path(), *access))
+            .filter(|(path, access)| {
+                let inherited = path.parent().map_or(Access::Hidden, |dir| self.access(dir));
+                let is_hidden_by_tmpfs = *access == Access::Hidden && inherited == Access::Private;
+                *access != inherited && !is_hidden_by_tmpfs
+            })
     }
 }
 
@@ -204,8 +236,10 @@ impl Access {
 
 /// Returns the entries of `dir`, skipping symbolic links and ignoring errors.
 pub(crate) fn dir_entries(dir: &Path) -> impl Iterator<Item = fs::DirEntry> {
-    let all = fs::read_dir(dir).into_iter().flatten().flatten();
-    all.filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()))
+    let entries = fs::read_dir(dir).into_iter().flatten();
+    entries
+        .filter_map(Result::ok)
+        .filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()))
 }
 
 #[cfg(test)]
@@ -215,19 +249,26 @@ mod tests {
     #[test]
     fn nearest_ancestor_sets_access_and_paths_stay_reachable() {
         let dir = tempfile::tempdir().unwrap();
-        let at = |path: &str| dir.path().canonicalize().unwrap().join(path);
+        let in_dir = |path: &str| dir.path().canonicalize().unwrap().join(path);
         for path in ["here", "code/lib", "code/runs/n0"] {
-            fs::create_dir_all(at(path)).unwrap();
+            fs::create_dir_all(in_dir(path)).unwrap();
         }
-        std::os::unix::fs::symlink("code", at("link")).unwrap();
+
+        std::os::unix::fs::symlink("code", in_dir("link")).unwrap();
         let mut view = View::default();
-        view.set_access(Access::Read, ["here/../link", "code/lib", "none"].map(at));
-        view.set_access(Access::Hidden, ["link/runs", "here"].map(at));
-        view.set_access(Access::Write, [at("code/runs/n0")]);
+        view.set_access(
+            Access::Read,
+            ["here/../link", "code/lib", "none"].map(in_dir),
+        );
+        view.set_access(Access::Hidden, ["link/runs", "here"].map(in_dir));
+        view.set_access(Access::Write, [in_dir("code/runs/n0")]);
         let mount_points: Vec<&Path> = view.mount_points().map(|(path, _)| path).collect();
-        assert_eq!(mount_points, ["code", "code/runs", "code/runs/n0"].map(at));
-        assert_eq!(view.access(&at("code/runs/n1/x")), Access::Hidden);
-        assert_eq!(view.symlinks[&at("link")], Path::new("code"));
-        assert!(view.traversed_dirs.contains(&at("here")));
+        assert_eq!(
+            mount_points,
+            ["code", "code/runs", "code/runs/n0"].map(in_dir)
+        );
+        assert_eq!(view.access(&in_dir("code/runs/n1/x")), Access::Hidden);
+        assert_eq!(view.symlinks[&in_dir("link")], Path::new("code"));
+        assert!(view.traversed_dirs.contains(&in_dir("here")));
     }
 }
