@@ -26,26 +26,33 @@ pub(crate) fn spawn(
     let program = &factory.program;
     let directory = program.dir.as_deref().unwrap_or(node_dir);
     program.validate()?;
+    let sandbox = factory
+        .create(directory)
+        .map_err(|error| program.diagnose(&error))?;
+
     let bin = to_c_string(program.bin.as_os_str());
-    let args = program.all_args();
-    let args = args.iter().map(|arg| to_c_string(OsStr::new(arg)));
+    let mut args = vec![bin.clone()];
+    for arg in program.all_args() {
+        args.push(to_c_string(OsStr::new(&arg)));
+    }
+
     let mut environment = program_environment(program, STABLE_CWD_PATH.as_ref());
-    environment.insert(
-        assertions::ENV_VAR.to_owned(),
-        assertions::path(program, node_dir, node).into(),
-    );
-    let sandbox = factory.create(directory);
+    let assertions_file = assertions::path(program, node_dir, node);
+    environment.insert(assertions::ENV_VAR.to_owned(), assertions_file.into());
+    let mut env = Vec::new();
+    for (name, value) in environment {
+        let assignment = [name.into(), value].join(OsStr::new("="));
+        env.push(to_c_string(&assignment));
+    }
+
     let command = Command {
-        args: std::iter::once(bin.clone()).chain(args).collect(),
         program: bin,
-        env: environment
-            .into_iter()
-            .map(|(name, value)| to_c_string(&[name.into(), value].join("=".as_ref())))
-            .collect(),
+        args,
+        env,
         directory: directory.to_owned(),
         shm_parent: program.private_dir.clone(),
         stderr: None,
-        sandbox: sandbox.map_err(|error| program.diagnose(&error))?,
+        sandbox,
     };
     world.limit_memory(memory_limit_bytes());
     world.start(node, &command).map_err(|error| match error {
@@ -66,13 +73,13 @@ pub(crate) fn exceeded_limit(
 ) -> Option<ResourceLimit> {
     // The directory of a cluster's program also holds its sources and build output.
     let (dir, max_bytes) = match &factory.program.dir {
-        Some(dir) => (&**dir, BUILD_DISK_FACTOR * disk_limit_bytes()),
+        Some(dir) => (dir.as_path(), BUILD_DISK_FACTOR * disk_limit_bytes()),
         None => (node_dir, disk_limit_bytes()),
     };
     if world.cpu_time(node) >= max_time {
         return Some(ResourceLimit::Cpu(max_time));
     }
-    let pids = Vec::from_iter(world.pids(node).into_iter().map(Pid::from_raw));
+    let pids: Vec<_> = world.pids(node).into_iter().map(Pid::from_raw).collect();
     exceeded_disk_limit(dir, &pids, max_bytes).or_else(|| factory.exceeded_memory_limit(&pids))
 }
 

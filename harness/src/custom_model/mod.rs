@@ -58,7 +58,9 @@ pub(crate) fn approve(path: &str) {
         .insert(path.to_owned());
     if let Some(marker) = marker(path) {
         // Without the marker, only a later `replay` or `check` fails, and it explains why.
-        let _ = marker.parent().map(fs::create_dir_all);
+        if let Some(dir) = marker.parent() {
+            let _ = fs::create_dir_all(dir);
+        }
         let _ = fs::write(marker, path);
     }
 }
@@ -68,6 +70,7 @@ pub(crate) fn launch(path: &str) -> Result<ProgramModel, String> {
     if let Some(built) = BUILT.get().and_then(|models| models.get(path)) {
         return start_built_model(Path::new(path), &built.clone()?, MODEL_TIMEOUT);
     }
+
     let is_approved = APPROVED
         .lock()
         .unwrap_or_else(PoisonError::into_inner)

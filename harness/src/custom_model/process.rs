@@ -63,19 +63,25 @@ pub(super) fn build_model(path: &Path) -> Result<Program, String> {
         ..Program::default()
     };
     // The caller may already be inside a runtime, which cannot be entered twice on one thread.
-    let prepare = || -> Result<Program, Box<dyn std::error::Error + Send + Sync>> {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()?;
-        let program =
-            runtime.block_on(prepare_program(given, "model", &BuildOptions::default()))?;
-        let program = program.to_absolute(&std::env::current_dir()?);
-        program.validate()?;
-        Ok(program)
-    };
-    let program = std::thread::scope(|scope| scope.spawn(prepare).join());
-    let program = program.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-    program.map_err(|error| start_error(path, &*error))
+    let outcome = std::thread::scope(|scope| scope.spawn(|| prepare_in_new_runtime(given)).join());
+    match outcome {
+        Ok(result) => result.map_err(|error| start_error(path, &*error)),
+        Err(panic) => std::panic::resume_unwind(panic),
+    }
+}
+
+/// Builds and validates `given`, and blocks the thread meanwhile.
+fn prepare_in_new_runtime(
+    given: Program,
+) -> Result<Program, Box<dyn std::error::Error + Send + Sync>> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    let program = runtime
+        .block_on(prepare_program(given, "model", &BuildOptions::default()))?
+        .to_absolute(&std::env::current_dir()?);
+    program.validate()?;
+    Ok(program)
 }
 
 /// A running model. It is killed with its descendants when it is dropped.
@@ -106,8 +112,9 @@ impl ModelProcess {
             .stderr(Stdio::piped())
             .process_group(0)
             .spawn()?;
-        let pipes = child.stdin.take().zip(child.stdout.take());
-        let (stdin, stdout) = pipes.ok_or(ErrorKind::BrokenPipe)?;
+        let stdin = child.stdin.take().ok_or(ErrorKind::BrokenPipe)?;
+        let stdout = child.stdout.take().ok_or(ErrorKind::BrokenPipe)?;
+
         let process = Self {
             stderr: child.stderr.take(),
             child,
@@ -133,71 +140,76 @@ impl ModelProcess {
         reason = "a hung model is detected in real time"
     )]
     fn exchange(&mut self) -> io::Result<usize> {
-        let (deadline, mut searched) = (Instant::now() + self.timeout, 0);
+        let deadline = Instant::now() + self.timeout;
+        let mut searched_bytes = 0;
         loop {
-            match if self.input.is_empty() {
-                Ok(0)
-            } else {
-                self.stdin.write(&self.input)
-            } {
-                Ok(count) => _ = self.input.drain(..count),
-                Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-                // The model has exited. Its output shows why.
-                Err(_) => self.input.clear(),
+            self.write_available();
+
+            if let Some(offset) = memchr::memchr(b'\n', &self.output[searched_bytes..]) {
+                return Ok(searched_bytes + offset);
             }
-            let newline = self.output[searched..]
-                .iter()
-                .position(|byte| *byte == b'\n');
-            if let Some(at) = newline {
-                return Ok(searched + at);
-            }
-            searched = self.output.len();
-            if searched > MAX_LINE_BYTES {
+            searched_bytes = self.output.len();
+            if searched_bytes > MAX_LINE_BYTES {
                 return Err(ErrorKind::FileTooLarge.into());
             }
-            let remaining = deadline.checked_duration_since(Instant::now());
-            self.read_available(
-                !self.input.is_empty(),
-                remaining.ok_or(ErrorKind::TimedOut)?,
-            )?;
+
+            let remaining_time = deadline
+                .checked_duration_since(Instant::now())
+                .ok_or(ErrorKind::TimedOut)?;
+            self.read_available(remaining_time)?;
         }
     }
 
-    /// Waits until the model has output or, if `is_writing`, accepts input. Reads the output.
-    fn read_available(&mut self, is_writing: bool, timeout: Duration) -> io::Result<()> {
-        let fds = [
-            Some((self.stdout.as_fd(), PollFlags::POLLIN)),
-            self.stderr
-                .as_ref()
-                .map(|it| (it.as_fd(), PollFlags::POLLIN)),
-            is_writing.then(|| (self.stdin.as_fd(), PollFlags::POLLOUT)),
-        ];
-        let fds = fds
-            .into_iter()
-            .flatten()
-            .map(|(fd, flags)| PollFd::new(fd, flags));
-        let mut fds: Vec<_> = fds.collect();
-        match poll(
-            &mut fds,
-            PollTimeout::try_from(timeout).unwrap_or(PollTimeout::MAX),
-        ) {
+    /// Writes as much of the input as the pipe accepts without blocking.
+    fn write_available(&mut self) {
+        if self.input.is_empty() {
+            return;
+        }
+
+        match self.stdin.write(&self.input) {
+            Ok(count) => {
+                self.input.drain(..count);
+            }
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {}
+            // The model has exited. Its output shows why.
+            Err(_) => self.input.clear(),
+        }
+    }
+
+    /// Waits until the model has output or accepts more of the input. Reads the output.
+    fn read_available(&mut self, timeout: Duration) -> io::Result<()> {
+        let mut fds = Vec::with_capacity(3);
+        fds.push(PollFd::new(self.stdout.as_fd(), PollFlags::POLLIN));
+        if let Some(stderr) = &self.stderr {
+            fds.push(PollFd::new(stderr.as_fd(), PollFlags::POLLIN));
+        }
+        if !self.input.is_empty() {
+            fds.push(PollFd::new(self.stdin.as_fd(), PollFlags::POLLOUT));
+        }
+
+        let timeout = PollTimeout::try_from(timeout).unwrap_or(PollTimeout::MAX);
+        match poll(&mut fds, timeout) {
             Ok(_) | Err(nix::errno::Errno::EINTR) => {}
             Err(error) => return Err(error.into()),
         }
-        let [has_stdout, has_stderr] =
-            [0, 1].map(|at| fds.get(at).and_then(PollFd::any) == Some(true));
-        let mut block = [0; 4096];
+        let has_stdout = fds[0].any() == Some(true);
+        let has_stderr = self.stderr.is_some() && fds[1].any() == Some(true);
+
         // Read stderr first, so that it is complete when stdout ends.
-        if let Some(stderr) = self.stderr.as_mut().filter(|_| has_stderr) {
+        let mut block = [0; 4096];
+        if has_stderr && let Some(stderr) = &mut self.stderr {
             let count = stderr.read(&mut block)?;
             self.stderr_tail.extend(&block[..count]);
-            self.stderr_tail
-                .drain(..self.stderr_tail.len().saturating_sub(MAX_STDERR_BYTES));
-            self.stderr.take_if(|_| count == 0);
-            if count == block.len() {
+            let excess_bytes = self.stderr_tail.len().saturating_sub(MAX_STDERR_BYTES);
+            self.stderr_tail.drain(..excess_bytes);
+
+            if count == 0 {
+                self.stderr = None;
+            } else if count == block.len() {
                 return Ok(());
             }
         }
+
         if has_stdout {
             let count = self.stdout.read(&mut block)?;
             self.output.extend(&block[..count]);
@@ -230,6 +242,7 @@ impl ModelChannel for ModelProcess {
         if self.pending == 0 {
             self.announce(line);
         }
+
         self.pending -= 1;
         let problem = match self.exchange() {
             Ok(end) if self.pending == 0 && end + 1 < self.output.len() => {

@@ -4,6 +4,7 @@
 //! some of them truncate it.
 
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Seek};
 use std::path::{Path, PathBuf};
@@ -13,6 +14,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use workloads::event::{AssertionState, SelfReport};
 
+use super::location::base_name;
 use crate::program::Program;
 
 pub(crate) const ENV_VAR: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
@@ -59,8 +61,10 @@ enum AssertType {
 
 impl Assertion {
     fn state(&self) -> AssertionState {
+        if self.must_hit && !self.hit {
+            return AssertionState::Unsatisfied;
+        }
         match self.assert_type {
-            _ if !self.hit && self.must_hit => AssertionState::Unsatisfied,
             AssertType::Always if self.hit && !self.condition => AssertionState::Violated,
             AssertType::Reachability if self.hit && !self.must_hit => AssertionState::Violated,
             AssertType::Sometimes if !self.condition => AssertionState::Unsatisfied,
@@ -69,13 +73,33 @@ impl Assertion {
     }
 
     fn location(&self) -> Option<String> {
-        let file = self.location["file"].as_str()?.rsplit('/').next()?;
-        Some(format!(
-            "{}:{}",
-            truncate(file, MAX_TEXT_CHARS),
-            self.location["begin_line"].as_u64()?
-        ))
+        let path = self.location["file"].as_str()?;
+        let line = self.location["begin_line"].as_u64()?;
+        let file = truncate(base_name(path), MAX_TEXT_CHARS);
+        Some(format!("{file}:{line}"))
     }
+
+    /// Returns the details of a violation, if it has any.
+    fn violation_details(&self) -> Option<String> {
+        let text = truncate(&self.details.to_string(), MAX_TEXT_CHARS);
+        let is_empty = text == "{}" || text == "null";
+        (self.state() == AssertionState::Violated && !is_empty).then_some(text)
+    }
+}
+
+/// The reason why a line of the file is rejected.
+#[derive(Debug, thiserror::Error)]
+enum LineError {
+    #[error(
+        "{error} of `{excerpt}`. Expected one JSON object of at most 1 MiB per line in \
+         ${ENV_VAR}. If several programs overwrite that file, give each its own [[process]]"
+    )]
+    Malformed {
+        error: serde_json::Error,
+        excerpt: String,
+    },
+    #[error("they have over {MAX_ASSERTIONS} messages. Put varying values in the details")]
+    TooManyMessages,
 }
 
 /// The assertions of one process, across its restarts.
@@ -108,12 +132,15 @@ impl AssertionFile {
         let mut reports = Vec::new();
         match self.read_lines(&mut reports) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return reports,
-            Err(error) => reports.extend(self.report_error(error.to_string())),
+            Err(error) => self.report_first_error(&error, &mut reports),
             Ok(()) => {}
         }
+
         if has_ended {
             // A kill may have cut off the last line.
-            reports.extend(self.take_line().ok().flatten());
+            if let Ok(Some(report)) = self.take_line() {
+                reports.push(report);
+            }
             self.reader = None;
             let _ = fs::remove_file(&self.path);
         }
@@ -130,65 +157,70 @@ impl AssertionFile {
             reader.rewind()?;
             self.partial_line.clear();
         }
+
         // Reading stops at the current end, because the program may write faster.
-        let mut remaining = length - reader.stream_position()?;
-        while let count @ 1.. = (&mut reader)
-            .take(remaining.min(MAX_LINE_BYTES as u64))
-            .read_until(b'\n', &mut self.partial_line)?
-        {
-            remaining -= count as u64;
+        let mut remaining_bytes = length - reader.stream_position()?;
+        loop {
+            let max_bytes = remaining_bytes.min(MAX_LINE_BYTES as u64);
+            let count = reader
+                .by_ref()
+                .take(max_bytes)
+                .read_until(b'\n', &mut self.partial_line)?;
+            if count == 0 {
+                break;
+            }
+            remaining_bytes -= count as u64;
+
             if self.partial_line.ends_with(b"\n") || self.partial_line.len() >= MAX_LINE_BYTES {
-                reports.extend(
-                    self.take_line()
-                        .unwrap_or_else(|error| self.report_error(error)),
-                );
+                match self.take_line() {
+                    Ok(Some(report)) => reports.push(report),
+                    Ok(None) => {}
+                    Err(error) => self.report_first_error(&error, reports),
+                }
             }
         }
+
         self.reader = Some(reader);
         Ok(())
     }
 
-    fn report_error(&mut self, reason: String) -> Option<SelfReport> {
-        (!std::mem::replace(&mut self.has_reported_error, true))
-            .then_some(SelfReport::Unreadable(reason))
+    fn report_first_error(&mut self, error: &dyn Error, reports: &mut Vec<SelfReport>) {
+        if !self.has_reported_error {
+            self.has_reported_error = true;
+            reports.push(SelfReport::Unreadable(error.to_string()));
+        }
     }
 
-    fn take_line(&mut self) -> Result<Option<SelfReport>, String> {
-        let line = std::mem::take(&mut self.partial_line);
-        let assertion = match serde_json::from_slice(line.trim_ascii()) {
-            Ok(Line {
-                antithesis_assert: Some(assertion),
-            }) => assertion,
-            Err(error) if !line.trim_ascii().is_empty() => {
-                return Err(format!(
-                    "{error} of `{}`. Expected one JSON object of at most 1 MiB per line in \
-                 ${ENV_VAR}. If several programs overwrite that file, give each its own [[process]]",
-                    truncate(&String::from_utf8_lossy(line.trim_ascii()), 80)
-                ));
-            }
-            _ => return Ok(None),
+    /// Consumes `partial_line`. Returns a report if it changes the state of an assertion.
+    fn take_line(&mut self) -> Result<Option<SelfReport>, LineError> {
+        let buffer = std::mem::take(&mut self.partial_line);
+        let json = buffer.trim_ascii();
+        if json.is_empty() {
+            return Ok(None);
+        }
+
+        let line: Line = serde_json::from_slice(json).map_err(|error| LineError::Malformed {
+            error,
+            excerpt: truncate(&String::from_utf8_lossy(json), 80),
+        })?;
+        let Some(assertion) = line.antithesis_assert else {
+            return Ok(None);
         };
-        let (state, message) = (
-            assertion.state(),
-            truncate(&assertion.message, MAX_TEXT_CHARS),
-        );
+
+        let state = assertion.state();
+        let message = truncate(&assertion.message, MAX_TEXT_CHARS);
         match self.states.get(&message) {
-            Some(known) if *known >= state => return Ok(None),
-            None if self.states.len() == MAX_ASSERTIONS => {
-                return Err(format!(
-                    "they have over {MAX_ASSERTIONS} messages. Put varying values in the details"
-                ));
-            }
-            _ => self.states.insert(message.clone(), state),
-        };
-        let details = Some(truncate(&assertion.details.to_string(), MAX_TEXT_CHARS));
-        let details =
-            details.filter(|it| state == AssertionState::Violated && it != "{}" && it != "null");
+            Some(known_state) if *known_state >= state => return Ok(None),
+            None if self.states.len() == MAX_ASSERTIONS => return Err(LineError::TooManyMessages),
+            _ => {}
+        }
+        self.states.insert(message.clone(), state);
+
         Ok(Some(SelfReport::Assertion {
             message,
             state,
             location: assertion.location(),
-            details,
+            details: assertion.violation_details(),
         }))
     }
 }

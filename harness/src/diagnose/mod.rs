@@ -2,9 +2,11 @@
 //!
 //! - `stack_trace`, `stack_dump`: the error of a crash, and the stacks of all threads.
 //! - `assertions`, `sanitizers`, `test_output`: the failures that a program reports itself.
+//! - `location`: the source locations in all of these.
 //! - `stop_reason`: tells the limits of a program from the failures of the machine.
 
 pub(crate) mod assertions;
+mod location;
 mod sanitizers;
 mod stack_dump;
 mod stack_trace;

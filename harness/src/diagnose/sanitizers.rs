@@ -6,7 +6,7 @@
 use checker::formatting::truncate;
 use workloads::event::SelfReport;
 
-use super::stack_trace::{is_library_path, parse_location};
+use super::location::{Location, is_library_path};
 
 /// Limit on the reports of one node.
 const MAX_REPORTS: usize = 20;
@@ -16,31 +16,45 @@ const MAX_ACCESSES: usize = 3;
 /// Finds the reports in a stream of lines.
 #[derive(Default)]
 pub(crate) struct SanitizerParser {
-    /// The defect and the accesses of the report in progress.
-    current: Option<(String, Vec<String>)>,
+    current: Option<PartialReport>,
     /// The access whose location has not appeared yet.
     access: Option<String>,
     reports: Vec<SelfReport>,
-    taken: usize,
+    /// The number of `reports` that have been returned.
+    taken_count: usize,
+}
+
+/// A report whose last line has not appeared yet.
+struct PartialReport {
+    defect: String,
+    accesses: Vec<String>,
 }
 
 impl SanitizerParser {
     pub(crate) fn on_line(&mut self, line: &str) {
         if let Some(defect) = parse_header(line) {
             self.end_report();
-            self.current = Some((truncate(defect, 80), Vec::new()));
+            self.current = Some(PartialReport {
+                defect: truncate(defect, 80),
+                accesses: Vec::new(),
+            });
         }
-        let Some((_, accesses)) = &mut self.current else {
+        let Some(report) = &mut self.current else {
             return;
         };
+
         if line.starts_with("SUMMARY: ") || line.starts_with("=====") {
             self.end_report();
         } else if line.is_empty() {
             self.access = None;
         } else if let Some(access) = parse_access(line) {
-            self.access = Some(access).filter(|_| accesses.len() < MAX_ACCESSES);
-        } else if let Some(location) = parse_frame(line) {
-            accesses.extend(self.access.take().map(|it| format!("{it} in {location}")));
+            let has_capacity = report.accesses.len() < MAX_ACCESSES;
+            self.access = has_capacity.then_some(access);
+        } else if let Some(location) = parse_frame(line)
+            && let Some(access) = &self.access
+        {
+            report.accesses.push(format!("{access} in {location}"));
+            self.access = None;
         }
     }
 
@@ -49,63 +63,65 @@ impl SanitizerParser {
         if has_ended {
             self.end_report();
         }
-        self.reports[std::mem::replace(&mut self.taken, self.reports.len())..].to_vec()
+
+        let new_reports = self.reports[self.taken_count..].to_vec();
+        self.taken_count = self.reports.len();
+        new_reports
     }
 
     fn end_report(&mut self) {
-        let report = self
-            .current
-            .take()
-            .map(|(defect, accesses)| SelfReport::Sanitizer { defect, accesses });
-        let report =
-            report.filter(|it| self.reports.len() < MAX_REPORTS && !self.reports.contains(it));
-        self.reports.extend(report);
+        let Some(PartialReport { defect, accesses }) = self.current.take() else {
+            return;
+        };
+        let report = SelfReport::Sanitizer { defect, accesses };
+        if self.reports.len() < MAX_REPORTS && !self.reports.contains(&report) {
+            self.reports.push(report);
+        }
     }
 }
 
 /// Returns the defect of a line such as `==7==ERROR: AddressSanitizer: SEGV on unknown address`.
 fn parse_header(line: &str) -> Option<&str> {
-    let line = line.trim_start_matches(|it: char| it == '=' || it.is_ascii_digit());
+    let line =
+        line.trim_start_matches(|character: char| character == '=' || character.is_ascii_digit());
     let rest = line
         .strip_prefix("WARNING: ")
         .or_else(|| line.strip_prefix("ERROR: "))?;
     if rest == "DATA RACE" {
         return Some("data race");
     }
+
     let (tool, text) = rest.split_once("Sanitizer: ")?;
     // A sanitizer reports its own lack of memory or of address space in the same form.
-    let is_defect = ["Address", "Thread", "Memory", "Leak"].contains(&tool)
-        && !["out of memory", "memory layout", "memory mapping"]
-            .iter()
-            .any(|it| text.contains(it));
-    text.split(" on ")
-        .next()?
-        .split([':', '('])
-        .next()
-        .map(str::trim)
-        .filter(|_| is_defect)
+    let is_own_failure = ["out of memory", "memory layout", "memory mapping"]
+        .iter()
+        .any(|phrase| text.contains(phrase));
+    if is_own_failure || !["Address", "Thread", "Memory", "Leak"].contains(&tool) {
+        return None;
+    }
+
+    let before_address = text.split(" on ").next()?;
+    let defect = before_address.split([':', '(']).next()?;
+    Some(defect.trim())
 }
 
 /// Returns the start of a line such as `Previous write of size 8 at 0x10 by thread T1:`.
 fn parse_access(line: &str) -> Option<String> {
     let end = [" of size ", " at 0x", " by thread "]
         .iter()
-        .find_map(|it| line.find(it))?;
+        .find_map(|separator| line.find(separator))?;
     let access = line[..end].trim().to_lowercase();
     ["read", "write", "freed"]
         .iter()
-        .any(|it| access.ends_with(it))
+        .any(|kind| access.ends_with(kind))
         .then_some(access)
 }
 
-/// Returns the `FILE:LINE` of a frame, if it is in the program's own code.
-fn parse_frame(line: &str) -> Option<String> {
-    let (path, number) = line.rsplit(' ').find_map(parse_location)?;
-    let is_own = !is_library_path(&path)
-        && !path.contains("/libsanitizer/")
-        && !path.contains("/compiler-rt/");
-    path.rsplit('/')
-        .next()
-        .filter(|_| is_own)
-        .map(|name| format!("{name}:{number}"))
+/// Returns the location of a frame, if it is in the program's own code.
+fn parse_frame(line: &str) -> Option<Location> {
+    let location = line.rsplit(' ').find_map(Location::parse)?;
+    let path = &location.path;
+    let is_library =
+        is_library_path(path) || path.contains("/libsanitizer/") || path.contains("/compiler-rt/");
+    (!is_library).then_some(location)
 }

@@ -7,35 +7,61 @@ use results::document::ThreadStack;
 use results::quote::escape_and_truncate_middle;
 use vtime::{Activity, Runtime};
 
-use super::stack_trace::is_library_path;
+use super::location::{base_name, is_library_path};
 
 /// The maximum number of stacks, and of frames of each kind in one.
 const MAX_ITEMS: usize = 30;
 
-/// Returns the patterns of the line that starts a thread, and of a frame.
-fn patterns(runtime: Runtime) -> [&'static str; 2] {
+/// The regular expressions for the dump of one runtime.
+struct Patterns {
+    /// The line that starts a thread.
+    header: &'static str,
+    frame: &'static str,
+}
+
+/// The stack of a thread. Stacks are reported in the derived order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Stack {
+    has_only_library_frames: bool,
+    activity: Option<Activity>,
+    frames: Frames,
+}
+
+/// The descriptions of the frames of a stack.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Frames {
+    own: Vec<String>,
+    library: Vec<String>,
+}
+
+fn patterns(runtime: Runtime) -> Patterns {
     match runtime {
-        Runtime::Python => [
-            r"(Current t|T)hread 0x|Task \[(?<state>.*)\]",
-            r#"  File "(?<file>.*)", line (?<line>\d+) in (?<name>.*)"#,
-        ],
-        Runtime::Go => [
-            r"goroutine [1-9].*\[(?<state>.*)\]:",
-            r"(?<name>\S+)\(.*\)\n\t(?<file>.*):(?<line>\d+)",
-        ],
-        Runtime::Java => [
-            r#"".* nid=(?<id>\w+)|Found one Java-level deadlock(?s:.*)"#,
-            r"\tat (?<name>.*)\((?<file>.*):(?<line>\d+)\)",
-        ],
-        Runtime::Node => [
-            "KEYBOARD_INTERRUPT",
-            r"    at ((?<name>.*) \()?(?<file>.*):(?<line>\d+):\d+",
-        ],
-        Runtime::Native => [
-            r"Thread \d+ \(Thread (\d+\.)?(?<id>\d+)",
-            r"#\d+ +(0x\w+ in )?(?<name>.*) \(\.*\)( at (?<file>.*):(?<line>\d+))?",
-        ],
+        Runtime::Python => Patterns {
+            header: r"(Current t|T)hread 0x|Task \[(?<state>.*)\]",
+            frame: r#"  File "(?<file>.*)", line (?<line>\d+) in (?<name>.*)"#,
+        },
+        Runtime::Go => Patterns {
+            header: r"goroutine [1-9].*\[(?<state>.*)\]:",
+            frame: r"(?<name>\S+)\(.*\)\n\t(?<file>.*):(?<line>\d+)",
+        },
+        Runtime::Java => Patterns {
+            header: r#"".* nid=(?<id>\w+)|Found one Java-level deadlock(?s:.*)"#,
+            frame: r"\tat (?<name>.*)\((?<file>.*):(?<line>\d+)\)",
+        },
+        Runtime::Node => Patterns {
+            header: "KEYBOARD_INTERRUPT",
+            frame: r"    at ((?<name>.*) \()?(?<file>.*):(?<line>\d+):\d+",
+        },
+        Runtime::Native => Patterns {
+            header: r"Thread \d+ \(Thread (\d+\.)?(?<id>\d+)",
+            frame: r"#\d+ +(0x\w+ in )?(?<name>.*) \(\.*\)( at (?<file>.*):(?<line>\d+))?",
+        },
     }
+}
+
+/// Compiles a pattern that matches only at the start of a line.
+fn line_regex(pattern: &str) -> Regex {
+    Regex::new(&format!("(?m)^(?:{pattern})")).expect("the pattern is valid")
 }
 
 /// Returns the distinct stacks in `text`. Those with frames of the program come first, and then
@@ -45,95 +71,124 @@ pub(crate) fn parse_stack_dump(
     runtime: Runtime,
     threads: &[(i32, Activity)],
 ) -> Vec<ThreadStack> {
-    let [header, frame] = patterns(runtime)
-        .map(|it| Regex::new(&format!("(?m)^(?:{it})")).expect("the pattern is valid"));
+    let patterns = patterns(runtime);
+    let header_regex = line_regex(patterns.header);
+    let frame_regex = line_regex(patterns.frame);
+
     // CPython lists its threads from the newest to the oldest, under IDs of its own.
-    let is_complete = header
+    let listed_thread_count = header_regex
         .captures_iter(text)
-        .filter(|it| it.name("state").is_none())
-        .count()
-        == threads.len();
-    let mut by_age = threads.iter().rev().filter(|_| is_complete);
+        .filter(|header| header.name("state").is_none())
+        .count();
+    let mut newest_first = threads.iter().rev().map(|(_, activity)| *activity);
+
     let mut counts = BTreeMap::new();
-    for (start, body) in header.captures_iter(text).zip(header.split(text).skip(1)) {
-        let activity = match (start.name("state"), start.name("id")) {
-            (Some(state), _) => Some(parse_state(state.as_str())),
-            (_, Some(id)) => threads
-                .iter()
-                .find(|it| [it.0.to_string(), format!("{:#x}", it.0)].contains(&id.as_str().into()))
-                .map(|it| it.1),
-            _ if runtime == Runtime::Node => threads.first().map(|it| it.1),
-            _ => by_age.next().map(|it| it.1),
+    let bodies = header_regex.split(text).skip(1);
+    for (header, body) in header_regex.captures_iter(text).zip(bodies) {
+        let mut activity = if let Some(state) = header.name("state") {
+            Some(parse_state(state.as_str()))
+        } else if let Some(id) = header.name("id") {
+            find_activity(threads, id.as_str())
+        } else if runtime == Runtime::Node {
+            threads.first().map(|(_, activity)| *activity)
+        } else if listed_thread_count == threads.len() {
+            newest_first.next()
+        } else {
+            None
         };
         // The JVM waits for a monitor with a timeout.
-        let activity = if body.contains("State: BLOCKED") {
-            Some(Activity::Blocked)
-        } else {
-            activity
-        };
-        let [own, library] = parse_frames(body, &frame, runtime);
-        if own.len() + library.len() > 0 {
-            *counts
-                .entry((own.is_empty(), activity, own, library))
-                .or_default() += 1;
+        if body.contains("State: BLOCKED") {
+            activity = Some(Activity::Blocked);
         }
+
+        let frames = parse_frames(body, &frame_regex, runtime);
+        if frames.own.is_empty() && frames.library.is_empty() {
+            continue;
+        }
+        let stack = Stack {
+            has_only_library_frames: frames.own.is_empty(),
+            activity,
+            frames,
+        };
+        *counts.entry(stack).or_default() += 1;
     }
-    let stacks =
-        counts
-            .into_iter()
-            .take(MAX_ITEMS)
-            .map(|((_, activity, frames, library_frames), count)| {
-                let state = match activity {
-                    Some(Activity::Crashed) => "Crashed",
-                    Some(Activity::Running) => "Running",
-                    Some(Activity::Blocked) => "Blocked on a lock, a channel or a condition",
-                    Some(Activity::Waiting) => "Waiting",
-                    None => "Thread",
-                };
-                ThreadStack {
-                    state: state.to_owned(),
-                    count,
-                    frames,
-                    library_frames,
-                }
-            });
-    stacks.collect()
+
+    counts
+        .into_iter()
+        .take(MAX_ITEMS)
+        .map(|(stack, count)| ThreadStack {
+            state: describe_activity(stack.activity).to_owned(),
+            count,
+            frames: stack.frames.own,
+            library_frames: stack.frames.library,
+        })
+        .collect()
+}
+
+/// Returns the activity of the thread with a decimal or hexadecimal `id`.
+fn find_activity(threads: &[(i32, Activity)], id: &str) -> Option<Activity> {
+    threads
+        .iter()
+        .find(|(tid, _)| id == tid.to_string() || id == format!("{tid:#x}"))
+        .map(|(_, activity)| *activity)
+}
+
+/// Returns the heading of a stack.
+fn describe_activity(activity: Option<Activity>) -> &'static str {
+    match activity {
+        Some(Activity::Crashed) => "Crashed",
+        Some(Activity::Running) => "Running",
+        Some(Activity::Blocked) => "Blocked on a lock, a channel or a condition",
+        Some(Activity::Waiting) => "Waiting",
+        None => "Thread",
+    }
 }
 
 /// Classifies the state of a goroutine or of a task.
 fn parse_state(state: &str) -> Activity {
-    match state {
-        _ if state.starts_with("runn") => Activity::Running,
-        _ if ["semacquire", "sync.", "Lock", "chan "]
-            .iter()
-            .any(|it| state.starts_with(it)) =>
-        {
-            Activity::Blocked
-        }
-        _ => Activity::Waiting,
+    let is_blocked = ["semacquire", "sync.", "Lock", "chan "]
+        .iter()
+        .any(|prefix| state.starts_with(prefix));
+    if state.starts_with("runn") {
+        Activity::Running
+    } else if is_blocked {
+        Activity::Blocked
+    } else {
+        Activity::Waiting
     }
 }
 
 /// Returns the program's own frames, and all others.
-fn parse_frames(text: &str, pattern: &Regex, runtime: Runtime) -> [Vec<String>; 2] {
-    let mut groups = [Vec::new(), Vec::new()];
-    for found in pattern.captures_iter(text) {
-        let [name, file, line] =
-            ["name", "file", "line"].map(|it| found.name(it).map_or("", |it| it.as_str()));
+fn parse_frames(text: &str, pattern: &Regex, runtime: Runtime) -> Frames {
+    let mut frames = Frames::default();
+    for captures in pattern.captures_iter(text) {
+        let group = |name| captures.name(name).map_or("", |group| group.as_str());
+        let function = group("name");
+        let file = group("file");
+
+        let location = format!("{}:{}", base_name(file), group("line"));
+        let description = if file.is_empty() {
+            function.to_owned()
+        } else if function.is_empty() {
+            location
+        } else {
+            format!("{location} in {function}")
+        };
+
         let is_library = match runtime {
             // Distributions build their packages with relative paths.
             Runtime::Native if !file.starts_with('/') => true,
-            Runtime::Go if name.starts_with("main.") => false,
+            Runtime::Go if function.starts_with("main.") => false,
             _ => is_library_path(file),
         };
-        let place = format!("{}:{line}", file.rsplit('/').next().unwrap_or(file));
-        let text = match (file, name) {
-            ("", _) => name.to_owned(),
-            (_, "") => place,
-            _ => format!("{place} in {name}"),
+        let list = if is_library {
+            &mut frames.library
+        } else {
+            &mut frames.own
         };
-        let group: &mut Vec<_> = &mut groups[usize::from(is_library)];
-        group.extend((group.len() < MAX_ITEMS).then(|| escape_and_truncate_middle(&text, 140)));
+        if list.len() < MAX_ITEMS {
+            list.push(escape_and_truncate_middle(&description, 140));
+        }
     }
-    groups
+    frames
 }

@@ -6,6 +6,7 @@
 use checker::formatting::truncate;
 use workloads::event::{ExitStatus, ExitSummary};
 
+use super::location::{Location, is_library_path};
 use crate::sandbox_policy::find_restriction;
 
 /// Summarizes an exit from its status and the last lines of stderr.
@@ -17,7 +18,8 @@ pub fn summarize_exit(status: ExitStatus, stderr: &[String]) -> ExitSummary {
     }
     if let Some(CrashInfo { error, location }) = CrashInfo::from_stderr(stderr) {
         summary.restriction = find_restriction(&error);
-        (summary.error, summary.location) = (Some(error), location);
+        summary.error = Some(error);
+        summary.location = location;
     } else {
         let last_line = stderr.iter().rfind(|line| !is_noise(line));
         summary.last_line = last_line.map(|line| truncate_message(line.trim()));
@@ -53,11 +55,12 @@ impl CrashInfo {
         PARSERS.iter().find_map(|parse| parse(&lines))
     }
 
-    fn new(error: &str, location: Option<String>) -> Self {
-        let error = error.trim().trim_end_matches('.');
+    /// Uses the first of `frames` that is outside runtimes and libraries, or else the very first.
+    fn new(error: &str, frames: &[Location]) -> Self {
+        let own_frame = frames.iter().find(|frame| !is_library_path(&frame.path));
         Self {
-            error: truncate_message(error),
-            location,
+            error: truncate_message(error.trim().trim_end_matches('.')),
+            location: own_frame.or(frames.first()).map(Location::to_string),
         }
     }
 }
@@ -77,57 +80,73 @@ fn is_noise(line: &str) -> bool {
 /// Parses a Python traceback: frames like `File "/home/ada/node.py", line 31, in handle`, followed
 /// by the error.
 fn parse_python(lines: &[&str]) -> Option<CrashInfo> {
-    let frame = |line: &str| {
-        let (file, rest) = line.strip_prefix("  File \"")?.split_once("\", line ")?;
-        let number = rest.split(',').next()?;
-        Some((file.to_owned(), number.parse().ok()?))
-    };
-    let last = lines.iter().rposition(|line| frame(line).is_some())?;
-    let below = &lines[last + 1..];
-    let error = below
+    let last_frame = lines
         .iter()
-        .find(|l| !l.is_empty() && !l.starts_with(' '))?;
+        .rposition(|line| parse_python_frame(line).is_some())?;
+    let error = lines[last_frame + 1..]
+        .iter()
+        .find(|line| !line.is_empty() && !line.starts_with(' '))?;
+
     // If exceptions are chained, use the last traceback.
-    let head = |line: &&str| line.starts_with("Traceback ");
-    let first = lines[..last].iter().rposition(head).unwrap_or(0);
-    let frames: Vec<(String, u32)> = lines[first..=last]
+    let start = lines[..last_frame]
         .iter()
-        .filter_map(|l| frame(l))
+        .rposition(|line| line.starts_with("Traceback "))
+        .unwrap_or(0);
+    let frames: Vec<_> = lines[start..=last_frame]
+        .iter()
+        .rev()
+        .filter_map(|line| parse_python_frame(line))
         .collect();
-    Some(CrashInfo::new(
-        error,
-        innermost_user_location(frames.into_iter().rev()),
-    ))
+    Some(CrashInfo::new(error, &frames))
+}
+
+/// Parses one `File` line of a Python traceback.
+fn parse_python_frame(line: &str) -> Option<Location> {
+    let (path, rest) = line.strip_prefix("  File \"")?.split_once("\", line ")?;
+    let number = rest.split(',').next()?;
+    Some(Location {
+        path: path.to_owned(),
+        line: number.parse().ok()?,
+    })
 }
 
 /// Parses a Go panic: `panic: ...` or `fatal error: ...`, followed by frames that have a function
 /// on one line and its location on the next.
 fn parse_go(lines: &[&str]) -> Option<CrashInfo> {
-    let is_error = |line: &&str| line.starts_with("panic: ") || line.starts_with("fatal error: ");
-    let at = lines.iter().position(is_error)?;
-    lines[at..]
+    let start = lines
         .iter()
-        .find(|line| line.starts_with("goroutine "))?;
-    let frames = lines[at..].windows(2).filter_map(|pair| {
-        let is_runtime = pair[0].starts_with("panic(") || pair[0].starts_with("runtime.");
-        let location = pair[1].strip_prefix('\t').filter(|_| !is_runtime)?;
-        parse_location(location.split(' ').next()?)
-    });
-    Some(CrashInfo::new(lines[at], innermost_user_location(frames)))
+        .position(|line| line.starts_with("panic: ") || line.starts_with("fatal error: "))?;
+    let trace = &lines[start..];
+    if !trace.iter().any(|line| line.starts_with("goroutine ")) {
+        return None;
+    }
+
+    let frames: Vec<_> = trace
+        .windows(2)
+        .filter_map(|pair| parse_go_frame(pair[0], pair[1]))
+        .collect();
+    Some(CrashInfo::new(lines[start], &frames))
+}
+
+/// Parses the two lines of a Go frame, unless it belongs to the runtime.
+fn parse_go_frame(function_line: &str, location_line: &str) -> Option<Location> {
+    if function_line.starts_with("panic(") || function_line.starts_with("runtime.") {
+        return None;
+    }
+    let location = location_line.strip_prefix('\t')?.split(' ').next()?;
+    Location::parse(location)
 }
 
 /// Parses a Rust panic: `thread 'main' panicked at src/main.rs:4:5:`, with the message on the next
 /// line.
 fn parse_rust(lines: &[&str]) -> Option<CrashInfo> {
-    let at = lines
+    let start = lines
         .iter()
         .position(|line| line.contains(" panicked at "))?;
-    let (_, location) = lines[at].split_once(" panicked at ")?;
-    let message = lines.get(at + 1)?;
-    Some(CrashInfo::new(
-        message,
-        innermost_user_location(parse_location(location).into_iter()),
-    ))
+    let (_, location) = lines[start].split_once(" panicked at ")?;
+    let frame = Location::parse(location);
+    let message = lines.get(start + 1)?;
+    Some(CrashInfo::new(message, frame.as_slice()))
 }
 
 /// Parses a Ruby error, such as ``node.rb:5:in `handle': undefined method
@@ -136,60 +155,74 @@ fn parse_ruby(lines: &[&str]) -> Option<CrashInfo> {
     lines.iter().find_map(|line| {
         let (location, rest) = line.split_once(":in ")?;
         let (_, message) = rest.split_once("': ")?;
-        let frame = parse_location(location)?;
-        Some(CrashInfo::new(
-            message,
-            innermost_user_location(std::iter::once(frame)),
-        ))
+        let frame = Location::parse(location)?;
+        Some(CrashInfo::new(message, &[frame]))
     })
 }
 
 /// Parses an error followed by frames that start with `at`, as in JavaScript, Java, Kotlin, Scala
 /// and C#. Uses the last trace, which is the root cause.
 fn parse_at_frames(lines: &[&str]) -> Option<CrashInfo> {
-    let is_frame = |line: &str| line.starts_with([' ', '\t']) && line.trim().starts_with("at ");
-    let starts_trace = |i: &usize| is_frame(lines[*i]) && !(*i > 0 && is_frame(lines[*i - 1]));
-    let at = (0..lines.len()).rev().find(starts_trace)?;
-    let above = |line: &&str| line.is_empty() || is_frame(line);
-    let head = lines[..at].iter().rposition(above).map_or(0, |i| i + 1);
+    let last_frame = lines.iter().rposition(|line| is_at_frame(line))?;
+    let last_message_line = lines[..last_frame]
+        .iter()
+        .rposition(|line| !is_at_frame(line))?;
+    let frame_lines = &lines[last_message_line + 1..=last_frame];
+
     // A message may have several lines, and log lines may precede it.
-    let message = &lines[head..at];
-    let is_named = |line: &&&str| line.contains("Error") || line.contains("Exception");
-    let error = message.iter().rfind(is_named).or(message.first())?;
-    let frames = lines[at..].iter().take_while(|line| is_frame(line));
+    let message_start = lines[..=last_message_line]
+        .iter()
+        .rposition(|line| line.is_empty() || is_at_frame(line))
+        .map_or(0, |separator| separator + 1);
+    let message = &lines[message_start..last_message_line + 1];
+    let error = message
+        .iter()
+        .rfind(|line| line.contains("Error") || line.contains("Exception"))
+        .or(message.first())?;
+
     // For a syntax error, the file is named above the error and not in a frame.
-    let is_file = |line: &&&str| line.starts_with('/') || line.starts_with("file://");
-    let files = lines[..head].iter().filter(is_file);
-    let locations = frames.chain(files).filter_map(|line| frame_location(line));
-    Some(CrashInfo::new(
-        strip_error_prefix(error),
-        innermost_user_location(locations),
-    ))
+    let file_lines = lines[..message_start]
+        .iter()
+        .filter(|line| line.starts_with('/') || line.starts_with("file://"));
+    let frames: Vec<_> = frame_lines
+        .iter()
+        .chain(file_lines)
+        .filter_map(|line| frame_location(line))
+        .collect();
+    Some(CrashInfo::new(strip_error_prefix(error), &frames))
+}
+
+/// Returns whether a line is indented and starts with `at`.
+fn is_at_frame(line: &str) -> bool {
+    line.starts_with([' ', '\t']) && line.trim().starts_with("at ")
 }
 
 /// Extracts the file and line from a frame such as `at handle (/home/ada/node.js:1:40)`,
 /// `at Main.handle(Main.java:3)` or `at Program.Main() in /home/ada/Program.cs:line 5`.
-fn frame_location(line: &str) -> Option<(String, u32)> {
+fn frame_location(line: &str) -> Option<Location> {
     let line = line.trim().trim_end_matches(')').replace(":line ", ":");
+    if line.starts_with("at java.") || line.starts_with("at jdk.") {
+        return None;
+    }
+
     let location = line.rsplit(['(', ' ']).next()?;
-    parse_location(location.trim_start_matches("file://")).filter(|_| {
-        !["at java.", "at jdk."]
-            .iter()
-            .any(|prefix| line.starts_with(prefix))
-    })
+    Location::parse(location.trim_start_matches("file://"))
 }
 
 /// Strips `Exception in thread "main" java.lang.` and the like before the name of an error.
-fn strip_error_prefix(error: &str) -> &str {
-    let error = error.strip_prefix("Caused by: ").unwrap_or(error);
-    let error = error.strip_prefix("Unhandled exception. ").unwrap_or(error);
-    let error = match error.strip_prefix("Exception in thread \"") {
-        Some(rest) => rest.split_once("\" ").map_or(error, |(_, error)| error),
-        None => error,
-    };
-    let name = error.split(':').next().unwrap_or(error);
-    match name.rfind('.') {
-        Some(dot) if !name.contains(' ') => &error[dot + 1..],
+fn strip_error_prefix(mut error: &str) -> &str {
+    for prefix in ["Caused by: ", "Unhandled exception. "] {
+        error = error.strip_prefix(prefix).unwrap_or(error);
+    }
+    if let Some(rest) = error.strip_prefix("Exception in thread \"")
+        && let Some((_thread, exception)) = rest.split_once("\" ")
+    {
+        error = exception;
+    }
+
+    let qualified_name = error.split(':').next().unwrap_or(error);
+    match qualified_name.rfind('.') {
+        Some(dot) if !qualified_name.contains(' ') => &error[dot + 1..],
         _ => error,
     }
 }
@@ -199,46 +232,20 @@ fn strip_error_prefix(error: &str) -> &str {
 fn parse_compile_error(lines: &[&str]) -> Option<CrashInfo> {
     lines.iter().find_map(|line| {
         let (location, message) = line.split_once(": ")?;
-        let frame = parse_location(location).filter(|_| !location.contains(' '))?;
+        if location.contains(' ') {
+            return None;
+        }
+        let frame = Location::parse(location)?;
+
         // A log line may begin with `FILE:LINE` as well, but without a column.
         let has_column = location.split(':').count() > 2;
-        let error = message.strip_prefix("error: ");
-        let message = error.or(has_column.then_some(message))?;
-        Some(CrashInfo::new(
-            message,
-            innermost_user_location(std::iter::once(frame)),
-        ))
+        let error = match message.strip_prefix("error: ") {
+            Some(error) => error,
+            None if has_column => message,
+            None => return None,
+        };
+        Some(CrashInfo::new(error, &[frame]))
     })
-}
-
-/// Parses `FILE:LINE`, ignoring any further colon-separated parts such as a column.
-pub(super) fn parse_location(text: &str) -> Option<(String, u32)> {
-    let mut parts = text.split(':');
-    let file = parts.next().filter(|file| file.contains('.'))?;
-    Some((file.to_owned(), parts.next()?.parse().ok()?))
-}
-
-/// Returns whether a source file belongs to a runtime or a library. Modules of Go and of the JDK
-/// have an `@` before their version.
-pub(super) fn is_library_path(path: &str) -> bool {
-    const PARTS: &str = "/lib/python -packages/ /node_modules/ node: /go/src/ /lib/go /sdk/go \
-                         /src/runtime/ /src/sync/ /src/internal/ /vendor/ @ /rustc/ /rustlib/ \
-                         /registry/src/ /usr/include/ /usr/src/debug/ <";
-    PARTS.split(' ').any(|part| path.contains(part))
-}
-
-/// Formats the first location outside runtimes and libraries as `FILE:LINE`, without directories.
-/// Falls back to the first location.
-fn innermost_user_location(mut locations: impl Iterator<Item = (String, u32)>) -> Option<String> {
-    let first = locations.next()?;
-    let is_own = |place: &(String, u32)| !is_library_path(&place.0);
-    let own = match is_own(&first) {
-        true => None,
-        false => locations.find(is_own),
-    };
-    let (file, line) = own.unwrap_or(first);
-    let name = file.rsplit('/').next().unwrap_or(&file);
-    Some(format!("{name}:{line}"))
 }
 
 #[cfg(test)]

@@ -44,8 +44,11 @@ impl StopReason {
             "Sanitizer can not mmap the shadow memory",
             "Sanitizer failed to allocate",
         ];
-        let has_sign = |line: &&String| signs.iter().any(|it| line.contains(it));
-        stderr.iter().find(has_sign)?;
+        let has_sign = |line: &String| signs.iter().any(|sign| line.contains(sign));
+        if !stderr.iter().any(has_sign) {
+            return None;
+        }
+
         Some(Self::Limit(format!(
             "the sanitizer of {name} could not reserve its shadow memory. Start the executable \
              directly and not through a script, or pass --memory-limit 200000000"
@@ -68,6 +71,7 @@ impl StopReason {
                 "{name} was killed by SIGKILL, possibly for lack of memory"
             )));
         }
+
         let error = FORK_ERRORS
             .iter()
             .find(|error| stderr.iter().any(|line| line.contains(*error)))?;
@@ -93,8 +97,10 @@ impl StopReason {
         let disk = nix::sys::statvfs::statvfs(dir).ok()?;
         let free_bytes = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
         // Some file systems report no sizes or no inode counts.
-        let is_full = disk.blocks() > 0 && free_bytes < MIN_FREE_BYTES
-            || disk.files() > 0 && disk.files_available() == 0;
+        let lacks_space = disk.blocks() > 0 && free_bytes < MIN_FREE_BYTES;
+        let lacks_inodes = disk.files() > 0 && disk.files_available() == 0;
+
+        let is_full = lacks_space || lacks_inodes;
         is_full.then(|| Self::HostFailure(format!("the disk that holds {} is full", dir.display())))
     }
 

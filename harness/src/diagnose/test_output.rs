@@ -5,6 +5,8 @@ use std::sync::LazyLock;
 use checker::formatting::truncate;
 use regex::Regex;
 
+use super::location::base_name;
+
 /// The output of each runner for a failure, with the groups `name`, `error` and `at`.
 const FORMATS: [&str; 7] = [
     // pytest, with a traceback or with only its summary
@@ -22,57 +24,69 @@ const FORMATS: [&str; 7] = [
 ];
 
 static PATTERNS: LazyLock<[Regex; FORMATS.len()]> = LazyLock::new(|| {
-    FORMATS.map(|it| Regex::new(&format!("(?m){it}")).expect("the pattern is valid"))
+    FORMATS.map(|format| Regex::new(&format!("(?m){format}")).expect("the pattern is valid"))
+});
+
+/// The summaries in which go test, cargo test, unittest, Node.js and pytest report no test.
+static RAN_NO_TEST: LazyLock<Regex> = LazyLock::new(|| {
+    let pattern = concat!(
+        r"no tests to run\]?$|\[no test files\]$|^test result: ok\. 0 |",
+        r"^Ran 0 tests|^[#ℹ] pass 0$|^[= ]*\d+ skipped.* in \d"
+    );
+    Regex::new(pattern).expect("the pattern is valid")
+});
+
+/// The summaries in which those runners report at least one test.
+static RAN_TESTS: LazyLock<Regex> = LazyLock::new(|| {
+    let pattern = r"^ok +\t[^\[]+$|^--- PASS|^Ran [1-9]|^[#ℹ] pass [1-9]|\b[1-9]\d* passed";
+    Regex::new(pattern).expect("the pattern is valid")
 });
 
 /// Describes the first failed test, as in `test_pay failed in test.py:7: assert 2 == 1`. A script
 /// that wrote only to stdout is described by its last line.
 pub(crate) fn describe_failed_test(stdout: &[String], stderr: &[String]) -> Option<String> {
-    let last_line = stdout
-        .iter()
-        .rfind(|it| stderr.is_empty() && !it.trim().is_empty());
-    let text = parse(&[stdout, stderr].concat().join("\n"));
-    Some(truncate(
-        &text.or_else(|| Some(format!("Last output: `{}`", last_line?)))?,
-        300,
-    ))
+    let output = [stdout, stderr].concat().join("\n");
+    let description = match parse(&output) {
+        Some(description) => description,
+        None if stderr.is_empty() => {
+            let last_line = stdout.iter().rfind(|line| !line.trim().is_empty())?;
+            format!("Last output: `{last_line}`")
+        }
+        None => return None,
+    };
+    Some(truncate(&description, 300))
 }
 
 /// Returns the line in which a successful runner says that it ran no test, unless another line
 /// shows that it did, for example in another package.
 pub(crate) fn find_empty_test_run(stdout: &[String], stderr: &[String]) -> Option<String> {
-    // The summaries of go test, cargo test, unittest, Node.js and pytest.
-    static SUMMARIES: LazyLock<[Regex; 2]> = LazyLock::new(|| {
-        let none = concat!(
-            r"no tests to run\]?$|\[no test files\]$|^test result: ok\. 0 |",
-            r"^Ran 0 tests|^[#ℹ] pass 0$|^[= ]*\d+ skipped.* in \d"
-        );
-        let some = r"^ok +\t[^\[]+$|^--- PASS|^Ran [1-9]|^[#ℹ] pass [1-9]|\b[1-9]\d* passed";
-        [none, some].map(|it| Regex::new(it).expect("the pattern is valid"))
-    });
-    let [none, some] = SUMMARIES
-        .each_ref()
-        .map(|pattern| stdout.iter().chain(stderr).find(|it| pattern.is_match(it)));
-    none.filter(|_| some.is_none())
-        .map(|it| truncate(it.trim_matches(['=', ' ']), 100))
+    let lines = || stdout.iter().chain(stderr);
+    if lines().any(|line| RAN_TESTS.is_match(line)) {
+        return None;
+    }
+
+    let summary = lines().find(|line| RAN_NO_TEST.is_match(line))?;
+    Some(truncate(summary.trim_matches(['=', ' ']), 100))
 }
 
 fn parse(output: &str) -> Option<String> {
-    let found = PATTERNS.iter().find_map(|it| it.captures(output))?;
-    let group = |name| found.name(name).map(|it| it.as_str());
+    let captures = PATTERNS
+        .iter()
+        .find_map(|pattern| pattern.captures(output))?;
+    let group = |name| captures.name(name).map(|group| group.as_str());
+
+    let test = group("name").or(group("title"))?;
+    let mut text = format!("{test} failed");
+    if let Some(location) = group("at") {
+        text += &format!(" in {}", base_name(location));
+    }
+
     // pytest prints the error before or after the location.
-    let error = group("error").or_else(|| {
-        output[found.get(0)?.start()..]
-            .lines()
-            .find_map(|it| it.strip_prefix("E  "))
-    });
-    let mut text = format!("{} failed", group("name").or(group("title"))?);
-    text.extend(
-        group("at")
-            .and_then(|it| it.rsplit('/').next())
-            .map(|it| format!(" in {it}")),
-    );
-    text.extend(error.map(|it| format!(": {}", it.trim().trim_end_matches(['.', ':']))));
+    let report = &output[captures.get(0)?.start()..];
+    let pytest_error = || report.lines().find_map(|line| line.strip_prefix("E  "));
+    if let Some(error) = group("error").or_else(pytest_error) {
+        text += &format!(": {}", error.trim().trim_end_matches(['.', ':']));
+    }
     Some(text)
 }
 
@@ -106,7 +120,8 @@ mod tests {
     #[test]
     fn quotes_each_runner() {
         let outputs = [
-            "____ test_a ____\n\n>       assert n == 1\nE       assert 2 == 1\n\n../t.py:7: AssertionError",
+            "____ test_a ____\n\n>       assert n == 1\nE       assert 2 == 1\n\n\
+             ../t.py:7: AssertionError",
             "FAILED t.py::test_a - assert 2 == 1",
             "--- FAIL: TestA (0.00s)\n    a_test.go:3: retrying\n    a_test.go:7: got 2\nFAIL",
             "=== RUN   TestA\n    a_test.go:7: got 2\n--- FAIL: TestA (0.00s)\nFAIL",
@@ -116,7 +131,8 @@ mod tests {
             "  ✓ b\n  ✕ pays once (3 ms)",
             "got 2",
         ];
-        let quotes = outputs.map(|it| super::describe_failed_test(&[it.to_owned()], &[]).unwrap());
+        let quotes =
+            outputs.map(|output| super::describe_failed_test(&[output.to_owned()], &[]).unwrap());
         insta::assert_snapshot!(quotes.join("\n"), @r"
         test_a failed in t.py:7: assert 2 == 1
         t.py::test_a failed: assert 2 == 1

@@ -4,11 +4,12 @@
     reason = "code that runs between fork and exec cannot be safe Rust"
 )]
 
-use nix::sys::signal::{SigHandler, Signal, signal};
-use nix::unistd::{Pid, getpid, getppid, setsid};
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
+
+use nix::sys::signal::{SigHandler, Signal, signal};
+use nix::unistd::{Pid, getpid, getppid, setsid};
 
 /// Signals that are reset to their default action, because a child inherits ignored signals (for
 /// example under `nohup`).
@@ -40,6 +41,7 @@ fn set_up_child(harness: Pid) -> io::Result<()> {
         // SAFETY: `SIG_DFL` installs no handler, so no user code runs in signal context.
         unsafe { signal(number, SigHandler::SigDfl) }?;
     }
+
     super::kill_on_parent_death()?;
     // The harness may have died before the parent-death signal was set.
     if getppid() == harness {

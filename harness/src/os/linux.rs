@@ -1,6 +1,7 @@
 //! The Linux process backend, based on `/proc` and `prctl`.
 
 use std::fs;
+use std::path::Path;
 use std::time::Duration;
 
 use nix::sys::prctl;
@@ -8,7 +9,7 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
-use super::ProcessInfo;
+use super::{ProcessInfo, dir_entries};
 
 /// Whether the Linux backend is in use, which provides `/proc`, subreapers and parent-death
 /// signals.
@@ -28,9 +29,11 @@ impl ProcessInfo {
     /// Reads every process in `/proc`. Walking `/proc/PID/task/TID/children` would be cheaper, but
     /// not every kernel provides it.
     pub(crate) fn read_all() -> Vec<Self> {
-        let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-        let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-        pids.map(Pid::from_raw).filter_map(Self::read).collect()
+        dir_entries(Path::new("/proc"))
+            .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+            .map(Pid::from_raw)
+            .filter_map(Self::read)
+            .collect()
     }
 
     /// Returns true if the process was started with `marker` (`NAME=value`) in its environment.
@@ -85,8 +88,13 @@ fn parse_stat(line: &str) -> Option<ProcessInfo> {
     let (_name, rest) = rest.rsplit_once(") ")?;
     let fields: Vec<&str> = rest.split_ascii_whitespace().collect();
     let pid_field = |index: usize| fields.get(index)?.parse().ok().map(Pid::from_raw);
-    let times = fields.get(11..15)?.iter();
-    let ticks: u64 = times.filter_map(|field| field.parse::<u64>().ok()).sum();
+
+    // These are `utime`, `stime`, `cutime` and `cstime`.
+    let cpu_fields = fields.get(11..15)?;
+    let ticks: u64 = cpu_fields
+        .iter()
+        .filter_map(|field| field.parse::<u64>().ok())
+        .sum();
     Some(ProcessInfo {
         pid: Pid::from_raw(pid.parse().ok()?),
         state: fields.first()?.chars().next()?,
@@ -111,7 +119,8 @@ mod tests {
         assert_eq!(process.parent, Pid::from_raw(3));
         assert_eq!(process.group, Pid::from_raw(4));
         assert_eq!(process.session, Pid::from_raw(5));
-        assert_eq!((process.state, process.start), ('S', 135_606));
+        assert_eq!(process.state, 'S');
+        assert_eq!(process.start, 135_606);
         assert_eq!(process.cpu, Duration::from_millis(130));
     }
 }

@@ -7,7 +7,9 @@
 
 mod child;
 
+use std::fs;
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::{Child, Command};
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
@@ -18,19 +20,19 @@ use nix::unistd::Pid;
 cfg_if::cfg_if! {
     if #[cfg(all(target_os = "linux", not(feature = "portable")))] {
         mod linux;
-        use linux as chosen;
+        use linux as backend;
     } else {
         mod portable;
-        use portable as chosen;
+        use portable as backend;
     }
 }
 
-pub(crate) use child::configure_pre_exec;
-pub use chosen::IS_LINUX;
-pub(crate) use chosen::{
+pub use backend::IS_LINUX;
+pub(crate) use backend::{
     has_inherited_mark, kill_on_parent_death, set_child_subreaper, set_inherited_mark,
     set_non_dumpable, terminate_on_parent_death,
 };
+pub(crate) use child::configure_pre_exec;
 
 /// The environment variable whose value identifies the node that a process belongs to. Descendants
 /// inherit it.
@@ -65,41 +67,49 @@ impl ProcessInfo {
 /// Returns the resident memory of a process that no file on a disk backs, in bytes. Returns 0 if it
 /// is unknown.
 pub(crate) fn resident_bytes(pid: Pid) -> u64 {
-    let read = |dir: &std::path::Path| {
-        let status = std::fs::read(dir.join("status")).ok()?;
-        let status = String::from_utf8_lossy(&status);
-        Some(parse_kib_field(&status, "RssAnon:")? + parse_kib_field(&status, "RssShmem:")?)
-    };
-    // The main thread has no such fields once it has exited.
-    let threads = std::fs::read_dir(format!("/proc/{pid}/task"))
-        .into_iter()
-        .flatten();
-    threads
-        .flatten()
-        .find_map(|thread| read(&thread.path()))
+    dir_entries(Path::new(&format!("/proc/{pid}/task")))
+        .find_map(|thread| read_resident_bytes(&thread.path()))
         .unwrap_or(0)
+}
+
+/// Reads the directory of a thread in `/proc`. Returns `None` for a main thread that has exited.
+fn read_resident_bytes(thread_dir: &Path) -> Option<u64> {
+    let bytes = fs::read(thread_dir.join("status")).ok()?;
+    let status = String::from_utf8_lossy(&bytes);
+    let anonymous_bytes = parse_kib_field(&status, "RssAnon:")?;
+    let shared_bytes = parse_kib_field(&status, "RssShmem:")?;
+    Some(anonymous_bytes + shared_bytes)
+}
+
+/// Returns the entries of `dir`, and ignores all errors.
+pub(crate) fn dir_entries(dir: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
+    let entries = fs::read_dir(dir).into_iter().flatten();
+    entries.filter_map(Result::ok)
 }
 
 /// Returns the memory of this machine or container in bytes, if it is known.
 pub(crate) fn machine_memory_bytes() -> Option<u64> {
-    let read = |path| std::fs::read_to_string(path).ok();
-    let physical = parse_kib_field(&read("/proc/meminfo")?, "MemTotal:")?;
-    let files = [
+    const CGROUP_LIMIT_FILES: [&str; 2] = [
         "/sys/fs/cgroup/memory.max",
         "/sys/fs/cgroup/memory/memory.limit_in_bytes",
     ];
-    let limits = files
-        .into_iter()
-        .filter_map(|path| read(path)?.trim().parse().ok());
-    limits.chain([physical]).min()
+
+    let meminfo = fs::read_to_string("/proc/meminfo").ok()?;
+    let mut bytes = parse_kib_field(&meminfo, "MemTotal:")?;
+    for file in CGROUP_LIMIT_FILES {
+        if let Ok(text) = fs::read_to_string(file)
+            && let Ok(limit) = text.trim().parse()
+        {
+            bytes = bytes.min(limit);
+        }
+    }
+    Some(bytes)
 }
 
 /// Returns the memory that this machine can still provide without swapping, in bytes.
 pub(crate) fn available_memory_bytes() -> Option<u64> {
-    parse_kib_field(
-        &std::fs::read_to_string("/proc/meminfo").ok()?,
-        "MemAvailable:",
-    )
+    let meminfo = fs::read_to_string("/proc/meminfo").ok()?;
+    parse_kib_field(&meminfo, "MemAvailable:")
 }
 
 /// Returns the value of a line such as `RssAnon: 12 kB`, in bytes.
@@ -150,14 +160,21 @@ pub(crate) fn restore_termination_signals() {
 pub(crate) fn spawn_in_foreground(command: &mut Command) -> std::io::Result<Child> {
     // SAFETY: the closure is async-signal-safe.
     unsafe { command.pre_exec(|| Ok(kill_on_parent_death()?)) };
-    command.spawn().inspect(|_| catch_interrupts())
+
+    let child = command.spawn()?;
+    catch_interrupts();
+    Ok(child)
 }
 
 /// Lets `command` start in the cgroup whose file `cgroup.procs` is open as `members`.
 #[expect(unsafe_code, reason = "`pre_exec` is unsafe")]
-pub(crate) fn join_cgroup_on_spawn(command: &mut Command, members: std::fs::File) {
+pub(crate) fn join_cgroup_on_spawn(command: &mut Command, members: fs::File) {
+    let join = move || {
+        nix::unistd::write(&members, b"0")?;
+        Ok(())
+    };
     // SAFETY: `write` is async-signal-safe.
-    unsafe { command.pre_exec(move || Ok(nix::unistd::write(&members, b"0").map(drop)?)) };
+    unsafe { command.pre_exec(join) };
 }
 
 static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -202,6 +219,7 @@ pub(crate) fn is_signal_ignored(signal: i32) -> bool {
     // current action.
     unsafe {
         let mut action: sigaction = std::mem::zeroed();
-        sigaction(signal, std::ptr::null(), &raw mut action) == 0 && action.sa_sigaction == SIG_IGN
+        let result = sigaction(signal, std::ptr::null(), &raw mut action);
+        result == 0 && action.sa_sigaction == SIG_IGN
     }
 }

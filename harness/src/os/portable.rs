@@ -26,8 +26,9 @@ pub const IS_LINUX: bool = false;
 ///
 /// Waiting for EOF could hang. macOS creates a pipe and sets close-on-exec in two steps, so a node
 /// that is spawned in between keeps the pipe open.
-const PS_SCRIPT: &str = r#"ps "$@" -o pid= -o ppid= -o pgid= -o stat= -o time= -o lstart= -o command=
-                    echo ."#;
+const PS_SCRIPT: &str = r#"
+    ps "$@" -o pid= -o ppid= -o pgid= -o stat= -o time= -o lstart= -o command=
+    echo ."#;
 
 const PARENT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -132,9 +133,14 @@ fn parse_line(line: &str) -> Option<ProcessInfo> {
 
 /// Parses a CPU time: `MINUTES:SS.HH` on macOS, or `[DAYS-]HH:MM:SS` on Linux.
 fn parse_time(text: &str) -> Option<Duration> {
-    let parts = text.rsplit([':', '-']).zip([1.0, 60.0, 3600.0, 86_400.0]);
-    let seconds = parts.map(|(part, unit_s)| Some(part.parse::<f64>().ok()? * unit_s));
-    Duration::try_from_secs_f64(seconds.sum::<Option<f64>>()?).ok()
+    const UNITS_S: [f64; 4] = [1.0, 60.0, 3600.0, 86_400.0];
+
+    let mut total_s = 0.0;
+    for (part, unit_s) in text.rsplit([':', '-']).zip(UNITS_S) {
+        let count: f64 = part.parse().ok()?;
+        total_s += count * unit_s;
+    }
+    Duration::try_from_secs_f64(total_s).ok()
 }
 
 fn hash(value: impl Hash) -> u64 {
@@ -157,13 +163,17 @@ mod tests {
             .unwrap()
         };
         let mac = read("  12     3     4 Ss+  123:04.50", 10);
-        let ids = [mac.pid, mac.parent, mac.group];
-        assert_eq!((ids.map(Pid::as_raw), mac.state), ([12, 3, 4], 'S'));
+        assert_eq!(mac.pid.as_raw(), 12);
+        assert_eq!(mac.parent.as_raw(), 3);
+        assert_eq!(mac.group.as_raw(), 4);
+        assert_eq!(mac.state, 'S');
         assert_eq!(mac.cpu, Duration::from_millis(7_384_500));
         assert!(mac.has_marker(&format!("{MARKER_ENV_VAR}=7.0/n1")));
         assert!(!mac.has_marker(&format!("{MARKER_ENV_VAR}=7.0/n10")));
+
         let linux = read("12 3 4 Tl 1-02:03:04", 11);
-        assert_eq!((linux.state, linux.cpu.as_secs()), ('T', 93_784));
+        assert_eq!(linux.state, 'T');
+        assert_eq!(linux.cpu.as_secs(), 93_784);
         assert_ne!(linux.start, mac.start);
     }
 }

@@ -13,7 +13,8 @@ pub(crate) const NOT_RECORDED: &str = "(not recorded)";
 /// The `PATH` of this process, with its shims resolved.
 static SEARCH_PATH: LazyLock<Option<OsString>> = LazyLock::new(|| {
     let cwd = env::current_dir().unwrap_or_default();
-    Some(super::shims::resolve_shims(&env::var_os("PATH")?, &cwd))
+    let path = env::var_os("PATH")?;
+    Some(super::shims::resolve_shims(&path, &cwd))
 });
 
 /// The variables of the run that this process replays.
@@ -32,7 +33,8 @@ pub(crate) struct RecordedVariables {
 
 /// Returns the restored variables, if the current user recorded them.
 pub(crate) fn own_recorded_values() -> Option<&'static BTreeMap<String, String>> {
-    RESTORED.get().filter(|it| it.is_own).map(|it| &it.values)
+    let recorded = RESTORED.get()?;
+    recorded.is_own.then_some(&recorded.values)
 }
 
 /// Gives programs the variables of a recorded run instead of those of this process. Must be called
@@ -49,10 +51,17 @@ pub(crate) fn restored_environment() -> Option<&'static RecordedVariables> {
 
 /// Returns a variable from the restored environment if there is one, or else from this process.
 pub(crate) fn env_var(name: &str) -> Option<OsString> {
-    match own_recorded_values().map(|all| all.get(name)) {
-        Some(None) => None,
-        Some(Some(value)) if value != NOT_RECORDED => Some(value.into()),
-        _ if name == "PATH" => SEARCH_PATH.clone(),
-        _ => env::var_os(name),
+    if let Some(values) = own_recorded_values() {
+        // A variable that the recorded run lacked stays unset.
+        let value = values.get(name)?;
+        if value != NOT_RECORDED {
+            return Some(value.into());
+        }
+    }
+
+    if name == "PATH" {
+        SEARCH_PATH.clone()
+    } else {
+        env::var_os(name)
     }
 }

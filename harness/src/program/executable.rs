@@ -1,9 +1,12 @@
 //! Detects the executable format of a file from its first bytes.
 
-use super::{find_in_path, is_executable_file};
 use std::fs;
 use std::io::Read;
 use std::path::Path;
+
+use super::shebang::program_of_env;
+use super::{find_in_path, is_executable_file};
+use crate::os::dir_entries;
 
 const ELF_MAGIC: &[u8] = b"\x7fELF";
 /// Magic numbers of macOS executables: 64-bit Mach-O and universal binaries.
@@ -20,10 +23,11 @@ pub(super) fn missing_interpreter(line: &str) -> Option<String> {
     if !interpreter.ends_with("/env") {
         return None;
     }
-    // `env -S NAME=value program`: options and assignments come before the program.
-    let program = words.find(|word| !word.starts_with('-') && !word.contains('='))?;
-    let found = program.contains('/') || find_in_path(Path::new(program), Path::new("/")).is_some();
-    (!found).then(|| program.to_owned())
+
+    let program = program_of_env(words)?;
+    let is_installed =
+        program.contains('/') || find_in_path(Path::new(program), Path::new("/")).is_some();
+    (!is_installed).then(|| program.to_owned())
 }
 
 /// Returns true if the kernel can execute a file that starts with `head` and has no shebang. Also
@@ -38,16 +42,25 @@ pub(crate) fn is_executable_format(head: &[u8]) -> bool {
     if has_binfmt_handlers() {
         return true;
     }
-    match (elf_machine(head), host_elf_machine()) {
-        (Some(theirs), Some(ours)) => theirs == ours || is_32_bit_variant(theirs, ours),
-        (theirs, _) => theirs.is_some(),
+
+    let Some(file_machine) = elf_machine(head) else {
+        return false;
+    };
+    match host_elf_machine() {
+        Some(host_machine) => {
+            file_machine == host_machine || is_32_bit_variant(file_machine, host_machine)
+        }
+        None => true,
     }
 }
 
 /// Suggests a shebang line for a script, based on its file extension.
 pub(super) fn suggest_shebang(file: &Path, head: &[u8]) -> Option<&'static str> {
+    if !is_text(head) {
+        return None;
+    }
+
     match file.extension()?.to_str()? {
-        _ if !is_text(head) => None,
         "py" => Some("#!/usr/bin/env python3"),
         "js" | "mjs" | "cjs" => Some("#!/usr/bin/env node"),
         "rb" => Some("#!/usr/bin/env ruby"),
@@ -59,8 +72,11 @@ pub(super) fn suggest_shebang(file: &Path, head: &[u8]) -> Option<&'static str> 
 }
 
 fn is_text(head: &[u8]) -> bool {
-    // The last character may be truncated.
-    let is_utf8 = std::str::from_utf8(head).map_or_else(|e| e.error_len().is_none(), |_| true);
+    let is_utf8 = match std::str::from_utf8(head) {
+        Ok(_) => true,
+        // The last character may be truncated.
+        Err(error) => error.error_len().is_none(),
+    };
     is_utf8 && !head.contains(&0)
 }
 
@@ -89,12 +105,7 @@ fn is_32_bit_variant(file_machine: u16, host_machine: u16) -> bool {
 /// Returns true if `binfmt_misc` handlers are registered, for example for emulators or Java
 /// archives.
 fn has_binfmt_handlers() -> bool {
-    let entries = fs::read_dir("/proc/sys/fs/binfmt_misc")
-        .into_iter()
-        .flatten()
-        .flatten();
-    entries
-        .into_iter()
+    dir_entries(Path::new("/proc/sys/fs/binfmt_misc"))
         .any(|entry| entry.file_name() != "register" && entry.file_name() != "status")
 }
 

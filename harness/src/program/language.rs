@@ -1,10 +1,12 @@
 //! Detects a program's language, so that hints can be specific to it.
 
+use std::path::Path;
+
 use workloads::event::Language;
 
 use super::Program;
 use super::file_head::read_head;
-use std::path::Path;
+use super::shebang::program_of_env;
 
 /// The file extensions and interpreter names that identify each language.
 const LANGUAGES: &[(Language, &[&str])] = &[
@@ -34,18 +36,25 @@ const LANGUAGES: &[(Language, &[&str])] = &[
 /// Detects the language of `program` from its file extension, its shebang line, an interpreter
 /// name, or a file in `args`.
 fn detect_language(program: &Path, first_line: Option<&str>, args: &[String]) -> Option<Language> {
-    let by_file = extension(program).or_else(|| shebang_interpreter(first_line?));
-    let by_command = [interpreter_name(program)]
-        .into_iter()
-        .chain(args.iter().map(|arg| extension(Path::new(arg))));
-    [by_file]
-        .into_iter()
-        .chain(by_command)
-        .flatten()
-        .find_map(|name| {
-            let known = LANGUAGES.iter().find(|it| it.1.contains(&name.as_str()));
-            known.map(|(language, _)| *language)
-        })
+    let file_kind = extension(program).or_else(|| first_line.and_then(shebang_interpreter));
+    if let Some(language) = file_kind.as_deref().and_then(find_language) {
+        return Some(language);
+    }
+    if let Some(language) = interpreter_name(program).as_deref().and_then(find_language) {
+        return Some(language);
+    }
+
+    args.iter()
+        .filter_map(|arg| extension(Path::new(arg)))
+        .find_map(|extension| find_language(&extension))
+}
+
+/// Returns the language with this file extension or interpreter name.
+fn find_language(name: &str) -> Option<Language> {
+    LANGUAGES
+        .iter()
+        .find(|(_, names)| names.contains(&name))
+        .map(|(language, _)| *language)
 }
 
 impl Program {
@@ -70,12 +79,18 @@ fn extension(path: &Path) -> Option<String> {
 /// Only bare names and files in a `bin` or `shims` directory count. A file named `node` elsewhere
 /// is more likely a student's program than Node.js.
 fn interpreter_name(path: &Path) -> Option<String> {
-    let dir = path.parent().and_then(Path::file_name);
-    let is_installed =
-        path.components().count() == 1 || dir.is_some_and(|d| d == "bin" || d == "shims");
+    let is_bare_name = path.components().count() == 1;
+    let is_installed = path
+        .parent()
+        .and_then(Path::file_name)
+        .is_some_and(|dir| dir == "bin" || dir == "shims");
+    if !is_bare_name && !is_installed {
+        return None;
+    }
+
     let name = path.file_name()?.to_str()?;
-    let version = |c: char| c.is_ascii_digit() || c == '.' || c == '-';
-    is_installed.then(|| name.trim_end_matches(version).to_lowercase())
+    let is_version_part = |character: char| matches!(character, '0'..='9' | '.' | '-');
+    Some(name.trim_end_matches(is_version_part).to_lowercase())
 }
 
 /// Returns the interpreter name in a shebang line, such as `python` for
@@ -83,9 +98,10 @@ fn interpreter_name(path: &Path) -> Option<String> {
 fn shebang_interpreter(line: &str) -> Option<String> {
     let mut words = line.strip_prefix("#!")?.split_ascii_whitespace();
     let first = words.next()?;
-    let program = match first.ends_with("/env") {
-        true => words.find(|word| !word.starts_with('-') && !word.contains('='))?,
-        false => first,
+    let program = if first.ends_with("/env") {
+        program_of_env(words)?
+    } else {
+        first
     };
     interpreter_name(Path::new(program))
 }
@@ -115,6 +131,7 @@ mod tests {
             ("gawk", "fflush()"),
             ("run.sh", "fflush()"),
         ];
+
         for (program, expected) in table {
             let found = hint(program, &[], None);
             assert!(

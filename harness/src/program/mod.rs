@@ -153,7 +153,10 @@ impl Program {
                 .to_str()
                 .map_or(self.bin.clone(), |bin| fill(bin).into()),
             args: self.args.iter().map(|arg| fill(arg)).collect(),
-            source: (self.source.as_ref()).map(|source| Box::new(source.for_item(item, workload))),
+            source: self
+                .source
+                .as_ref()
+                .map(|source| Box::new(source.for_item(item, workload))),
             ..self.clone()
         }
     }
@@ -180,17 +183,26 @@ impl Program {
                 ..self.clone()
             };
         }
-        // The subcommand of a reference node is not a path, even next to a file named `node`.
-        let is_reference = self.bin.ends_with("splitbrain");
-        let resolve = |(index, arg): (usize, &String)| match (index, arg.as_str()) {
-            (0, "node") if is_reference => arg.clone(),
-            _ => absolute_arg(arg, base),
-        };
+
+        let mut args = Vec::new();
+        for (index, arg) in self.args.iter().enumerate() {
+            // The subcommand of a reference node is not a path, even next to a file named `node`.
+            let is_subcommand = index == 0 && arg == "node" && self.bin.ends_with("splitbrain");
+            if is_subcommand {
+                args.push(arg.clone());
+            } else {
+                args.push(absolute_arg(arg, base));
+            }
+        }
+
         Self {
             bin: self.resolve_bin(base),
-            args: self.args.iter().enumerate().map(resolve).collect(),
+            args,
             folder,
-            cluster_dir: (self.cluster_dir.as_ref()).map(|dir| normalize(base.join(dir))),
+            cluster_dir: self
+                .cluster_dir
+                .as_ref()
+                .map(|dir| normalize(base.join(dir))),
             ..self.clone()
         }
     }
@@ -202,19 +214,24 @@ impl Program {
     }
 
     fn resolve_bin(&self, base: &Path) -> PathBuf {
-        let file = || normalize(base.join(&self.bin));
         if !self.has_bin() {
             return PathBuf::new();
         }
+        let file = base.join(&self.bin);
         if !self.is_bare_name() {
-            return file();
+            return normalize(file);
         }
+        if let Some(installed_program) = find_in_path(&self.bin, base) {
+            return installed_program;
+        }
+
         // `main.py` refers to a file in `base`, although a shell would require `./main.py`.
-        let is_file =
-            || self.bin.extension().is_some() || split_entry(&base.join(&self.bin)).0.exists();
-        find_in_path(&self.bin, base)
-            .or_else(|| is_file().then(file))
-            .unwrap_or_else(|| self.bin.clone())
+        let (project, _) = split_entry(&file);
+        if self.bin.extension().is_some() || project.exists() {
+            normalize(file)
+        } else {
+            self.bin.clone()
+        }
     }
 }
 
@@ -244,22 +261,26 @@ pub(crate) fn has_placeholder(text: &str) -> bool {
 /// Looks up a bare name in `PATH`, as a shell does. Relative entries are resolved against `base`.
 pub(crate) fn find_in_path(name: &Path, base: &Path) -> Option<PathBuf> {
     let path = environment::env_var("PATH")?;
-    let candidates = env::split_paths(&path).map(|dir| base.join(dir).join(name));
-    candidates
-        .into_iter()
+    env::split_paths(&path)
+        .map(|dir| base.join(dir).join(name))
         .find(|candidate| is_executable_file(candidate))
 }
 
 /// Splits `PROJECT#ENTRY`, which names one program of a directory or an archive. Any other path has
 /// no entry.
 pub(crate) fn split_entry(path: &Path) -> (&Path, Option<&Path>) {
-    let text = path.to_str().filter(|_| !path.exists()).unwrap_or("");
-    let mut splits = text
-        .rmatch_indices('#')
-        .map(|(at, _)| (Path::new(&text[..at]), Some(Path::new(&text[at + 1..]))));
-    splits
-        .find(|(project, _)| project.exists())
-        .unwrap_or((path, None))
+    if let Some(text) = path.to_str()
+        && !path.exists()
+    {
+        for (separator, _) in text.rmatch_indices('#') {
+            let project = Path::new(&text[..separator]);
+            let entry = Path::new(&text[separator + 1..]);
+            if project.exists() {
+                return (project, Some(entry));
+            }
+        }
+    }
+    (path, None)
 }
 
 /// The inverse of [`split_entry`].
@@ -282,12 +303,12 @@ fn absolute_arg(arg: &str, base: &Path) -> String {
     let path = base.join(arg);
     let is_explicit_path =
         arg == "." || arg == ".." || arg.starts_with("./") || arg.starts_with("../");
-    let is_existing_path = path.is_file() || is_explicit_path && path.exists();
-    let absolute =
-        (!arg.starts_with('-') && is_existing_path).then(|| normalize(path).into_os_string());
-    absolute
-        .and_then(|path| path.into_string().ok())
-        .unwrap_or_else(|| arg.to_owned())
+    let is_existing_path = path.is_file() || (is_explicit_path && path.exists());
+    if arg.starts_with('-') || !is_existing_path {
+        return arg.to_owned();
+    }
+
+    normalize(path).to_str().unwrap_or(arg).to_owned()
 }
 
 /// Makes a path absolute and removes `.` components. `..` is kept, because it may follow a symbolic
@@ -299,10 +320,12 @@ fn normalize(path: PathBuf) -> PathBuf {
 /// Returns the program path followed by its arguments, as stored in plans and verdicts.
 #[must_use]
 pub fn program_argv(program: &Program) -> Vec<String> {
-    let bin = program.bin.to_string_lossy().into_owned();
-    (program.has_bin().then_some(bin).into_iter())
-        .chain(program.all_args())
-        .collect()
+    let mut argv = Vec::new();
+    if program.has_bin() {
+        argv.push(program.bin.to_string_lossy().into_owned());
+    }
+    argv.extend(program.all_args());
+    argv
 }
 
 #[cfg(test)]

@@ -3,13 +3,16 @@
 //! The operating system's error ("no such file") often suggests the wrong cause, and the C library
 //! silently runs a shell for a file of unknown format.
 
-use super::executable::{is_executable_format, missing_interpreter, suggest_shebang};
-use super::file_head::{HEAD_BYTES, read_head};
-use super::{Program, is_executable_file};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+
 use workloads::event::StartError;
+
+use super::executable::{is_executable_format, missing_interpreter, suggest_shebang};
+use super::file_head::{HEAD_BYTES, read_head};
+use super::{Program, is_executable_file};
+use crate::os::dir_entries;
 
 impl Program {
     /// Checks that the program can be executed, without running it. Its paths must already have
@@ -20,6 +23,7 @@ impl Program {
             let name = file.to_string_lossy().into_owned();
             return Err(StartError::NotInPath { name });
         }
+
         match fs::metadata(&file) {
             Err(error) => Err(diagnose_metadata_error(file, &error)),
             Ok(metadata) if metadata.is_dir() => Err(StartError::IsDirectory { file }),
@@ -35,11 +39,8 @@ fn diagnose_metadata_error(file: PathBuf, error: &io::Error) -> StartError {
             directory: inaccessible_ancestor(&file),
         },
         io::ErrorKind::NotFound | io::ErrorKind::NotADirectory => {
-            let nearest = similar_names(&file);
-            StartError::NotFound {
-                file,
-                suggestions: nearest,
-            }
+            let suggestions = similar_names(&file);
+            StartError::NotFound { file, suggestions }
         }
         _ => StartError::Other {
             file,
@@ -61,23 +62,28 @@ fn inaccessible_ancestor(file: &Path) -> PathBuf {
 
 /// Returns up to three similar file names from the directory of `file`, most similar first.
 fn similar_names(file: &Path) -> Vec<String> {
-    let (Some(dir), Some(wanted)) = (file.parent(), file.file_name()) else {
+    let Some(file_name) = file.file_name() else {
         return Vec::new();
     };
-    let wanted = wanted.to_string_lossy().to_lowercase();
-    let names = fs::read_dir(dir).into_iter().flatten().flatten();
-    let mut near: Vec<(usize, String)> = names
-        .map(|entry| entry.file_name().to_string_lossy().into_owned())
-        .map(|name| {
-            (
-                strsim::damerau_levenshtein(&wanted, &name.to_lowercase()),
-                name,
-            )
-        })
-        .filter(|(distance, _)| *distance <= (wanted.len() / 3).max(1))
-        .collect();
-    near.sort();
-    near.into_iter().take(3).map(|(_, name)| name).collect()
+    let dir = file.parent().unwrap_or(file);
+    let wanted = file_name.to_string_lossy().to_lowercase();
+    let max_distance = (wanted.len() / 3).max(1);
+
+    let mut candidates = Vec::new();
+    for entry in dir_entries(dir) {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let distance = strsim::damerau_levenshtein(&wanted, &name.to_lowercase());
+        if distance <= max_distance {
+            candidates.push((distance, name));
+        }
+    }
+
+    candidates.sort();
+    candidates
+        .into_iter()
+        .take(3)
+        .map(|(_, name)| name)
+        .collect()
 }
 
 /// Checks that the file has an executable format or a valid shebang line.
@@ -86,16 +92,18 @@ fn check_format(file: &Path) -> Result<(), StartError> {
     let Some(head) = read_head(file, HEAD_BYTES) else {
         return Ok(());
     };
+
     let file = file.to_owned();
     let Some(rest) = head.strip_prefix(b"#!") else {
-        return match is_executable_format(&head) {
-            true => Ok(()),
-            false => Err(StartError::UnknownFormat {
-                suggested_shebang: suggest_shebang(&file, &head).map(str::to_owned),
-                file,
-            }),
-        };
+        if is_executable_format(&head) {
+            return Ok(());
+        }
+        return Err(StartError::UnknownFormat {
+            suggested_shebang: suggest_shebang(&file, &head).map(str::to_owned),
+            file,
+        });
     };
+
     let line = rest.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let line = String::from_utf8_lossy(line);
     match missing_interpreter(line.trim_end_matches('\r')) {

@@ -1,6 +1,7 @@
 //! Finds the interpreters that a script names in its shebang line.
 
 use std::path::{Path, PathBuf};
+use std::str::SplitAsciiWhitespace;
 
 use super::file_head::{HEAD_BYTES, read_head};
 use super::find_in_path;
@@ -15,17 +16,28 @@ pub(crate) fn shebang_interpreters(script: &Path) -> Vec<PathBuf> {
         return Vec::new();
     };
     let is_env = interpreter.file_name().is_some_and(|name| name == "env");
-    // `env -S NAME=value program`: options and assignments come before the program.
-    let command = words.find(|word| !word.starts_with('-') && !word.contains('='));
-    let found = command
-        .filter(|_| is_env)
-        .and_then(|name| find_in_path(Path::new(name), Path::new("/")));
-    [Some(interpreter), found].into_iter().flatten().collect()
+
+    let mut interpreters = vec![interpreter];
+    if is_env
+        && let Some(name) = program_of_env(words)
+        && let Some(program) = find_in_path(Path::new(name), Path::new("/"))
+    {
+        interpreters.push(program);
+    }
+    interpreters
+}
+
+/// Returns the program among the arguments of `env`, as in `env -S NAME=value program`.
+pub(super) fn program_of_env(mut args: SplitAsciiWhitespace<'_>) -> Option<&str> {
+    args.find(|word| !word.starts_with('-') && !word.contains('='))
 }
 
 /// Returns the rest of the first line, if the file starts with `#!`.
 fn read_shebang(script: &Path) -> Option<String> {
     let head = read_head(script, HEAD_BYTES)?;
-    let line = head.strip_prefix(b"#!")?.split(|b| *b == b'\n').next()?;
+    let line = head
+        .strip_prefix(b"#!")?
+        .split(|byte| *byte == b'\n')
+        .next()?;
     String::from_utf8(line.to_vec()).ok()
 }

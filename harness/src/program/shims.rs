@@ -5,6 +5,8 @@ use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+use crate::os::dir_entries;
+
 /// The name of each version manager, and the file in which a project selects its version.
 const MANAGERS: [(&str, &str); 3] = [
     ("pyenv", ".python-version"),
@@ -14,30 +16,56 @@ const MANAGERS: [(&str, &str); 3] = [
 
 /// Returns `path` with the runtimes that a shell in `cwd` would select inserted before their shims.
 pub(super) fn resolve_shims(path: &OsStr, cwd: &Path) -> OsString {
-    let dirs = env::split_paths(path);
-    let dirs = dirs.flat_map(|dir| selected_runtime(&dir, cwd).into_iter().chain([dir]));
+    let mut dirs = Vec::new();
+    for dir in env::split_paths(path) {
+        if let Some(runtime_dir) = selected_runtime(&dir, cwd) {
+            dirs.push(runtime_dir);
+        }
+        dirs.push(dir);
+    }
     env::join_paths(dirs).unwrap_or_else(|_| path.to_owned())
 }
 
+/// Returns the `bin` directory that a directory of `shims` stands for.
 fn selected_runtime(shims: &Path, cwd: &Path) -> Option<PathBuf> {
-    let root = shims.parent().filter(|_| shims.ends_with("shims"))?;
-    let name = root.file_name()?.to_str()?.trim_start_matches('.');
-    let (_, file) = MANAGERS.iter().find(|it| it.0 == name)?;
-    let mut files = cwd
-        .ancestors()
-        .map(|dir| dir.join(file))
-        .chain([root.join("version")]);
-    let variable = env::var(format!("{}_VERSION", name.to_uppercase())).ok();
-    let selection = variable.or_else(|| files.find_map(|it| fs::read_to_string(it).ok()))?;
-    let wanted = selection.trim().split([':', ' ', '\r', '\n']).next()?;
+    if !shims.ends_with("shims") {
+        return None;
+    }
+    let root = shims.parent()?;
+    let selection = read_selection(root, cwd)?;
+    let version = selection.trim().split([':', ' ', '\r', '\n']).next()?;
+
     // "3.12" selects the latest 3.12.x.
-    let patch_level = |dir: &Path| match dir.file_name()?.to_str()?.strip_prefix(wanted)? {
+    let mut candidates = Vec::new();
+    for entry in dir_entries(&root.join("versions")) {
+        if let Some(level) = patch_level(&entry.file_name(), version) {
+            candidates.push((level, entry.path()));
+        }
+    }
+    let (_, latest) = candidates.iter().max()?;
+    Some(latest.join("bin"))
+}
+
+/// Returns the list of versions that the version manager in `root` would use in `cwd`.
+fn read_selection(root: &Path, cwd: &Path) -> Option<String> {
+    let name = root.file_name()?.to_str()?.trim_start_matches('.');
+    let (_, version_file) = MANAGERS.iter().find(|(manager, _)| *manager == name)?;
+    if let Ok(selection) = env::var(format!("{}_VERSION", name.to_uppercase())) {
+        return Some(selection);
+    }
+
+    cwd.ancestors()
+        .map(|dir| dir.join(version_file))
+        .chain([root.join("version")])
+        .find_map(|file| fs::read_to_string(file).ok())
+}
+
+/// Returns the number that follows `version` in `dir_name`. An exact match outranks all others.
+fn patch_level(dir_name: &OsStr, version: &str) -> Option<u32> {
+    match dir_name.to_str()?.strip_prefix(version)? {
         "" => Some(u32::MAX),
         rest => rest.strip_prefix('.')?.parse().ok(),
-    };
-    let installed = root.join("versions").read_dir().ok()?.flatten();
-    let matching = installed.filter_map(|it| Some((patch_level(&it.path())?, it.path())));
-    Some(matching.max()?.1.join("bin"))
+    }
 }
 
 #[cfg(test)]
@@ -51,6 +79,7 @@ mod tests {
         for version in ["20.1.9", "20.1.10", "20.11.0"] {
             fs::create_dir_all(root.join("versions").join(version)).unwrap();
         }
+
         for (file, selection, first) in [
             (".nodenv/version", "20.1\n", "versions/20.1.10/bin"),
             (".node-version", "20.1.9", "versions/20.1.9/bin"),

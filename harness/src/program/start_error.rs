@@ -29,19 +29,25 @@ const PROGRAM_ERRNOS: &[i32] = &[
 impl Program {
     /// Determines the specific cause of `error`, which occurred when spawning this program.
     pub(crate) fn diagnose(&self, error: &io::Error) -> StartError {
-        if let Some(known) = error.get_ref().and_then(|it| it.downcast_ref()) {
-            return StartError::clone(known);
+        if let Some(inner) = error.get_ref()
+            && let Some(start_error) = inner.downcast_ref::<StartError>()
+        {
+            return start_error.clone();
         }
+
         let reason = error.to_string();
-        if error
-            .raw_os_error()
-            .is_some_and(|errno| !PROGRAM_ERRNOS.contains(&errno))
+        if let Some(errno) = error.raw_os_error()
+            && !PROGRAM_ERRNOS.contains(&errno)
         {
             return StartError::HostFailure { reason };
         }
-        let file = self.bin.clone();
-        self.validate()
-            .err()
-            .unwrap_or(StartError::Other { file, reason })
+
+        match self.validate() {
+            Err(start_error) => start_error,
+            Ok(()) => StartError::Other {
+                file: self.bin.clone(),
+                reason,
+            },
+        }
     }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use vtime::PathAliases;
 
 use super::env_vars::runtime_dirs;
-use super::files::{installation_root, is_shared, submission_root};
+use super::files::{installation_root, is_shared, real_path, submission_root};
 use crate::program::environment::restored_environment;
 use crate::program::{Grant, Program};
 
@@ -16,40 +16,60 @@ pub(crate) fn path_aliases<'a>(
     nodes_dir: &Path,
     programs: impl Iterator<Item = &'a Program>,
 ) -> PathAliases {
-    let canonical = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
-    let restored = restored_environment().map(|it| it.project_dir.clone());
-    let cwd = restored
-        .or_else(|| std::env::current_dir().ok())
-        .filter(|it| !is_shared(it));
-    let is_in_cwd = |path: &Path| cwd.as_ref().is_some_and(|it| path.starts_with(it));
-    let mut aliases = PathAliases::new(&canonical(nodes_dir));
-    let mut paths = Vec::from_iter(programs.flat_map(named_paths));
-    // `python3 -m` finds its program through a variable.
-    paths.extend(runtime_dirs().filter(|it| is_in_cwd(it)));
-    let mut seen = BTreeSet::new();
-    for path in paths.iter().filter(|it| seen.insert(*it)) {
-        let root = submission_root(path);
-        if !path.exists() || root.is_none() && !is_in_cwd(path) && is_installed(path) {
-            continue;
+    let cwd = original_cwd().filter(|dir| !is_shared(dir));
+    let mut paths: Vec<_> = programs.flat_map(named_paths).collect();
+    if let Some(cwd) = &cwd {
+        // `python3 -m` finds its program through a variable.
+        paths.extend(runtime_dirs().filter(|dir| dir.starts_with(cwd)));
+    }
+
+    let mut aliases = PathAliases::new(&real_path(nodes_dir));
+    let mut known_paths = BTreeSet::new();
+    for path in &paths {
+        let is_new = known_paths.insert(path);
+        if is_new && path.exists() {
+            add_alias(&mut aliases, path, cwd.as_deref());
         }
-        let given = root
-            .or(path.parent().filter(|_| !path.is_dir()))
-            .unwrap_or(path);
-        let dir = canonical(given);
-        match (is_shared(&dir), path.file_name()) {
-            (true, Some(name)) if path != given => aliases.add_program(&dir, &dir.join(name)),
-            (true, _) => {}
-            // A virtual environment or `node_modules` is often in a parent of the sources.
-            _ => aliases.add_program(
-                &dir,
-                cwd.as_ref()
-                    .filter(|it| dir.starts_with(it) && root.is_none())
-                    .unwrap_or(&dir),
-            ),
-        }
-        aliases.add_synonym(given, &dir);
     }
     aliases
+}
+
+/// Returns the current directory, or its counterpart in the run that this process replays.
+fn original_cwd() -> Option<PathBuf> {
+    match restored_environment() {
+        Some(recorded) => Some(recorded.project_dir.clone()),
+        None => std::env::current_dir().ok(),
+    }
+}
+
+/// Names the directory that an existing `path` belongs to, unless it is part of an installation.
+fn add_alias(aliases: &mut PathAliases, path: &Path, cwd: Option<&Path>) {
+    let submission = submission_root(path);
+    let is_in_cwd = cwd.is_some_and(|cwd| path.starts_with(cwd));
+    if submission.is_none() && !is_in_cwd && is_installed(path) {
+        return;
+    }
+
+    let given_dir = match submission {
+        Some(root) => root,
+        None if path.is_dir() => path,
+        None => path.parent().unwrap_or(path),
+    };
+    let dir = real_path(given_dir);
+
+    if !is_shared(&dir) {
+        // A virtual environment or `node_modules` is often in a parent of the sources.
+        let top = match cwd {
+            Some(cwd) if submission.is_none() && dir.starts_with(cwd) => cwd,
+            _ => &dir,
+        };
+        aliases.add_program(&dir, top);
+    } else if path != given_dir
+        && let Some(name) = path.file_name()
+    {
+        aliases.add_program(&dir, &dir.join(name));
+    }
+    aliases.add_synonym(given_dir, &dir);
 }
 
 /// Returns the absolute paths of a program. A script comes before its interpreter.
@@ -60,6 +80,7 @@ fn named_paths(program: &Program) -> Vec<PathBuf> {
             paths.push(dir.clone());
         }
     }
+
     for arg in program.all_args() {
         paths.extend(arg.split([':', '=']).map(PathBuf::from));
     }
@@ -73,6 +94,7 @@ pub(crate) fn is_installed(path: &Path) -> bool {
     let system = [
         "/bin", "/dev", "/etc", "/lib", "/lib64", "/proc", "/sbin", "/sys", "/usr",
     ];
-    system.iter().any(|it| path.starts_with(it)) && !path.starts_with("/usr/src")
-        || path.parent().and_then(installation_root).is_some()
+    let is_system_path =
+        system.iter().any(|dir| path.starts_with(dir)) && !path.starts_with("/usr/src");
+    is_system_path || path.parent().and_then(installation_root).is_some()
 }

@@ -11,6 +11,7 @@ use results::run_dir::{SizeError, check_size, remove_tree};
 use workloads::event::ResourceLimit;
 
 use super::{Trust, memory_limit_bytes};
+use crate::os::dir_entries;
 
 /// The factor by which builds and cluster servers may exceed `--disk-limit`. Compilers need room.
 pub(crate) const BUILD_DISK_FACTOR: u64 = 8;
@@ -40,20 +41,18 @@ pub(crate) fn exceeded_disk_limit(
     if memory_bytes > memory_limit_bytes() {
         return Some(ResourceLimit::Memory(memory_limit_bytes()));
     }
-    check_size(dir, remaining).err().map(|error| match error {
-        SizeError::TooLarge => ResourceLimit::Disk(max_bytes),
-        SizeError::UnreadableDirectory => ResourceLimit::UnreadableDirectory,
-    })
+    match check_size(dir, remaining) {
+        Ok(_) => None,
+        Err(SizeError::TooLarge) => Some(ResourceLimit::Disk(max_bytes)),
+        Err(SizeError::UnreadableDirectory) => Some(ResourceLimit::UnreadableDirectory),
+    }
 }
 
 /// Returns the distinct files without a name that the processes `pids` hold open.
 fn unnamed_files(pids: &[Pid]) -> impl Iterator<Item = fs::Metadata> {
     let mut by_identity = BTreeMap::new();
     for pid in pids {
-        let descriptors = fs::read_dir(format!("/proc/{pid}/fd"))
-            .into_iter()
-            .flatten();
-        for descriptor in descriptors.flatten() {
+        for descriptor in dir_entries(Path::new(&format!("/proc/{pid}/fd"))) {
             if let Ok(file) = descriptor.path().metadata()
                 && file.nlink() == 0
             {
@@ -67,9 +66,10 @@ fn unnamed_files(pids: &[Pid]) -> impl Iterator<Item = fs::Metadata> {
 /// Deletes a node's working directory after its run if it is large and belongs to a submission.
 /// Otherwise the runs of one student could fill the disk. Returns whether it was deleted.
 pub(crate) fn discard_large_dir(dir: &Path) -> bool {
-    Trust::current() == Trust::Submission
-        && check_size(dir, MAX_KEPT_BYTES).is_err()
-        && remove_tree(dir).is_ok()
+    if Trust::current() != Trust::Submission || check_size(dir, MAX_KEPT_BYTES).is_ok() {
+        return false;
+    }
+    remove_tree(dir).is_ok()
 }
 
 #[cfg(test)]

@@ -9,19 +9,51 @@ use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use crate::os::dir_entries;
 use crate::program::Program;
 use crate::program::environment::{
     NOT_RECORDED, RecordedVariables, env_var, own_recorded_values, restored_environment,
 };
 
 /// Variables that name the directories of runtimes and packages, which programs may read.
-const LOCATION_VARS: &str = "ASDF_DATA_DIR ASDF_DIR BUNDLE_PATH CLASSPATH DOTNET_ROOT GEM_HOME GEM_PATH \
-                         GOROOT JAVA_HOME LD_LIBRARY_PATH NODE_PATH NVM_DIR PYENV_ROOT PYTHONHOME \
-                         PYTHONPATH RBENV_ROOT RUBYLIB RUSTUP_HOME VIRTUAL_ENV";
+const LOCATION_VARS: &[&str] = &[
+    "ASDF_DATA_DIR",
+    "ASDF_DIR",
+    "BUNDLE_PATH",
+    "CLASSPATH",
+    "DOTNET_ROOT",
+    "GEM_HOME",
+    "GEM_PATH",
+    "GOROOT",
+    "JAVA_HOME",
+    "LD_LIBRARY_PATH",
+    "NODE_PATH",
+    "NVM_DIR",
+    "PYENV_ROOT",
+    "PYTHONHOME",
+    "PYTHONPATH",
+    "RBENV_ROOT",
+    "RUBYLIB",
+    "RUSTUP_HOME",
+    "VIRTUAL_ENV",
+];
 /// The other variables that programs inherit.
-const CONFIG_VARS: &str = "BUNDLE_GEMFILE GO111MODULE GOFLAGS GOTOOLCHAIN JAVA_OPTS JAVA_TOOL_OPTIONS \
-                        JDK_JAVA_OPTIONS PATH PYENV_VERSION PYTHONUSERBASE RBENV_VERSION RUSTFLAGS \
-                        RUSTUP_TOOLCHAIN _JAVA_OPTIONS";
+const CONFIG_VARS: &[&str] = &[
+    "BUNDLE_GEMFILE",
+    "GO111MODULE",
+    "GOFLAGS",
+    "GOTOOLCHAIN",
+    "JAVA_OPTS",
+    "JAVA_TOOL_OPTIONS",
+    "JDK_JAVA_OPTIONS",
+    "PATH",
+    "PYENV_VERSION",
+    "PYTHONUSERBASE",
+    "RBENV_VERSION",
+    "RUSTFLAGS",
+    "RUSTUP_TOOLCHAIN",
+    "_JAVA_OPTIONS",
+];
 /// Defaults for runtimes that would otherwise search the user's home directory. Each entry is a
 /// variable, its value relative to the home directory, and a subdirectory that must exist there.
 const HOME_DEFAULTS: [(&str, &str, &str); 3] = [
@@ -60,125 +92,167 @@ pub(crate) fn current_environment() -> RecordedVariables {
 }
 
 /// Returns the names that `--env` passes on, in this command or in the restored run.
-fn passthrough_names() -> impl Iterator<Item = &'static str> {
-    let restored = own_recorded_values().into_iter().flatten();
-    let restored = restored.filter_map(|(name, value)| (value == NOT_RECORDED).then_some(name));
-    super::env_flag_names()
-        .iter()
-        .chain(restored)
-        .map(String::as_str)
+fn passthrough_names() -> Vec<&'static str> {
+    let mut names: Vec<_> = super::env_flag_names().iter().map(String::as_str).collect();
+    if let Some(values) = own_recorded_values() {
+        for (name, value) in values {
+            if value == NOT_RECORDED {
+                names.push(name);
+            }
+        }
+    }
+    names
+}
+
+/// The error for an argument of `--env` that has a value.
+#[derive(Debug, thiserror::Error)]
+#[error("expected only a variable name: put {assignment} before the command and pass --env {name}")]
+pub(super) struct UnexpectedValue {
+    assignment: String,
+    name: String,
 }
 
 /// Parses the argument of `--env`, which must be a name without a value.
-pub(super) fn parse_var_name(text: &str) -> Result<String, String> {
+pub(super) fn parse_var_name(text: &str) -> Result<String, UnexpectedValue> {
     match text.split_once('=') {
-        Some((name, _)) => Err(format!(
-            "expected only a variable name: put {text} before the command and pass --env {name}"
-        )),
+        Some((name, _)) => Err(UnexpectedValue {
+            assignment: text.to_owned(),
+            name: name.to_owned(),
+        }),
         None => Ok(text.to_owned()),
     }
 }
 
 fn allowed_names() -> impl Iterator<Item = &'static str> {
-    LOCATION_VARS.split(' ').chain(CONFIG_VARS.split(' '))
+    LOCATION_VARS.iter().chain(CONFIG_VARS).copied()
 }
 
 /// Returns the allowlisted variables, with defaults for runtimes installed in the home directory.
 fn inherited_vars() -> EnvVars {
-    let inherited = allowed_names().filter_map(|name| Some((name.to_owned(), env_var(name)?)));
-    if own_recorded_values().is_some() {
-        return inherited.collect();
+    let mut vars = EnvVars::new();
+    if own_recorded_values().is_none()
+        && let Some(home) = env::home_dir()
+    {
+        for (name, relative_dir, marker) in HOME_DEFAULTS {
+            let dir = home.join(relative_dir);
+            if dir.join(marker).exists() {
+                vars.insert(name.to_owned(), dir.into());
+            }
+        }
+        if let Some(gem_path) = user_gem_path(&home) {
+            vars.insert("GEM_PATH".to_owned(), gem_path);
+        }
     }
-    let home_defaults = HOME_DEFAULTS.into_iter().filter_map(|(name, dir, marker)| {
-        let dir = env::home_dir()?.join(dir);
-        dir.join(marker)
-            .exists()
-            .then(|| (name.to_owned(), dir.into()))
-    });
-    home_defaults
-        .chain(user_gem_path().map(|dirs| ("GEM_PATH".to_owned(), dirs)))
-        .chain(inherited)
-        .collect()
+
+    for name in allowed_names() {
+        if let Some(value) = env_var(name) {
+            vars.insert(name.to_owned(), value);
+        }
+    }
+    vars
+}
+
+/// Returns the allowlisted variables of someone else's run.
+fn foreign_vars(recorded: &RecordedVariables) -> EnvVars {
+    let mut vars = EnvVars::new();
+    for name in allowed_names() {
+        if let Some(value) = recorded.values.get(name) {
+            vars.insert(name.to_owned(), value.into());
+        }
+    }
+    vars
 }
 
 /// Returns a `GEM_PATH` with the directories of `gem install --user-install`. The trailing empty
 /// entry selects the default directories.
-fn user_gem_path() -> Option<OsString> {
-    let home = env::home_dir()?;
-    let versions = [".gem/ruby", ".local/share/gem/ruby"].map(|dir| home.join(dir).read_dir());
-    let dirs = versions
-        .into_iter()
-        .flatten()
-        .flatten()
-        .flatten()
-        .map(|entry| entry.path());
-    env::join_paths(dirs.chain([PathBuf::new()]))
-        .ok()
-        .filter(|dirs| !dirs.is_empty())
+fn user_gem_path(home: &Path) -> Option<OsString> {
+    let mut dirs = Vec::new();
+    for versions_dir in [".gem/ruby", ".local/share/gem/ruby"] {
+        dirs.extend(dir_entries(&home.join(versions_dir)).map(|entry| entry.path()));
+    }
+    if dirs.is_empty() {
+        return None;
+    }
+
+    dirs.push(PathBuf::new());
+    env::join_paths(dirs).ok()
 }
 
 /// Returns the runtime and package directories that the inherited variables refer to.
 pub(super) fn runtime_dirs() -> impl Iterator<Item = PathBuf> {
     let vars = inherited_vars();
-    let lists = LOCATION_VARS.split(' ').filter_map(|name| vars.get(name));
-    let packages = vars
-        .get("PYTHONUSERBASE")
-        .map(|base| Path::new(base).join("lib"));
-    let all: Vec<PathBuf> = lists.flat_map(env::split_paths).chain(packages).collect();
+    let mut dirs: Vec<PathBuf> = LOCATION_VARS
+        .iter()
+        .filter_map(|name| vars.get(*name))
+        .flat_map(env::split_paths)
+        .collect();
+    if let Some(base) = vars.get("PYTHONUSERBASE") {
+        dirs.push(Path::new(base).join("lib"));
+    }
+
     // `lib/*` in a class path means the archives in `lib`.
-    let dirs = all.into_iter().map(|dir| {
+    for dir in &mut dirs {
         if dir.ends_with("*") {
-            dir.with_file_name("")
-        } else {
-            dir
+            dir.set_file_name("");
         }
-    });
-    dirs.filter(|dir| dir.is_absolute())
+    }
+    dirs.into_iter().filter(|dir| dir.is_absolute())
 }
 
 /// Returns the complete environment of a program, with `HOME` and `TMPDIR` set to `home`.
 pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
     let is_traced = home == Path::new(STABLE_CWD_PATH);
-    let mut vars = match restored_environment().filter(|it| is_traced && !it.is_own) {
-        Some(recorded) => allowed_names()
-            .filter_map(|it| Some((it.to_owned(), recorded.values.get(it)?.into())))
-            .collect(),
-        None => inherited_vars(),
+    let mut vars = match restored_environment() {
+        Some(recorded) if is_traced && !recorded.is_own => foreign_vars(recorded),
+        _ => inherited_vars(),
     };
-    vars.extend(FIXED_VARS.map(|(name, value)| (name.to_owned(), value.into())));
-    vars.extend(["HOME", "TMPDIR"].map(|name| (name.to_owned(), home.into())));
-    vars.extend(super::grading::marker_variable());
+
+    for (name, value) in FIXED_VARS {
+        vars.insert(name.to_owned(), value.into());
+    }
+    vars.insert("HOME".to_owned(), home.into());
+    vars.insert("TMPDIR".to_owned(), home.into());
+    if let Some(name) = super::grading::marker_variable() {
+        vars.insert(name.to_owned(), "1".into());
+    }
 
     if !is_traced
-        && super::active_layers()
-            .is_some_and(|layers| !layers.namespaces && layers.landlock_abi > 0)
+        && let Some(layers) = super::active_layers()
+        && !layers.namespaces
+        && layers.landlock_abi > 0
     {
         // `/tmp` is inaccessible, and Java ignores `TMPDIR`. The user's options come later, so they
         // take precedence.
-        let options = vars.entry("JAVA_TOOL_OPTIONS".to_owned()).or_default();
-        *options = [JAVA_TMPDIR.as_ref(), &**options].join("".as_ref());
+        let mut options = OsString::from(JAVA_TMPDIR);
+        if let Some(user_options) = vars.get("JAVA_TOOL_OPTIONS") {
+            options.push(user_options);
+        }
+        vars.insert("JAVA_TOOL_OPTIONS".to_owned(), options);
     }
-    vars.extend(passthrough_names().filter_map(|name| Some((name.to_owned(), env::var_os(name)?))));
-    vars.extend(
-        program
-            .env
-            .iter()
-            .map(|(name, value)| (name.clone(), value.into())),
-    );
+
+    for name in passthrough_names() {
+        if let Some(value) = env::var_os(name) {
+            vars.insert(name.to_owned(), value);
+        }
+    }
+    for (name, value) in &program.env {
+        vars.insert(name.clone(), value.into());
+    }
     vars
 }
 
 /// Returns the environment to store with a run. The values of `--env` variables are redacted,
 /// because the run may be shared.
 pub(crate) fn recorded_environment(program: &Program) -> BTreeMap<String, String> {
-    let redact = |(name, value): (String, OsString)| match passthrough_names()
-        .any(|passed| passed == name)
-    {
-        true => (name, NOT_RECORDED.to_owned()),
-        false => (name, value.to_string_lossy().into_owned()),
-    };
-    program_environment(program, STABLE_CWD_PATH.as_ref())
-        .into_iter()
-        .map(redact)
-        .collect()
+    let redacted_names = passthrough_names();
+    let mut vars = BTreeMap::new();
+    for (name, value) in program_environment(program, STABLE_CWD_PATH.as_ref()) {
+        let text = if redacted_names.contains(&name.as_str()) {
+            NOT_RECORDED.to_owned()
+        } else {
+            value.to_string_lossy().into_owned()
+        };
+        vars.insert(name, text);
+    }
+    vars
 }

@@ -27,10 +27,16 @@ impl SandboxFactory {
     /// Creates a factory for a program whose paths are absolute. The log directory `nodes_dir` and
     /// the run directory that contains it are hidden.
     pub(crate) fn new(program: &Program, nodes_dir: &Path) -> Self {
+        let view = if active_layers().is_some()
+            && let Some(settings) = SETTINGS.get()
+        {
+            Some(files::build_view(program, nodes_dir, settings))
+        } else {
+            None
+        };
+
         Self {
-            view: active_layers()
-                .and(SETTINGS.get())
-                .map(|settings| files::build_view(program, nodes_dir, settings)),
+            view,
             program: program.clone(),
             is_traced: false,
             has_shadow_memory: has_shadow_memory(&program.bin),
@@ -42,10 +48,12 @@ impl SandboxFactory {
         programs: &[Program],
         create: impl Fn(&Program) -> Self,
     ) -> Vec<Arc<Self>> {
-        let groups = programs.chunk_by(PartialEq::eq);
-        let share =
-            |group: &[Program]| std::iter::repeat_n(Arc::new(create(&group[0])), group.len());
-        groups.flat_map(share).collect()
+        let mut factories = Vec::new();
+        for group in programs.chunk_by(PartialEq::eq) {
+            let factory = Arc::new(create(&group[0]));
+            factories.extend(std::iter::repeat_n(factory, group.len()));
+        }
+        factories
     }
 
     /// Configures the sandboxes for use under the tracer, and exposes its `/proc` stubs in
@@ -74,17 +82,20 @@ impl SandboxFactory {
 
     /// Returns the memory limit if the kernel does not enforce it, and one of `pids` exceeds it.
     pub(crate) fn exceeded_memory_limit(&self, pids: &[Pid]) -> Option<ResourceLimit> {
+        if !self.has_shadow_memory || self.view.is_none() {
+            return None;
+        }
+
         let limit = memory_limit_bytes();
-        let is_polled = self.has_shadow_memory && self.view.is_some();
-        (is_polled && pids.iter().any(|pid| os::resident_bytes(*pid) > limit))
-            .then_some(ResourceLimit::Memory(limit))
+        let is_exceeded = pids.iter().any(|pid| os::resident_bytes(*pid) > limit);
+        is_exceeded.then_some(ResourceLimit::Memory(limit))
     }
 
     /// Returns whether the program may read the file at a canonical path.
     pub(crate) fn can_read(&self, path: &Path) -> bool {
         self.view
             .as_ref()
-            .is_none_or(|it| matches!(it.access(path), Access::Read | Access::Write))
+            .is_none_or(|view| matches!(view.access(path), Access::Read | Access::Write))
     }
 
     /// Creates the sandbox of the node that owns `node_dir`. Returns `None` if the sandbox is
@@ -101,18 +112,21 @@ impl SandboxFactory {
         let Program { dir, folder, .. } = &self.program;
         let is_unprivileged = self.program.is_unprivileged;
         let directory = dir.as_deref().unwrap_or(node_dir).to_owned();
-        let Some((mut view, layers)) = self.view.clone().zip(active_layers()) else {
-            return Ok(
-                is_unprivileged.then(|| Sandbox::unprivileged_only(&directory, self.is_traced))
-            );
+
+        let Some(layers) = active_layers() else {
+            return Ok(self.without_isolation(&directory));
         };
-        if dir
-            .as_ref()
-            .zip(folder.as_ref())
-            .is_some_and(|(dir, folder)| !is_within(dir, folder))
+        let Some(mut view) = self.view.clone() else {
+            return Ok(self.without_isolation(&directory));
+        };
+
+        if let Some(dir) = dir
+            && let Some(folder) = folder
+            && !is_within(dir, folder)
         {
             return Err(io::Error::other(StartError::DirectoryOutside));
         }
+
         view.set_access(Access::Write, [node_dir, &directory]);
         if let Some(private_dir) = &self.program.private_dir {
             view.set_access(Access::Write, [private_dir]);
@@ -120,6 +134,7 @@ impl SandboxFactory {
                 view.disable_links_below(dir);
             }
         }
+
         let policy = Policy {
             view,
             working_dir: directory,
@@ -134,5 +149,12 @@ impl SandboxFactory {
             },
         };
         Sandbox::new(&policy, layers).map(Some)
+    }
+
+    /// Returns the sandbox that an unprivileged program needs even with `--sandbox off`.
+    fn without_isolation(&self, working_dir: &Path) -> Option<Sandbox> {
+        self.program
+            .is_unprivileged
+            .then(|| Sandbox::unprivileged_only(working_dir, self.is_traced))
     }
 }

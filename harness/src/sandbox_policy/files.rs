@@ -11,6 +11,7 @@ use sandbox::{Access, View};
 
 use super::env_vars::runtime_dirs;
 use super::{Settings, Trust, WorkerSettings};
+use crate::os::dir_entries;
 use crate::program::environment::env_var;
 use crate::program::{Grant, Program, find_in_path, shebang_interpreters};
 
@@ -34,16 +35,16 @@ pub(super) static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
     let mut view = View::with_system_defaults();
     let path = env_var("PATH").unwrap_or_default();
     for dir in env::split_paths(&path).filter(|dir| dir.is_absolute() && !is_shared(dir)) {
-        view.set_access(
-            Access::Read,
-            installation_root(&dir).into_iter().chain([&*dir]),
-        );
+        if let Some(root) = installation_root(&dir) {
+            view.set_access(Access::Read, [root]);
+        }
+        view.set_access(Access::Read, [dir]);
     }
-    for runtime in RUNTIMES
-        .iter()
-        .filter_map(|name| find_in_path(name.as_ref(), "/".as_ref()))
-    {
-        add_interpreter(&mut view, &runtime);
+
+    for name in RUNTIMES {
+        if let Some(runtime) = find_in_path(Path::new(name), Path::new("/")) {
+            add_interpreter(&mut view, &runtime);
+        }
     }
     view.set_access(Access::Read, runtime_dirs().filter(|dir| !is_shared(dir)));
     // A virtual environment links to its interpreter, but the links of a project grant nothing.
@@ -62,32 +63,23 @@ pub(crate) const SUBMISSION_MARKER_EXTENSION: &str = "handed-in";
 pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Settings) -> View {
     let mut view = BASE_VIEW.clone();
     let cwd = env::current_dir().unwrap_or_default();
-    let hidden = settings
-        .hidden
-        .iter()
-        .map(PathBuf::as_path)
-        .chain(nodes_dir.parent());
-    view.set_access(Access::Hidden, hidden.filter(|dir| !is_shared(dir)));
-    add_program(&mut view, program);
+    let hidden_dirs = settings.hidden.iter().filter(|dir| !is_shared(dir));
+    view.set_access(Access::Hidden, hidden_dirs);
+    if let Some(run_dir) = nodes_dir.parent()
+        && !is_shared(run_dir)
+    {
+        view.set_access(Access::Hidden, [run_dir]);
+    }
 
-    view.set_access(
-        Access::Read,
-        program.dir.as_ref().map(|_| "/etc/resolv.conf"),
-    );
-    view.set_access(
-        Access::Hidden,
-        PRIVATE_ENTRIES
-            .map(|name| cwd.join(name))
-            .iter()
-            .filter(|path| should_hide(path)),
-    );
+    add_program(&mut view, program);
+    if program.dir.is_some() {
+        view.set_access(Access::Read, ["/etc/resolv.conf"]);
+    }
+    hide_private_entries(&mut view, &cwd);
     view.set_access(Access::Read, &settings.flags.sandbox_read);
-    view.set_access(
-        Access::Hidden,
-        state_dir()
-            .into_iter()
-            .chain([work_root(), nodes_dir.to_owned()]),
-    );
+
+    view.set_access(Access::Hidden, state_dir());
+    view.set_access(Access::Hidden, [work_root(), nodes_dir.to_owned()]);
     if Trust::current() == Trust::Submission {
         view.set_access(Access::Hidden, super::grading::installed_binaries());
     }
@@ -100,6 +92,7 @@ pub(super) fn add_program(view: &mut View, program: &Program) {
     if let Some(folder) = &program.folder {
         add_folder(view, folder);
     }
+
     for grant in &grants {
         match grant {
             Grant::Read(dir) => {
@@ -129,7 +122,9 @@ pub(super) fn add_program(view: &mut View, program: &Program) {
 /// Exposes a path that the user named, with the files next to it.
 fn add_named_path(view: &mut View, path: &Path) {
     add_folder(view, path);
-    if let Some(real) = path.canonicalize().ok().filter(|real| real != path) {
+    if let Ok(real) = path.canonicalize()
+        && real != path
+    {
         add_folder(view, &real);
     }
     add_interpreter(view, path);
@@ -151,35 +146,23 @@ pub(super) fn is_in_search_path(file: &Path) -> bool {
 /// Exposes a directory or the parent of a file, and the Node.js packages in its ancestors. If the
 /// parent is a shared directory, only files with the same extension are exposed.
 fn add_folder(view: &mut View, path: &Path) {
-    if !path.is_file() && (!path.is_dir() || is_shared(path)) {
-        return;
-    }
-    let folder = path.parent().filter(|_| path.is_file()).unwrap_or(path);
-    view.set_access(Access::Read, [path]);
-    if is_shared(folder) {
-        let siblings = folder
-            .read_dir()
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|entry| entry.path());
-        let is_module = |file: &PathBuf| {
-            file.extension()
-                .is_some_and(|extension| Some(extension) == path.extension())
-        };
-        view.set_access(
-            Access::Read,
-            siblings.filter(is_module).filter(|file| !file.is_symlink()),
-        );
+    let folder = if path.is_file() {
+        path.parent().unwrap_or(path)
+    } else if path.is_dir() && !is_shared(path) {
+        path
     } else {
+        return;
+    };
+    view.set_access(Access::Read, [path]);
+
+    if !is_shared(folder) {
         view.set_access(Access::Read, [folder]);
-        view.set_access(
-            Access::Hidden,
-            PRIVATE_ENTRIES
-                .map(|name| folder.join(name))
-                .iter()
-                .filter(|path| should_hide(path)),
-        );
+        hide_private_entries(view, folder);
+    } else if let Some(extension) = path.extension() {
+        let modules = dir_entries(folder)
+            .map(|entry| entry.path())
+            .filter(|file| file.extension() == Some(extension) && !file.is_symlink());
+        view.set_access(Access::Read, modules);
     }
     add_node_packages(view, folder);
 }
@@ -192,10 +175,15 @@ pub(super) fn add_node_packages(view: &mut View, folder: &Path) {
     view.set_access(Access::Read, packages.filter(|path| !path.is_symlink()));
 }
 
-/// Returns whether a path that is named in `PRIVATE_ENTRIES` should be hidden. Symlinks and Python
-/// virtual environments, which may be named `.env`, are exempt.
-fn should_hide(path: &Path) -> bool {
-    !path.is_symlink() && !path.join("pyvenv.cfg").exists()
+/// Hides the `PRIVATE_ENTRIES` of `dir`. Symlinks and Python virtual environments, which may be
+/// named `.env`, are exempt.
+fn hide_private_entries(view: &mut View, dir: &Path) {
+    for name in PRIVATE_ENTRIES {
+        let path = dir.join(name);
+        if !path.is_symlink() && !path.join("pyvenv.cfg").exists() {
+            view.set_access(Access::Hidden, [path]);
+        }
+    }
 }
 
 /// Exposes the installation that an interpreter resolves to, and its virtual environment if it has
@@ -205,20 +193,19 @@ fn add_interpreter(view: &mut View, interpreter: &Path) {
         return;
     };
     let name = real.file_name().unwrap_or_default().to_string_lossy();
-    let is_runtime =
-        RUNTIMES.contains(&name.trim_end_matches(|c: char| c == '.' || c.is_numeric()));
-    let Some(prefix) = real
-        .parent()
-        .and_then(installation_root)
-        .filter(|_| is_runtime)
-    else {
+    let is_version_part = |character: char| character == '.' || character.is_numeric();
+    if !RUNTIMES.contains(&name.trim_end_matches(is_version_part)) {
+        return;
+    }
+
+    let Some(prefix) = real.parent().and_then(installation_root) else {
         return;
     };
     view.set_access(Access::Read, [prefix, interpreter]);
-    if let Some(dir) = interpreter
-        .ancestors()
-        .nth(2)
-        .filter(|dir| dir.join("pyvenv.cfg").exists())
+
+    // The interpreter of a virtual environment is `DIR/bin/python`.
+    if let Some(dir) = interpreter.ancestors().nth(2)
+        && dir.join("pyvenv.cfg").exists()
     {
         let parts = ["pyvenv.cfg", "lib", "lib64"].map(|part| dir.join(part));
         view.set_access(
@@ -231,9 +218,11 @@ fn add_interpreter(view: &mut View, interpreter: &Path) {
 /// Returns the root of the installation that contains the directory `bin`, such as pyenv, nvm or a
 /// virtual environment.
 pub(super) fn installation_root(bin: &Path) -> Option<&Path> {
-    let prefix = bin
-        .parent()
-        .filter(|_| bin.ends_with("bin") || bin.ends_with("shims"))?;
+    if !bin.ends_with("bin") && !bin.ends_with("shims") {
+        return None;
+    }
+
+    let prefix = bin.parent()?;
     let is_marked = INSTALLATION_MARKERS
         .iter()
         .any(|marker| prefix.join(marker).is_dir());
@@ -243,13 +232,14 @@ pub(super) fn installation_root(bin: &Path) -> Option<&Path> {
 /// Returns whether a directory is too broad to expose as a whole: `~/.local`, `/tmp`, or one of
 /// their ancestors.
 pub(crate) fn is_shared(dir: &Path) -> bool {
-    let real = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
-    let local = env::home_dir().map(|home| real(&home).join(".local"));
-    let dir = real(dir);
-    local
-        .into_iter()
-        .chain(["/tmp".into()])
-        .any(|shared| shared.starts_with(&dir))
+    let dir = real_path(dir);
+    let local = env::home_dir().map(|home| real_path(&home).join(".local"));
+    local.is_some_and(|local| local.starts_with(&dir)) || Path::new("/tmp").starts_with(&dir)
+}
+
+/// Returns the canonical form of `path`, or `path` itself if it has none.
+pub(super) fn real_path(path: &Path) -> PathBuf {
+    path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 
 /// Returns whether `path` stays beneath `dir` while its symbolic links are resolved. That includes
@@ -280,14 +270,11 @@ pub(crate) fn cache_dir() -> Option<PathBuf> {
 /// Returns the `splitbrain` subdirectory of the XDG base directory in `variable`. The base defaults
 /// to `home_fallback` inside the home directory.
 fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
-    let from_env = env::var_os(variable)
-        .map(PathBuf::from)
-        .filter(|dir| dir.is_absolute());
-    Some(
-        from_env
-            .or_else(|| Some(env::home_dir()?.join(home_fallback)))?
-            .join("splitbrain"),
-    )
+    let base = match env::var_os(variable).map(PathBuf::from) {
+        Some(dir) if dir.is_absolute() => dir,
+        _ => env::home_dir()?.join(home_fallback),
+    };
+    Some(base.join("splitbrain"))
 }
 
 /// Returns the per-user directory for runs in virtual time. Each concurrent run keeps its working
@@ -305,6 +292,7 @@ pub(crate) fn create_private_dir(dir: PathBuf) -> io::Result<PathBuf> {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
         _ => {}
     }
+
     let metadata = fs::symlink_metadata(&dir)?;
     if metadata.is_dir() && metadata.uid() == nix::unistd::getuid().as_raw() {
         return Ok(dir);

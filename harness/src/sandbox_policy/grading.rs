@@ -6,7 +6,6 @@
 //! node. The mark also works without a sandbox, and against a copy of the binary inside the
 //! submission.
 
-use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
@@ -67,15 +66,21 @@ pub(crate) fn is_started_by_grader() -> bool {
 }
 
 /// Returns the environment variable that marks a submission, if this system needs one.
-pub(super) fn marker_variable() -> Option<(String, OsString)> {
-    (Trust::current() == Trust::Submission && !os::has_inherited_mark())
-        .then(|| (MARKER_VAR.to_owned(), "1".into()))
+pub(super) fn marker_variable() -> Option<&'static str> {
+    let is_needed = Trust::current() == Trust::Submission && !os::has_inherited_mark();
+    is_needed.then_some(MARKER_VAR)
 }
 
 /// Returns the running binary, and every file in `PATH` that has its usual name.
 pub(super) fn installed_binaries() -> Vec<PathBuf> {
     let path = env_var("PATH").unwrap_or_default();
-    let in_path = std::env::split_paths(&path).map(|dir| dir.join("splitbrain"));
-    let all = in_path.chain(std::env::current_exe());
-    all.filter(|file| file.is_file()).collect()
+    let mut files: Vec<_> = std::env::split_paths(&path)
+        .map(|dir| dir.join("splitbrain"))
+        .collect();
+    if let Ok(running_binary) = std::env::current_exe() {
+        files.push(running_binary);
+    }
+
+    files.retain(|file| file.is_file());
+    files
 }

@@ -23,7 +23,6 @@ use serde::{Deserialize, Serialize};
 use workloads::event::SandboxRestriction;
 
 use crate::os;
-
 pub(crate) use aliases::{is_installed, path_aliases};
 pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
 pub(crate) use env_vars::{
@@ -50,7 +49,7 @@ pub(crate) struct SandboxFlags {
     sandbox: SandboxMode,
 
     /// Allow programs to read this path. Can be repeated.
-    #[arg(long, value_name = "DIR", value_parser = |path: &str| std::fs::metadata(path).map(|_| PathBuf::from(path)))]
+    #[arg(long, value_name = "DIR", value_parser = parse_existing_path)]
     sandbox_read: Vec<PathBuf>,
 
     /// Pass this environment variable to the programs under test. Can be repeated.
@@ -83,6 +82,27 @@ enum SandboxMode {
     Off,
 }
 
+/// The reason why the flags cannot be applied.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SandboxFlagsError {
+    #[error("--memory-limit has no effect, because there is no sandbox")]
+    MemoryLimitWithoutSandbox,
+    #[error(
+        "--sandbox on: a full sandbox is not available on this machine (not isolated: {}).\n\
+         Run `splitbrain doctor` for details, or use --sandbox auto to accept a partial sandbox",
+        gaps.join(", ")
+    )]
+    PartialSandbox { gaps: Vec<&'static str> },
+    #[error(transparent)]
+    CannotHideMemory(nix::Error),
+}
+
+/// Parses the argument of `--sandbox-read`.
+fn parse_existing_path(text: &str) -> std::io::Result<PathBuf> {
+    std::fs::metadata(text)?;
+    Ok(PathBuf::from(text))
+}
+
 struct Settings {
     flags: SandboxFlags,
     /// Directories that programs must not see, such as the output directory and the submissions
@@ -97,7 +117,10 @@ fn active_layers() -> Option<Layers> {
     if let Some(worker) = WorkerSettings::current() {
         return worker.layers;
     }
-    (SETTINGS.get()?.flags.sandbox != SandboxMode::Off).then(Layers::probe)
+    match SETTINGS.get()?.flags.sandbox {
+        SandboxMode::Auto | SandboxMode::On => Some(Layers::probe()),
+        SandboxMode::Off => None,
+    }
 }
 
 /// Returns the variable names given by `--env`.
@@ -126,7 +149,9 @@ pub(crate) fn disk_limit_bytes() -> u64 {
 
 /// Returns the maximum memory of one process.
 pub(crate) fn memory_limit_bytes() -> u64 {
-    let given = SETTINGS.get().and_then(|it| it.flags.memory_limit);
+    let given = SETTINGS
+        .get()
+        .and_then(|settings| settings.flags.memory_limit);
     u64::from(given.unwrap_or(DEFAULT_MEMORY_LIMIT_MIB)) << 20
 }
 
@@ -140,28 +165,24 @@ impl SandboxFlags {
     ///
     /// Fails if a flag needs more of the sandbox than is available, or if the memory of this
     /// process cannot be hidden from programs.
-    pub(crate) fn apply(&self, hidden: &[PathBuf]) -> Result<(), String> {
+    pub(crate) fn apply(&self, hidden: &[PathBuf]) -> Result<(), SandboxFlagsError> {
         SETTINGS.get_or_init(|| Settings {
             flags: self.clone(),
             hidden: hidden.to_vec(),
         });
-        let Some(gaps) = active_layers().map(Layers::gaps) else {
-            return match self.memory_limit {
-                Some(_) => {
-                    Err("--memory-limit has no effect, because there is no sandbox".to_owned())
-                }
-                None => Ok(()),
-            };
+
+        let Some(layers) = active_layers() else {
+            if self.memory_limit.is_some() {
+                return Err(SandboxFlagsError::MemoryLimitWithoutSandbox);
+            }
+            return Ok(());
         };
+        let gaps = layers.gaps();
         if self.sandbox == SandboxMode::On && !gaps.is_empty() {
-            return Err(format!(
-                "--sandbox on: a full sandbox is not available on this machine (not isolated: \
-                 {}).\nRun `splitbrain doctor` for details, or use --sandbox auto to accept a \
-                 partial sandbox",
-                gaps.join(", ")
-            ));
+            return Err(SandboxFlagsError::PartialSandbox { gaps });
         }
-        os::set_non_dumpable().map_err(|error| error.to_string())
+
+        os::set_non_dumpable().map_err(SandboxFlagsError::CannotHideMemory)
     }
 }
 
@@ -170,26 +191,30 @@ pub(crate) fn format_flags() -> String {
     let Some(Settings { flags, .. }) = SETTINGS.get() else {
         return String::new();
     };
-    let off = (flags.sandbox == SandboxMode::Off).then(|| " --sandbox off".to_owned());
-    let read = flags
-        .sandbox_read
-        .iter()
-        .map(|path| format!(" --sandbox-read {}", shell_quote(&path.to_string_lossy())));
-    let env = flags
-        .env
-        .iter()
-        .map(|name| format!(" --env {}", shell_quote(name)));
-    let memory = flags
-        .memory_limit
-        .map(|mib| format!(" --memory-limit {mib}"));
-    let disk = flags.disk_limit.map(|mib| format!(" --disk-limit {mib}"));
-    let network = flags.build_network.then(|| " --build-network".to_owned());
-    read.chain(env)
-        .chain(network)
-        .chain(memory)
-        .chain(disk)
-        .chain(off)
-        .collect()
+
+    let mut text = String::new();
+    for path in &flags.sandbox_read {
+        text += &format!(" --sandbox-read {}", shell_quote(&path.to_string_lossy()));
+    }
+
+    for name in &flags.env {
+        text += &format!(" --env {}", shell_quote(name));
+    }
+
+    if flags.build_network {
+        text += " --build-network";
+    }
+
+    if let Some(mib) = flags.memory_limit {
+        text += &format!(" --memory-limit {mib}");
+    }
+    if let Some(mib) = flags.disk_limit {
+        text += &format!(" --disk-limit {mib}");
+    }
+    if flags.sandbox == SandboxMode::Off {
+        text += " --sandbox off";
+    }
+    text
 }
 
 /// Describes the active sandbox, for verdict documents.
@@ -199,15 +224,24 @@ pub(crate) fn current_sandbox_info(has_network: bool) -> SandboxInfo {
 
 /// Returns the sandbox level that `layers` provide, and the resources that they do not isolate.
 pub(crate) fn describe_layers(layers: Layers, has_network: bool) -> SandboxInfo {
-    let (level, mut gaps) = match layers.gaps() {
-        _ if layers == Layers::default() => (SandboxLevel::None, vec!["everything"]),
-        open if open.is_empty() => (SandboxLevel::Full, open),
-        open => (SandboxLevel::Partial, open),
-    };
-    if level != SandboxLevel::None {
-        gaps.extend(has_network.then_some("network"));
-        gaps.extend(["covert-channels", "resource-totals"]);
+    if layers == Layers::default() {
+        return SandboxInfo {
+            sandbox: SandboxLevel::None,
+            sandbox_open: vec!["everything".to_owned()],
+        };
     }
+
+    let mut gaps = layers.gaps();
+    let level = if gaps.is_empty() {
+        SandboxLevel::Full
+    } else {
+        SandboxLevel::Partial
+    };
+
+    if has_network {
+        gaps.push("network");
+    }
+    gaps.extend(["covert-channels", "resource-totals"]);
     SandboxInfo {
         sandbox: level,
         sandbox_open: gaps.into_iter().map(str::to_owned).collect(),
@@ -226,23 +260,25 @@ pub(crate) fn find_restriction(error: &str) -> Option<SandboxRestriction> {
         "shared object",
         "no such file or directory: '/",
     ];
-    let contains_any = |patterns: &[&str]| {
-        patterns
-            .iter()
-            .any(|pattern| error.to_lowercase().contains(pattern))
-    };
+    const IPC_NAMES: [&str; 3] = ["shmget", "semget", "shared memory segment"];
+
     if Trust::current() == Trust::Submission && error.contains("splitbrain:") {
         return Some(SandboxRestriction::Harness);
     }
+    // The other restrictions apply only in a sandbox.
     active_layers()?;
-    match (contains_any(&WRITE_ERRORS), contains_any(&READ_ERRORS)) {
-        (true, _) => Some(SandboxRestriction::Write),
-        (_, true) => Some(SandboxRestriction::Read),
-        _ if contains_any(&["shmget", "semget", "shared memory segment"])
-            && contains_any(&["not implemented"]) =>
-        {
-            Some(SandboxRestriction::Ipc)
-        }
-        _ => contains_any(&["address family not supported"]).then_some(SandboxRestriction::Network),
+
+    let error = error.to_lowercase();
+    let contains_any = |patterns: &[&str]| patterns.iter().any(|pattern| error.contains(pattern));
+    if contains_any(&WRITE_ERRORS) {
+        Some(SandboxRestriction::Write)
+    } else if contains_any(&READ_ERRORS) {
+        Some(SandboxRestriction::Read)
+    } else if contains_any(&IPC_NAMES) && error.contains("not implemented") {
+        Some(SandboxRestriction::Ipc)
+    } else if error.contains("address family not supported") {
+        Some(SandboxRestriction::Network)
+    } else {
+        None
     }
 }

@@ -73,18 +73,24 @@ impl WorkerSettings {
 impl WorkerAccess {
     /// Confines `command` to these paths, unless the sandbox is disabled.
     pub(crate) fn confine(&self, command: &mut Command) -> io::Result<()> {
-        let Some((layers, settings)) = active_layers().zip(SETTINGS.get()) else {
+        let Some(layers) = active_layers() else {
             return Ok(());
         };
+        let Some(settings) = SETTINGS.get() else {
+            return Ok(());
+        };
+
         let mut view = BASE_VIEW.clone();
         view.set_access(Access::Read, ["/etc/resolv.conf"]);
         for program in &self.programs {
             add_program(&mut view, program);
         }
+
         // A copy of a project includes the entries that programs cannot see, such as `.env`.
         for path in &self.readable {
             view.reveal_below(path);
         }
+
         view.set_access(Access::Hidden, &self.hidden);
         view.set_access(Access::Read, &self.readable);
         for path in &self.uploads {
@@ -95,10 +101,13 @@ impl WorkerAccess {
         }
         view.set_access(Access::Read, &settings.flags.sandbox_read);
 
-        self.listed.iter().for_each(|dir| view.show_names(dir));
+        for dir in &self.listed {
+            view.show_names(dir);
+        }
 
-        let shared = [state_dir(), cache_dir(), Some(work_root())];
-        view.set_access(Access::Hidden, shared.iter().flatten());
+        view.set_access(Access::Hidden, state_dir());
+        view.set_access(Access::Hidden, cache_dir());
+        view.set_access(Access::Hidden, [work_root()]);
         view.set_access(Access::Write, &self.writable);
         Sandbox::wrap_supervisor(command, view, layers)
     }
@@ -107,14 +116,20 @@ impl WorkerAccess {
 /// Returns a symbolic link in the absolute `path` that leads out of its own directory, and not to a
 /// toolchain. If a submission contains that link, naming `path` would grant what the student chose.
 pub(crate) fn find_outward_link(path: &Path) -> Option<&Path> {
-    let leads_out = |link: &Path| {
-        let target = link.canonicalize().ok()?;
-        let dir = link.parent()?.canonicalize().ok()?;
-        Some(!target.starts_with(dir) && BASE_VIEW.access(&target) != Access::Read)
-    };
     if is_in_search_path(path) || active_layers().is_none() {
         return None;
     }
     path.ancestors()
-        .find(|part| part.is_symlink() && leads_out(part) == Some(true))
+        .find(|part| part.is_symlink() && leads_out(part))
+}
+
+/// Returns whether `link` has a target that is neither in its directory nor readable anyway.
+fn leads_out(link: &Path) -> bool {
+    let Ok(target) = link.canonicalize() else {
+        return false;
+    };
+    let Some(Ok(dir)) = link.parent().map(Path::canonicalize) else {
+        return false;
+    };
+    !target.starts_with(dir) && BASE_VIEW.access(&target) != Access::Read
 }

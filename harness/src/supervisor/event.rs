@@ -8,9 +8,10 @@
 //! No supervisor method waits for the channel, so the receiver can call the supervisor without
 //! deadlock.
 
-use bytes::Bytes;
 use std::fmt;
 use std::sync::Arc;
+
+use bytes::Bytes;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use workloads::event::{ExitStatus, StartError};
 

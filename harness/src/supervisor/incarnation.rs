@@ -1,8 +1,19 @@
 //! One process of a node, from its start to its exit.
 
+use std::io;
+use std::process::Stdio;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use nix::unistd::Pid;
+use tokio::process::{Child, Command};
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tracing::{debug, trace};
 use workloads::event::{ExitStatus, ResourceLimit, StartError};
 
-use super::event::{EventSender, NodeEventKind, ProcessExit};
+use super::event::{EventSender, NodeEventKind, ProcessExit, to_exit_status};
 use super::lifecycle::{ProcessState, Transition};
 use super::outbox::Outbox;
 use super::process_cache::ProcessTableCache;
@@ -16,16 +27,6 @@ use crate::os::{MARKER_ENV_VAR, configure_pre_exec};
 use crate::sandbox_policy::{
     BUILD_DISK_FACTOR, disk_limit_bytes, exceeded_disk_limit, program_environment,
 };
-use nix::sys::signal::Signal;
-use nix::unistd::Pid;
-use std::io;
-use std::process::Stdio;
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
-use tokio::process::{Child, Command};
-use tokio::sync::watch;
-use tokio::task::JoinHandle;
-use tracing::{debug, trace};
 
 /// Interval at which a node's CPU time is checked.
 const CPU_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -74,6 +75,7 @@ impl Incarnation {
         let Some(next) = state.lifecycle.next_state(step) else {
             return false;
         };
+
         trace!(from = ?state.lifecycle, to = ?next, "process state changed");
         state.lifecycle = next;
         if let Some(tree) = &mut state.tree {
@@ -129,12 +131,14 @@ impl Incarnation {
 
     /// Waits until this incarnation of `node` reaches a limit on its CPU time, files or memory.
     async fn wait_for_limit(&self, shared: &SharedState, node: usize) -> ResourceLimit {
-        let (home, dir) = (shared.home_dir(node), shared.program(node).dir.as_deref());
+        let home = shared.home_dir(node);
+        let dir = shared.program(node).dir.as_deref();
         // Builds and cluster servers also write to their source directory, which is slower to walk.
         let (interval, max_bytes) = match dir {
             Some(_) => (CPU_POLL_INTERVAL, BUILD_DISK_FACTOR * disk_limit_bytes()),
             None => (DISK_POLL_INTERVAL, disk_limit_bytes()),
         };
+
         loop {
             #[expect(
                 clippy::disallowed_methods,
@@ -147,8 +151,12 @@ impl Incarnation {
                 return ResourceLimit::Cpu(shared.limits.max_cpu_time);
             }
             let pids = self.pids(&table);
-            let mut dirs = dir.into_iter().chain([&*home]);
-            if let Some(limit) = dirs.find_map(|dir| exceeded_disk_limit(dir, &pids, max_bytes)) {
+            if let Some(dir) = dir
+                && let Some(limit) = exceeded_disk_limit(dir, &pids, max_bytes)
+            {
+                return limit;
+            }
+            if let Some(limit) = exceeded_disk_limit(&home, &pids, max_bytes) {
                 return limit;
             }
             if let Some(limit) = shared.sandboxes[node].exceeded_memory_limit(&pids) {
@@ -164,11 +172,9 @@ impl Incarnation {
 
     /// Kills the descendants that outlived the main process, and waits until they are gone.
     async fn sweep_until_gone(&self, tables: &ProcessTableCache) {
-        let sweep = |table: &ProcessTable| {
-            lock(&self.state)
-                .tree
-                .as_mut()
-                .is_none_or(|tree| tree.sweep(table))
+        let sweep = |table: &ProcessTable| match &mut lock(&self.state).tree {
+            Some(tree) => tree.sweep(table),
+            None => true,
         };
         sweep_until_gone(tables, sweep).await;
         lock(&self.state).tree = None;
@@ -199,14 +205,21 @@ pub(super) async fn run(
     let Some((mut child, pid)) = spawn_serially(&incarnation, &shared, &sender).await else {
         return;
     };
+
     // Declared after `child`, so dropped before it: the dead child can then be reaped.
     let _kill_on_drop = KillOnDrop(&incarnation);
-    let (node, number) = (sender.node, incarnation.number);
-    debug!(node, incarnation = number, pid, "process started");
+    let node = sender.node;
+    debug!(
+        node,
+        incarnation = incarnation.number,
+        pid,
+        "process started"
+    );
     sender.send(NodeEventKind::Started { pid }).await;
     let Some(stdin) = child.stdin.take() else {
         return;
     };
+
     let feeder = {
         let incarnation = Arc::clone(&incarnation);
         tokio::spawn(async move { incarnation.outbox.drain_to(stdin).await })
@@ -239,6 +252,7 @@ async fn spawn_serially(
         sender.send(NodeEventKind::Exited(exit)).await;
         return None;
     }
+
     let spawned = spawn(shared, sender.node);
     drop(spawn_lock);
     match spawned {
@@ -261,21 +275,21 @@ async fn spawn_serially(
 fn spawn(shared: &SharedState, node: usize) -> Result<(Child, Pid), StartError> {
     let program = shared.program(node);
     program.validate()?;
-    let spawned = build_command(shared, node)
+    let child = build_command(shared, node)
         .and_then(|mut command| command.spawn())
         .map_err(|error| program.diagnose(&error))?;
-    let pid = spawned
-        .id()
-        .and_then(|pid| i32::try_from(pid).ok())
-        .map(Pid::from_raw);
-    let no_id = || StartError::ExitedImmediately {
-        file: program.bin.clone(),
-    };
-    pid.map(|pid| (spawned, pid)).ok_or_else(no_id)
+
+    match child.id().and_then(|pid| i32::try_from(pid).ok()) {
+        Some(pid) => Ok((child, Pid::from_raw(pid))),
+        None => Err(StartError::ExitedImmediately {
+            file: program.bin.clone(),
+        }),
+    }
 }
 
 fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
-    let (program, home) = (shared.program(node), shared.home_dir(node));
+    let program = shared.program(node);
+    let home = shared.home_dir(node);
     let directory = program.dir.as_ref().unwrap_or(&home);
     std::fs::create_dir_all(&home)?;
     std::fs::create_dir_all(directory)?;
@@ -304,43 +318,48 @@ async fn wait_for_exit(
     sender: &EventSender,
     child: &mut Child,
 ) -> ProcessExit {
-    let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
+    let stdout = child.stdout.take();
+    let stderr = child.stderr.take();
+    let stderr_log = &shared.nodes[sender.node].stderr;
+
     let (exited_sender, exited) = watch::channel(false);
     let wait = async {
-        let status = tokio::select! {
-            status = child.wait() => Ok(status),
-            limit = incarnation.wait_for_limit(shared, sender.node) => Err(limit),
-        };
-        let (status, by_harness) = match status {
-            Ok(status) => {
-                let status = status.map_or(ExitStatus::Unknown, super::event::to_exit_status);
-                (status, incarnation.lifecycle() == ProcessState::Killed)
-            }
-            Err(limit) => {
-                debug!(node = sender.node, ?limit, "limit reached");
-                incarnation.kill(&ProcessTable::read());
-                // Only reap the child. Its status is reported as `LimitExceeded`.
-                let _killed = child.wait().await;
-                (ExitStatus::LimitExceeded(limit), false)
-            }
-        };
+        let exit = wait_within_limits(incarnation, shared, sender.node, child).await;
         incarnation.transition(Transition::Exit);
         // There is no receiver if both streams ended first.
         let _ = exited_sender.send(true);
-        ProcessExit {
-            status,
-            killed_by_harness: by_harness,
-        }
+        exit
     };
+
     let (exit, (), ()) = tokio::join!(
         wait,
         pump_stdout(stdout, &shared.limits, sender, exited.clone()),
-        pump_stderr(
-            stderr,
-            &shared.limits,
-            &shared.nodes[sender.node].stderr,
-            exited
-        ),
+        pump_stderr(stderr, &shared.limits, stderr_log, exited),
     );
     exit
+}
+
+/// Waits for the exit of the process, and kills it if it reaches a limit first.
+async fn wait_within_limits(
+    incarnation: &Incarnation,
+    shared: &SharedState,
+    node: usize,
+    child: &mut Child,
+) -> ProcessExit {
+    tokio::select! {
+        status = child.wait() => ProcessExit {
+            status: status.map_or(ExitStatus::Unknown, to_exit_status),
+            killed_by_harness: incarnation.lifecycle() == ProcessState::Killed,
+        },
+        limit = incarnation.wait_for_limit(shared, node) => {
+            debug!(node, ?limit, "limit reached");
+            incarnation.kill(&ProcessTable::read());
+            // Only reap the child. Its status is reported as `LimitExceeded`.
+            let _ = child.wait().await;
+            ProcessExit {
+                status: ExitStatus::LimitExceeded(limit),
+                killed_by_harness: false,
+            }
+        }
+    }
 }

@@ -89,6 +89,7 @@ mod tests {
             (Killed, [None, None, None, None, None, Some(Exited)]),
             (Exited, [None; 6]),
         ];
+
         for (state, row) in table {
             for (step, expected) in TRANSITIONS.into_iter().zip(row) {
                 assert_eq!(state.next_state(step), expected, "{state:?} and {step:?}");

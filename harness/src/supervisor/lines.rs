@@ -45,25 +45,31 @@ impl LineSplitter {
     /// Removes and returns the complete lines in order. Consecutive lines within the limit are
     /// returned as one block.
     pub(crate) fn split(&mut self) -> Vec<OutputSegment> {
-        if self.skipping && !self.skip_to_newline() {
-            return Vec::new();
+        if self.skipping {
+            self.skip_to_newline();
+            if self.skipping {
+                return Vec::new();
+            }
         }
+
         let mut segments = Vec::new();
         // `line_start` is the offset of the current line in the buffer. The lines before it are
         // within the limit and have not been removed yet.
         let mut line_start = 0;
-        while let Some(found) = find_newline(&self.buffer[self.searched..]) {
-            let newline = self.searched + found;
-            if newline - line_start > self.max_line_bytes {
+        while let Some(offset) = find_newline(&self.buffer[self.searched..]) {
+            let newline = self.searched + offset;
+            let length = newline - line_start;
+            if length > self.max_line_bytes {
                 self.take_lines(line_start, &mut segments);
-                let length = newline - line_start;
-                let long = self.buffer.split_to(length + 1);
-                segments.push(too_long_segment(&long));
-                (self.searched, line_start) = (0, 0);
+                let long_line = self.buffer.split_to(length + 1);
+                segments.push(too_long_segment(&long_line));
+                line_start = 0;
             } else {
-                (self.searched, line_start) = (newline + 1, newline + 1);
+                line_start = newline + 1;
             }
+            self.searched = line_start;
         }
+
         self.take_lines(line_start, &mut segments);
         self.searched = self.buffer.len();
         if self.buffer.len() > self.max_line_bytes {
@@ -94,7 +100,7 @@ impl LineSplitter {
         }
     }
 
-    fn skip_to_newline(&mut self) -> bool {
+    fn skip_to_newline(&mut self) {
         match find_newline(&self.buffer) {
             Some(newline) => {
                 drop(self.buffer.split_to(newline + 1));
@@ -103,7 +109,6 @@ impl LineSplitter {
             None => self.buffer.clear(),
         }
         self.searched = 0;
-        !self.skipping
     }
 }
 
@@ -133,68 +138,65 @@ mod tests {
 
     fn split_chunks(chunks: &[Vec<u8>]) -> Vec<SplitItem> {
         let mut splitter = LineSplitter::new(MAX_LINE_BYTES);
-        let mut seen = Vec::new();
+        let mut items = Vec::new();
         for chunk in chunks {
             splitter.buffer_mut(chunk.len()).extend_from_slice(chunk);
             for segment in splitter.split() {
                 match segment {
-                    OutputSegment::TooLong(_) => seen.push(SplitItem::TooLong),
+                    OutputSegment::TooLong(_) => items.push(SplitItem::TooLong),
                     OutputSegment::Lines(block) => {
-                        assert_eq!(block.last(), Some(&b'\n'), "a block ends with a newline");
-                        let body = &block[..block.len() - 1];
-                        seen.extend(
-                            body.split(|b| *b == b'\n')
-                                .map(|l| SplitItem::Line(l.to_vec())),
-                        );
+                        let body = block.strip_suffix(b"\n").expect("a final newline");
+                        for line in body.split(|byte| *byte == b'\n') {
+                            items.push(SplitItem::Line(line.to_vec()));
+                        }
                     }
                 }
             }
         }
-        seen.extend(
-            splitter
-                .finish()
-                .map(|rest| SplitItem::Partial(rest.to_vec())),
-        );
-        seen
+
+        if let Some(rest) = splitter.finish() {
+            items.push(SplitItem::Partial(rest.to_vec()));
+        }
+        items
     }
 
     /// A reference implementation that splits the whole output at once.
     fn split_reference(output: &[u8]) -> Vec<SplitItem> {
-        let mut lines: Vec<&[u8]> = output.split(|b| *b == b'\n').collect();
+        let mut lines: Vec<&[u8]> = output.split(|byte| *byte == b'\n').collect();
         let rest = lines.pop().unwrap_or_default();
-        let mut seen: Vec<SplitItem> = lines
-            .into_iter()
-            .map(|l| {
-                if l.len() > MAX_LINE_BYTES {
-                    SplitItem::TooLong
-                } else {
-                    SplitItem::Line(l.to_vec())
-                }
-            })
-            .collect();
+
+        let mut items = Vec::new();
+        for line in lines {
+            if line.len() > MAX_LINE_BYTES {
+                items.push(SplitItem::TooLong);
+            } else {
+                items.push(SplitItem::Line(line.to_vec()));
+            }
+        }
+
         match rest.len() {
             0 => {}
-            1..=MAX_LINE_BYTES => seen.push(SplitItem::Partial(rest.to_vec())),
-            _ => seen.push(SplitItem::TooLong),
+            1..=MAX_LINE_BYTES => items.push(SplitItem::Partial(rest.to_vec())),
+            _ => items.push(SplitItem::TooLong),
         }
-        seen
+        items
     }
 
     #[test]
     fn joins_line_across_chunks() {
-        let seen = split_chunks(&[b"ab".to_vec(), b"c\nd".to_vec(), b"\ne".to_vec()]);
+        let items = split_chunks(&[b"ab".to_vec(), b"c\nd".to_vec(), b"\ne".to_vec()]);
         let expected = [
             SplitItem::Line(b"abc".to_vec()),
             SplitItem::Line(b"d".to_vec()),
             SplitItem::Partial(b"e".to_vec()),
         ];
-        assert_eq!(seen, expected);
+        assert_eq!(items, expected);
     }
 
     #[test]
     fn resumes_after_overlong_line() {
-        let seen = split_chunks(&[b"0123456789".to_vec(), b"more\nok\n".to_vec()]);
-        assert_eq!(seen, [SplitItem::TooLong, SplitItem::Line(b"ok".to_vec())]);
+        let items = split_chunks(&[b"0123456789".to_vec(), b"more\nok\n".to_vec()]);
+        assert_eq!(items, [SplitItem::TooLong, SplitItem::Line(b"ok".to_vec())]);
     }
 
     proptest! {

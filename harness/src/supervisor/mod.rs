@@ -22,28 +22,30 @@ mod task;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use event::{LineBatch, NodeEvent, NodeEventKind, ProcessExit};
-pub use lifecycle::{ProcessState, Transition};
-pub use limits::NodeLimits;
-pub(crate) use lines::{LineSplitter, OutputSegment};
-pub use outbox::SendError;
-pub(crate) use stderr_log::StderrLog;
-pub(crate) use task::task_output;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::task::JoinHandle;
 
 use crate::os;
 use crate::program::Program;
 use crate::sandbox_policy::{SandboxFactory, discard_large_dir};
 use event::EventSender;
+pub use event::{LineBatch, NodeEvent, NodeEventKind, ProcessExit};
 use incarnation::Incarnation;
+pub use lifecycle::{ProcessState, Transition};
+pub use limits::NodeLimits;
+pub(crate) use lines::{LineSplitter, OutputSegment};
+pub use outbox::SendError;
 use process_cache::ProcessTableCache;
 pub(crate) use process_table::ProcessTable;
 pub(crate) use process_tree::{kill_descendants, kill_strays};
-use std::io;
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use tokio::sync::{Semaphore, mpsc, watch};
-use tokio::task::JoinHandle;
+pub(crate) use stderr_log::StderrLog;
+pub(crate) use task::task_output;
 
 /// Owns the processes of all nodes in a run, and kills them when dropped.
 pub struct Supervisor {
@@ -98,31 +100,32 @@ impl Supervisor {
         let _refused = os::set_child_subreaper();
         let cwd = std::env::current_dir()?;
         let nodes_dir = cwd.join(nodes_dir);
-        let nodes = node_ids
-            .iter()
-            .zip(programs)
-            .map(|(id, program)| {
-                if program.dir.is_none() {
-                    std::fs::create_dir_all(nodes_dir.join(id))?;
-                }
-                NodeFiles::create(&nodes_dir, id, &limits)
-            })
-            .collect::<io::Result<Vec<_>>>()?;
+
         debug_assert_eq!(programs.len(), node_ids.len());
-        let create =
-            |program: &Program| SandboxFactory::new(&program.to_absolute(&cwd), &nodes_dir);
-        let credit = || Arc::new(Semaphore::new(limits.max_unread_bytes));
-        let handles = node_ids.iter().map(|_| NodeHandle {
-            credit: credit(),
-            current: None,
-            task: None,
+        let mut nodes = Vec::new();
+        let mut handles = Vec::new();
+        for (id, program) in node_ids.iter().zip(programs) {
+            if program.dir.is_none() {
+                std::fs::create_dir_all(nodes_dir.join(id))?;
+            }
+            nodes.push(NodeFiles::create(&nodes_dir, id, &limits)?);
+            handles.push(NodeHandle {
+                credit: Arc::new(Semaphore::new(limits.max_unread_bytes)),
+                current: None,
+                task: None,
+            });
+        }
+
+        let sandboxes = SandboxFactory::per_node(programs, |program| {
+            SandboxFactory::new(&program.to_absolute(&cwd), &nodes_dir)
         });
+
         Ok(Self {
-            nodes: handles.collect(),
+            nodes: handles,
             events,
-            closing: watch::channel(false).0,
+            closing: watch::Sender::new(false),
             shared: Arc::new(SharedState {
-                sandboxes: SandboxFactory::per_node(programs, create),
+                sandboxes,
                 nodes_dir,
                 limits,
                 token: unique_token(),
@@ -149,7 +152,7 @@ impl Supervisor {
             number,
             self.shared.limits.stdin_backlog_bytes,
         ));
-        let reporter = EventSender {
+        let sender = EventSender {
             node,
             incarnation: number,
             events: self.events.clone(),
@@ -163,7 +166,7 @@ impl Supervisor {
         handle.task = Some(tokio::spawn(incarnation::run(
             incarnation,
             shared,
-            reporter,
+            sender,
             previous,
         )));
         true
@@ -185,8 +188,12 @@ impl Supervisor {
     pub fn kill(&mut self, node: usize) -> bool {
         // Outside Linux, reading the process table runs `ps`, which would stall all nodes. There,
         // kill only the process group now, and the other descendants after the process exits.
-        let table = os::IS_LINUX.then(ProcessTable::read);
-        self.nodes[node].kill(&table.unwrap_or_default())
+        let table = if os::IS_LINUX {
+            ProcessTable::read()
+        } else {
+            ProcessTable::default()
+        };
+        self.nodes[node].kill(&table)
     }
 
     /// Sends SIGSTOP to the node's process group. Returns false if the node is not running.
@@ -216,9 +223,11 @@ impl Supervisor {
     }
 
     /// Returns the CPU time that the node's current process and its descendants have used.
-    pub(crate) fn cpu_time(&self, node: usize) -> std::time::Duration {
-        let current = self.nodes[node].current.as_ref();
-        current.map_or_else(Default::default, |it| it.cpu_time(&ProcessTable::read()))
+    pub(crate) fn cpu_time(&self, node: usize) -> Duration {
+        match &self.nodes[node].current {
+            Some(incarnation) => incarnation.cpu_time(&ProcessTable::read()),
+            None => Duration::ZERO,
+        }
     }
 
     /// Returns the last lines of the node's stderr.
@@ -274,6 +283,7 @@ impl Drop for Supervisor {
         for node in &self.nodes {
             node.kill(&table);
         }
+
         for node in &self.nodes {
             if let Some(incarnation) = &node.current {
                 incarnation.kill_and_wait();
@@ -282,12 +292,16 @@ impl Drop for Supervisor {
                 task.abort();
             }
         }
+
         for node in 0..self.nodes.len() {
             let home = self.shared.home_dir(node);
-            match &self.shared.program(node).dir {
+            if let Some(dir) = &self.shared.program(node).dir
+                && *dir != home
+            {
                 // The program works elsewhere, so `home` holds only temporary files.
-                Some(dir) if *dir != home => drop(results::run_dir::remove_tree(&home)),
-                _ => drop(discard_large_dir(&home)),
+                let _ = results::run_dir::remove_tree(&home);
+            } else {
+                discard_large_dir(&home);
             }
         }
     }
@@ -320,8 +334,8 @@ impl SharedState {
 impl NodeFiles {
     fn create(nodes_dir: &Path, id: &str, limits: &NodeLimits) -> io::Result<Self> {
         std::fs::create_dir_all(nodes_dir)?;
-        let log = nodes_dir.join(format!("{id}.stderr.log"));
-        let log = StderrLog::open(&log, limits.max_stderr_bytes, limits.stderr_tail_lines)?;
+        let path = nodes_dir.join(format!("{id}.stderr.log"));
+        let log = StderrLog::open(&path, limits.max_stderr_bytes, limits.stderr_tail_lines)?;
         Ok(Self {
             id: id.to_owned(),
             stderr: Mutex::new(log),

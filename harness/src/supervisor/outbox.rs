@@ -1,11 +1,13 @@
 //! A bounded, non-blocking queue of lines for a node's stdin.
 
-use super::lock;
 use std::fmt;
 use std::sync::Mutex;
+
 use tokio::io::AsyncWriteExt;
 use tokio::process::ChildStdin;
 use tokio::sync::Notify;
+
+use super::lock;
 
 /// Maximum size of one `write`.
 const MAX_WRITE_BYTES: usize = 64 * 1024;
@@ -76,6 +78,7 @@ impl Outbox {
         if queue.closing || queue.broken {
             return Err(SendError::StdinClosed);
         }
+
         let queued_bytes = queue.pending.len() + queue.in_flight_bytes;
         // One line may exceed the limit, so that any line that a node can print can also be
         // delivered.
@@ -100,7 +103,8 @@ impl Outbox {
         while let Some(block) = self.next_block().await {
             for part in block.chunks(MAX_WRITE_BYTES) {
                 if stdin.write_all(part).await.is_err() {
-                    return self.mark_broken();
+                    self.mark_broken();
+                    return;
                 }
                 lock(&self.queue).in_flight_bytes -= part.len();
             }

@@ -8,11 +8,13 @@
     reason = "the age of a table is measured in real time"
 )]
 
-use super::process_table::ProcessTable;
-use super::task::task_output;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
 use tokio::sync::Mutex;
+
+use super::process_table::ProcessTable;
+use super::task::task_output;
 
 /// A cache that holds the most recently read process table.
 #[derive(Default)]
@@ -31,12 +33,12 @@ impl ProcessTableCache {
     pub(super) async fn get_with_max_age(&self, age: Duration) -> Arc<ProcessTable> {
         let requested_at = Instant::now();
         let mut latest = self.latest.lock().await;
-        if let Some((_, table)) = latest
-            .as_ref()
-            .filter(|(read_at, _)| *read_at + age > requested_at)
+        if let Some((read_at, table)) = &*latest
+            && *read_at + age > requested_at
         {
             return Arc::clone(table);
         }
+
         let read_at = Instant::now();
         let table = task_output(tokio::task::spawn_blocking(ProcessTable::read).await);
         // The task is cancelled only during runtime shutdown, when an empty table is harmless.

@@ -1,8 +1,10 @@
 //! The process tree of this machine.
 
-use crate::os::{IS_LINUX, ProcessInfo};
-use nix::unistd::{Pid, getpid};
 use std::collections::BTreeMap;
+
+use nix::unistd::{Pid, getpid};
+
+use crate::os::{IS_LINUX, ProcessInfo};
 
 /// A snapshot of all processes, indexed by parent pid.
 #[derive(Default)]
@@ -30,19 +32,20 @@ impl ProcessTable {
     /// they are all processes.
     pub(super) fn possible_orphans(&self) -> impl Iterator<Item = &ProcessInfo> {
         let harness = getpid();
-        let parents = self.children.iter();
-        let adopters = parents.filter(move |(parent, _)| !IS_LINUX || **parent == harness);
-        adopters.flat_map(|(_, children)| children)
+        self.children
+            .iter()
+            .filter(move |(parent, _)| !IS_LINUX || **parent == harness)
+            .flat_map(|(_, children)| children)
     }
 
     /// Returns all descendants of `pid`, in breadth-first order.
     pub(crate) fn descendants(&self, pid: Pid) -> Vec<ProcessInfo> {
-        let mut found = self.children(pid).to_vec();
+        let mut descendants = self.children(pid).to_vec();
         let mut next = 0;
-        while let Some(process) = found.get(next) {
-            found.extend_from_slice(self.children(process.pid));
+        while let Some(process) = descendants.get(next) {
+            descendants.extend_from_slice(self.children(process.pid));
             next += 1;
         }
-        found
+        descendants
     }
 }

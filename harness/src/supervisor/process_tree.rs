@@ -23,16 +23,18 @@
     reason = "the exit of a process that is not a child can only be detected by polling"
 )]
 
-use super::process_cache::ProcessTableCache;
-use super::process_table::ProcessTable;
-use crate::os::ProcessInfo;
-use crate::sandbox_policy::WorkerSettings;
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::{Pid, getpid};
-use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+
+use super::process_cache::ProcessTableCache;
+use super::process_table::ProcessTable;
+use crate::os::ProcessInfo;
+use crate::sandbox_policy::WorkerSettings;
 
 /// Maximum time to wait for a process that cannot be killed (stuck in the kernel).
 const SWEEP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -68,20 +70,25 @@ impl ProcessTree {
 
     /// Returns the pids of the leader (unless it was reaped) and of every member in `table`.
     pub(super) fn pids(&self, table: &ProcessTable) -> Vec<Pid> {
-        let leader = (!self.leader_reaped).then_some(self.leader);
-        let members = self.members(table).into_iter();
-        leader
-            .into_iter()
-            .chain(members.map(|member| member.pid))
-            .collect()
+        let mut pids = Vec::new();
+        if !self.leader_reaped {
+            pids.push(self.leader);
+        }
+        pids.extend(self.members(table).iter().map(|member| member.pid));
+        pids
     }
 
     /// Returns the total CPU time of the leader and of every member in `table`.
     pub(super) fn cpu_time(&self, table: &ProcessTable) -> Duration {
-        let is_leader = |child: &&ProcessInfo| child.pid == self.leader && !self.leader_reaped;
-        let leader = table.children(getpid()).iter().find(is_leader).copied();
-        let all = leader.into_iter().chain(self.members(table));
-        all.map(|process| process.cpu).sum()
+        let mut total: Duration = self.members(table).iter().map(|member| member.cpu).sum();
+
+        let children = table.children(getpid());
+        if !self.leader_reaped
+            && let Some(leader) = children.iter().find(|child| child.pid == self.leader)
+        {
+            total += leader.cpu;
+        }
+        total
     }
 
     /// Sends a signal to the leader's process group.
@@ -112,19 +119,21 @@ impl ProcessTree {
     /// is meant for `Drop`, which cannot await.
     pub(super) fn sweep_blocking(&mut self) {
         let deadline = Instant::now() + SWEEP_TIMEOUT;
-        while !(self.sweep(&ProcessTable::read()) && self.is_leader_dead())
-            && Instant::now() < deadline
-        {
+        loop {
+            let are_members_gone = self.sweep(&ProcessTable::read());
+            if (are_members_gone && self.is_leader_dead()) || Instant::now() >= deadline {
+                return;
+            }
             std::thread::sleep(SWEEP_INTERVAL);
         }
     }
 
     fn is_leader_dead(&self) -> bool {
-        self.leader_reaped
-            || match kill(self.leader, None) {
-                Err(Errno::ESRCH) => true,
-                _ => ProcessInfo::read(self.leader).is_none_or(|leader| leader.state == 'Z'),
-            }
+        // Without a signal, `kill` only checks whether the process exists.
+        if self.leader_reaped || kill(self.leader, None) == Err(Errno::ESRCH) {
+            return true;
+        }
+        ProcessInfo::read(self.leader).is_none_or(|leader| leader.state == 'Z')
     }
 
     /// Returns all members except the leader. If the leader was reaped, `table` must have been read
@@ -132,10 +141,12 @@ impl ProcessTree {
     fn members(&self, table: &ProcessTable) -> Vec<ProcessInfo> {
         let has_leader_pid = |process: &ProcessInfo| process.pid == self.leader;
         let leader_pid_reused = self.leader_reaped && table.possible_orphans().any(has_leader_pid);
-        let mut members = match self.leader_reaped {
-            true => Vec::new(),
-            false => table.descendants(self.leader),
+        let mut members = if self.leader_reaped {
+            Vec::new()
+        } else {
+            table.descendants(self.leader)
         };
+
         for orphan in table.possible_orphans() {
             if orphan.pid != self.leader && self.is_member(orphan, !leader_pid_reused) {
                 members.push(*orphan);
@@ -165,7 +176,12 @@ pub(super) async fn sweep_until_gone(
     mut sweep: impl FnMut(&ProcessTable) -> bool,
 ) {
     let deadline = Instant::now() + SWEEP_TIMEOUT;
-    while !sweep(&*tables.get_fresh().await) && Instant::now() < deadline {
+    loop {
+        let table = tables.get_fresh().await;
+        let are_all_gone = sweep(&table);
+        if are_all_gone || Instant::now() >= deadline {
+            return;
+        }
         tokio::time::sleep(SWEEP_INTERVAL).await;
     }
 }

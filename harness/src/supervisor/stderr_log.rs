@@ -3,13 +3,14 @@
 //! A companion file, `ID.stderr.times`, maps log offsets to times. It has one `OFFSET TIME_NS` line
 //! for each point at which the time changed.
 
-use crate::diagnose::SanitizerParser;
 use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use tokio::time::Instant;
+
+use crate::diagnose::SanitizerParser;
 
 /// Maximum number of bytes kept per line of the tail.
 const MAX_TAIL_LINE_BYTES: usize = 1000;
@@ -61,17 +62,15 @@ impl StderrLog {
 
     /// Records the timestamp of the output that is appended next.
     pub(crate) fn record_timestamp(&mut self, time_ns: u64) {
-        if self.truncated
-            || self.remaining_timestamps == 0
-            || self.last_ns.replace(time_ns) == Some(time_ns)
-        {
+        if self.truncated || self.remaining_timestamps == 0 || self.last_ns == Some(time_ns) {
             return;
         }
+        self.last_ns = Some(time_ns);
         self.remaining_timestamps -= 1;
-        self.times = self
-            .times
-            .take()
-            .or_else(|| File::create(&self.times_path).ok());
+
+        if self.times.is_none() {
+            self.times = File::create(&self.times_path).ok();
+        }
         if let Some(times) = &mut self.times {
             // Timestamps are only used in HTML reports, so a write error is ignored.
             let _ = times.write_all(format!("{} {time_ns}\n", self.written_bytes).as_bytes());
@@ -85,19 +84,23 @@ impl StderrLog {
             self.record_timestamp(start_time.elapsed().as_nanos() as u64);
         }
         self.append_to_file(bytes);
-        for byte in bytes {
-            match byte {
-                b'\n' => self.finish_line(),
-                _ if self.partial_line.len() < MAX_TAIL_LINE_BYTES => self.partial_line.push(*byte),
-                _ => {}
+
+        for &byte in bytes {
+            if byte == b'\n' {
+                self.finish_line();
+            } else if self.partial_line.len() < MAX_TAIL_LINE_BYTES {
+                self.partial_line.push(byte);
             }
         }
     }
 
     /// Returns the last lines of the log, including an unterminated final line.
     pub(crate) fn tail(&self) -> Vec<String> {
-        let partial_line = (!self.partial_line.is_empty()).then(|| clean_line(&self.partial_line));
-        self.tail.iter().cloned().chain(partial_line).collect()
+        let mut lines: Vec<String> = self.tail.iter().cloned().collect();
+        if !self.partial_line.is_empty() {
+            lines.push(clean_line(&self.partial_line));
+        }
+        lines
     }
 
     /// Forgets the last lines, so that they are not attributed to the next process. Up to `lines`
@@ -121,17 +124,18 @@ impl StderrLog {
         let write_len = bytes
             .len()
             .min(usize::try_from(remaining).unwrap_or(usize::MAX));
-        let mut failed = self.file.write_all(&bytes[..write_len]).is_err();
+        let result = self.file.write_all(&bytes[..write_len]);
+        self.truncated = result.is_err();
         self.written_bytes += write_len as u64;
+
         if write_len < bytes.len() {
             let note = format!(
                 "\n[truncated: the log is limited to {} bytes]\n",
                 self.limit_bytes
             );
-            failed |= self.file.write_all(note.as_bytes()).is_err();
+            let _ = self.file.write_all(note.as_bytes());
             self.truncated = true;
         }
-        self.truncated |= failed;
     }
 
     fn finish_line(&mut self) {

@@ -1,17 +1,19 @@
 //! Reads a node's stdout and stderr, and drains them for a limited time after it exits.
 
+use std::sync::Mutex;
+use std::time::Duration;
+
+use bytes::{Bytes, BytesMut};
+use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::process::{ChildStderr, ChildStdout};
+use tokio::sync::watch;
+use tokio::time::Instant;
+
 use super::event::{EventSender, NodeEventKind};
 use super::limits::NodeLimits;
 use super::lines::{LineSplitter, OutputSegment};
 use super::lock;
 use super::stderr_log::StderrLog;
-use bytes::{Bytes, BytesMut};
-use std::sync::Mutex;
-use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::process::{ChildStderr, ChildStdout};
-use tokio::sync::watch;
-use tokio::time::Instant;
 
 const CHUNK_BYTES: usize = 64 * 1024;
 
@@ -51,6 +53,7 @@ pub(super) async fn pump_stdout(
             sender.send(NodeEventKind::Unterminated(rest)).await;
         }
     }
+
     if let Some(rest) = splitter.finish() {
         sender.send(NodeEventKind::PartialLine(rest)).await;
     }
@@ -117,6 +120,7 @@ impl DrainReader {
         if self.remaining_bytes == 0 {
             return false;
         }
+
         tokio::select! {
             biased;
             read = stream.read_buf(into) => {

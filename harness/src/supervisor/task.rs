@@ -8,11 +8,11 @@ use tokio::task::JoinError;
 ///
 /// Resumes the panic of the task. A run that continued without the task would blame the program for
 /// the messages that are then lost.
-pub(crate) fn task_output<T>(joined: Result<T, JoinError>) -> Option<T> {
-    match joined.map_err(JoinError::try_into_panic) {
+pub(crate) fn task_output<T>(result: Result<T, JoinError>) -> Option<T> {
+    match result {
         Ok(output) => Some(output),
-        Err(Ok(panic)) => std::panic::resume_unwind(panic),
-        Err(Err(_cancelled)) => None,
+        Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+        Err(_) => None,
     }
 }
 

@@ -32,7 +32,7 @@ impl LimitFlags {
         crate::os::raise_open_file_limit();
         self.sandbox
             .apply(hidden)
-            .map_err(|message| FatalError::new(results::Exit::Config, message))
+            .map_err(|error| FatalError::new(results::Exit::Config, error.to_string()))
     }
 
     /// Returns the wall-clock and CPU time limits.

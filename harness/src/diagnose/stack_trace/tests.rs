@@ -22,6 +22,7 @@ Traceback (most recent call last):
            ~^^^^^^^^^^
 KeyError: 'k2'"#;
     insta::assert_snapshot!(parse(raised), @"KeyError: 'k2' in node.py:4");
+
     let in_a_library = r#"Traceback (most recent call last):
   File "/home/ada/node.py", line 7, in <module>
     json.loads(line)
@@ -42,6 +43,7 @@ json.decoder.JSONDecodeError: Expecting value: line 1 column 1 (char 0)"#;
 RuntimeError: cannot handle"#
     );
     assert_eq!(parse(&chained), "RuntimeError: cannot handle in node.py:9");
+
     let syntax_error = r#"  File "/home/ada/node.py", line 8
     def __init__(self)
                       ^
@@ -127,7 +129,8 @@ main.(*Node).read(0x0)
 #[test]
 fn java_reports_root_cause() {
     let thrown = "ready
-Exception in thread \"main\" java.lang.NullPointerException: Cannot invoke \"x()\" because it is null
+Exception in thread \"main\" java.lang.NullPointerException: \
+Cannot invoke \"x()\" because it is null
 \tat java.base/java.util.Objects.requireNonNull(Objects.java:233)
 \tat Main.handle(Main.java:3)
 \tat Main.main(Main.java:6)";
@@ -141,6 +144,7 @@ Caused by: java.lang.IllegalStateException: no key
 \tat Main.handle(Main.java:3)
 \t... 1 more";
     insta::assert_snapshot!(parse(caused), @"IllegalStateException: no key in Main.java:3");
+
     let not_compiled = "Main.java:3: error: ';' expected\n  int x\n       ^\n1 error\n\
                         error: compilation failed";
     insta::assert_snapshot!(parse(not_compiled), @"';' expected in Main.java:3");
@@ -193,8 +197,6 @@ fn exit_summary_uses_error_or_last_stderr_line() {
         Some("SyntaxError: no in node.py:8")
     );
     let success = summarize(ExitStatus::Code(0), &["handled 17 messages"]);
-    assert_eq!(
-        (success.describe_status().as_str(), success.error),
-        ("exit code 0", None)
-    );
+    assert_eq!(success.describe_status(), "exit code 0");
+    assert_eq!(success.error, None);
 }

@@ -15,6 +15,7 @@ async fn start_error(dir: &Path, bin: impl Into<PathBuf>) -> (StartError, String
     )
     .unwrap();
     assert!(supervisor.start(0));
+
     let event = events.recv().await.unwrap();
     let NodeEventKind::StartFailed(error) = event.kind else {
         panic!("{event:?}")
@@ -114,6 +115,7 @@ async fn suggests_missing_shebang() {
         ("node.rb", "#!/usr/bin/env ruby"),
         ("node.sh", "#!/bin/sh"),
     ];
+
     for (name, shebang) in table {
         let file = write_script(dir.path(), name, "print(1)\n");
         let (error, hint) = start_error(dir.path(), &file).await;

@@ -57,7 +57,7 @@ impl Fixture {
     fn with_limits(shell: &str, nodes: usize, limits: NodeLimits) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let bin = write_script(dir.path(), "node.sh", &format!("#!/bin/sh\n{shell}\n"));
-        let ids: Vec<String> = (0..nodes).map(|n| format!("n{n}")).collect();
+        let ids: Vec<String> = (0..nodes).map(|node| format!("n{node}")).collect();
         let (sender, events) = mpsc::channel(64);
         let supervisor = Supervisor::new(
             &vec![program(bin); nodes],
@@ -76,11 +76,11 @@ impl Fixture {
 
     /// Creates a fixture and starts `nodes` nodes that run a shell script.
     async fn start_nodes(shell: &str, nodes: usize) -> Self {
-        let mut rig = Self::with_limits(shell, nodes, NodeLimits::default());
+        let mut fixture = Self::with_limits(shell, nodes, NodeLimits::default());
         for node in 0..nodes {
-            rig.start(node).await;
+            fixture.start(node).await;
         }
-        rig
+        fixture
     }
 
     /// Starts a node and returns its process id.
@@ -123,11 +123,11 @@ impl Fixture {
     }
 }
 
-/// Polls `probe` until it returns a value. Panics after about one minute.
-async fn poll_until<T>(mut probe: impl FnMut() -> Option<T>) -> T {
+/// Polls until `is_done` returns true. Panics after about one minute.
+async fn poll_until(is_done: impl Fn() -> bool) {
     for _ in 0..60_000 {
-        if let Some(value) = probe() {
-            return value;
+        if is_done() {
+            return;
         }
         #[expect(
             clippy::disallowed_methods,
@@ -146,5 +146,5 @@ async fn wait_for_state(pid: i32, states: &str) {
             .expect("the process exists")
             .state
     };
-    poll_until(|| states.contains(state()).then_some(())).await;
+    poll_until(|| states.contains(state())).await;
 }

@@ -1,8 +1,9 @@
 //! Tests that no process outlives its node.
 
+use nix::unistd::getpid;
+
 use super::super::process_table::ProcessTable;
 use super::*;
-use nix::unistd::getpid;
 
 /// A script that spawns three descendants and prints their pids on one line: an ordinary child, a
 /// daemon (double fork and `setsid`), and a child that ignores termination signals. The script
@@ -36,8 +37,8 @@ print(background(rest), background(daemon), background(deaf), flush=True)
 input()
 '"#;
 
-async fn read_descendant_pids(rig: &mut Fixture) -> Vec<i32> {
-    let line = rig.next_lines().await.remove(0);
+async fn read_descendant_pids(fixture: &mut Fixture) -> Vec<i32> {
+    let line = fixture.next_lines().await.remove(0);
     let pids: Vec<i32> = line.split(' ').map(|pid| pid.parse().unwrap()).collect();
     for pid in &pids {
         assert!(exists(*pid), "{pid} should be running");
@@ -51,33 +52,33 @@ fn exists(pid: i32) -> bool {
 
 #[tokio::test]
 async fn kill_also_kills_and_reaps_daemons() {
-    let mut rig = Fixture::with_limits(SPAWN_DESCENDANTS, 1, NodeLimits::default());
-    let leader = rig.start(0).await;
-    let mut pids = read_descendant_pids(&mut rig).await;
+    let mut fixture = Fixture::with_limits(SPAWN_DESCENDANTS, 1, NodeLimits::default());
+    let leader = fixture.start(0).await;
+    let mut pids = read_descendant_pids(&mut fixture).await;
     pids.push(leader);
-    assert!(rig.supervisor.kill(0));
-    assert!(rig.wait_for_exit().await.killed_by_harness);
-    let left: Vec<&i32> = pids.iter().filter(|pid| exists(**pid)).collect();
-    assert!(left.is_empty(), "{left:?}");
+    assert!(fixture.supervisor.kill(0));
+    assert!(fixture.wait_for_exit().await.killed_by_harness);
+    let survivors: Vec<&i32> = pids.iter().filter(|pid| exists(**pid)).collect();
+    assert!(survivors.is_empty(), "{survivors:?}");
 }
 
 #[tokio::test]
 async fn node_exit_kills_children() {
-    let mut rig =
+    let mut fixture =
         Fixture::start_nodes("sleep 1000 & setsid sleep 1000 & echo $! ; exit 4", 1).await;
-    let pid = rig.next_lines().await[0].parse().unwrap();
+    let pid = fixture.next_lines().await[0].parse().unwrap();
     // The exit is reported even though the children hold stdout open.
-    assert_eq!(rig.wait_for_exit().await.status, ExitStatus::Code(4));
+    assert_eq!(fixture.wait_for_exit().await.status, ExitStatus::Code(4));
     assert!(!exists(pid));
 }
 
 #[tokio::test]
 async fn node_exit_kills_daemons() {
-    let mut rig = Fixture::start_nodes(SPAWN_DESCENDANTS, 1).await;
-    let pids = read_descendant_pids(&mut rig).await;
-    rig.supervisor.send(0, b"end").unwrap();
+    let mut fixture = Fixture::start_nodes(SPAWN_DESCENDANTS, 1).await;
+    let pids = read_descendant_pids(&mut fixture).await;
+    fixture.supervisor.send(0, b"end").unwrap();
     assert_eq!(
-        rig.wait_for_exit().await,
+        fixture.wait_for_exit().await,
         ProcessExit {
             status: ExitStatus::Code(0),
             killed_by_harness: false
@@ -90,43 +91,44 @@ async fn node_exit_kills_daemons() {
 async fn shutdown_spares_other_supervisors_processes() {
     let mut ours = Fixture::start_nodes(SPAWN_DESCENDANTS, 1).await;
     let mut theirs = Fixture::start_nodes(SPAWN_DESCENDANTS, 1).await;
-    let (ours_pids, theirs_pids) = (
-        read_descendant_pids(&mut ours).await,
-        read_descendant_pids(&mut theirs).await,
-    );
+    let our_pids = read_descendant_pids(&mut ours).await;
+    let their_pids = read_descendant_pids(&mut theirs).await;
+
     ours.supervisor.shutdown().await;
-    assert!(!ours_pids.iter().any(|pid| exists(*pid)));
-    assert!(theirs_pids.iter().all(|pid| exists(*pid)));
+    assert!(!our_pids.iter().any(|pid| exists(*pid)));
+    assert!(their_pids.iter().all(|pid| exists(*pid)));
     theirs.supervisor.shutdown().await;
-    assert!(!theirs_pids.iter().any(|pid| exists(*pid)));
+    assert!(!their_pids.iter().any(|pid| exists(*pid)));
 }
 
 #[tokio::test]
 async fn shutdown_needs_no_receiver() {
-    let mut rig = Fixture::with_limits("exec yes", 5, NodeLimits::default());
+    let mut fixture = Fixture::with_limits("exec yes", 5, NodeLimits::default());
     for node in 0..5 {
-        assert!(rig.supervisor.start(node));
+        assert!(fixture.supervisor.start(node));
     }
-    while (0..5).any(|node| rig.supervisor.process_state(node) != Some(ProcessState::Running)) {
+
+    while (0..5).any(|node| fixture.supervisor.process_state(node) != Some(ProcessState::Running)) {
         tokio::task::yield_now().await;
     }
+
     assert_eq!(
-        children_with_marker(&rig.supervisor.shared.token).len(),
+        children_with_marker(&fixture.supervisor.shared.token).len(),
         1,
         "n0 is found"
     );
-    rig.supervisor.shutdown().await;
-    let leaders = children_with_marker(&rig.supervisor.shared.token);
+    fixture.supervisor.shutdown().await;
+    let leaders = children_with_marker(&fixture.supervisor.shared.token);
     assert_eq!(leaders, []);
 }
 
 #[tokio::test]
 async fn dropping_supervisor_kills_processes() {
-    let mut rig = Fixture::start_nodes(SPAWN_DESCENDANTS, 1).await;
-    let pids = read_descendant_pids(&mut rig).await;
-    drop(rig);
-    let left: Vec<&i32> = pids.iter().filter(|pid| exists(**pid)).collect();
-    assert!(left.is_empty(), "{left:?}");
+    let mut fixture = Fixture::start_nodes(SPAWN_DESCENDANTS, 1).await;
+    let pids = read_descendant_pids(&mut fixture).await;
+    drop(fixture);
+    let survivors: Vec<&i32> = pids.iter().filter(|pid| exists(**pid)).collect();
+    assert!(survivors.is_empty(), "{survivors:?}");
 }
 
 #[test]
@@ -135,15 +137,15 @@ fn dropping_runtime_kills_processes() {
         .enable_all()
         .build()
         .unwrap();
-    let (rig, leader, pids) = runtime.block_on(async {
-        let mut rig = Fixture::with_limits(SPAWN_DESCENDANTS, 1, NodeLimits::default());
-        let leader = rig.start(0).await;
-        let pids = read_descendant_pids(&mut rig).await;
-        (rig, leader, pids)
+    let (fixture, leader, pids) = runtime.block_on(async {
+        let mut fixture = Fixture::with_limits(SPAWN_DESCENDANTS, 1, NodeLimits::default());
+        let leader = fixture.start(0).await;
+        let pids = read_descendant_pids(&mut fixture).await;
+        (fixture, leader, pids)
     });
     drop(runtime);
     assert!(!pids.iter().chain([&leader]).any(|pid| exists(*pid)));
-    drop(rig);
+    drop(fixture);
 }
 
 /// Runs this same test in a subprocess, kills that subprocess, and checks that its node dies too.
@@ -153,6 +155,7 @@ fn a_harness_that_is_killed_takes_its_nodes_along() {
     if !IS_LINUX {
         return skip::report("only Linux has a signal at the death of a parent");
     }
+
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -164,10 +167,11 @@ fn a_harness_that_is_killed_takes_its_nodes_along() {
             file.display()
         );
         runtime.block_on(async {
-            let _rig = Fixture::start_nodes(&shell, 1).await;
+            let _fixture = Fixture::start_nodes(&shell, 1).await;
             std::future::pending::<()>().await;
         });
     }
+
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("pid");
     let name = "supervisor::tests::orphans::a_harness_that_is_killed_takes_its_nodes_along";
@@ -177,14 +181,15 @@ fn a_harness_that_is_killed_takes_its_nodes_along() {
         .stdout(std::process::Stdio::null())
         .spawn()
         .unwrap();
-    let node = runtime.block_on(poll_until(|| fs::read_to_string(&file).ok()));
-    let node: i32 = node.trim().parse().unwrap();
+    runtime.block_on(poll_until(|| file.exists()));
+    let node: i32 = fs::read_to_string(&file).unwrap().trim().parse().unwrap();
     assert!(exists(node));
     victim.kill().unwrap();
     victim.wait().unwrap();
+
     // The process that adopts the node may be slow to reap it.
     let is_dead = || ProcessInfo::read(Pid::from_raw(node)).is_none_or(|node| node.state == 'Z');
-    runtime.block_on(poll_until(|| is_dead().then_some(())));
+    runtime.block_on(poll_until(is_dead));
 }
 
 /// Returns the children of this process whose `MARKER_ENV_VAR` identifies them as node `n0` of the
@@ -192,6 +197,10 @@ fn a_harness_that_is_killed_takes_its_nodes_along() {
 fn children_with_marker(token: &str) -> Vec<ProcessInfo> {
     let table = ProcessTable::read();
     let marker = format!("{MARKER_ENV_VAR}={token}/n0");
-    let children = table.children(getpid()).iter().copied();
-    children.filter(|child| child.has_marker(&marker)).collect()
+    table
+        .children(getpid())
+        .iter()
+        .copied()
+        .filter(|child| child.has_marker(&marker))
+        .collect()
 }

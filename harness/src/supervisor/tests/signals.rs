@@ -4,8 +4,8 @@ use super::*;
 
 #[tokio::test]
 async fn reports_fatal_signal() {
-    let mut rig = Fixture::start_nodes("kill -SEGV $$", 1).await;
-    let exit = rig.wait_for_exit().await;
+    let mut fixture = Fixture::start_nodes("kill -SEGV $$", 1).await;
+    let exit = fixture.wait_for_exit().await;
     assert_eq!(
         exit,
         ProcessExit {
@@ -17,24 +17,24 @@ async fn reports_fatal_signal() {
 
 #[tokio::test]
 async fn paused_node_responds_after_resume() {
-    let mut rig = Fixture::with_limits("exec cat", 1, NodeLimits::default());
-    let pid = rig.start(0).await;
-    assert!(!rig.supervisor.resume(0), "the node is not paused");
-    assert!(rig.supervisor.pause(0));
+    let mut fixture = Fixture::with_limits("exec cat", 1, NodeLimits::default());
+    let pid = fixture.start(0).await;
+    assert!(!fixture.supervisor.resume(0), "the node is not paused");
+    assert!(fixture.supervisor.pause(0));
     wait_for_state(pid, "T").await;
-    rig.supervisor.send(0, b"are you there").unwrap();
-    assert!(rig.supervisor.resume(0));
-    assert_eq!(rig.next_lines().await, ["are you there"]);
+    fixture.supervisor.send(0, b"are you there").unwrap();
+    assert!(fixture.supervisor.resume(0));
+    assert_eq!(fixture.next_lines().await, ["are you there"]);
     wait_for_state(pid, "SR").await;
 }
 
 #[tokio::test]
 async fn children_are_paused_and_resumed_with_their_node() {
-    let mut rig = Fixture::start_nodes("sleep 1000 & echo $!; wait", 1).await;
-    let child = rig.next_lines().await[0].parse().unwrap();
-    assert!(rig.supervisor.pause(0));
+    let mut fixture = Fixture::start_nodes("sleep 1000 & echo $!; wait", 1).await;
+    let child = fixture.next_lines().await[0].parse().unwrap();
+    assert!(fixture.supervisor.pause(0));
     wait_for_state(child, "T").await;
-    assert!(rig.supervisor.resume(0));
+    assert!(fixture.supervisor.resume(0));
     wait_for_state(child, "SR").await;
 }
 
@@ -45,9 +45,9 @@ async fn cpu_limit_kills_node_and_children() {
         max_cpu_time: cpu,
         ..NodeLimits::default()
     };
-    let mut rig = Fixture::with_limits("(while :; do :; done) & wait", 1, limits);
-    let pid = rig.start(0).await;
-    let exit = rig.wait_for_exit().await;
+    let mut fixture = Fixture::with_limits("(while :; do :; done) & wait", 1, limits);
+    let pid = fixture.start(0).await;
+    let exit = fixture.wait_for_exit().await;
     assert_eq!(
         exit.status,
         ExitStatus::LimitExceeded(workloads::event::ResourceLimit::Cpu(cpu))
@@ -61,13 +61,14 @@ async fn cpu_limit_kills_node_and_children() {
 
 #[tokio::test]
 async fn kills_paused_node() {
-    let mut rig = Fixture::with_limits("exec cat", 1, NodeLimits::default());
-    let pid = rig.start(0).await;
-    assert!(rig.supervisor.pause(0));
+    let mut fixture = Fixture::with_limits("exec cat", 1, NodeLimits::default());
+    let pid = fixture.start(0).await;
+    assert!(fixture.supervisor.pause(0));
     wait_for_state(pid, "T").await;
-    assert!(rig.supervisor.kill(0));
-    assert!(!rig.supervisor.kill(0), "the node is already killed");
-    let exit = rig.wait_for_exit().await;
+    assert!(fixture.supervisor.kill(0));
+    assert!(!fixture.supervisor.kill(0), "the node is already killed");
+
+    let exit = fixture.wait_for_exit().await;
     assert_eq!(
         exit,
         ProcessExit {
@@ -80,10 +81,11 @@ async fn kills_paused_node() {
 
 #[tokio::test]
 async fn kills_node_before_spawn() {
-    let mut rig = Fixture::with_limits("exec cat", 1, NodeLimits::default());
-    assert!(rig.supervisor.start(0));
-    assert!(rig.supervisor.kill(0));
-    let exit = rig.wait_for_exit().await;
+    let mut fixture = Fixture::with_limits("exec cat", 1, NodeLimits::default());
+    assert!(fixture.supervisor.start(0));
+    assert!(fixture.supervisor.kill(0));
+
+    let exit = fixture.wait_for_exit().await;
     assert_eq!(
         exit,
         ProcessExit {
@@ -95,20 +97,21 @@ async fn kills_node_before_spawn() {
 
 #[tokio::test]
 async fn restart_waits_for_previous_exit() {
-    let mut rig = Fixture::start_nodes("echo $$; exec cat", 1).await;
-    assert!(rig.supervisor.kill(0));
-    assert!(rig.supervisor.start(0));
-    rig.supervisor.send(0, b"to the second").unwrap();
-    let first = rig.wait_for_exit().await;
+    let mut fixture = Fixture::start_nodes("echo $$; exec cat", 1).await;
+    assert!(fixture.supervisor.kill(0));
+    assert!(fixture.supervisor.start(0));
+    fixture.supervisor.send(0, b"to the second").unwrap();
+    let first = fixture.wait_for_exit().await;
     assert!(first.killed_by_harness);
-    let event = rig.next_event().await;
+
+    let event = fixture.next_event().await;
     assert_eq!(event.incarnation, 2);
     assert!(matches!(event.kind, NodeEventKind::Started { .. }));
-    let mut seen = rig.next_lines().await;
-    while seen.len() < 2 {
-        seen.extend(rig.next_lines().await);
+    let mut lines = fixture.next_lines().await;
+    while lines.len() < 2 {
+        lines.extend(fixture.next_lines().await);
     }
-    assert_eq!(seen[1], "to the second");
+    assert_eq!(lines[1], "to the second");
 }
 
 /// Runs this same test in a subprocess that ignores signals, as it would under `nohup`.
@@ -123,8 +126,10 @@ fn a_node_starts_with_default_signals() {
             .enable_all()
             .build()
             .unwrap();
-        return runtime.block_on(assert_no_signal_is_ignored());
+        runtime.block_on(assert_no_signal_is_ignored());
+        return;
     }
+
     let name = "supervisor::tests::signals::a_node_starts_with_default_signals";
     let outcome = std::process::Command::new("sh")
         .args(["-c", r#"trap '' HUP INT QUIT TERM PIPE; exec "$@""#, "sh"])
@@ -141,12 +146,14 @@ fn a_node_starts_with_default_signals() {
 }
 
 async fn assert_no_signal_is_ignored() {
-    let mut rig = Fixture::start_nodes("exec grep -E '^Sig(Blk|Ign)' /proc/self/status", 1).await;
-    let mut seen = rig.next_lines().await;
-    while seen.len() < 2 {
-        seen.extend(rig.next_lines().await);
+    let mut fixture =
+        Fixture::start_nodes("exec grep -E '^Sig(Blk|Ign)' /proc/self/status", 1).await;
+    let mut lines = fixture.next_lines().await;
+    while lines.len() < 2 {
+        lines.extend(fixture.next_lines().await);
     }
-    for line in seen {
+
+    for line in lines {
         let (name, mask) = line.split_once(":\t").unwrap();
         // The mask keeps signals 1 to 31. The higher bits are real-time signals, which the harness
         // does not reset.
