@@ -1,5 +1,6 @@
 //! Reads uploads, including zip and tar archives, and passes their entries to a [`Stager`].
 
+use std::cell::Cell;
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Seek};
 use std::path::Path;
@@ -22,6 +23,11 @@ const MAX_EXTENSION_BYTES: u64 = 1 << 20;
 /// Maximum length of the target of a symbolic link in a zip file.
 const MAX_LINK_BYTES: u64 = 4096;
 
+/// The offset in a tar file at which the magic number `ustar` ends.
+const TAR_MAGIC_END: u64 = 262;
+/// The size of the header of a tar entry.
+const TAR_HEADER_BYTES: u64 = 512;
+
 /// Returns whether the name of `path` has the extension of an archive.
 #[must_use]
 pub fn is_archive(path: &Path) -> bool {
@@ -35,6 +41,7 @@ impl Stager {
         if let Some(reason) = &upload.damage {
             return Err(invalid_data(reason.clone()));
         }
+
         let root = upload.path();
         if is_archive(Path::new(&upload.name)) && !root.is_dir() {
             return unpack(root, self);
@@ -42,15 +49,19 @@ impl Stager {
         if root.is_symlink() || !root.is_dir() {
             return self.copy_file(&upload.name, root);
         }
+
         for entry in walk(root).skip(1) {
             let entry = entry?;
             let names = entry.path().strip_prefix(root).unwrap_or(root).iter();
             let name = names.map(decode_name).collect::<Vec<_>>().join("/");
-            match entry.file_type() {
-                kind if kind.is_dir() => self.add_dir(&name)?,
-                kind if kind.is_file() => self.copy_file(&name, entry.path())?,
-                kind if kind.is_symlink() => self.add_link(&name, entry.path().read_link()?)?,
-                _ => {}
+
+            let kind = entry.file_type();
+            if kind.is_dir() {
+                self.add_dir(&name)?;
+            } else if kind.is_file() {
+                self.copy_file(&name, entry.path())?;
+            } else if kind.is_symlink() {
+                self.add_link(&name, entry.path().read_link()?)?;
             }
         }
         Ok(())
@@ -63,9 +74,11 @@ impl Stager {
         let moved = dir.join("._archive");
         fs::rename(archive, &moved)?;
         let root = std::mem::replace(&mut self.root, dir);
-        let unpacked = unpack(&moved, self);
+        let result = unpack(&moved, self);
         self.root = root;
-        unpacked.and_then(|()| fs::remove_file(moved))
+        result?;
+
+        fs::remove_file(moved)
     }
 }
 
@@ -73,12 +86,12 @@ impl Stager {
 fn unpack(path: &Path, stager: &mut Stager) -> io::Result<()> {
     let mut file = open_regular_file(path, MAX_STREAM_BYTES)?;
     let mut head = Vec::new();
-    file.by_ref().take(262).read_to_end(&mut head)?;
+    file.by_ref().take(TAR_MAGIC_END).read_to_end(&mut head)?;
     file.rewind()?;
     match head[..] {
         [b'P', b'K', ..] => unpack_zip(file, stager),
-        [0x1f, 0x8b, ..] => unpack_tar(flate2::read::MultiGzDecoder::new(file), stager),
-        _ if head.ends_with(b"ustar") => unpack_tar(BufReader::new(file), stager),
+        [0x1f, 0x8b, ..] => unpack_tar(&mut flate2::read::MultiGzDecoder::new(file), stager),
+        _ if head.ends_with(b"ustar") => unpack_tar(&mut BufReader::new(file), stager),
         _ => Err(invalid_data(
             "it is not a zip, tar or tar.gz file".to_owned(),
         )),
@@ -94,7 +107,7 @@ fn unpack_zip(file: File, stager: &mut Stager) -> io::Result<()> {
             Ok(name) => name.to_owned(),
             Err(_) => entry.name()?.into_owned(),
         };
-        let added = if name.ends_with(['/', '\\']) {
+        let result = if name.ends_with(['/', '\\']) {
             stager.add_dir(&name)
         } else if entry.is_symlink() {
             let target = io::read_to_string(entry.take(MAX_LINK_BYTES));
@@ -102,19 +115,24 @@ fn unpack_zip(file: File, stager: &mut Stager) -> io::Result<()> {
         } else {
             stager.add_file(&name, entry.unix_mode().unwrap_or(0), entry)
         };
-        stager.tolerate(&name, added)?;
+        stager.tolerate(&name, result)?;
     }
     Ok(())
 }
 
-fn unpack_tar(stream: impl Read, stager: &mut Stager) -> io::Result<()> {
+fn unpack_tar(stream: &mut dyn Read, stager: &mut Stager) -> io::Result<()> {
     // Headers may use only a small allowance. It is raised for the contents of each entry.
-    let allowance = std::cell::Cell::new(MAX_EXTENSION_BYTES);
-    let mut archive = tar::Archive::new(Metered(stream, &allowance));
+    let allowance = Cell::new(MAX_EXTENSION_BYTES);
+    let mut archive = tar::Archive::new(MeteredReader {
+        stream,
+        allowance: &allowance,
+    });
     let mut total_bytes = 0_u64;
     for entry in archive.entries()? {
         let entry = entry?;
-        total_bytes = total_bytes.saturating_add(entry.size()).saturating_add(512);
+        total_bytes = total_bytes
+            .saturating_add(entry.size())
+            .saturating_add(TAR_HEADER_BYTES);
         if total_bytes > MAX_STREAM_BYTES {
             let limit_gib = MAX_STREAM_BYTES >> 30;
             return Err(invalid_data(format!("it is larger than {limit_gib} GiB")));
@@ -122,28 +140,32 @@ fn unpack_tar(stream: impl Read, stager: &mut Stager) -> io::Result<()> {
         allowance.set(entry.size() + MAX_EXTENSION_BYTES);
         let name = decode_name(entry.path()?.as_os_str());
         let target = entry.link_name()?.unwrap_or_default().into_owned();
-        let added = match entry.header().entry_type() {
+        let result = match entry.header().entry_type() {
             EntryType::Directory => stager.add_dir(&name),
             EntryType::Symlink => stager.add_link(&name, target),
             EntryType::Link => stager.add_hard_link(&name, &decode_name(target.as_os_str())),
             EntryType::Regular => stager.add_file(&name, entry.header().mode()?, entry),
             _ => Ok(()),
         };
-        stager.tolerate(&name, added)?;
+        stager.tolerate(&name, result)?;
     }
     // Read to the end, so that gzip verifies its checksum.
     io::copy(&mut archive.into_inner(), &mut io::sink()).map(drop)
 }
 
 /// A reader that fails once it has used up a shared allowance of bytes.
-struct Metered<'a, R>(R, &'a std::cell::Cell<u64>);
+struct MeteredReader<'a> {
+    stream: &'a mut dyn Read,
+    allowance: &'a Cell<u64>,
+}
 
-impl<R: Read> Read for Metered<'_, R> {
+impl Read for MeteredReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.0.read(buffer)?;
-        let remaining = self.1.get().checked_sub(count as u64);
-        let too_large = || invalid_data("it has an oversized header".to_owned());
-        self.1.set(remaining.ok_or_else(too_large)?);
+        let count = self.stream.read(buffer)?;
+        let Some(remaining_bytes) = self.allowance.get().checked_sub(count as u64) else {
+            return Err(invalid_data("it has an oversized header".to_owned()));
+        };
+        self.allowance.set(remaining_bytes);
         Ok(count)
     }
 }

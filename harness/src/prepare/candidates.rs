@@ -24,7 +24,7 @@ impl Candidates {
 
     /// Returns the entry points.
     pub fn paths(&self) -> impl Iterator<Item = &Path> {
-        self.files.iter().map(|it| it.path.as_path())
+        self.files.iter().map(|file| file.path.as_path())
     }
 
     /// Returns the recipe of the most likely program among `paths`.
@@ -36,41 +36,46 @@ impl Candidates {
         let files = self
             .files
             .iter()
-            .filter(|it| paths.contains(&&*it.path))
+            .filter(|file| paths.contains(&file.path.as_path()))
             .collect();
-        Ok(Recipe::new(
-            &self.project,
-            entry_point::choose(&self.project, files, "")?,
-        ))
+        let entry = entry_point::choose(&self.project, files, "")?;
+        Ok(Recipe::new(&self.project, entry))
     }
 
     /// Returns whether `entry`, or a module that it may use, contains one of `words`. Case and
     /// underscores are ignored, so that `add_ok` finds `AddOk`.
     #[must_use]
     pub fn mentions(&self, entry: &Path, words: &[String]) -> bool {
-        let letters = |text: &str| text.to_lowercase().replace('_', "").replace('\'', "\"");
-        let belongs_to = |file: &SourceFile, other: &SourceFile| {
-            file.path == other.path
-                || file.path.starts_with(other.dir()) && !entry.starts_with(other.dir())
-        };
-        let may_use = |file: &&SourceFile| {
-            file.path == entry
-                || !file.is_auxiliary() && !self.files.iter().any(|it| belongs_to(file, it))
-        };
-        let mut texts = self
-            .project
+        let normalize = |text: &str| text.to_lowercase().replace('_', "").replace('\'', "\"");
+        self.project
             .files
             .iter()
-            .filter(may_use)
-            .map(|it| letters(&it.text));
-        texts.any(|text| words.iter().any(|word| text.contains(&letters(word))))
+            .filter(|file| self.may_use(entry, file))
+            .map(|file| normalize(&file.text))
+            .any(|text| words.iter().any(|word| text.contains(&normalize(word))))
+    }
+
+    /// Returns whether `file` may be part of the program at `entry`.
+    fn may_use(&self, entry: &Path, file: &SourceFile) -> bool {
+        if file.path == entry {
+            return true;
+        }
+        if file.is_auxiliary() {
+            return false;
+        }
+
+        let belongs_to_other_program = self.files.iter().any(|program| {
+            let has_separate_dir = !entry.starts_with(program.dir());
+            file.path == program.path || (has_separate_dir && file.path.starts_with(program.dir()))
+        });
+        !belongs_to_other_program
     }
 
     /// Returns the error for a project in which a program may have been overlooked, because it has
     /// none or uses a language that is not built automatically.
     #[must_use]
     pub fn find_gap(&self) -> Option<PrepareError> {
-        (self.files.is_empty() || self.project.unsupported.is_some())
-            .then(|| entry_point::no_program_error(&self.project))
+        let has_gap = self.files.is_empty() || self.project.unsupported.is_some();
+        has_gap.then(|| entry_point::no_program_error(&self.project))
     }
 }

@@ -1,7 +1,7 @@
 //! Copies a directory exactly, with its permissions and symbolic links.
 
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
-use std::path::Path;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, symlink};
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use results::run_dir::open_regular_file;
@@ -17,65 +17,80 @@ const MAX_COPY_BYTES: u64 = 2 << 30;
 fn copy_file(from: &Path, to: &Path, max_bytes: u64) -> io::Result<u64> {
     let mut file = open_regular_file(from, max_bytes)?;
     let mode = file.metadata()?.mode() & 0o777;
-    io::copy(
-        &mut file,
-        &mut fs::File::options()
-            .write(true)
-            .create_new(true)
-            .mode(mode)
-            .open(to)?,
-    )
+    let mut copy = fs::File::options()
+        .write(true)
+        .create_new(true)
+        .mode(mode)
+        .open(to)?;
+    io::copy(&mut file, &mut copy)
 }
 
 /// Recursively copies a directory, except for `.git` and `runs`, up to `MAX_COPY_BYTES` in total.
 /// Symbolic links are copied, not followed. New directories keep their permissions, which servers
 /// such as PostgreSQL check, but their owner always has full access.
 pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
-    copy_tree_with_links(from, to, &mut |_| false)
+    copy_tree_with_links(from, to, |_| false)?;
+    Ok(())
 }
 
 /// Like [`copy_tree`], but creates a symbolic link to each directory for which `is_linked` is true.
+/// Returns those directories.
 pub(crate) fn copy_tree_with_links(
     from: &Path,
     to: &Path,
-    is_linked: &mut dyn FnMut(&Path) -> bool,
-) -> io::Result<()> {
-    copy_tree_with_quota(from, to, is_linked, MAX_COPY_BYTES).map(drop)
+    is_linked: fn(&Path) -> bool,
+) -> io::Result<Vec<PathBuf>> {
+    let mut copier = TreeCopier {
+        is_linked,
+        linked_dirs: Vec::new(),
+        remaining_bytes: MAX_COPY_BYTES,
+    };
+    copier.copy_dir(from, to)?;
+    Ok(copier.linked_dirs)
 }
 
-/// Copies a directory within a byte quota, and returns the remaining quota.
-fn copy_tree_with_quota(
-    from: &Path,
-    to: &Path,
-    is_linked: &mut dyn FnMut(&Path) -> bool,
-    mut remaining_bytes: u64,
-) -> io::Result<u64> {
-    to.parent().map_or(Ok(()), fs::create_dir_all)?;
-    let mode = from.metadata()?.mode() & 0o777 | 0o700;
-    fs::DirBuilder::new()
-        .recursive(true)
-        .mode(mode)
-        .create(to)?;
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let name = entry.file_name();
-        if EXCLUDED_DIRS.iter().any(|excluded| name == *excluded) {
-            continue;
+/// The state of [`copy_tree_with_links`].
+struct TreeCopier {
+    is_linked: fn(&Path) -> bool,
+    linked_dirs: Vec<PathBuf>,
+    remaining_bytes: u64,
+}
+
+impl TreeCopier {
+    fn copy_dir(&mut self, from: &Path, to: &Path) -> io::Result<()> {
+        if let Some(parent) = to.parent() {
+            fs::create_dir_all(parent)?;
         }
-        let (source, target) = (entry.path(), to.join(&name));
-        let kind = entry.file_type()?;
-        if kind.is_dir() && is_linked(&source) {
-            std::os::unix::fs::symlink(&source, &target)?;
-        } else if kind.is_dir() {
-            remaining_bytes = copy_tree_with_quota(&source, &target, is_linked, remaining_bytes)?;
-        } else if kind.is_symlink() {
-            std::os::unix::fs::symlink(fs::read_link(&source)?, &target)?;
-        } else if kind.is_file() {
-            remaining_bytes =
-                remaining_bytes.saturating_sub(copy_file(&source, &target, remaining_bytes)?);
+        let mode = (from.metadata()?.mode() & 0o777) | 0o700;
+        fs::DirBuilder::new()
+            .recursive(true)
+            .mode(mode)
+            .create(to)?;
+
+        for entry in fs::read_dir(from)? {
+            let entry = entry?;
+            let name = entry.file_name();
+            if EXCLUDED_DIRS.iter().any(|excluded| name == *excluded) {
+                continue;
+            }
+
+            let source = entry.path();
+            let target = to.join(&name);
+            let kind = entry.file_type()?;
+            if kind.is_dir() && (self.is_linked)(&source) {
+                symlink(&source, &target)?;
+                self.linked_dirs.push(source);
+            } else if kind.is_dir() {
+                self.copy_dir(&source, &target)?;
+            } else if kind.is_symlink() {
+                symlink(fs::read_link(&source)?, &target)?;
+            } else if kind.is_file() {
+                let copied_bytes = copy_file(&source, &target, self.remaining_bytes)?;
+                self.remaining_bytes = self.remaining_bytes.saturating_sub(copied_bytes);
+            }
         }
+        Ok(())
     }
-    Ok(remaining_bytes)
 }
 
 #[cfg(test)]
@@ -85,12 +100,17 @@ mod tests {
     #[test]
     fn copy_tree_keeps_empty_directories_and_their_modes() {
         let dir = tempfile::tempdir().unwrap();
-        let [from, to] = ["from", "to/copy"].map(|name| dir.path().join(name));
+        let from = dir.path().join("from");
+        let to = dir.path().join("to/copy");
         for (name, mode) in [("", 0o700), ("private", 0o700), ("read-only", 0o500)] {
-            let created = fs::DirBuilder::new().mode(mode).create(from.join(name));
-            created.unwrap();
+            fs::DirBuilder::new()
+                .mode(mode)
+                .create(from.join(name))
+                .unwrap();
         }
+
         copy_tree(&from, &to).unwrap();
+
         for name in ["", "private", "read-only"] {
             let mode = to.join(name).metadata().unwrap().mode();
             assert_eq!(mode & 0o777, 0o700, "{name}");

@@ -52,12 +52,15 @@ pub(super) fn choose<'a>(
     narrow(&mut candidates, &|file| is_declared(project, file));
     narrow(&mut candidates, &SourceFile::is_launcher);
     narrow(&mut candidates, &has_manifest);
+
     // `v1/main.py` loses to `main.py`, but `v1/echo.py` and `v2/echo.py` remain ambiguous.
-    if narrow(&mut candidates, &|file| is_conventional(file, exercise)) {
+    let has_conventional_name = narrow(&mut candidates, &|file| is_conventional(file, exercise));
+    if has_conventional_name {
         let depth = |file: &SourceFile| file.path.components().count();
         let shallowest = candidates.iter().map(|file| depth(file)).min();
         narrow(&mut candidates, &|file| Some(depth(file)) == shallowest);
     }
+
     match candidates[..] {
         [only] => Ok(only),
         [] => Err(no_program_error(project)),
@@ -72,12 +75,16 @@ pub(super) fn find_rival<'a>(
     exercise: &str,
 ) -> Option<&'a PathBuf> {
     let plausible = plausible_files(project, Some(exercise));
-    let chosen = plausible.iter().find(|file| file.path == entry)?;
-    let mut others = plausible
+    let entry_file = plausible.iter().find(|file| file.path == entry)?;
+    if entry_file.is_launcher() {
+        return None;
+    }
+
+    plausible
         .iter()
         .map(|file| &file.path)
-        .chain(&project.unsupported);
-    others.find(|path| *path != entry && !chosen.is_launcher())
+        .chain(&project.unsupported)
+        .find(|path| *path != entry)
 }
 
 /// Returns the files that could be a node, judging by their contents and their roles. Without an
@@ -86,58 +93,86 @@ pub(super) fn plausible_files<'a>(
     project: &'a Project,
     exercise: Option<&str>,
 ) -> Vec<&'a SourceFile> {
-    let others = project
-        .files
-        .iter()
-        .filter(|file| !is_declared(project, file));
-    let startable = others.filter(|file| file.has_main());
-    let mut candidates: Vec<_> = project.declared.iter().chain(startable).collect();
-    if candidates.is_empty() {
-        // Let the compiler explain what is missing.
-        candidates.extend(
-            project
-                .files
-                .iter()
-                .filter(|file| file.language.is_compiled()),
-        );
-    }
-    let importers = project.files.iter().filter(|file| !file.is_auxiliary());
-    let imported: BTreeSet<&str> = importers.flat_map(|file| project.imports(file)).collect();
-    let is_module = |file: &SourceFile| {
-        let dir = file.dir().file_name().and_then(|name| name.to_str());
-        let is_index = file.stem() == "index" && dir.is_some_and(|dir| imported.contains(dir));
-        // A benchmark or a demo may import the real program, which then has a guard.
-        let is_guarded =
-            exercise.is_none_or(|it| is_conventional(file, it)) && file.text.contains("__main__");
-        // `echo.js` may import `handlers/echo.js`.
-        let is_namesake = |it: &SourceFile| it.stem() == file.stem() && !it.text.starts_with("#!");
-        let is_guarded =
-            is_guarded || file.text.starts_with("#!") && project.files.iter().any(is_namesake);
-        (imported.contains(file.stem()) || is_index) && !is_guarded && !is_declared(project, file)
-    };
-    let may_be_node = |file: &SourceFile| {
-        !file.language.is_script()
-            || file.mentions_stdin()
-            || is_declared(project, file)
-            || !project.imports(file).is_empty()
-    };
-    let is_source = |file: &SourceFile| file.language.is_script() || file.language.is_compiled();
+    let mut candidates = startable_files(project);
     narrow(&mut candidates, &|file| !file.is_auxiliary());
-    narrow(&mut candidates, &may_be_node);
+    narrow(&mut candidates, &|file| may_be_node(project, file));
     // Sources come before compiled files, which may be stale or built for another machine.
     narrow(&mut candidates, &|file| {
-        is_source(file) || file.is_launcher()
+        file.language.is_script() || file.language.is_compiled() || file.is_launcher()
     });
     narrow(&mut candidates, &|file| {
         file.language != Language::Shell || file.is_launcher()
     });
-    narrow(&mut candidates, &|file| !is_module(file));
+
+    let imported_names: BTreeSet<&str> = project
+        .files
+        .iter()
+        .filter(|file| !file.is_auxiliary())
+        .flat_map(|file| project.imports(file))
+        .collect();
+    narrow(&mut candidates, &|file| {
+        !is_imported(file, &imported_names) || is_marked_as_program(project, file, exercise)
+    });
+
     // Next to Haskell sources, for example, a lone script is probably a tool.
-    let is_tool = |file: &SourceFile| {
-        file.language == Language::Shell || file.is_auxiliary() || !may_be_node(file)
-    };
-    candidates.retain(|file| project.unsupported.is_none() || !is_tool(file));
+    if project.unsupported.is_some() {
+        candidates.retain(|file| {
+            file.language != Language::Shell && !file.is_auxiliary() && may_be_node(project, file)
+        });
+    }
     candidates
+}
+
+/// Returns the declared entry points, and the other files that can be started.
+fn startable_files(project: &Project) -> Vec<&SourceFile> {
+    let undeclared = project
+        .files
+        .iter()
+        .filter(|file| !is_declared(project, file) && file.has_main());
+    let files: Vec<_> = project.declared.iter().chain(undeclared).collect();
+    if !files.is_empty() {
+        return files;
+    }
+
+    // Let the compiler explain what is missing.
+    project
+        .files
+        .iter()
+        .filter(|file| file.language.is_compiled())
+        .collect()
+}
+
+/// Returns false for a script that has no visible way to receive messages.
+fn may_be_node(project: &Project, file: &SourceFile) -> bool {
+    !file.language.is_script()
+        || file.mentions_stdin()
+        || is_declared(project, file)
+        || !project.imports(file).is_empty()
+}
+
+/// Returns whether `file` is imported by its own name, or as the index of its directory.
+fn is_imported(file: &SourceFile, imported_names: &BTreeSet<&str>) -> bool {
+    let dir_name = file.dir().file_name().and_then(|name| name.to_str());
+    let is_dir_imported = dir_name.is_some_and(|name| imported_names.contains(name));
+    imported_names.contains(file.stem()) || (file.stem() == "index" && is_dir_imported)
+}
+
+/// Returns whether `file` looks like a program even if its name is imported.
+fn is_marked_as_program(project: &Project, file: &SourceFile, exercise: Option<&str>) -> bool {
+    // A benchmark or a demo may import the real program, which then has a guard.
+    let has_plausible_name = exercise.is_none_or(|exercise| is_conventional(file, exercise));
+    if has_plausible_name && file.text.contains("__main__") {
+        return true;
+    }
+
+    // `echo.js` may import `handlers/echo.js`.
+    let is_module_of_same_name =
+        |other: &SourceFile| other.stem() == file.stem() && !other.text.starts_with("#!");
+    if file.text.starts_with("#!") && project.files.iter().any(is_module_of_same_name) {
+        return true;
+    }
+
+    is_declared(project, file)
 }
 
 fn is_declared(project: &Project, file: &SourceFile) -> bool {
@@ -149,39 +184,28 @@ fn is_declared(project: &Project, file: &SourceFile) -> bool {
 
 fn is_conventional(file: &SourceFile, exercise: &str) -> bool {
     let stem = words(file.stem());
-    CONVENTIONAL_STEMS.iter().any(|it| stem == [*it]) || is_named(file.stem(), exercise)
+    CONVENTIONAL_STEMS.iter().any(|name| stem == [*name]) || is_named(file.stem(), exercise)
 }
 
 /// Returns the only file that matches `pattern`, a glob relative to the project's root.
 pub(super) fn find_matching(project: &Project, pattern: &str) -> Result<SourceFile, PrepareError> {
     let glob = PathPattern::new(pattern)
         .map_err(|error| PrepareError::new(PrepareErrorKind::NoProgram, error.to_string()))?;
-    let load = |path: &Path| {
-        let relative = path.strip_prefix(&project.root).ok()?;
-        if !glob.matches(relative) || !project.is_file(relative) {
-            return None;
-        }
-        let language = Language::detect_file(path).unwrap_or(Language::Executable);
-        Some(project.load(relative, language))
-    };
-    let search = |entries: &mut dyn Iterator<Item = walkdir::Result<DirEntry>>| {
-        let entries = entries.take(MAX_SEARCHED).flatten();
-        Vec::from_iter(
-            entries
-                .filter_map(|entry| load(entry.path()))
-                .take(MAX_MATCHES),
-        )
-    };
 
-    let mut files = search(&mut walk(&project.root));
-    if files.is_empty() {
-        // No search follows a link to a directory, such as SwiftPM's `.build/release`.
-        files.extend(load(&project.root.join(pattern)));
+    let mut files = search(project, &glob, &mut walk(&project.root));
+    // No search follows a link to a directory, such as SwiftPM's `.build/release`.
+    if files.is_empty()
+        && let Some(file) = load_if_matching(project, &glob, &project.root.join(pattern))
+    {
+        files.push(file);
     }
+
     if files.is_empty() {
         // The first search skips build output, such as `target/release/`.
-        files = search(&mut WalkDir::new(&project.root).sort_by_file_name().into_iter());
+        let mut all_entries = WalkDir::new(&project.root).sort_by_file_name().into_iter();
+        files = search(project, &glob, &mut all_entries);
     }
+
     match files.len() {
         1 => Ok(files.remove(0)),
         0 => Err(PrepareError::new(
@@ -192,10 +216,37 @@ pub(super) fn find_matching(project: &Project, pattern: &str) -> Result<SourceFi
     }
 }
 
+/// Returns the files among `entries` that match `glob`.
+fn search(
+    project: &Project,
+    glob: &PathPattern,
+    entries: &mut dyn Iterator<Item = walkdir::Result<DirEntry>>,
+) -> Vec<SourceFile> {
+    entries
+        .take(MAX_SEARCHED)
+        .flatten()
+        .filter_map(|entry| load_if_matching(project, glob, entry.path()))
+        .take(MAX_MATCHES)
+        .collect()
+}
+
+/// Reads the absolute `path` if it is a file of the project that matches `glob`.
+fn load_if_matching(project: &Project, glob: &PathPattern, path: &Path) -> Option<SourceFile> {
+    let relative = path.strip_prefix(&project.root).ok()?;
+    if !glob.matches(relative) || !project.is_file(relative) {
+        return None;
+    }
+
+    let language = Language::detect_file(path).unwrap_or(Language::Executable);
+    Some(project.load(relative, language))
+}
+
 /// Keeps the candidates that satisfy `rule`, unless none does. Returns whether any does.
 fn narrow(candidates: &mut Vec<&SourceFile>, rule: &dyn Fn(&SourceFile) -> bool) -> bool {
     let is_useful = candidates.iter().any(|file| rule(file));
-    candidates.retain(|file| !is_useful || rule(file));
+    if is_useful {
+        candidates.retain(|file| rule(file));
+    }
     is_useful
 }
 
@@ -203,13 +254,14 @@ fn narrow(candidates: &mut Vec<&SourceFile>, rule: &dyn Fn(&SourceFile) -> bool)
 /// `g-counter`, or all its words written together.
 fn is_named(name: &str, exercise: &str) -> bool {
     let exercise = words(exercise);
-    (words(name).iter()).any(|word| Some(word) == exercise.last() || *word == exercise.concat())
+    words(name)
+        .iter()
+        .any(|word| Some(word) == exercise.last() || *word == exercise.concat())
 }
 
 /// Splits a name into lowercase words at everything but letters.
 fn words(name: &str) -> Vec<String> {
-    let parts = name.split(|c: char| !c.is_alphabetic());
-    parts
+    name.split(|character: char| !character.is_alphabetic())
         .filter(|part| !part.is_empty())
         .map(str::to_lowercase)
         .collect()
@@ -232,9 +284,9 @@ fn ambiguous_error(candidates: &[&SourceFile]) -> PrepareError {
     let names = candidates
         .iter()
         .map(|file| file.path.display().to_string());
-    let names = format_truncated_list(names, MAX_LISTED);
+    let list = format_truncated_list(names, MAX_LISTED);
     PrepareError::new(
         PrepareErrorKind::AmbiguousProgram,
-        format!("several files could be the program: {names}"),
+        format!("several files could be the program: {list}"),
     )
 }

@@ -1,5 +1,6 @@
 //! Decides whether a failed build is the fault of the submission or of the machine.
 
+use results::quote::escape_and_truncate_end;
 use workloads::event::ResourceLimit;
 
 use super::build::{CommandError, CommandFailure, find_excuse};
@@ -21,10 +22,10 @@ pub fn find_missing_library<'a>(
         "cannot load such file -- ",
     ];
     stderr.into_iter().find(|line| {
-        let mut names = prefixes
+        prefixes
             .iter()
-            .filter_map(|it| Some(line.split_once(it)?.1));
-        names.any(|name| !name.starts_with(['.', '/']))
+            .filter_map(|prefix| line.split_once(prefix))
+            .any(|(_, name)| !name.starts_with(['.', '/']))
     })
 }
 
@@ -35,25 +36,15 @@ pub(super) fn machine_error(failure: &StopReason) -> PrepareError {
 /// Decides whose fault a failed build is, and describes it.
 pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32) -> PrepareError {
     use PrepareErrorKind::{BuildFailed, BuildLimit, MachineOrProgram};
-    let lines = output.lines().filter(|line| !line.trim().is_empty());
-    let lines = lines.filter(|line| {
-        !line.starts_with('#')
-            && !line.starts_with("npm notice")
-            && !line.starts_with("go: downloading")
-    });
-    let find = |is_match: &dyn Fn(&str) -> bool| lines.clone().find(|line| is_match(line));
 
-    let first_error = find(&|line| {
-        line.contains("error:") || line.contains(": error ") || line.starts_with("error")
-    });
-    let (kind, message) = match (&error.failure, find_excuse(error, output)) {
-        (CommandFailure::Host(failure), _) => return machine_error(failure),
-        (CommandFailure::Limit(ResourceLimit::Cpu(_)), _) => (
+    let (kind, message) = match &error.failure {
+        CommandFailure::Host(failure) => return machine_error(failure),
+        CommandFailure::Limit(ResourceLimit::Cpu(_)) => (
             BuildLimit,
             format!("the build used more than {limit_s} s of CPU time (--build-limit)"),
         ),
-        (CommandFailure::Limit(limit), _) => (BuildLimit, limit.describe_for("the build")),
-        (CommandFailure::TimedOut(limit), _) => (
+        CommandFailure::Limit(limit) => (BuildLimit, limit.describe_for("the build")),
+        CommandFailure::TimedOut(limit) => (
             MachineOrProgram,
             format!(
                 "the build did not finish within {} s of real time (--build-limit)",
@@ -61,27 +52,45 @@ pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32)
             ),
         ),
         // Another submission may have locked a shared, read-only file.
-        (CommandFailure::Stalled(_), _) => (
+        CommandFailure::Stalled(_) => (
             MachineOrProgram,
             format!("the build made no progress for {limit_s} s (--build-limit)"),
         ),
-        (CommandFailure::Failed(_), Some(excuse)) => (MachineOrProgram, excuse),
-        (CommandFailure::Failed(failure), None) => {
+        CommandFailure::Failed(_) if let Some(excuse) = find_excuse(error, output) => {
+            (MachineOrProgram, excuse)
+        }
+        CommandFailure::Failed(failure) => {
             let reason = failure.to_string();
-            let line = first_error.or(lines.clone().next()).unwrap_or(&reason);
+            let line = find_first_error(output).unwrap_or(&reason);
             (BuildFailed, format!("the build failed: {}", line.trim()))
         }
     };
-    let truncate = |line| results::quote::escape_and_truncate_end(line, 300);
-    let lines = lines
+
+    let first_lines = significant_lines(output)
         .take(MAX_OUTPUT_LINES)
-        .map(|line| line.replace('\t', "    "));
+        .map(|line| escape_and_truncate_end(&line.replace('\t', "    "), 300))
+        .collect();
     PrepareError {
-        output: lines
-            .collect::<Vec<_>>()
-            .iter()
-            .map(|line| truncate(line))
-            .collect(),
+        output: first_lines,
         ..PrepareError::new(kind, message)
     }
+}
+
+/// Returns the lines of a build's output, except blank ones and progress messages.
+fn significant_lines(output: &str) -> impl Iterator<Item = &str> {
+    output.lines().filter(|line| {
+        !line.trim().is_empty()
+            && !line.starts_with('#')
+            && !line.starts_with("npm notice")
+            && !line.starts_with("go: downloading")
+    })
+}
+
+/// Returns the first line that is marked as an error, or else the first significant one.
+fn find_first_error(output: &str) -> Option<&str> {
+    significant_lines(output)
+        .find(|line| {
+            line.contains("error:") || line.contains(": error ") || line.starts_with("error")
+        })
+        .or_else(|| significant_lines(output).next())
 }

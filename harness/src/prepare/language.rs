@@ -21,47 +21,49 @@ pub(super) enum Language {
     Executable,
 }
 
-/// For each language, its file extensions and the names of its interpreters without a version.
-const LANGUAGES: [(Language, &[&str], &[&str]); 10] = [
-    (Language::Python, &["py"], &["python", "pypy"]),
-    (Language::JavaScript, &["js", "mjs", "cjs"], &["node"]),
-    (Language::Ruby, &["rb"], &["ruby"]),
-    (Language::Shell, &["sh"], &["sh", "bash", "dash", "zsh"]),
-    (Language::Go, &["go"], &[]),
-    (Language::Rust, &["rs"], &[]),
-    (Language::Java, &["java"], &[]),
-    (Language::C, &["c"], &[]),
-    (Language::Cpp, &["cpp", "cc", "cxx"], &[]),
-    (Language::Jar, &["jar"], &[]),
-];
-
 impl Language {
     /// Classifies the file at `path`, following symbolic links. Returns `None` for anything but a
     /// regular file.
     pub(super) fn detect_file(path: &Path) -> Option<Self> {
         let head = read_head(path, HEAD_BYTES)?;
-        Self::from_extension(path).or_else(|| {
-            let text = String::from_utf8_lossy(&head);
-            if let Some(shebang) = Shebang::parse(&text) {
-                return Some(Self::from_interpreter(shebang.name).unwrap_or(Self::Executable));
-            }
-            let is_library = path.extension().is_some_and(|e| e == "o" || e == "so");
-            let is_native = head.starts_with(b"\x7fELF") && is_executable_format(&head);
-            (is_native && !is_library).then_some(Self::Executable)
-        })
+        if let Some(language) = Self::from_extension(path) {
+            return Some(language);
+        }
+        if let Some(shebang) = Shebang::parse(&String::from_utf8_lossy(&head)) {
+            return Some(Self::from_interpreter(shebang.name).unwrap_or(Self::Executable));
+        }
+
+        let is_library = has_extension(path, &["o", "so"]);
+        let is_native = head.starts_with(b"\x7fELF") && is_executable_format(&head);
+        (is_native && !is_library).then_some(Self::Executable)
     }
 
     pub(super) fn from_extension(path: &Path) -> Option<Self> {
-        let extension = path.extension()?.to_str()?;
-        let mut all = LANGUAGES.iter();
-        Some(all.find(|(_, known, _)| known.contains(&extension))?.0)
+        match path.extension()?.to_str()? {
+            "py" => Some(Self::Python),
+            "js" | "mjs" | "cjs" => Some(Self::JavaScript),
+            "rb" => Some(Self::Ruby),
+            "sh" => Some(Self::Shell),
+            "go" => Some(Self::Go),
+            "rs" => Some(Self::Rust),
+            "java" => Some(Self::Java),
+            "c" => Some(Self::C),
+            "cpp" | "cc" | "cxx" => Some(Self::Cpp),
+            "jar" => Some(Self::Jar),
+            _ => None,
+        }
     }
 
     /// Returns the language that an interpreter such as `python3.12` runs.
     pub(super) fn from_interpreter(name: &str) -> Option<Self> {
-        let name = name.trim_end_matches(|c: char| c == '.' || c.is_ascii_digit());
-        let mut all = LANGUAGES.iter();
-        Some(all.find(|(_, _, known)| known.contains(&name))?.0)
+        let is_version_part = |character: char| character == '.' || character.is_ascii_digit();
+        match name.trim_end_matches(is_version_part) {
+            "python" | "pypy" => Some(Self::Python),
+            "node" => Some(Self::JavaScript),
+            "ruby" => Some(Self::Ruby),
+            "sh" | "bash" | "dash" | "zsh" => Some(Self::Shell),
+            _ => None,
+        }
     }
 
     /// Returns whether a file runs from where it is, even with CRLF line endings and without
@@ -83,6 +85,13 @@ impl Language {
     }
 }
 
+/// Returns whether `path` has one of `extensions`.
+pub(super) fn has_extension(path: &Path, extensions: &[&str]) -> bool {
+    path.extension()
+        .and_then(|extension| extension.to_str())
+        .is_some_and(|extension| extensions.contains(&extension))
+}
+
 /// The interpreter in the first line of a script.
 pub(super) struct Shebang<'a> {
     /// The interpreter as written, without `env`.
@@ -96,12 +105,14 @@ pub(super) struct Shebang<'a> {
 impl<'a> Shebang<'a> {
     pub(super) fn parse(text: &'a str) -> Option<Self> {
         let line = text.trim_start_matches('\u{feff}').lines().next()?;
-        let words = line.strip_prefix("#!")?.split_ascii_whitespace();
-        let mut words = words.skip_while(|word| word.ends_with("/env") || word.starts_with('-'));
+        let mut words = line
+            .strip_prefix("#!")?
+            .split_ascii_whitespace()
+            .skip_while(|word| word.ends_with("/env") || word.starts_with('-'));
         let command = words.next()?;
-        let is_option = |word: &&str| {
-            word.starts_with('-') && word.chars().all(|c| c == '-' || c.is_ascii_alphanumeric())
-        };
+
+        let is_plain = |character: char| character == '-' || character.is_ascii_alphanumeric();
+        let is_option = |word: &&str| word.starts_with('-') && word.chars().all(is_plain);
         Some(Self {
             command,
             name: command.rsplit('/').next()?,

@@ -44,15 +44,19 @@ mod workspace;
 
 use std::path::{Path, PathBuf};
 
+use crate::program::{Program, join_entry, split_entry};
+use crate::sandbox_policy::{is_shared, submission_root};
 pub use archive::is_archive;
 pub use candidates::Candidates;
 pub(crate) use copy::{copy_tree, copy_tree_with_links};
 pub use error::{PrepareError, PrepareErrorKind};
 pub(crate) use export::Export;
 pub use failure::find_missing_library;
+use language::Language;
 pub(crate) use links::{UntrustedPart, refuse_outward_link};
 pub use options::BuildOptions;
 pub(crate) use pattern::PathPattern;
+use project::Project;
 pub use project_file::{PROJECT_FILE, ProjectFile};
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
@@ -60,16 +64,11 @@ pub(crate) use upload::compiled_sources;
 pub use upload::{Upload, decode_name, hash_sources, hash_uploads};
 pub use workspace::Workspace;
 
-use crate::program::{Program, join_entry, split_entry};
-use crate::sandbox_policy::{is_shared, submission_root};
-use language::Language;
-use project::Project;
-
 /// Returns whether the user named a directory or an archive.
 #[must_use]
 pub fn is_project(given: &Program) -> bool {
     let path = given.to_absolute(Path::new(".")).bin;
-    path.is_dir() || is_archive(&path) && path.exists()
+    path.is_dir() || (is_archive(&path) && path.exists())
 }
 
 /// Returns the files and directories that [`prepare_program`] may copy for the absolute path `bin`.
@@ -105,7 +104,7 @@ pub async fn prepare_program(
 ) -> Result<Program, PrepareError> {
     let resolved = given.to_absolute(&std::env::current_dir().unwrap_or_default());
     let path = resolved.bin.as_path();
-    let (project, _) = split_entry(path);
+    let (project, entry) = split_entry(path);
     refuse_outward_link(project, UntrustedPart::Below(resolved.folder.as_deref()))?;
 
     let is_executable = || resolved.validate().is_ok() && !is_archive(path);
@@ -118,16 +117,13 @@ pub async fn prepare_program(
     if given.is_bare_name() {
         source.bin = Path::new(".").join(&given.bin);
     }
-    let mut program = if let (project, Some(entry)) = split_entry(path) {
+
+    let mut program = if let Some(entry) = entry {
         match find_in_copy(project, entry) {
             Some(recipe) => recipe.into_program()?,
             None => {
-                build(
-                    &[Upload::new(project)],
-                    exercise,
-                    &options.with_entry(entry),
-                )
-                .await?
+                let options = options.with_entry(entry);
+                build(&[Upload::new(project)], exercise, &options).await?
             }
         }
     } else if is_project(&resolved) {
@@ -145,8 +141,10 @@ pub async fn prepare_program(
     };
 
     // `--bin` alone would not reproduce a custom build, so record the built copy instead.
-    if let Some(built) = program.source.take().filter(|_| !options.is_automatic()) {
-        source.bin = built.bin;
+    if !options.is_automatic()
+        && let Some(built_copy) = program.source
+    {
+        source.bin = built_copy.bin;
     }
     program.source = Some(Box::new(source));
     program.args = given.args;
@@ -216,8 +214,12 @@ fn run_in_place(dir: &Path, exercise: &str, options: &BuildOptions) -> Option<Re
 /// Returns the recipe of `entry` if `dir` is a copy from an earlier command, in which that program
 /// is ready to run.
 fn find_in_copy(dir: &Path, entry: &Path) -> Option<Recipe> {
+    // Only the copies that Splitbrain has made have such a root.
     submission_root(dir)?;
+
     let project = Project::scan(dir);
-    let file = entry_point::find_matching(&project, &globset::escape(entry.to_str()?)).ok()?;
-    Some(Recipe::new(&project, &file)).filter(|recipe| recipe.build.is_none())
+    let pattern = globset::escape(entry.to_str()?);
+    let file = entry_point::find_matching(&project, &pattern).ok()?;
+    let recipe = Recipe::new(&project, &file);
+    recipe.build.is_none().then_some(recipe)
 }

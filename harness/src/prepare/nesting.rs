@@ -4,27 +4,28 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::is_archive;
-use super::language::Language;
-use super::project::{Project, is_part_of_maelstrom, java_public_class, read_source};
+use super::language::{Language, has_extension};
+use super::project::{Project, is_part_of_maelstrom, java_package, java_public_class, read_source};
+use crate::os::dir_entries;
 
 /// Maximum number of folders that are stepped into.
 const MAX_NESTED_FOLDERS: usize = 8;
 
 /// Returns the visible entries of `dir`, except documents, which students add next to their code.
 fn significant_entries(dir: &Path) -> Vec<PathBuf> {
-    let is_document = |path: &Path| {
-        let extensions = ["doc", "docx", "html", "md", "pdf", "txt"];
-        path.is_file()
-            && !path.ends_with("CMakeLists.txt")
-            && !path.ends_with("requirements.txt")
-            && extensions
-                .iter()
-                .any(|e| path.extension() == Some(e.as_ref()))
-    };
-    let entries = dir.read_dir().into_iter().flatten().flatten();
-    let visible = entries.filter(|entry| !entry.file_name().to_string_lossy().starts_with('.'));
-    let paths = visible.map(|entry| entry.path());
-    paths.filter(|path| !is_document(path)).collect()
+    dir_entries(dir)
+        .filter(|entry| !entry.file_name().to_string_lossy().starts_with('.'))
+        .map(|entry| entry.path())
+        .filter(|path| !is_document(path))
+        .collect()
+}
+
+/// Returns whether `path` is a file for people, such as a report.
+fn is_document(path: &Path) -> bool {
+    path.is_file()
+        && !path.ends_with("CMakeLists.txt")
+        && !path.ends_with("requirements.txt")
+        && has_extension(path, &["doc", "docx", "html", "md", "pdf", "txt"])
 }
 
 pub(super) fn only_subdirectory(dir: &Path) -> Option<PathBuf> {
@@ -50,13 +51,17 @@ pub(super) fn step_into(mut dir: PathBuf, expected_dirs: &[String]) -> PathBuf {
 
 /// Returns whether `dir` is a Python package or a directory of a Java package.
 fn is_package(dir: &Path) -> bool {
-    let (project, name) = (Project::scan(dir), dir.file_name().unwrap_or_default());
-    let mut packages = project.files.iter().filter_map(|file| match file.language {
-        Language::Java => super::project::java_package(&file.text)?.split('.').next(),
-        _ => None,
-    });
-    let is_python = |file: &str| dir.join(file).is_file();
-    is_python("__init__.py") || is_python("__main__.py") || packages.any(|first| name == first)
+    if dir.join("__init__.py").is_file() || dir.join("__main__.py").is_file() {
+        return true;
+    }
+
+    let name = dir.file_name().unwrap_or_default();
+    Project::scan(dir)
+        .files
+        .iter()
+        .filter(|file| file.language == Language::Java)
+        .filter_map(|file| java_package(&file.text)?.split('.').next())
+        .any(|top_package| name == top_package)
 }
 
 /// Returns the only archive in `dir`, if there are no source files next to it.

@@ -7,7 +7,7 @@ use clap::Args;
 use serde::{Deserialize, Serialize};
 
 use super::is_archive;
-use super::pattern::PathPattern;
+use super::pattern::{PathPattern, PatternError};
 use crate::program::{Grant, Program, has_placeholder};
 
 /// Default of `--build-limit`. A Rust program with Tokio needs about 100 s.
@@ -17,7 +17,7 @@ const DEFAULT_BUILD_LIMIT_S: u32 = 600;
 #[derive(Debug, Clone, Args, Serialize, Deserialize)]
 pub struct BuildOptions {
     /// A glob for the program inside each submission, such as '{item}/*.py' [default: detect it]
-    #[arg(long = "program", value_name = "PATTERN", value_parser = |text: &str| PathPattern::new(text).map(|_| text.to_owned()))]
+    #[arg(long = "program", value_name = "PATTERN", value_parser = parse_pattern)]
     pub pattern: Option<String>,
 
     /// Shell command that builds each submission. It runs in a copy of the submission.
@@ -26,8 +26,28 @@ pub struct BuildOptions {
     pub build: Option<String>,
 
     /// CPU time limit for each build, in seconds.
-    #[arg(long, value_name = "S", default_value_t = DEFAULT_BUILD_LIMIT_S, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(
+        long,
+        value_name = "S",
+        default_value_t = DEFAULT_BUILD_LIMIT_S,
+        value_parser = clap::value_parser!(u32).range(1..)
+    )]
     pub(super) build_limit: u32,
+}
+
+/// Validates the argument of `--program`.
+fn parse_pattern(text: &str) -> Result<String, PatternError> {
+    PathPattern::new(text)?;
+    Ok(text.to_owned())
+}
+
+/// Returns whether `--bin` names a project or a file that cannot be started as it is.
+fn needs_preparation(bin: &Path) -> bool {
+    if bin.is_dir() || is_archive(bin) {
+        return true;
+    }
+    let program = Program::new(Path::new(".").join(bin), &[]);
+    bin.exists() && program.validate().is_err()
 }
 
 impl Default for BuildOptions {
@@ -61,15 +81,11 @@ impl BuildOptions {
 
     /// Returns the grant for the script that `--build` runs. A project's own command has none.
     pub(crate) fn grants(&self) -> Vec<Grant> {
-        let words = self
-            .build
-            .as_deref()
-            .and_then(shlex::split)
-            .unwrap_or_default();
-        words
-            .first()
-            .map(|command| Grant::from_user_word(command))
-            .unwrap_or_default()
+        let words = self.build.as_deref().and_then(shlex::split);
+        match words.as_deref() {
+            Some([script, ..]) => Grant::from_user_word(script),
+            _ => Vec::new(),
+        }
     }
 
     /// Returns whether `--program` differs between the items of a suite.
@@ -86,21 +102,14 @@ impl BuildOptions {
         options
     }
 
-    /// Returns a given flag that [`prepare_program`] would not use for the program `bin`.
+    /// Returns a given flag that [`super::prepare_program`] would not use for the program `bin`.
     pub(crate) fn find_ignored_flag(&self, bin: Option<&Path>) -> Option<&'static str> {
-        let is_built = |path: &Path| {
-            path.is_dir()
-                || is_archive(path)
-                || path.exists()
-                    && Program::new(Path::new(".").join(path), &[])
-                        .validate()
-                        .is_err()
-        };
-        let flag = if self.build.is_some() {
-            "--build"
+        if self.is_automatic() || bin.is_some_and(needs_preparation) {
+            None
+        } else if self.build.is_some() {
+            Some("--build")
         } else {
-            "--program"
-        };
-        (!self.is_automatic() && !bin.is_some_and(is_built)).then_some(flag)
+            Some("--program")
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! The source files of a submission, and what their text says about their roles.
 
 use std::collections::BTreeSet;
+use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -9,8 +10,9 @@ use regex::Regex;
 use results::run_dir::open_regular_file;
 use results::untrusted::UntrustedDir;
 use serde_json::Value;
+use walkdir::DirEntry;
 
-use super::language::Language;
+use super::language::{Language, has_extension};
 use super::upload::{MAX_ENTRIES, walk};
 
 /// Number of bytes of each file that are searched for imports and `main` functions.
@@ -64,6 +66,13 @@ pub(super) struct SourceFile {
     pub(super) text: String,
 }
 
+/// A file that describes a build, such as `pom.xml`.
+pub(super) struct Manifest<'a> {
+    /// Its directory, relative to the project's root.
+    pub(super) dir: &'a Path,
+    pub(super) text: String,
+}
+
 impl Project {
     /// Lists the files below `root`, except hidden ones, third-party packages and Maelstrom's own.
     pub(super) fn scan(root: &Path) -> Self {
@@ -76,50 +85,47 @@ impl Project {
             stems: BTreeSet::new(),
             dir_names: BTreeSet::new(),
         };
-        let (root, mut total_bytes) = (&project.root.clone(), 0);
+
+        let root = &project.root.clone();
+        let mut total_bytes = 0;
         for entry in walk(root).take(MAX_ENTRIES).flatten() {
             let path = entry.path().strip_prefix(root).unwrap_or(root);
-            let mut names = path.iter().map(|name| name.to_string_lossy());
-            let is_skipped = names.any(|it| it.starts_with('.') || DEPENDENCY_DIRS.contains(&&*it))
-                || entry
-                    .path()
-                    .ancestors()
-                    .take(entry.depth())
-                    .any(is_part_of_maelstrom);
-            if path.extension().is_some_and(|it| it == "h" || it == "hpp") {
-                project
-                    .header_dirs
-                    .extend(path.parent().map(Path::to_owned));
+            if has_extension(path, &["h", "hpp"])
+                && let Some(dir) = path.parent()
+            {
+                project.header_dirs.insert(dir.to_owned());
             }
+
             let is_full = project.files.len() + project.declared.len() >= MAX_FILES
                 || total_bytes > MAX_TOTAL_TEXT_BYTES;
-            if is_skipped || !entry.file_type().is_file() || is_full {
+            if is_full || !entry.file_type().is_file() || is_skipped(&entry, path) {
                 continue;
             }
+
             if path.ends_with("package.json") {
-                project.declared.extend(project.declared_entry(path));
-            } else if OTHER_LANGUAGES
-                .iter()
-                .any(|e| path.extension() == Some(e.as_ref()))
-            {
+                if let Some(file) = project.declared_entry(path) {
+                    project.declared.push(file);
+                }
+            } else if has_extension(path, &OTHER_LANGUAGES) {
                 project.unsupported.get_or_insert(path.to_owned());
             } else if let Some(language) = Language::detect_file(entry.path()) {
                 let file = project.load(path, language);
-                total_bytes += if language.is_script() || language.is_compiled() {
-                    file.text.len()
-                } else {
-                    0
-                };
-                project.stems.insert(file.stem().to_owned());
-                let dirs = file
-                    .dir()
-                    .iter()
-                    .map(|name| name.to_string_lossy().into_owned());
-                project.dir_names.extend(dirs);
-                project.files.push(file);
+                if language.is_script() || language.is_compiled() {
+                    total_bytes += file.text.len();
+                }
+                project.add_file(file);
             }
         }
         project
+    }
+
+    /// Adds a file, and the names under which it can be imported.
+    fn add_file(&mut self, file: SourceFile) {
+        self.stems.insert(file.stem().to_owned());
+        for name in file.dir() {
+            self.dir_names.insert(name.to_string_lossy().into_owned());
+        }
+        self.files.push(file);
     }
 
     /// Returns the file at the relative path `path` as a source file of the given language.
@@ -145,14 +151,25 @@ impl Project {
 
     /// Returns the relative path of the nearest ancestor of `file` that contains `manifest`.
     pub(super) fn find_manifest<'a>(&self, file: &'a Path, manifest: &str) -> Option<&'a Path> {
-        let mut dirs = file.ancestors().skip(1);
-        dirs.find(|dir| self.is_file(&dir.join(manifest)))
+        file.ancestors()
+            .skip(1)
+            .find(|dir| self.is_file(&dir.join(manifest)))
     }
 
     /// Like [`Self::find_manifest`], but returns the outermost such directory.
     pub(super) fn find_top_manifest<'a>(&self, file: &'a Path, manifest: &str) -> Option<&'a Path> {
-        let parent = |dir: &&'a Path| self.find_manifest(dir, manifest);
-        std::iter::successors(parent(&file), parent).last()
+        let mut top = self.find_manifest(file, manifest)?;
+        while let Some(outer) = self.find_manifest(top, manifest) {
+            top = outer;
+        }
+        Some(top)
+    }
+
+    /// Reads the nearest file with this `name` above `file`.
+    pub(super) fn read_manifest<'a>(&self, file: &'a Path, name: &str) -> Option<Manifest<'a>> {
+        let dir = self.find_manifest(file, name)?;
+        let text = self.read(&dir.join(name));
+        Some(Manifest { dir, text })
     }
 
     /// Returns the parsed `package.json` in `dir`, or null.
@@ -165,43 +182,31 @@ impl Project {
     fn declared_entry(&self, manifest: &Path) -> Option<SourceFile> {
         let dir = manifest.parent()?;
         let package = self.package_json(dir);
-        let start = package["scripts"]["start"].as_str().unwrap_or_default();
-        let start = start.strip_prefix("node ").unwrap_or_default();
-        let bins = package["bin"].as_object().filter(|bins| bins.len() == 1);
-        let bin = bins.and_then(|bins| bins.values().next());
-        let fields = [bin.unwrap_or(&package["bin"]), &package["main"]];
-        let names = start
-            .split(' ')
-            .chain(fields.into_iter().filter_map(Value::as_str));
-        let names = names.filter(|name| !name.starts_with('/') && !name.contains(".."));
-        let paths: Vec<PathBuf> = names
+        let paths: Vec<PathBuf> = declared_names(&package)
+            .into_iter()
+            .filter(|name| !name.starts_with('/') && !name.contains(".."))
             .flat_map(|name| [name.to_owned(), format!("{name}.js")])
             .map(|name| dir.join(name.trim_start_matches("./")))
             .collect();
-        let is_javascript = |path: &&PathBuf| {
+
+        let may_be_build_output = |path: &&PathBuf| {
             Language::from_extension(path) == Some(Language::JavaScript)
                 && package["scripts"]["build"].is_string()
         };
         let existing = paths.iter().find(|path| self.is_file(path));
-        let path = existing.or_else(|| paths.iter().find(is_javascript))?;
+        let path = existing.or_else(|| paths.iter().find(may_be_build_output))?;
         Some(self.load(path, Language::JavaScript))
     }
 
     /// Returns the stems of the files that `file` imports or starts.
     pub(super) fn imports<'a>(&'a self, file: &'a SourceFile) -> BTreeSet<&'a str> {
         let text = &file.text;
-        let last_segment = |path: &'a str| Path::new(path).file_stem()?.to_str();
-        let quoted = |regex: &Regex| {
-            let paths = regex.captures_iter(text).filter_map(|found| found.get(1));
-            paths
-                .filter_map(|path| last_segment(path.as_str()))
-                .collect()
-        };
+        let stems = |regex| captured_stems(regex, text);
         let mut names: BTreeSet<&str> = match file.language {
             Language::Python => self.python_imports(text),
-            Language::JavaScript => quoted(static_regex!(r#"['"`](\.{1,2}/[^'"`\n]+)['"`]"#)),
-            Language::Ruby => quoted(static_regex!(r#"(?:require|load)\w*[ (]*['"]([^'"\n]+)"#)),
-            Language::Java => quoted(static_regex!(r"\bnew (\w+)\(")),
+            Language::JavaScript => stems(static_regex!(r#"['"`](\.{1,2}/[^'"`\n]+)['"`]"#)),
+            Language::Ruby => stems(static_regex!(r#"(?:require|load)\w*[ (]*['"]([^'"\n]+)"#)),
+            Language::Java => stems(static_regex!(r"\bnew (\w+)\(")),
             _ => BTreeSet::new(),
         };
         names.retain(|name| *name != file.stem() && self.has_module(name));
@@ -211,17 +216,21 @@ impl Project {
     fn python_imports<'a>(&self, text: &'a str) -> BTreeSet<&'a str> {
         let statement =
             static_regex!(r"(?m)^[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^#;\n]+)");
-        let words = |text: &'a str| text.split(|c: char| !c.is_alphanumeric() && c != '_');
+        let is_separator = |character: char| !character.is_alphanumeric() && character != '_';
+        let words = |text: &'a str| text.split(is_separator);
+
         let mut names = BTreeSet::new();
-        for found in statement.captures_iter(text) {
-            let [from, imported] = [1, 2].map(|group| found.get(group).map_or("", |m| m.as_str()));
+        for captures in statement.captures_iter(text) {
+            let from = captures.get(1).map_or("", |group| group.as_str());
+            let imported = captures.get(2).map_or("", |group| group.as_str());
             names.extend(words(from));
+
             // After `from MODULE`, the names are functions and classes. After a package, they may
             // be modules.
-            if !words(from)
+            let is_from_module = words(from)
                 .next_back()
-                .is_some_and(|module| self.stems.contains(module))
-            {
+                .is_some_and(|name| self.stems.contains(name));
+            if !is_from_module {
                 names.extend(words(imported));
             }
         }
@@ -236,8 +245,10 @@ impl Project {
 
 impl SourceFile {
     pub(super) fn stem(&self) -> &str {
-        let stem = self.path.file_stem().and_then(|stem| stem.to_str());
-        stem.unwrap_or_default()
+        self.path
+            .file_stem()
+            .and_then(|stem| stem.to_str())
+            .unwrap_or_default()
     }
 
     pub(super) fn dir(&self) -> &Path {
@@ -276,33 +287,87 @@ impl SourceFile {
 
     /// Returns whether the file is a shell script that only starts a program next to itself.
     pub(super) fn is_launcher(&self) -> bool {
-        let tools = static_regex!(
-            r"\b(go (build|run)|cargo|make|mvn|gradlew?|javac?|gcc|g\+\+|npm|pip3?)\b|(maelstrom|splitbrain)\S* (test|grade)"
+        if self.language != Language::Shell {
+            return false;
+        }
+
+        let own_path = static_regex!(r"\$\{?(0|BASH_SOURCE)");
+        let script_name = static_regex!(r"\.(py|[cm]?js|rb)\b");
+        let build_tool = static_regex!(
+            r"\b(go (build|run)|cargo|make|mvn|gradlew?|javac?|gcc|g\+\+|npm|pip3?)\b"
         );
-        self.language == Language::Shell
-            && static_regex!(r"\$\{?(0|BASH_SOURCE)").is_match(&self.text)
-            && static_regex!(r"\.(py|[cm]?js|rb)\b").is_match(&self.text)
-            && !tools.is_match(&self.text)
+        let test_command = static_regex!(r"(maelstrom|splitbrain)\S* (test|grade)");
+        own_path.is_match(&self.text)
+            && script_name.is_match(&self.text)
+            && !build_tool.is_match(&self.text)
+            && !test_command.is_match(&self.text)
     }
+}
+
+/// Returns whether an entry is hidden, or belongs to a third-party package or to Maelstrom.
+fn is_skipped(entry: &DirEntry, relative_path: &Path) -> bool {
+    let is_hidden_or_dependency = relative_path
+        .iter()
+        .map(|name| name.to_string_lossy())
+        .any(|name| name.starts_with('.') || DEPENDENCY_DIRS.contains(&&*name));
+    if is_hidden_or_dependency {
+        return true;
+    }
+
+    entry
+        .path()
+        .ancestors()
+        .take(entry.depth())
+        .any(is_part_of_maelstrom)
+}
+
+/// Returns the words of a `package.json` that may name its entry point, the most likely first.
+fn declared_names(package: &Value) -> Vec<&str> {
+    let start_command = package["scripts"]["start"].as_str().unwrap_or_default();
+    let node_args = start_command.strip_prefix("node ").unwrap_or_default();
+    let mut names: Vec<_> = node_args.split(' ').collect();
+
+    match &package["bin"] {
+        Value::String(bin) => names.push(bin),
+        Value::Object(bins) if bins.len() == 1 => {
+            names.extend(bins.values().filter_map(Value::as_str));
+        }
+        _ => {}
+    }
+
+    if let Some(main) = package["main"].as_str() {
+        names.push(main);
+    }
+    names
+}
+
+/// Returns the file stems of the paths that the first group of `regex` matches.
+fn captured_stems<'a>(regex: &Regex, text: &'a str) -> BTreeSet<&'a str> {
+    regex
+        .captures_iter(text)
+        .filter_map(|captures| captures.get(1))
+        .filter_map(|path| Path::new(path.as_str()).file_stem()?.to_str())
+        .collect()
 }
 
 /// Returns whether `path` is one of the top entries of a copy of Maelstrom. Students also put their
 /// own programs into that directory.
 pub(super) fn is_part_of_maelstrom(path: &Path) -> bool {
-    let has = |name| path.with_file_name(name).is_file();
-    let parent = || {
-        path.parent()
-            .and_then(Path::file_name)
-            .and_then(|it| it.to_str())
-    };
-    match path.file_name().and_then(|it| it.to_str()) {
+    let has_sibling = |name| path.with_file_name(name).is_file();
+    match path.file_name().and_then(OsStr::to_str) {
         Some("demo") => {
-            has("maelstrom")
-                || has("src/maelstrom/core.clj")
-                || parent().is_some_and(|it| it.starts_with("maelstrom"))
+            let parent_name = path
+                .parent()
+                .and_then(Path::file_name)
+                .and_then(OsStr::to_str);
+            has_sibling("maelstrom")
+                || has_sibling("src/maelstrom/core.clj")
+                || parent_name.is_some_and(|name| name.starts_with("maelstrom"))
         }
         Some("maelstrom") => read_source(path).contains("maelstrom.jar"),
-        Some("package.sh" | "project.clj" | "src" | "test") => has("src/maelstrom/core.clj"),
+        Some("package.sh" | "project.clj" | "src" | "test") => {
+            has_sibling("src/maelstrom/core.clj")
+        }
         _ => false,
     }
 }
@@ -310,11 +375,10 @@ pub(super) fn is_part_of_maelstrom(path: &Path) -> bool {
 /// Returns the first name of each absolute import in Python source, such as `a` for `import a.b`.
 pub(super) fn python_top_level_imports(text: &str) -> impl Iterator<Item = &str> {
     let statement = static_regex!(r"(?m)^[ \t]*(?:from +(\w+)|import +([\w., ]+))");
-    let lists = statement
+    statement
         .captures_iter(text)
-        .filter_map(|found| found.get(1).or(found.get(2)));
-    let modules = lists.flat_map(|list| list.as_str().split(','));
-    modules
+        .filter_map(|captures| captures.get(1).or(captures.get(2)))
+        .flat_map(|list| list.as_str().split(','))
         .filter_map(|module| module.trim().split(['.', ' ']).next())
         .filter(|name| !name.is_empty())
 }
@@ -327,26 +391,29 @@ pub(super) fn read_source(path: &Path) -> String {
 
 fn read_text(file: io::Result<File>) -> String {
     let mut bytes = Vec::new();
-    let _ = file.and_then(|file| file.take(MAX_TEXT_BYTES).read_to_end(&mut bytes));
+    if let Ok(file) = file {
+        let _ = file.take(MAX_TEXT_BYTES).read_to_end(&mut bytes);
+    }
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
 /// Returns the package that a Java source file declares.
 pub(super) fn java_package(text: &str) -> Option<&str> {
-    let found = static_regex!(r"(?m)^\s*package\s+([\w.]+)\s*;").captures(text)?;
-    Some(found.get(1)?.as_str())
+    let captures = static_regex!(r"(?m)^\s*package\s+([\w.]+)\s*;").captures(text)?;
+    Some(captures.get(1)?.as_str())
 }
 
 /// Returns the name of the public class of a Java source file.
 pub(super) fn java_public_class(text: &str) -> Option<&str> {
-    let found = static_regex!(r"(?m)^public\s+(?:final\s+)?class\s+(\w+)").captures(text)?;
-    Some(found.get(1)?.as_str())
+    let captures = static_regex!(r"(?m)^public\s+(?:final\s+)?class\s+(\w+)").captures(text)?;
+    Some(captures.get(1)?.as_str())
 }
 
 /// Returns the name of the class whose `main` method a Java source file defines.
 pub(super) fn java_main_class(text: &str) -> Option<&str> {
-    let before_main = &text[..static_regex!(r"\bvoid\s+main\s*\(").find(text)?.start()];
-    let classes =
-        static_regex!(r"(?m)^(?:public\s+|final\s+)*class\s+(\w+)").captures_iter(before_main);
-    Some(classes.last()?.get(1)?.as_str())
+    let main = static_regex!(r"\bvoid\s+main\s*\(").find(text)?;
+    let nearest_class = static_regex!(r"(?m)^(?:public\s+|final\s+)*class\s+(\w+)")
+        .captures_iter(&text[..main.start()])
+        .last()?;
+    Some(nearest_class.get(1)?.as_str())
 }

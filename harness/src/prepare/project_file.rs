@@ -26,8 +26,13 @@ impl ProjectFile {
     pub(super) fn load(root: &Path) -> Result<Self, PrepareError> {
         let text = read_source(&root.join(PROJECT_FILE));
         toml::from_str(&text).map_err(|error| {
-            let before = text.bytes().take(error.span().map_or(0, |it| it.start));
-            let line = 1 + before.filter(|it| *it == b'\n').count();
+            let offset = error.span().map_or(0, |span| span.start);
+            let newline_count = text
+                .bytes()
+                .take(offset)
+                .filter(|byte| *byte == b'\n')
+                .count();
+            let line = newline_count + 1;
             Self::error(&format!("line {line}: {}", error.message()))
         })
     }

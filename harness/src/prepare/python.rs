@@ -23,49 +23,66 @@ pub(super) struct PythonNeeds<'a> {
 impl<'a> PythonNeeds<'a> {
     /// Returns `None` if the project declares neither a version nor a package.
     pub(super) fn find(project: &'a Project, entry: &'a SourceFile) -> Option<Self> {
-        let read = |name: &str| {
-            let dir = project.find_manifest(&entry.path, name)?;
-            Some((dir, project.read(&dir.join(name))))
-        };
-        let (dir, text) = read("pyproject.toml").unwrap_or((Path::new(""), String::new()));
-        // Python does not read this file, so an invalid one cannot be held against the program.
-        let manifest: Value = toml::from_str(&text).unwrap_or_default();
-        let poetry = &manifest["tool"]["poetry"]["dependencies"];
-        let version = manifest["project"]["requires-python"]
-            .as_str()
-            .or(poetry["python"].as_str());
-        let listed = manifest["project"]["dependencies"]
-            .as_array()
-            .into_iter()
-            .flatten();
-        let names = poetry
-            .as_object()
-            .into_iter()
-            .flat_map(|it| it.keys().map(String::as_str));
-        let packages = listed
-            .filter_map(Value::as_str)
-            .chain(names.filter(|it| *it != "python"));
-        let (dir, requirements) =
-            read("requirements.txt").unwrap_or((dir, Vec::from_iter(packages).join("\n")));
-        let sources = project
+        let mut dir = Path::new("");
+        let mut min_minor = 0;
+        let mut requirements = String::new();
+        if let Some(manifest) = project.read_manifest(&entry.path, "pyproject.toml") {
+            // Python does not read this file, so an invalid one cannot be held against the program.
+            let pyproject: Value = toml::from_str(&manifest.text).unwrap_or_default();
+            dir = manifest.dir;
+            min_minor = declared_min_minor(&pyproject).unwrap_or(0);
+            requirements = declared_packages(&pyproject).join("\n");
+        }
+
+        if let Some(manifest) = project.read_manifest(&entry.path, "requirements.txt") {
+            dir = manifest.dir;
+            requirements = manifest.text;
+        }
+
+        // PowerShell's `pip freeze >` writes UTF-16.
+        let requirements = requirements
+            .replace(['\0', '\u{fffd}'], "")
+            .trim()
+            .to_owned();
+        if min_minor == 0 && requirements.is_empty() {
+            return None;
+        }
+
+        let imports = project
             .files
             .iter()
-            .filter(|it| it.language == Language::Python && !it.is_auxiliary());
-        let imports = sources
+            .filter(|file| file.language == Language::Python && !file.is_auxiliary())
             .chain([entry])
-            .flat_map(|it| python_top_level_imports(&it.text));
-        let needs = Self {
+            .flat_map(|file| python_top_level_imports(&file.text))
+            .filter(|name| !project.has_module(name))
+            .collect();
+        Some(Self {
             dir,
-            min_minor: version.and_then(parse_min_minor).unwrap_or(0),
-            // PowerShell's `pip freeze >` writes UTF-16.
-            requirements: requirements
-                .replace(['\0', '\u{fffd}'], "")
-                .trim()
-                .to_owned(),
-            imports: imports.filter(|it| !project.has_module(it)).collect(),
-        };
-        (needs.min_minor > 0 || !needs.requirements.is_empty()).then_some(needs)
+            min_minor,
+            requirements,
+            imports,
+        })
     }
+}
+
+/// Returns the lowest minor version that a `pyproject.toml` allows.
+fn declared_min_minor(pyproject: &Value) -> Option<u32> {
+    let standard = pyproject["project"]["requires-python"].as_str();
+    let poetry = pyproject["tool"]["poetry"]["dependencies"]["python"].as_str();
+    standard.or(poetry).and_then(parse_min_minor)
+}
+
+/// Returns the packages that a `pyproject.toml` lists, in the standard table or in Poetry's.
+fn declared_packages(pyproject: &Value) -> Vec<&str> {
+    let mut packages = Vec::new();
+    if let Some(list) = pyproject["project"]["dependencies"].as_array() {
+        packages.extend(list.iter().filter_map(Value::as_str));
+    }
+    if let Some(table) = pyproject["tool"]["poetry"]["dependencies"].as_object() {
+        let names = table.keys().map(String::as_str);
+        packages.extend(names.filter(|name| *name != "python"));
+    }
+    packages
 }
 
 /// Returns the minor version of the lower bound in a specifier such as `<3.14, >=3.12`.
@@ -73,8 +90,9 @@ fn parse_min_minor(specifier: &str) -> Option<u32> {
     let bound = specifier
         .split(',')
         .map(str::trim)
-        .find(|it| !it.starts_with(['<', '!']))?;
-    bound.split_once("3.")?.1.split('.').next()?.parse().ok()
+        .find(|bound| !bound.starts_with(['<', '!']))?;
+    let (_, after_major) = bound.split_once("3.")?;
+    after_major.split('.').next()?.parse().ok()
 }
 
 #[cfg(test)]

@@ -1,11 +1,10 @@
 //! Finds the files that belong to a single source file.
 
-use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use walkdir::{DirEntry, WalkDir};
 
-use super::language::Language;
+use super::language::{Language, has_extension};
 use super::project::{java_package, read_source};
 use super::upload::{MAX_ENTRIES, Upload, decode_name, is_clutter};
 use crate::sandbox_policy::{is_shared, submission_root};
@@ -17,41 +16,59 @@ use crate::sandbox_policy::{is_shared, submission_root};
 /// otherwise the files in and below its directory that the language can refer to. The text of the
 /// file has no influence, because it could otherwise select a classmate's files.
 pub(super) fn project_of(file: &Path, language: Language) -> (Vec<Upload>, PathBuf) {
-    let dir = file.parent().unwrap_or(file);
-    let dir = dir.canonicalize().unwrap_or(dir.to_owned());
+    let parent = file.parent().unwrap_or(file);
+    let dir = parent.canonicalize().unwrap_or(parent.to_owned());
     let file = dir.join(file.file_name().unwrap_or_default());
-    let relative = |path: &Path, root: &Path| path.strip_prefix(root).unwrap_or(path).to_owned();
     if let Some(root) = manifest_root(&dir, language) {
-        return (vec![Upload::new(root)], relative(&file, root));
+        return (vec![Upload::new(root)], relative(&file, root).to_owned());
     }
-    let root = dir.as_path();
-    let max_depth = if is_shared(root) || language == Language::Go {
+
+    let mut paths = nearby_files(&dir, language);
+    paths.retain(|path| *path != file);
+    paths.push(file.clone());
+
+    let mut uploads = Vec::new();
+    for path in paths {
+        let name = decode_name(relative(&path, &dir).as_os_str());
+        let real_path = path.canonicalize().unwrap_or(path);
+        uploads.push(Upload::with_name(&real_path, name));
+    }
+    (uploads, relative(&file, &dir).to_owned())
+}
+
+/// Returns the files in and below `dir` that a program in `language` can refer to.
+fn nearby_files(dir: &Path, language: Language) -> Vec<PathBuf> {
+    const MAX_DEPTH: usize = 4;
+
+    let is_shared_dir = is_shared(dir);
+    let max_depth = if is_shared_dir || language == Language::Go {
         1
     } else {
-        4
+        MAX_DEPTH
     };
-    let is_related = |entry: &DirEntry| {
-        let extension = entry.path().extension().and_then(OsStr::to_str);
-        let related = Language::from_extension(entry.path());
-        let is_library = match language {
-            Language::C | Language::Cpp => matches!(extension, Some("h" | "hpp" | "c")),
-            Language::Java => related == Some(Language::Jar),
-            Language::Shell => !is_shared(root),
-            _ => false,
-        };
-        entry.file_type().is_file() && (related == Some(language) || is_library)
+    let is_library = |path: &Path| match language {
+        Language::C | Language::Cpp => has_extension(path, &["h", "hpp", "c"]),
+        Language::Java => has_extension(path, &["jar"]),
+        Language::Shell => !is_shared_dir,
+        _ => false,
     };
-    let nearby = WalkDir::new(root).max_depth(max_depth).sort_by_file_name();
-    let nearby = nearby.into_iter();
-    let nearby = nearby.filter_entry(|entry| !is_clutter(&relative(entry.path(), root)));
-    let nearby = nearby.take(MAX_ENTRIES).flatten().filter(is_related);
-    let others = nearby.map(DirEntry::into_path).filter(|path| *path != file);
-    let upload = |path: PathBuf| {
-        let name = decode_name(relative(&path, root).as_os_str());
-        Upload::with_name(&path.canonicalize().unwrap_or(path), name)
-    };
-    let uploads = others.chain([file.clone()]).map(upload).collect();
-    (uploads, relative(&file, root))
+
+    WalkDir::new(dir)
+        .max_depth(max_depth)
+        .sort_by_file_name()
+        .into_iter()
+        .filter_entry(|entry| !is_clutter(relative(entry.path(), dir)))
+        .take(MAX_ENTRIES)
+        .flatten()
+        .filter(|entry| entry.file_type().is_file())
+        .map(DirEntry::into_path)
+        .filter(|path| Language::from_extension(path) == Some(language) || is_library(path))
+        .collect()
+}
+
+/// Returns `path` relative to its ancestor `root`.
+fn relative<'a>(path: &'a Path, root: &Path) -> &'a Path {
+    path.strip_prefix(root).unwrap_or(path)
 }
 
 /// Returns whether a source file may need files from above its own directory.

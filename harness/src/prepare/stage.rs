@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use results::run_dir::open_regular_file;
 use results::untrusted::UntrustedDir;
 
+use super::language::has_extension;
 use super::upload::is_clutter;
 
 /// Maximum length of a path inside a submission, in bytes.
@@ -22,14 +23,19 @@ const MAX_SCRIPT_BYTES: u64 = 1 << 20;
 /// Symbolic links are created last, so no entry can be written through one.
 pub(super) struct Stager {
     pub(super) root: PathBuf,
-    /// The initial values of `remaining_bytes` and `remaining_entries`.
-    limits: (u64, usize),
+    max_bytes: u64,
+    max_entries: usize,
     remaining_bytes: u64,
     remaining_entries: usize,
-    /// The path and the target of each symbolic link.
-    links: Vec<(PathBuf, PathBuf)>,
+    links: Vec<Link>,
     /// The errors of single entries by name, or `None` if the first one ends the copy.
     pub(super) rejected: Option<BTreeMap<String, io::Error>>,
+}
+
+/// A symbolic link that has not been created yet.
+struct Link {
+    path: PathBuf,
+    target: PathBuf,
 }
 
 impl Stager {
@@ -38,7 +44,8 @@ impl Stager {
         fs::create_dir_all(root)?;
         Ok(Self {
             root: root.canonicalize()?,
-            limits: (bytes, entries),
+            max_bytes: bytes,
+            max_entries: entries,
             remaining_bytes: bytes,
             remaining_entries: entries,
             links: Vec::new(),
@@ -50,23 +57,26 @@ impl Stager {
     pub(super) fn tolerate(&mut self, name: &str, result: io::Result<()>) -> io::Result<()> {
         use io::ErrorKind::{QuotaExceeded, StorageFull};
 
-        match (result, &mut self.rejected) {
-            (Err(error), Some(rejected))
-                if !matches!(error.kind(), QuotaExceeded | StorageFull) =>
-            {
-                rejected.insert(name.chars().take(MAX_PATH_BYTES).collect(), error);
-                self.spend_entries(1)
-            }
-            (result, _) => result,
+        let Err(error) = result else {
+            return Ok(());
+        };
+        let Some(rejected) = &mut self.rejected else {
+            return Err(error);
+        };
+        if matches!(error.kind(), QuotaExceeded | StorageFull) {
+            return Err(error);
         }
+
+        rejected.insert(name.chars().take(MAX_PATH_BYTES).collect(), error);
+        self.spend_entries(1)
     }
 
     fn spend_entries(&mut self, count: usize) -> io::Result<()> {
-        let too_many = || quota_exceeded(format!("it has more than {} files", self.limits.1));
-        self.remaining_entries = self
-            .remaining_entries
-            .checked_sub(count)
-            .ok_or_else(too_many)?;
+        if count > self.remaining_entries {
+            let message = format!("it has more than {} files", self.max_entries);
+            return Err(quota_exceeded(message));
+        }
+        self.remaining_entries -= count;
         Ok(())
     }
 
@@ -78,21 +88,27 @@ impl Stager {
 
     /// Adds a copy of the file `original`, which was added earlier.
     pub(super) fn add_hard_link(&mut self, name: &str, original: &str) -> io::Result<()> {
-        match self.resolve(original)? {
-            Some(original) if self.resolve(name)?.as_ref() != Some(&original) => {
-                self.copy_file(name, &original)
-            }
-            _ => Ok(()),
+        let Some(original_path) = self.resolve(original)? else {
+            return Ok(());
+        };
+        let link_path = self.resolve(name)?;
+        if link_path.as_ref() == Some(&original_path) {
+            return Ok(());
         }
+        self.copy_file(name, &original_path)
     }
 
     pub(super) fn add_dir(&mut self, name: &str) -> io::Result<()> {
-        self.resolve(name)?.map_or(Ok(()), fs::create_dir_all)
+        match self.resolve(name)? {
+            Some(path) => fs::create_dir_all(path),
+            None => Ok(()),
+        }
     }
 
     pub(super) fn add_link(&mut self, name: &str, target: PathBuf) -> io::Result<()> {
-        let link = self.resolve(name)?.map(|path| (path, target));
-        self.links.extend(link);
+        if let Some(path) = self.resolve(name)? {
+            self.links.push(Link { path, target });
+        }
         Ok(())
     }
 
@@ -103,9 +119,12 @@ impl Stager {
         };
         let mut limited = data.take(self.remaining_bytes + 1);
         let bytes = io::copy(&mut limited, &mut File::create(&path)?)?;
-        self.remaining_bytes = (self.remaining_bytes.checked_sub(bytes)).ok_or_else(|| {
-            quota_exceeded(format!("it is larger than {} MiB", self.limits.0 >> 20))
-        })?;
+        if bytes > self.remaining_bytes {
+            let message = format!("it is larger than {} MiB", self.max_bytes >> 20);
+            return Err(quota_exceeded(message));
+        }
+        self.remaining_bytes -= bytes;
+
         // Archives from Windows have no permissions, so recognize programs by their contents.
         let is_program = repair_program(&path, bytes)?;
         let is_executable = is_program || mode & 0o100 != 0;
@@ -123,6 +142,7 @@ impl Stager {
                 "the path `{name}` leaves the archive"
             )));
         }
+
         if name.len() > MAX_PATH_BYTES {
             let message = format!("it has a path longer than {MAX_PATH_BYTES} bytes");
             return Err(invalid_data(message));
@@ -130,24 +150,39 @@ impl Stager {
         if is_clutter(&relative) || relative.as_os_str().is_empty() {
             return Ok(None);
         }
+
         let path = self.root.join(relative);
-        let created = path.ancestors().take_while(|dir| !dir.exists()).count();
-        self.spend_entries(created.max(1))?;
+        let new_entry_count = path.ancestors().take_while(|dir| !dir.exists()).count();
+        self.spend_entries(new_entry_count.max(1))?;
         fs::create_dir_all(path.parent().unwrap_or(&self.root))?;
         Ok(Some(path))
     }
 
     /// Creates the symbolic links, except those that dangle or lead out of the directory.
     pub(super) fn finish(self) -> io::Result<()> {
-        let links = self.links.iter();
-        let created: Vec<_> = links.filter(|(at, to)| symlink(to, at).is_ok()).collect();
+        let mut created_links = Vec::new();
+        for link in &self.links {
+            let result = symlink(&link.target, &link.path);
+            if result.is_ok() {
+                created_links.push(&link.path);
+            }
+        }
+
+        // One link can lead through another, so all are checked before any is removed.
         let root = UntrustedDir::open(&self.root)?;
         let is_inside = |link: &Path| {
             link.strip_prefix(&self.root)
                 .is_ok_and(|name| root.metadata(name).is_ok())
         };
-        let outside: Vec<_> = created.iter().filter(|(at, _)| !is_inside(at)).collect();
-        outside.iter().try_for_each(|(at, _)| fs::remove_file(at))
+        let bad_links: Vec<_> = created_links
+            .into_iter()
+            .filter(|link| !is_inside(link))
+            .collect();
+
+        for link in bad_links {
+            fs::remove_file(link)?;
+        }
+        Ok(())
     }
 }
 
@@ -164,7 +199,7 @@ fn quota_exceeded(message: String) -> io::Error {
 fn repair_program(path: &Path, bytes: u64) -> io::Result<bool> {
     let mut head = Vec::new();
     File::open(path)?.take(4).read_to_end(&mut head)?;
-    let is_script = head.starts_with(b"#!") || path.extension().is_some_and(|e| e == "sh");
+    let is_script = head.starts_with(b"#!") || has_extension(path, &["sh"]);
     if is_script
         && bytes <= MAX_SCRIPT_BYTES
         && let Ok(text) = fs::read_to_string(path)

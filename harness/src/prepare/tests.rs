@@ -25,10 +25,11 @@ fn detect(files: Files<'_>) -> Result<String, PrepareErrorKind> {
         fs::create_dir_all(file.parent().unwrap()).unwrap();
         fs::write(file, text).unwrap();
     }
+
     let workspace = stage(&temp.path().join("in")).unwrap();
-    let recipe = workspace.detect("g-counter", &BuildOptions::default());
-    recipe
-        .map(|it| it.entry.display().to_string())
+    workspace
+        .detect("g-counter", &BuildOptions::default())
+        .map(|recipe| recipe.entry.display().to_string())
         .map_err(|error| error.kind)
 }
 
@@ -98,8 +99,10 @@ fn first_file_is_the_entry_point() {
         ],
         &[("broken.go", "package main")],
     ];
+
     for files in projects {
-        assert_eq!(detect(files).as_deref(), Ok(files[0].0), "{files:?}");
+        let (first_name, _) = files[0];
+        assert_eq!(detect(files).as_deref(), Ok(first_name), "{files:?}");
     }
 }
 
@@ -166,11 +169,8 @@ fn tar_entry(name: &[u8], kind: tar::EntryType, data: &str) -> Vec<u8> {
     header.as_old_mut().name[..name.len()].copy_from_slice(name);
     header.set_entry_type(kind);
     header.set_mode(0o644);
-    let (link, body) = if kind.is_file() {
-        ("", data)
-    } else {
-        (data, "")
-    };
+    let link = if kind.is_file() { "" } else { data };
+    let body = if kind.is_file() { data } else { "" };
     header.set_link_name_literal(link).unwrap();
     header.set_size(body.len() as u64);
     header.set_cksum();
@@ -188,6 +188,7 @@ fn tar_entries_cannot_leave_the_workspace() {
         fs::write(temp.path().join("a.tar"), entries.concat()).unwrap();
         stage(&temp.path().join("a.tar")).map_err(|error| error.kind)
     };
+
     for entry in [
         tar_entry(b"../../x", Regular, ""),
         tar_entry(b"..\\..\\x", Regular, ""),
@@ -196,15 +197,17 @@ fn tar_entries_cannot_leave_the_workspace() {
     ] {
         assert_eq!(unpack(&[entry]).err(), Some(Unreadable));
     }
-    let root = unpack(&[
+
+    let workspace = unpack(&[
         tar_entry(b"dir", Symlink, &outside),
         tar_entry(b"dir/x", Regular, ""),
         tar_entry(b"secret", Symlink, "../../a.tar"),
         tar_entry(b"inside", Symlink, "dir/x"),
         tar_entry(b"m\xfcller.sh", Regular, "a\r\n"),
     ]);
-    let root = root.unwrap().root.clone();
-    assert!(!temp.path().join("x").exists() && !root.join("secret").is_symlink());
+    let root = workspace.unwrap().root.clone();
+    assert!(!temp.path().join("x").exists());
+    assert!(!root.join("secret").is_symlink());
     assert!(root.join("inside").is_file());
     assert_eq!(fs::read(root.join("müller.sh")).unwrap(), b"a\n");
 }
@@ -225,10 +228,14 @@ fn nested_zip_is_unpacked_and_truncated_zip_is_an_error() {
     for length in [0, 3, outer.len() / 2, outer.len() - 30, outer.len()] {
         let temp = tempfile::tempdir().unwrap();
         fs::write(temp.path().join("a.zip"), &outer[..length]).unwrap();
-        let staged = stage(&temp.path().join("a.zip"));
-        let found = staged.map(|it| it.root.join("main.py").is_file());
-        let expected = (length == outer.len()).then_some(true).ok_or(Unreadable);
-        assert_eq!(found.map_err(|error| error.kind), expected, "{length}");
+
+        let result = stage(&temp.path().join("a.zip"));
+
+        if length == outer.len() {
+            assert!(result.unwrap().root.join("main.py").is_file());
+        } else {
+            assert_eq!(result.unwrap_err().kind, Unreadable, "{length}");
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use results::run_dir::{JOURNAL_FILE, open_regular_file};
 use serde::{Deserialize, Serialize};
 use walkdir::{DirEntry, WalkDir};
 
-use super::language::Language;
+use super::language::{Language, has_extension};
 
 /// Maximum total size of a submission's files, after unpacking.
 pub(super) const MAX_BYTES: u64 = 512 << 20;
@@ -91,29 +91,35 @@ impl Upload {
 /// Converts a file name to a string. A name that is not UTF-8 is read as Latin-1.
 #[must_use]
 pub fn decode_name(name: &OsStr) -> String {
-    let latin1 = || name.as_bytes().iter().copied().map(char::from).collect();
-    name.to_str().map_or_else(latin1, str::to_owned)
+    match name.to_str() {
+        Some(text) => text.to_owned(),
+        None => name.as_bytes().iter().copied().map(char::from).collect(),
+    }
 }
 
 /// Walks `root` in sorted order, including `root` itself. Skips clutter and the results of tests,
 /// and does not follow symbolic links.
 pub(super) fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry>> {
-    let is_result = |entry: &DirEntry| {
-        let markers = [
-            JOURNAL_FILE,
-            RECORDS_FILE,
-            GRADE_FILE,
-            CLASS_FILE,
-            "jepsen.log",
-        ];
-        entry.file_type().is_dir() && markers.iter().any(|name| entry.path().join(name).exists())
-    };
-    let walker = WalkDir::new(root).follow_root_links(false);
-    let walker = walker.sort_by_file_name().into_iter();
-    walker.filter_entry(move |entry| {
-        let relative = entry.path().strip_prefix(root).unwrap_or(entry.path());
-        entry.depth() == 0 || !is_clutter(relative) && !is_result(entry)
-    })
+    WalkDir::new(root)
+        .follow_root_links(false)
+        .sort_by_file_name()
+        .into_iter()
+        .filter_entry(move |entry| {
+            let relative = entry.path().strip_prefix(root).unwrap_or(entry.path());
+            entry.depth() == 0 || (!is_clutter(relative) && !is_result_dir(entry))
+        })
+}
+
+/// Returns whether `entry` is a directory with the results of Splitbrain or Maelstrom.
+fn is_result_dir(entry: &DirEntry) -> bool {
+    let markers = [
+        JOURNAL_FILE,
+        RECORDS_FILE,
+        GRADE_FILE,
+        CLASS_FILE,
+        "jepsen.log",
+    ];
+    entry.file_type().is_dir() && markers.iter().any(|name| entry.path().join(name).exists())
 }
 
 /// Returns a hash of the names, contents and execute permissions of all files.
@@ -139,37 +145,46 @@ pub fn hash_sources(path: &Path) -> String {
 pub(crate) fn compiled_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
     let is_compiled = |path: &PathBuf| {
         Language::from_extension(path).is_some_and(Language::is_compiled)
-            || path
-                .extension()
-                .is_some_and(|it| ["h", "hpp", "ts"].iter().any(|known| it == *known))
+            || has_extension(path, &["h", "hpp", "ts"])
     };
-    let files = walk(dir)
+    walk(dir)
         .take(MAX_ENTRIES)
         .flatten()
-        .filter(|it| it.file_type().is_file());
-    files.map(DirEntry::into_path).filter(is_compiled)
+        .filter(|entry| entry.file_type().is_file())
+        .map(DirEntry::into_path)
+        .filter(is_compiled)
 }
 
 /// Stops at the limits on size, beyond which the files cannot be staged anyway.
-fn hash_files(uploads: &[Upload], is_included: impl Fn(&DirEntry) -> bool) -> String {
-    let (mut hasher, mut remaining_bytes) = (blake3::Hasher::new(), MAX_BYTES);
+fn hash_files(uploads: &[Upload], is_included: fn(&DirEntry) -> bool) -> String {
+    let mut hasher = blake3::Hasher::new();
+    let mut remaining_bytes = MAX_BYTES;
     for upload in uploads {
         hasher.update(upload.name.as_bytes()).update(b"\0");
         hasher.update(upload.damage.as_deref().unwrap_or_default().as_bytes());
-        let entries = walk(upload.path()).take(MAX_ENTRIES + 2).flatten();
-        for entry in entries.filter(&is_included) {
-            let (path, root) = (entry.path(), upload.path());
-            let hash_file = || {
-                let file = open_regular_file(path, remaining_bytes)?;
-                let metadata = file.metadata()?;
-                let hash = blake3::Hasher::new().update_reader(file)?.finalize();
-                io::Result::Ok((metadata.len(), metadata.permissions().mode() & 0o100, hash))
-            };
-            let contents = hash_file().map_err(|error| error.kind());
-            remaining_bytes -= contents.map_or(0, |(bytes, ..)| bytes);
+
+        let root = upload.path();
+        let entries = walk(root).take(MAX_ENTRIES + 2).flatten();
+        for entry in entries.filter(is_included) {
+            let path = entry.path();
+            let contents = fingerprint(path, remaining_bytes).map_err(|error| error.kind());
+            if let Ok((size_bytes, ..)) = contents {
+                remaining_bytes -= size_bytes;
+            }
+
             let facts = (path.strip_prefix(root), contents, path.read_link().ok());
             hasher.update(format!("{facts:?}").as_bytes());
         }
     }
     hasher.finalize().to_hex().to_string()
+}
+
+/// Returns the size, the owner's execute bit and the hash of a regular file. The `Debug` form of
+/// this tuple is hashed.
+fn fingerprint(path: &Path, max_bytes: u64) -> io::Result<(u64, u32, blake3::Hash)> {
+    let file = open_regular_file(path, max_bytes)?;
+    let metadata = file.metadata()?;
+    let execute_bit = metadata.permissions().mode() & 0o100;
+    let hash = blake3::Hasher::new().update_reader(file)?.finalize();
+    Ok((metadata.len(), execute_bit, hash))
 }

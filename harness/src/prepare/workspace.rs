@@ -17,7 +17,7 @@ use super::nesting::{lone_archive, match_java_file_name, step_into};
 use super::options::BuildOptions;
 use super::project::Project;
 use super::project_file::ProjectFile;
-use super::recipe::{OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
+use super::recipe::{BuildStep, OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, hash_uploads};
 use crate::diagnose::StopReason;
@@ -55,7 +55,7 @@ impl Workspace {
     fn remove_dir(&self, name: &str) {
         // A build may have replaced a parent directory with a link.
         let dir = self.root.join(name);
-        if dir.canonicalize().is_ok_and(|it| it == dir) {
+        if dir.canonicalize().is_ok_and(|real_path| real_path == dir) {
             // Files that cannot be deleted only waste space.
             let _ = remove_tree(&dir);
         }
@@ -76,39 +76,13 @@ impl Workspace {
         expected_dirs: &[String],
     ) -> Result<Self, PrepareError> {
         let copy = dir.join(PROGRAMS_DIR);
-        let mut current = String::new();
-        let mut stage = || {
-            let mut stager = Stager::with_limits(&copy, MAX_BYTES, MAX_ENTRIES)?;
-            fs::write(copy.with_added_extension(SUBMISSION_MARKER_EXTENSION), "")?;
-            for upload in uploads {
-                current.clone_from(&upload.name);
-                stager.add_upload(upload)?;
-            }
-            let mut root = step_into(copy.canonicalize()?, expected_dirs);
-            for _ in 0..MAX_NESTED_ARCHIVES {
-                let Some(archive) = lone_archive(&root) else {
-                    break;
-                };
-                current = Upload::new(&archive).name;
-                stager.unpack_in_place(&archive)?;
-                root = step_into(root, expected_dirs);
-            }
-            stager.finish()?;
-            match_java_file_name(&root)?;
-            io::Result::Ok((dir.canonicalize()?, root))
-        };
-        let (dir, root) = stage().map_err(|error| {
-            let full_disk = StopReason::detect_full_disk(dir);
-            let _ = remove_tree(&copy);
-            match full_disk {
-                Some(failure) => machine_error(&failure),
-                None => PrepareError::new(
-                    PrepareErrorKind::Unreadable,
-                    format!("cannot read {current}: {error}"),
-                ),
-            }
-        })?;
-        Self::open(dir, root, uploads)
+        let mut current_name = String::new();
+        let result = copy_uploads(uploads, &copy, expected_dirs, &mut current_name);
+
+        let abandon = |error| abandon_copy(dir, &current_name, &error);
+        let root = result.map_err(abandon)?;
+        let real_dir = dir.canonicalize().map_err(abandon)?;
+        Self::open(real_dir, root, uploads)
     }
 
     fn open(dir: PathBuf, root: PathBuf, uploads: &[Upload]) -> Result<Self, PrepareError> {
@@ -160,10 +134,8 @@ impl Workspace {
             return self.detect_matching(pattern);
         }
         let project = self.scan(options);
-        Ok(Recipe::new(
-            &project,
-            entry_point::find(&project, exercise)?,
-        ))
+        let entry = entry_point::find(&project, exercise)?;
+        Ok(Recipe::new(&project, entry))
     }
 
     /// Returns the recipe of the file that matches the glob `pattern`.
@@ -173,10 +145,8 @@ impl Workspace {
     /// Fails unless exactly one file matches.
     pub fn detect_matching(&self, pattern: &str) -> Result<Recipe, PrepareError> {
         let project = Project::scan(&self.root);
-        Ok(Recipe::new(
-            &project,
-            &entry_point::find_matching(&project, pattern)?,
-        ))
+        let entry = entry_point::find_matching(&project, pattern)?;
+        Ok(Recipe::new(&project, &entry))
     }
 
     /// Returns all files that could be a node.
@@ -201,12 +171,17 @@ impl Workspace {
     /// Returns a reason why the detected program might fail although the submission is correct.
     #[must_use]
     pub fn doubt(&self, exercise: &str, options: &BuildOptions) -> Option<String> {
-        let project = options.is_automatic().then(|| self.scan(options))?;
+        if !options.is_automatic() {
+            return None;
+        }
+
+        let project = self.scan(options);
         let entry = &entry_point::find(&project, exercise).ok()?.path;
         let rival = entry_point::find_rival(&project, entry, exercise)?;
-        let (entry, rival) = (entry.display(), rival.display());
         Some(format!(
-            "{entry} earned no points, but {rival} may be the real program"
+            "{} earned no points, but {} may be the real program",
+            entry.display(),
+            rival.display()
         ))
     }
 
@@ -244,33 +219,42 @@ impl Workspace {
         recipe.check_tools()?;
         // The marker is outside the project, where no build can write.
         let marker = output_dir(&self.dir, &recipe.entry);
-        if let Some(step) = recipe.build.as_ref().filter(|_| !marker.exists()) {
-            let script = format!("mkdir -p \"$OUT\" && cd \"$DIR\" || exit\n{}", step.script);
-            let files = step.files.iter().map(|file| file.display().to_string());
-            let mut shell = self.shell(&script, files.collect());
-            let dirs = [
-                ("OUT", output_dir(&self.root, &recipe.entry)),
-                ("SCRATCH", self.root.join(SCRATCH_DIR)),
-                ("DIR", step.dir.clone()),
-            ];
-            let env = step
-                .env
-                .iter()
-                .cloned()
-                .chain(dirs.map(|(name, dir)| (name, dir.display().to_string())));
-            shell
-                .env
-                .extend(env.map(|(name, value)| (name.to_owned(), value)));
+        if let Some(step) = &recipe.build
+            && !marker.exists()
+        {
+            let shell = self.step_program(step, &recipe.entry);
             self.run_build(shell, step.dependencies.as_ref(), options)
                 .await?;
             fs::create_dir_all(marker).map_err(write_error)?;
         }
+
         // A plan records the source, because a replay would take any other words for the user's.
         let source = Program::new(join_entry(&self.root, &recipe.entry), &[]);
         Ok(Program {
             source: Some(Box::new(source)),
             ..recipe.clone().into_program()?
         })
+    }
+
+    /// Returns the program that runs the build script for the entry point `entry`.
+    fn step_program(&self, step: &BuildStep, entry: &Path) -> Program {
+        let script = format!("mkdir -p \"$OUT\" && cd \"$DIR\" || exit\n{}", step.script);
+        let files = step.files.iter().map(|file| file.display().to_string());
+        let mut shell = self.shell(&script, files.collect());
+
+        for (name, value) in &step.env {
+            shell.env.push(((*name).to_owned(), value.clone()));
+        }
+
+        let dirs = [
+            ("OUT", output_dir(&self.root, entry)),
+            ("SCRATCH", self.root.join(SCRATCH_DIR)),
+            ("DIR", step.dir.clone()),
+        ];
+        for (name, dir) in dirs {
+            shell.env.push((name.to_owned(), dir.display().to_string()));
+        }
+        shell
     }
 
     fn shell(&self, script: &str, args: Vec<String>) -> Program {
@@ -308,6 +292,51 @@ impl Workspace {
         let root_prefix = format!("{}/", self.root.display());
         let output = strip_ansi(&String::from_utf8_lossy(&bytes)).replace(&root_prefix, "");
         Err(classify_failure(&error, &output, options.build_limit))
+    }
+}
+
+/// Copies or unpacks `uploads` into `copy`, and returns the top directory of the project. Keeps
+/// the name of the upload or archive in progress in `current_name`.
+fn copy_uploads(
+    uploads: &[Upload],
+    copy: &Path,
+    expected_dirs: &[String],
+    current_name: &mut String,
+) -> io::Result<PathBuf> {
+    let mut stager = Stager::with_limits(copy, MAX_BYTES, MAX_ENTRIES)?;
+    fs::write(copy.with_added_extension(SUBMISSION_MARKER_EXTENSION), "")?;
+    for upload in uploads {
+        current_name.clone_from(&upload.name);
+        stager.add_upload(upload)?;
+    }
+
+    let mut root = step_into(copy.canonicalize()?, expected_dirs);
+    for _ in 0..MAX_NESTED_ARCHIVES {
+        let Some(archive) = lone_archive(&root) else {
+            break;
+        };
+        *current_name = Upload::new(&archive).name;
+        stager.unpack_in_place(&archive)?;
+        root = step_into(root, expected_dirs);
+    }
+
+    stager.finish()?;
+    match_java_file_name(&root)?;
+    Ok(root)
+}
+
+/// Removes the incomplete copy below `dir`, and describes the `error` of the upload `name`.
+fn abandon_copy(dir: &Path, name: &str, error: &io::Error) -> PrepareError {
+    // Check the disk first, because the removal frees space.
+    let full_disk = StopReason::detect_full_disk(dir);
+    let _ = remove_tree(&dir.join(PROGRAMS_DIR));
+
+    match full_disk {
+        Some(failure) => machine_error(&failure),
+        None => PrepareError::new(
+            PrepareErrorKind::Unreadable,
+            format!("cannot read {name}: {error}"),
+        ),
     }
 }
 

@@ -15,6 +15,7 @@ use results::run_dir::{RunDirError, read_json, remove_tree, write_json};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::os::dir_entries;
 use crate::sandbox_policy::{WorkerSettings, cache_dir, create_private_dir, work_root};
 
 /// Entries that have not been used for this long are deleted.
@@ -92,16 +93,16 @@ pub(crate) fn private_cache(owner: &impl Debug) -> io::Result<PathBuf> {
 }
 
 fn shared_cache() -> io::Result<PathBuf> {
-    // The home directory may be read-only, as in some containers.
-    let is_usable =
-        |dir: &PathBuf| fs::create_dir_all(dir).is_ok() && access(dir, AccessFlags::W_OK).is_ok();
-    match cache_dir()
-        .map(|dir| dir.join("programs"))
-        .filter(is_usable)
-    {
-        Some(cache) => Ok(cache),
-        None => create_private_dir(work_root().with_extension("programs")),
+    if let Some(user_cache) = cache_dir() {
+        let dir = user_cache.join("programs");
+        let exists = fs::create_dir_all(&dir).is_ok();
+        if exists && access(&dir, AccessFlags::W_OK).is_ok() {
+            return Ok(dir);
+        }
     }
+
+    // The home directory may be read-only, as in some containers.
+    create_private_dir(work_root().with_extension("programs"))
 }
 
 fn entry_name(key: &impl Debug) -> String {
@@ -115,23 +116,26 @@ fn find_entry(shared: &Path, name: &str) -> PathBuf {
     if own.exists() {
         return own;
     }
-    let siblings = shared.read_dir().into_iter().flatten().flatten();
-    let private = siblings.filter(|dir| {
-        dir.file_name()
+
+    for cache in dir_entries(shared) {
+        let is_private = cache
+            .file_name()
             .to_string_lossy()
-            .starts_with(PRIVATE_PREFIX)
-    });
-    private
-        .map(|dir| dir.path().join(name))
-        .find(|entry| entry.exists())
-        .unwrap_or(own)
+            .starts_with(PRIVATE_PREFIX);
+        let entry = cache.path().join(name);
+        if is_private && entry.exists() {
+            return entry;
+        }
+    }
+    own
 }
 
 /// Deletes the entries whose directories have not been modified for `MAX_AGE`.
 fn evict_unused(cache: &Path) {
-    for entry in cache.read_dir().into_iter().flatten().flatten() {
-        let modified = entry.metadata().and_then(|metadata| metadata.modified());
-        if modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age > MAX_AGE)) {
+    for entry in dir_entries(cache) {
+        if let Ok(modified_at) = entry.metadata().and_then(|metadata| metadata.modified())
+            && modified_at.elapsed().is_ok_and(|age| age > MAX_AGE)
+        {
             // An entry that cannot be deleted only wastes space.
             let _ = remove_tree(&entry.path());
         }

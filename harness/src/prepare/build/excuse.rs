@@ -73,17 +73,22 @@ fn is_missing_library(line: &str) -> bool {
         !rest.starts_with(['.', '/']) && rest.ends_with("No such file or directory")
     });
     let is_symbol = line.contains("undefined reference to") && !line.contains("`main'");
-    is_header || is_symbol || line.contains("error: package ") && line.ends_with(" does not exist")
+    let is_package = line.contains("error: package ") && line.ends_with(" does not exist");
+    is_header || is_symbol || is_package
+}
+
+/// Returns the first line of `output` that contains one of `parts`.
+fn find_line<'a>(output: &'a str, parts: &[&str]) -> Option<&'a str> {
+    output
+        .lines()
+        .map(str::trim)
+        .find(|line| parts.iter().any(|part| line.contains(part)))
 }
 
 /// Returns a description of a failed build if the machine may be the cause. The build controls its
 /// `output`, so this is never certain.
 pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> {
-    let find = |parts: &[&str]| {
-        let mut lines = output.lines().map(str::trim);
-        lines.find(|line| parts.iter().any(|part| line.contains(part)))
-    };
-    let network_error = find(NETWORK_ERRORS);
+    let network_error = find_line(output, NETWORK_ERRORS);
     if let Some(line) = network_error {
         let advice = if error.was_offline {
             " If the build needs the network, pass --build-network."
@@ -102,6 +107,7 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
             ));
         }
     }
+
     let was_killed = matches!(
         error.failure,
         CommandFailure::Failed(BuildFailure::Exited(status)) if is_kill(status)
@@ -112,7 +118,7 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
 
     let missing_library = || output.lines().find(|line| is_missing_library(line));
     let line = network_error
-        .or_else(|| find(MACHINE_ERRORS))
+        .or_else(|| find_line(output, MACHINE_ERRORS))
         .or_else(missing_library)?;
     Some(format!(
         "this machine could not build the program: {}",

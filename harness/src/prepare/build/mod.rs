@@ -75,6 +75,7 @@ impl Builder {
         let Err(mut error) = real_time::run(&command).await else {
             return Ok(());
         };
+
         if let Some(download_error) = download_error {
             if matches!(download_error.failure, CommandFailure::Host(_)) {
                 return Err(download_error);

@@ -13,6 +13,7 @@ async fn unprivileged_command_is_not_root_and_owns_its_directory() {
     if nix::unistd::geteuid().is_root() && !sandbox::Layers::probe().namespaces {
         return skip::report("namespaces are unavailable");
     }
+
     let dir = tempfile::tempdir().unwrap();
     let script = r#"[ "$(id -un)" != root ] && [ -O . ] && touch file && chown "$(id -u)" file"#;
     let program = Program {

@@ -11,8 +11,9 @@ use crate::prepare::python::PythonNeeds;
 use crate::program::Program;
 
 const PYTHON_SCRIPT: &str = include_str!("scripts/python.sh");
-const NPM_SCRIPT: &str = r#"test -d node_modules || npm install --no-audit --no-fund --loglevel=error $OMIT || exit
-test -f "$1" || npm run --silent build"#;
+const NPM_SCRIPT: &str = include_str!("scripts/npm.sh");
+/// Maximum number of imports that are looked up in the directories above a Python file.
+const MAX_IMPORTS: usize = 100;
 /// Runs the module `argv[2]` of the packages in `argv[1]`, as `python3 -m` does in that directory.
 pub(super) const RUN_PYTHON_MODULE: &str = "import os, runpy, sys; base, name = sys.argv[1:3]; \
     del sys.argv[1:3]; sys.path[:1] = [base, os.path.join(base, *name.split('.')[:-1])]; \
@@ -21,64 +22,92 @@ pub(super) const RUN_PYTHON_MODULE: &str = "import os, runpy, sys; base, name = 
 /// Returns the command that runs a script with `args`. The shebang line selects the interpreter
 /// only if it names a known one that is installed.
 pub(super) fn interpreter(language: Language, text: &str, args: &[String]) -> Program {
-    let shebang = Shebang::parse(text);
-    let shebang = shebang.filter(|it| Language::from_interpreter(it.name) == Some(language));
-    let is_system = |it: &Shebang<'_>| {
-        Path::new(it.command) == Path::new("/usr/bin").join(it.name) && is_installed(it.command)
-    };
-    let bin = match (&shebang, language) {
-        (Some(shebang), _) if is_system(shebang) => shebang.command,
-        (Some(shebang), _) if is_installed(shebang.name) => shebang.name,
-        (_, Language::Python) => "python3",
-        (_, Language::JavaScript) => "node",
-        (_, Language::Ruby) => "ruby",
-        (_, Language::Jar) => "java",
+    let shebang = Shebang::parse(text)
+        .filter(|shebang| Language::from_interpreter(shebang.name) == Some(language));
+    let bin = shebang
+        .as_ref()
+        .and_then(installed_interpreter)
+        .unwrap_or_else(|| default_interpreter(language));
+
+    let mut all_args = Vec::new();
+    if let Some(shebang) = &shebang {
+        all_args.extend(shebang.options.iter().copied().map(str::to_owned));
+    }
+    if language == Language::Jar {
+        all_args.push("-jar".to_owned());
+    }
+    all_args.extend_from_slice(args);
+    Program::with_derived_args(bin, all_args)
+}
+
+/// Returns the interpreter of a shebang line if it is installed. Only a path in `/usr/bin` is used
+/// as it is written.
+fn installed_interpreter<'a>(shebang: &Shebang<'a>) -> Option<&'a str> {
+    let is_system_path = Path::new(shebang.command) == Path::new("/usr/bin").join(shebang.name);
+    if is_system_path && is_installed(shebang.command) {
+        return Some(shebang.command);
+    }
+    is_installed(shebang.name).then_some(shebang.name)
+}
+
+/// Returns the interpreter for a file without a usable shebang line.
+fn default_interpreter(language: Language) -> &'static str {
+    match language {
+        Language::Python => "python3",
+        Language::JavaScript => "node",
+        Language::Ruby => "ruby",
+        Language::Jar => "java",
         _ if is_installed("bash") => "bash",
         _ => "sh",
-    };
-    let options = shebang.iter().flat_map(|it| it.options.iter().copied());
-    let options = options.chain((language == Language::Jar).then_some("-jar"));
-    let all: Vec<String> = options.map(str::to_owned).chain(args.to_vec()).collect();
-    Program::with_derived_args(bin, all)
+    }
 }
 
 /// Returns the arguments that run `entry` as a module, if it has a relative import or imports from
 /// a directory above its own.
-pub(super) fn python_module(project: &Project, entry: &SourceFile) -> Option<[String; 4]> {
-    let has = |dir: &Path, name: &str| {
+pub(super) fn python_module(project: &Project, entry: &SourceFile) -> Option<Vec<String>> {
+    let base = python_import_base(project, entry)?;
+    let relative_path = entry.path.strip_prefix(base).ok()?.with_extension("");
+    let module_path = relative_path.to_str()?;
+    let is_plain = |character: char| character.is_alphanumeric() || "/_- ".contains(character);
+    if !module_path.chars().all(is_plain) {
+        return None;
+    }
+
+    let search_path = project.root.join(base).display().to_string();
+    let module = module_path.replace('/', ".");
+    Some(vec![
+        "-c".to_owned(),
+        RUN_PYTHON_MODULE.to_owned(),
+        search_path,
+        module,
+    ])
+}
+
+/// Returns the directory from which the imports of `entry` start, if that is above its own.
+fn python_import_base<'a>(project: &Project, entry: &'a SourceFile) -> Option<&'a Path> {
+    let has_module = |dir: &Path, name: &str| {
         let path = project.root.join(dir).join(name);
         path.is_dir() || path.with_extension("py").is_file()
     };
     let imports: BTreeSet<&str> = python_top_level_imports(&entry.text).collect();
-    let distant: Vec<_> = imports
+    let outside_imports: Vec<_> = imports
         .iter()
-        .take(100)
-        .filter(|name| !has(entry.dir(), name))
+        .take(MAX_IMPORTS)
+        .filter(|name| !has_module(entry.dir(), name))
         .collect();
-    let mut above = entry.dir().ancestors().skip(1);
-    let is_relative = entry.text.lines().any(|line| line.starts_with("from ."));
-    let base = above
-        .clone()
-        .find(|dir| distant.iter().any(|name| has(dir, name)));
-    let is_outside_packages = |dir: &&Path| !project.root.join(dir).join("__init__.py").exists();
-    let base = base.or_else(|| above.find(is_outside_packages).filter(|_| is_relative))?;
-    let module = entry.path.strip_prefix(base).ok()?.with_extension("");
-    let module = module
-        .to_str()
-        .filter(|it| !it.contains('.'))?
-        .replace('/', ".");
-    let is_identifier = module
-        .chars()
-        .all(|c| c.is_alphanumeric() || "._- ".contains(c));
-    let search_path = project.root.join(base).display().to_string();
-    is_identifier.then(|| {
-        [
-            "-c".to_owned(),
-            RUN_PYTHON_MODULE.to_owned(),
-            search_path,
-            module,
-        ]
-    })
+
+    for dir in entry.dir().ancestors().skip(1) {
+        if outside_imports.iter().any(|name| has_module(dir, name)) {
+            return Some(dir);
+        }
+    }
+
+    let has_relative_import = entry.text.lines().any(|line| line.starts_with("from ."));
+    if !has_relative_import {
+        return None;
+    }
+    let is_package = |dir: &Path| project.root.join(dir).join("__init__.py").exists();
+    entry.dir().ancestors().skip(1).find(|dir| !is_package(dir))
 }
 
 /// Returns the step that meets the project's declared needs for the interpreter `program`.
@@ -113,22 +142,25 @@ pub(super) fn python_step(
 }
 
 pub(super) fn npm_step(project: &Project, entry: &SourceFile) -> Option<BuildStep> {
-    let dir = project.find_manifest(&entry.path, "package.json")?;
-    let (package, dir) = (project.package_json(dir), project.root.join(dir));
+    let relative_dir = project.find_manifest(&entry.path, "package.json")?;
+    let package = project.package_json(relative_dir);
+    let dir = project.root.join(relative_dir);
     let has_dependencies = package["dependencies"]
         .as_object()
-        .is_some_and(|all| !all.is_empty());
+        .is_some_and(|dependencies| !dependencies.is_empty());
     let file = project.root.join(&entry.path);
-    let omit = match file.is_file() {
-        true if !has_dependencies || dir.join("node_modules").is_dir() => return None,
-        true => "--omit=dev",
-        false => "",
-    };
+    let needs_build = !file.is_file();
+    let needs_packages = has_dependencies && !dir.join("node_modules").is_dir();
+    if !needs_build && !needs_packages {
+        return None;
+    }
+
+    let omit = if needs_build { "" } else { "--omit=dev" };
     Some(BuildStep {
         env: vec![("OMIT", omit.to_owned())],
         dependencies: Some(Dependencies::Npm {
             dir: dir.clone(),
-            omits_dev: !omit.is_empty(),
+            omits_dev: !needs_build,
         }),
         ..BuildStep::new("npm", NPM_SCRIPT, dir, vec![file])
     })

@@ -15,57 +15,69 @@ pub(super) fn java_step(project: &Project, entry: &SourceFile) -> BuildStep {
     let sources = entry.dir().ancestors().nth(depth).unwrap_or(Path::new(""));
     let is_related =
         |file: &SourceFile| file.language == Language::Java && file.path.starts_with(sources);
-    let mut related = project.files.iter().filter(|file| is_related(file));
-    let is_latin1 = related.any(|file| file.text.contains('\u{fffd}'));
-    let has_jars = project.files.iter().any(|file| {
-        file.language == Language::Jar && file.dir().iter().any(|dir| dir == "lib" || dir == "libs")
-    });
-    let manifest = |name: &str| {
-        let dir = project.find_manifest(&entry.path, name)?;
-        Some((dir, project.read(&dir.join(name))))
+    let is_latin1 = project
+        .files
+        .iter()
+        .any(|file| is_related(file) && file.text.contains('\u{fffd}'));
+    let encoding = if is_latin1 { "ISO-8859-1" } else { "UTF-8" };
+
+    let read_manifest = |name| project.read_manifest(&entry.path, name);
+    let gradle = read_manifest("build.gradle").or_else(|| read_manifest("build.gradle.kts"));
+    let pom = read_manifest("pom.xml");
+    let dir = match pom.as_ref().or(gradle.as_ref()) {
+        Some(manifest) => manifest.dir,
+        None => Path::new(""),
     };
-    let gradle = manifest("build.gradle").or_else(|| manifest("build.gradle.kts"));
-    let is_dependency = |line: &str| {
-        ["implementation", "api"]
-            .iter()
-            .any(|it| line.trim_start().starts_with(it))
-    };
-    let needs_gradle = gradle
-        .as_ref()
-        .is_some_and(|(_, text)| !has_jars && text.lines().any(is_dependency));
-    let pom = manifest("pom.xml");
-    let needs_maven = pom.as_ref().is_some_and(|(_, text)| {
-        !has_jars && text.matches("<dependency>").count() > text.matches("<scope>test").count()
-    });
-    let dir = project
-        .root
-        .join(pom.or(gradle).map_or(Path::new(""), |(dir, _)| dir));
+
     let files = with_modules(project, entry, is_related);
-    let mut step = BuildStep::new("javac", JAVA_SCRIPT, dir, files);
+    let mut step = BuildStep::new("javac", JAVA_SCRIPT, project.root.join(dir), files);
     step.env = vec![
         ("SOURCES", project.root.join(sources).display().to_string()),
-        (
-            "ENCODING",
-            if is_latin1 { "ISO-8859-1" } else { "UTF-8" }.to_owned(),
-        ),
+        ("ENCODING", encoding.to_owned()),
     ];
-    let wrapper = project.find_manifest(&entry.path, "gradlew");
-    if let Some(dir) = wrapper.filter(|_| needs_gradle && !needs_maven) {
-        step.env.push((
-            "RESOLVER",
-            project.root.join(dir).join("gradlew").display().to_string(),
-        ));
-    } else if needs_maven || needs_gradle {
-        let tool = if needs_maven { "mvn" } else { "gradle" };
-        step.tools.insert(0, tool);
-        step.env.push(("RESOLVER", tool.to_owned()));
+    if project.files.iter().any(is_bundled_library) {
+        return step;
+    }
+
+    if pom.is_some_and(|pom| has_maven_dependencies(&pom.text)) {
+        step.tools.insert(0, "mvn");
+        step.env.push(("RESOLVER", "mvn".to_owned()));
+    } else if gradle.is_some_and(|gradle| has_gradle_dependencies(&gradle.text)) {
+        if let Some(wrapper_dir) = project.find_manifest(&entry.path, "gradlew") {
+            let wrapper = project.root.join(wrapper_dir).join("gradlew");
+            step.env.push(("RESOLVER", wrapper.display().to_string()));
+        } else {
+            step.tools.insert(0, "gradle");
+            step.env.push(("RESOLVER", "gradle".to_owned()));
+        }
     }
     step
 }
 
+/// Returns whether `file` is a dependency that the project includes.
+fn is_bundled_library(file: &SourceFile) -> bool {
+    file.language == Language::Jar && file.dir().iter().any(|dir| dir == "lib" || dir == "libs")
+}
+
+/// Returns whether a `pom.xml` has dependencies other than those of tests.
+fn has_maven_dependencies(text: &str) -> bool {
+    text.matches("<dependency>").count() > text.matches("<scope>test").count()
+}
+
+/// Returns whether a `build.gradle` has dependencies other than those of tests.
+fn has_gradle_dependencies(text: &str) -> bool {
+    text.lines()
+        .map(str::trim_start)
+        .any(|line| line.starts_with("implementation") || line.starts_with("api"))
+}
+
 pub(super) fn java_command(entry: &SourceFile, out: &Path) -> Program {
-    let stem = || entry.stem().replace(|c: char| !c.is_alphanumeric(), "_");
-    let class = java_main_class(&entry.text).map_or_else(stem, str::to_owned);
+    let class = match java_main_class(&entry.text) {
+        Some(class) => class.to_owned(),
+        None => entry
+            .stem()
+            .replace(|character: char| !character.is_alphanumeric(), "_"),
+    };
     let package = java_package(&entry.text).map_or(String::new(), |name| format!("{name}."));
     let mut class_path = format!("{0}:{0}/lib/*", out.display());
     if let Some(shared) = env_var("CLASSPATH") {

@@ -66,38 +66,42 @@ impl Recipe {
 
     /// Returns the recipe for the entry point `entry` of `project`.
     pub(super) fn new(project: &Project, entry: &SourceFile) -> Self {
-        let (path, out) = (
-            project.root.join(&entry.path),
-            output_dir(&project.root, &entry.path),
-        );
-        let compiled = Program::new(out.join("node"), &[]);
-        let interpreted = |args: &[String]| interpreter(entry.language, &entry.text, args);
-        let file = [path.display().to_string()];
-        let (build, program) = match entry.language {
-            Language::Executable => (None, Program::new(path, &[])),
-            Language::Ruby | Language::Shell | Language::Jar => (None, interpreted(&file)),
-            Language::Python => {
-                let module = python_module(project, entry);
-                let program = interpreted(module.as_ref().map_or(&file, |args| args));
-                (python_step(project, entry, &program), program)
+        let path = project.root.join(&entry.path);
+        let out = output_dir(&project.root, &entry.path);
+        let mut program = match entry.language {
+            Language::Executable => Program::new(path, &[]),
+            Language::Python if let Some(args) = python_module(project, entry) => {
+                interpreter(entry.language, &entry.text, &args)
             }
-            Language::JavaScript => (npm_step(project, entry), interpreted(&file)),
-            Language::Go => (Some(go_step(project, entry)), compiled),
-            Language::Rust => (Some(rust_step(project, entry)), compiled),
-            Language::C | Language::Cpp => (Some(c_step(project, entry)), compiled),
-            Language::Java => (Some(java_step(project, entry)), java_command(entry, &out)),
+            Language::Python
+            | Language::JavaScript
+            | Language::Ruby
+            | Language::Shell
+            | Language::Jar => {
+                interpreter(entry.language, &entry.text, &[path.display().to_string()])
+            }
+            Language::Go | Language::Rust | Language::C | Language::Cpp => {
+                Program::new(out.join("node"), &[])
+            }
+            Language::Java => java_command(entry, &out),
         };
+        let folder = submission_root(&project.root).unwrap_or(&project.root);
+        program.folder = Some(folder.to_owned());
+
+        let build = match entry.language {
+            Language::Executable | Language::Ruby | Language::Shell | Language::Jar => None,
+            Language::Python => python_step(project, entry, &program),
+            Language::JavaScript => npm_step(project, entry),
+            Language::Go => Some(go_step(project, entry)),
+            Language::Rust => Some(rust_step(project, entry)),
+            Language::C | Language::Cpp => Some(c_step(project, entry)),
+            Language::Java => Some(java_step(project, entry)),
+        };
+
         Self {
             entry: entry.path.clone(),
             build,
-            program: Program {
-                folder: Some(
-                    submission_root(&project.root)
-                        .unwrap_or(&project.root)
-                        .to_owned(),
-                ),
-                ..program
-            },
+            program,
         }
     }
 
@@ -111,8 +115,9 @@ impl Recipe {
     #[must_use]
     pub fn command(&self) -> Vec<String> {
         let mut words = program_argv(&self.program);
-        if let Some(at) = words.iter().position(|word| word == RUN_PYTHON_MODULE) {
-            words.splice(at - 1..at + 2, ["-m".to_owned()]);
+        if let Some(script) = words.iter().position(|word| word == RUN_PYTHON_MODULE) {
+            // Show `-c SCRIPT DIR` as `-m`.
+            words.splice(script - 1..=script + 1, ["-m".to_owned()]);
         }
         words
     }
@@ -123,24 +128,32 @@ impl Recipe {
     ///
     /// Fails with the name of the first tool that is not in `PATH`.
     pub fn check_tools(&self) -> Result<(), PrepareError> {
-        let tools = self
-            .build
-            .iter()
-            .flat_map(|step| &step.tools)
-            .map(Path::new);
-        let interpreter = self.program.is_bare_name().then_some(&*self.program.bin);
-        let mut all = tools.chain(interpreter);
-        match all.find(|tool| find_in_path(tool, Path::new("/")).is_none()) {
-            None => Ok(()),
-            Some(tool) => Err(PrepareError::new(
-                PrepareErrorKind::MachineOrProgram,
-                format!(
-                    "{} needs `{}`, which is not installed on this machine",
-                    self.entry.display(),
-                    tool.display()
-                ),
-            )),
+        if let Some(step) = &self.build {
+            for tool in &step.tools {
+                self.check_tool(Path::new(tool))?;
+            }
         }
+        if self.program.is_bare_name() {
+            self.check_tool(&self.program.bin)?;
+        }
+        Ok(())
+    }
+
+    /// Checks that `tool` is in `PATH`.
+    fn check_tool(&self, tool: &Path) -> Result<(), PrepareError> {
+        if find_in_path(tool, Path::new("/")).is_some() {
+            return Ok(());
+        }
+
+        let message = format!(
+            "{} needs `{}`, which is not installed on this machine",
+            self.entry.display(),
+            tool.display()
+        );
+        Err(PrepareError::new(
+            PrepareErrorKind::MachineOrProgram,
+            message,
+        ))
     }
 
     /// Returns the program to start once the build, if any, has succeeded.
@@ -186,11 +199,11 @@ fn with_modules(
     entry: &SourceFile,
     is_related: impl Fn(&SourceFile) -> bool,
 ) -> Vec<PathBuf> {
-    let is_module = |file: &&SourceFile| {
-        file.path != entry.path && is_related(file) && !file.has_main() && !file.is_auxiliary()
-    };
-    let files = [entry]
-        .into_iter()
-        .chain(project.files.iter().filter(is_module));
-    files.map(|file| project.root.join(&file.path)).collect()
+    let mut paths = vec![project.root.join(&entry.path)];
+    for file in &project.files {
+        if file.path != entry.path && is_related(file) && !file.has_main() && !file.is_auxiliary() {
+            paths.push(project.root.join(&file.path));
+        }
+    }
+    paths
 }

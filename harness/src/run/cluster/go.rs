@@ -12,21 +12,35 @@ const GO_VALUE_FLAGS: [&str; 7] = [
     "-tags",
 ];
 
+/// The two commands that replace `go run`.
+struct GoRun {
+    build: Vec<String>,
+    run: Vec<String>,
+}
+
 /// Returns the commands that build a process with these `build` and `command` keys.
 pub(super) fn build_commands(build: &[String], command: &[String]) -> Vec<Vec<String>> {
-    let mut steps = vec![build.to_vec()];
-    if let Some((build, _)) = split_go_run(command) {
-        // A build that discards its output only serves to report compile errors.
-        steps.retain(|step| !is_build(step) || step.iter().all(|arg| arg != "/dev/null"));
-        steps.push(build);
+    let go_run = split_go_run(command);
+    // A build that discards its output only serves to report compile errors.
+    let discards_output = is_build(build) && build.iter().any(|arg| arg == "/dev/null");
+    let is_redundant = discards_output && go_run.is_some();
+
+    let mut commands = Vec::new();
+    if !build.is_empty() && !is_redundant {
+        commands.push(build.to_vec());
     }
-    steps.retain(|step| !step.is_empty());
-    steps
+    if let Some(go_run) = go_run {
+        commands.push(go_run.build);
+    }
+    commands
 }
 
 /// Returns the command that starts a process after its build.
 pub(super) fn run_command(command: &[String]) -> Vec<String> {
-    split_go_run(command).map_or_else(|| command.to_vec(), |(_, run)| run)
+    match split_go_run(command) {
+        Some(go_run) => go_run.run,
+        None => command.to_vec(),
+    }
 }
 
 /// Returns whether `command` is `go build`, which reads only sources and runs none of them.
@@ -35,23 +49,28 @@ pub(super) fn is_build(command: &[String]) -> bool {
 }
 
 /// Splits `go run` into a build command and the command that runs its result.
-fn split_go_run(command: &[String]) -> Option<(Vec<String>, Vec<String>)> {
-    let words = command.get(2..).filter(|_| is_go_command(command, "run"))?;
-    let mut end = 0;
-    while words.get(end)?.starts_with('-') {
-        end += 1 + usize::from(GO_VALUE_FLAGS.contains(&words[end].as_str()));
+fn split_go_run(command: &[String]) -> Option<GoRun> {
+    if !is_go_command(command, "run") {
+        return None;
     }
-    end += words[end..]
+    let words = &command[2..];
+
+    let mut flags_end = 0;
+    while words.get(flags_end)?.starts_with('-') {
+        let has_value = GO_VALUE_FLAGS.contains(&words[flags_end].as_str());
+        flags_end += if has_value { 2 } else { 1 };
+    }
+
+    // The flags are followed by files, or else by one package.
+    let file_count = words[flags_end..]
         .iter()
         .take_while(|word| word.ends_with(".go"))
-        .count()
-        .max(1);
-    let (sources, args) = words.split_at(end);
-    let bin = format!(
-        "./.go-run-{}",
-        &blake3::hash(sources.join(" ").as_bytes()).to_hex()[..8]
-    );
-    let build = [
+        .count();
+    let (build_args, run_args) = words.split_at(flags_end + file_count.max(1));
+
+    let hash = blake3::hash(build_args.join(" ").as_bytes()).to_hex();
+    let bin = format!("./.go-run-{}", &hash[..8]);
+    let go_build = [
         "go",
         "build",
         "-buildvcs=false",
@@ -60,7 +79,10 @@ fn split_go_run(command: &[String]) -> Option<(Vec<String>, Vec<String>)> {
         &bin,
     ]
     .map(str::to_owned);
-    Some(([&build, sources].concat(), [&[bin], args].concat()))
+    Some(GoRun {
+        build: [&go_build, build_args].concat(),
+        run: [&[bin], run_args].concat(),
+    })
 }
 
 /// Returns whether `command` starts with `go <subcommand>`.
@@ -76,16 +98,19 @@ mod tests {
     fn go_run_is_split_between_sources_and_arguments() {
         let split = |command: &str| {
             let words: Vec<String> = command.split(' ').map(str::to_owned).collect();
-            split_go_run(&words).map(|(build, run)| (build[6..].join(" "), run[1..].join(" ")))
+            split_go_run(&words)
         };
-        let parts = |sources: &str, args: &str| Some((sources.to_owned(), args.to_owned()));
-        assert_eq!(split("go run ."), parts(".", ""));
-        assert_eq!(
-            split("go run -tags x -race ./cmd -v"),
-            parts("-tags x -race ./cmd", "-v")
-        );
-        assert_eq!(split("go run a.go b.go 7"), parts("a.go b.go", "7"));
-        assert_eq!(split("go run -tags"), None);
-        assert_eq!(split("python3 main.py"), None);
+
+        for (command, sources, args) in [
+            ("go run .", ".", ""),
+            ("go run -tags x -race ./cmd -v", "-tags x -race ./cmd", "-v"),
+            ("go run a.go b.go 7", "a.go b.go", "7"),
+        ] {
+            let go_run = split(command).unwrap();
+            assert_eq!(go_run.build[6..].join(" "), sources);
+            assert_eq!(go_run.run[1..].join(" "), args);
+        }
+        assert!(split("go run -tags").is_none());
+        assert!(split("python3 main.py").is_none());
     }
 }

@@ -59,14 +59,17 @@ enum Root {
 
 impl Root {
     fn of_host(layout: &Layout, host: usize) -> Self {
-        match layout.is_in_project(host) {
-            true => Self::Project,
-            false => Self::Own(host),
+        if layout.is_in_project(host) {
+            Self::Project
+        } else {
+            Self::Own(host)
         }
     }
 
     fn hosts(self, layout: &Layout) -> impl Iterator<Item = usize> {
-        (layout.hosts()).filter(move |host| Self::of_host(layout, *host) == self)
+        layout
+            .hosts()
+            .filter(move |host| Self::of_host(layout, *host) == self)
     }
 }
 
@@ -132,7 +135,7 @@ impl<'a> Preparation<'a> {
         self.roots
             .values()
             .flatten()
-            .flat_map(|it| it.level_reasons.lines())
+            .flat_map(|tree| tree.level_reasons.lines())
             .map(str::to_owned)
             .collect()
     }
@@ -143,60 +146,85 @@ impl<'a> Preparation<'a> {
         spec: &mut RunSpec<'_>,
         machine: &Host,
     ) -> Result<LargeInputs, RunError> {
-        let (mut inputs, mut linked_dirs) = (LargeInputs::default(), Vec::new());
         let layout = self.programs.layout;
-        let root_dir = |host: usize| match (machine.work_dir(host), Root::of_host(layout, host)) {
-            (Some(dir), _) => Ok(dir.to_owned()),
-            (None, Root::Project) => {
-                std::path::absolute(spec.nodes_dir.with_file_name(PROGRAMS_DIR))
-            }
-            (None, Root::Own(_)) => std::path::absolute(spec.nodes_dir.join(&layout.ids[host])),
-        };
-        spec.host_dirs = layout.hosts().map(root_dir).collect::<io::Result<_>>()?;
-        for (root, built) in &self.roots {
-            let dir = &spec.host_dirs[root.hosts(layout).next().expect("a root has a host")];
-            let output = built.as_ref().map(|it| &it.output);
-            let staged = staging::stage(&self.programs, *root, output, dir);
-            linked_dirs.extend(staged.map_err(|source| self.programs.copy_error(source))?);
+        spec.host_dirs = layout
+            .hosts()
+            .map(|host| self.root_dir(host, machine, spec.nodes_dir))
+            .collect::<io::Result<_>>()?;
+
+        let mut inputs = LargeInputs::default();
+        let mut linked_dirs = Vec::new();
+        for (root, tree) in &self.roots {
+            let first_host = root.hosts(layout).next().expect("a root has a host");
+            let dir = &spec.host_dirs[first_host];
+            let output = tree.as_ref().map(|tree| &tree.output);
+            let links = staging::stage(&self.programs, *root, output, dir)
+                .map_err(|source| self.programs.copy_error(source))?;
+            linked_dirs.extend(links);
+
             if *root == Root::Project {
                 inputs = LargeInputs::find(dir);
             }
-            if let Some(built) = built {
-                copy_tree(&built.logs_dir, spec.nodes_dir)?;
+            if let Some(tree) = tree {
+                copy_tree(&tree.logs_dir, spec.nodes_dir)?;
             }
         }
+
+        if layout.has_network {
+            self.install_programs(spec, machine, &linked_dirs)?;
+        }
+        spec.setup = self.into_setup(&spec.host_dirs);
+        Ok(inputs)
+    }
+
+    /// Returns the absolute path of the root directory of `host`.
+    fn root_dir(&self, host: usize, machine: &Host, nodes_dir: &Path) -> io::Result<PathBuf> {
+        if let Some(dir) = machine.work_dir(host) {
+            return Ok(dir.to_owned());
+        }
+
+        let layout = self.programs.layout;
+        let dir = match Root::of_host(layout, host) {
+            Root::Project => nodes_dir.with_file_name(PROGRAMS_DIR),
+            Root::Own(_) => nodes_dir.join(&layout.ids[host]),
+        };
+        std::path::absolute(dir)
+    }
+
+    /// Enters the program of each process in `spec`. All of them may read `linked_dirs`.
+    fn install_programs(
+        &self,
+        spec: &mut RunSpec<'_>,
+        machine: &Host,
+        linked_dirs: &[PathBuf],
+    ) -> io::Result<()> {
+        let layout = self.programs.layout;
         let top = machine
             .work_dir(0)
             .and_then(Path::parent)
             .unwrap_or(spec.nodes_dir);
         let shipped_dir = std::path::absolute(top.join(SHIPPED_DIR))?;
-        for (index, process) in layout
-            .processes
-            .iter()
-            .enumerate()
-            .filter(|_| layout.has_network)
-        {
+
+        for (index, process) in layout.processes.iter().enumerate() {
             let shipped = self.programs.ship_files(index, &shipped_dir)?;
-            let mut program = self.programs.for_process(
-                index,
-                &spec.host_dirs[process.host],
-                machine,
-                shipped.as_ref(),
-            );
+            let root_dir = &spec.host_dirs[process.host];
+            let mut program = self
+                .programs
+                .for_process(index, root_dir, machine, shipped.as_ref());
+
             // Build output may refer to the directory in which it was built.
-            let built = self.roots[&Root::of_host(layout, process.host)].as_ref();
-            let built =
-                built.filter(|_| process.dir.is_some() && !self.programs.is_replaced(index));
-            program
-                .grants
-                .extend(built.map(|tree| Grant::Read(tree.output.dir.clone())));
-            program
-                .grants
-                .extend(linked_dirs.iter().cloned().map(Grant::Read));
+            if let Some(tree) = &self.roots[&Root::of_host(layout, process.host)]
+                && process.dir.is_some()
+                && !self.programs.is_replaced(index)
+            {
+                program.grants.push(Grant::Read(tree.output.dir.clone()));
+            }
+            for dir in linked_dirs {
+                program.grants.push(Grant::Read(dir.clone()));
+            }
             spec.programs[index] = program;
         }
-        spec.setup = self.into_setup(&spec.host_dirs);
-        Ok(inputs)
+        Ok(())
     }
 
     /// Returns whether the programs can be started in these directories.

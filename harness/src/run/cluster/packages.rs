@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use workloads::Scenario;
 
+use crate::os::dir_entries;
 use crate::program::{Grant, Program, find_in_path};
 
 /// The error for packages that a scenario needs, but that are not installed.
@@ -21,15 +22,26 @@ pub struct MissingPackages {
 
 /// Returns the commands that install `packages`. Those from conda have the form `CHANNEL::NAME`.
 fn install_hint(packages: &[String]) -> String {
-    let (conda, debian): (Vec<_>, Vec<_>) =
-        packages.iter().cloned().partition(|it| it.contains("::"));
-    let hints = [
-        ("On Debian or Ubuntu, run: sudo apt-get", debian),
-        ("In a conda environment, run: conda", conda),
-    ];
-    let needed = hints.iter().filter(|(_, names)| !names.is_empty());
-    Vec::from_iter(needed.map(|(start, names)| format!("{start} install {}", names.join(" "))))
-        .join("\n")
+    let (conda, debian): (Vec<_>, Vec<_>) = packages
+        .iter()
+        .cloned()
+        .partition(|package| package.contains("::"));
+
+    let mut hints = Vec::new();
+    if !debian.is_empty() {
+        hints.push(format!(
+            "On Debian or Ubuntu, run: sudo apt-get install {}",
+            debian.join(" ")
+        ));
+    }
+
+    if !conda.is_empty() {
+        hints.push(format!(
+            "In a conda environment, run: conda install {}",
+            conda.join(" ")
+        ));
+    }
+    hints.join("\n")
 }
 
 /// Checks that everything in the scenario's `[packages]` table is installed.
@@ -38,13 +50,21 @@ fn install_hint(packages: &[String]) -> String {
 ///
 /// Returns the packages whose command or file does not exist.
 pub fn check_packages(scenario: &Scenario) -> Result<(), MissingPackages> {
-    let exists =
-        |file: &Path| file.is_absolute() && file.exists() || find_command(file, scenario).is_some();
-    let all = scenario.packages.clone().into_iter();
-    let (packages, files): (Vec<_>, _) = all.filter(|(_, it)| !exists(Path::new(it))).unzip();
-    match packages.is_empty() {
-        true => Ok(()),
-        false => Err(MissingPackages { packages, files }),
+    let mut packages = Vec::new();
+    let mut files = Vec::new();
+    for (package, file) in &scenario.packages {
+        let path = Path::new(file);
+        let is_existing_file = path.is_absolute() && path.exists();
+        if !is_existing_file && find_command(path, scenario).is_none() {
+            packages.push(package.clone());
+            files.push(file.clone());
+        }
+    }
+
+    if packages.is_empty() {
+        Ok(())
+    } else {
+        Err(MissingPackages { packages, files })
     }
 }
 
@@ -60,19 +80,18 @@ pub(crate) fn named_programs(scenario: &Scenario) -> Vec<Program> {
         let Some(name) = command.first() else {
             continue;
         };
-        let mut program = Program::new(
-            find_command(name.as_ref(), scenario).unwrap_or_default(),
-            &[],
-        );
+        let bin = find_command(name.as_ref(), scenario).unwrap_or_default();
+        let mut program = Program::new(bin, &[]);
+
         for grant in command.iter().flat_map(|word| Grant::from_user_word(word)) {
             // In a path such as `/inputs/{node}.txt`, only the directory is known.
-            let fixed = grant
+            let known_part = grant
                 .path()
                 .ancestors()
                 .find(|path| !path.to_string_lossy().contains('{'));
-            program
-                .grants
-                .extend(fixed.map(|path| Grant::Named(path.to_owned())));
+            if let Some(path) = known_part {
+                program.grants.push(Grant::Named(path.to_owned()));
+            }
         }
         programs.push(program);
     }
@@ -84,10 +103,19 @@ pub(super) fn find_command(name: &Path, scenario: &Scenario) -> Option<PathBuf> 
     if name.to_string_lossy().contains('/') {
         return None;
     }
-    let dirs = scenario.search_path.iter().flat_map(|it| expand_star(it));
+    if let Some(file) = find_in_path(name, Path::new("/")) {
+        return Some(file);
+    }
+
     // Debian installs many servers here, and leaves it out of the `PATH` of ordinary users.
-    let mut files = dirs.chain(["/usr/sbin".into()]).map(|dir| dir.join(name));
-    find_in_path(name, Path::new("/")).or_else(|| files.find(|file| file.is_file()))
+    let servers_dir = PathBuf::from("/usr/sbin");
+    scenario
+        .search_path
+        .iter()
+        .flat_map(|pattern| expand_star(pattern))
+        .chain([servers_dir])
+        .map(|dir| dir.join(name))
+        .find(|file| file.is_file())
 }
 
 /// Returns the directories that match a path with one `*` component. Those are usually versions, so
@@ -96,13 +124,13 @@ fn expand_star(pattern: &str) -> Vec<PathBuf> {
     let Some((parent, rest)) = pattern.split_once("/*") else {
         return vec![pattern.into()];
     };
-    let entries = Path::new(parent).read_dir().into_iter().flatten().flatten();
-    let mut names: Vec<_> = entries.map(|entry| entry.file_name()).collect();
+    let parent = Path::new(parent);
+    let rest = rest.trim_start_matches('/');
+
+    let mut names: Vec<_> = dir_entries(parent).map(|entry| entry.file_name()).collect();
     names.sort_by_key(|name| std::cmp::Reverse((name.len(), name.clone())));
-    let path = |name| {
-        Path::new(parent)
-            .join(name)
-            .join(rest.trim_start_matches('/'))
-    };
-    names.into_iter().map(path).collect()
+    names
+        .iter()
+        .map(|name| parent.join(name).join(rest))
+        .collect()
 }

@@ -1,8 +1,9 @@
 //! Turns the commands of a scenario into programs: expands their variables, and finds their files.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use results::run_dir::PROGRAMS_DIR;
 use workloads::Scenario;
@@ -48,7 +49,7 @@ impl<'a> Programs<'a> {
 
     /// Returns whether `--bin` replaces a process.
     pub(super) fn is_replaced(&self, process: usize) -> bool {
-        self.given.has_bin() && self.table(process).is_some_and(|it| it.is_background)
+        self.given.has_bin() && self.table(process).is_some_and(|table| table.is_background)
     }
 
     /// Returns the `[[process]]` table of a process. An adapter has none.
@@ -64,14 +65,21 @@ impl<'a> Programs<'a> {
 
     /// Returns the contents of the files that the scenario writes to `root`, by path.
     pub(super) fn files(&self, root: Root) -> BTreeMap<String, String> {
-        let project = self.project().unwrap_or(Path::new("")).to_string_lossy();
-        let files = root
-            .hosts(self.layout)
-            .flat_map(|host| match self.layout.client_of(host) {
-                Some(_) => self.scenario.embedded_files.clone().into_iter().collect(),
-                None => self.scenario.files_on(self.layout, host, &project),
-            });
-        files.collect()
+        let project = self.project_text();
+        let mut files = BTreeMap::new();
+        for host in root.hosts(self.layout) {
+            if self.layout.client_of(host).is_some() {
+                files.extend(self.scenario.embedded_files.clone());
+            } else {
+                files.extend(self.scenario.files_on(self.layout, host, &project));
+            }
+        }
+        files
+    }
+
+    /// Returns the value of the variable `project`.
+    fn project_text(&self) -> Cow<'_, str> {
+        self.project().unwrap_or(Path::new("")).to_string_lossy()
     }
 
     /// Writes the files that the scenario ships for a process below `top`, if it lists any.
@@ -84,15 +92,21 @@ impl<'a> Programs<'a> {
             .table
             .as_ref()
             .map(|(index, _)| *index);
-        let mut users = self.scenario.file_users().into_iter();
-        let Some(user) = users.find(|user| user.table == table && user.files.is_some()) else {
+        let user = self
+            .scenario
+            .file_users()
+            .into_iter()
+            .find(|user| user.table == table && user.files.is_some());
+        let Some(user) = user else {
             return Ok(None);
         };
-        let project = self.project().unwrap_or(Path::new("")).to_string_lossy();
-        let files =
-            self.scenario
-                .files_of(&user, self.layout, self.layout.node_of(process), &project);
-        ShippedFiles::write(user, &files, &top.join(&self.layout.ids[process])).map(Some)
+
+        let node = self.layout.node_of(process);
+        let files = self
+            .scenario
+            .files_of(&user, self.layout, node, &self.project_text());
+        let dir = top.join(&self.layout.ids[process]);
+        ShippedFiles::write(user, &files, &dir).map(Some)
     }
 
     /// Returns the program that runs `command` for a process, without its working directory.
@@ -106,61 +120,71 @@ impl<'a> Programs<'a> {
         env: &BTreeMap<String, String>,
         shipped: Option<&ShippedFiles<'_>>,
     ) -> Program {
-        let spec = &self.layout.processes[process];
-        let variables_with = |project: &Path, files: &Path| {
-            let node = self.layout.node_of(process);
-            Variables::new(self.scenario, self.layout, node, &project.to_string_lossy())
-                .with(FILES_VARIABLE, &files.to_string_lossy())
-        };
-        let variables = variables_with(
-            self.project().unwrap_or(Path::new("")),
-            shipped.map_or(Path::new(""), |files| &files.dir),
-        );
+        let shipped_dir = shipped.map_or(Path::new(""), |files| &files.dir);
+        let variables = self.variables(process, &self.project_text(), shipped_dir);
+        let resolver = self.file_resolver(process, shipped);
 
-        let runs_shipped_code = shipped.is_some_and(ShippedFiles::has_code);
-        let outside = self
-            .project()
-            .filter(|_| spec.dir.is_none() && !runs_shipped_code);
-        let root = Root::of_host(self.layout, spec.host);
-        let own_files = outside.map(|_| self.files(root)).unwrap_or_default();
-        let resolve = |word: String| {
-            let is_own = own_files.contains_key(word.trim_start_matches("./"));
-            let in_project = outside
-                .filter(|_| !Trust::current().is_graded() || is_plain_path(&word))
-                .map(|dir| dir.join(&word))
-                .filter(|file| file.is_file() && !is_own);
-            let file = shipped
-                .and_then(|files| files.resolve(&word))
-                .or(in_project);
-            file.map_or(word, |file| file.to_string_lossy().into_owned())
-        };
         let (name, args) = command.split_first().expect("a command is not empty");
         let name = variables.expand(name);
         // A file of the project cannot replace an installed program, such as `python3`.
-        let bin =
-            find_command(name.as_ref(), self.scenario).unwrap_or_else(|| resolve(name).into());
-        let args = args.iter().map(|word| resolve(variables.expand(word)));
-        let mut program = Program::with_derived_args(bin, args.collect());
+        let bin = match find_command(name.as_ref(), self.scenario) {
+            Some(installed_program) => installed_program,
+            None => resolver.resolve(name).into(),
+        };
+        let args = args
+            .iter()
+            .map(|word| resolver.resolve(variables.expand(word)))
+            .collect();
+        let mut program = Program::with_derived_args(bin, args);
         for (name, value) in env {
             program.env.push((name.clone(), variables.expand(value)));
         }
 
-        if outside.is_some() || self.scenario.uses_variable(|name| name == "project") {
-            program
-                .grants
-                .extend(self.project().map(|dir| Grant::Read(dir.to_owned())));
+        let reads_project =
+            resolver.project.is_some() || self.scenario.uses_variable(|name| name == "project");
+        if reads_project && let Some(project) = self.project() {
+            program.grants.push(Grant::Read(project.to_owned()));
         }
+
         // The real directories can have names from a submission in their paths.
-        let own_words = variables_with(Path::new("."), Path::new("."));
+        let trusted_variables = self.variables(process, ".", Path::new("."));
         for word in command {
-            program
-                .grants
-                .extend(Grant::from_user_word(&own_words.expand(word)));
+            let user_word = trusted_variables.expand(word);
+            program.grants.extend(Grant::from_user_word(&user_word));
         }
+
         if let Some(shipped) = shipped {
             shipped.apply_to(&mut program);
         }
         program
+    }
+
+    /// Returns the variables of a process, given the two directories among them.
+    fn variables(&self, process: usize, project: &str, shipped_dir: &Path) -> Variables {
+        let node = self.layout.node_of(process);
+        Variables::new(self.scenario, self.layout, node, project)
+            .with(FILES_VARIABLE, &shipped_dir.to_string_lossy())
+    }
+
+    /// Returns the resolver for the commands of a process.
+    fn file_resolver<'r>(
+        &'r self,
+        process: usize,
+        shipped: Option<&'r ShippedFiles<'r>>,
+    ) -> FileResolver<'r> {
+        let mut resolver = FileResolver {
+            shipped,
+            project: None,
+            input_files: BTreeMap::new(),
+        };
+
+        let spec = &self.layout.processes[process];
+        let runs_shipped_code = shipped.is_some_and(ShippedFiles::has_code);
+        if self.project().is_some() && spec.dir.is_none() && !runs_shipped_code {
+            resolver.project = self.project();
+            resolver.input_files = self.files(Root::of_host(self.layout, spec.host));
+        }
+        resolver
     }
 
     /// Returns the program of a process whose host works in `root`.
@@ -171,50 +195,90 @@ impl<'a> Programs<'a> {
         machine: &Host,
         shipped: Option<&ShippedFiles<'_>>,
     ) -> Program {
-        let (layout, spec) = (self.layout, &self.layout.processes[process]);
-        let own = match (self.table(process), &self.scenario.adapter) {
+        let layout = self.layout;
+        let spec = &layout.processes[process];
+        let program = match (self.table(process), &self.scenario.adapter) {
             (Some(table), _) if self.is_replaced(process) => {
-                let mut program = Program {
-                    source: None,
-                    cluster_dir: None,
-                    ..self.given.clone()
-                };
-                program
-                    .env
-                    .extend(self.expand(process, &["-".into()], &table.env, shipped).env);
-                program
-                    .grants
-                    .extend(program.folder.take().map(Grant::Read));
-                program
-                    .grants
-                    .extend(shipped.map(|files| Grant::Read(files.dir.clone())));
-                program
+                self.replacement(process, table, shipped)
             }
-            (Some(table), _) => Program {
-                // Installed servers often refuse to run as root.
-                is_unprivileged: spec.role == Role::Server && !layout.is_in_project(spec.host),
-                ..self.expand(
-                    process,
-                    &go::run_command(&table.command),
-                    &table.env,
-                    shipped,
-                )
-            },
+            (Some(table), _) => {
+                let command = go::run_command(&table.command);
+                Program {
+                    // Installed servers often refuse to run as root.
+                    is_unprivileged: spec.role == Role::Server && !layout.is_in_project(spec.host),
+                    ..self.expand(process, &command, &table.env, shipped)
+                }
+            }
             (None, Some(adapter)) => self.expand(process, &adapter.command, &adapter.env, shipped),
             (None, None) => unreachable!("only an adapter has no [[process]]"),
         };
+
         let ports = machine.ports(layout, process);
         let address_of = |peer| machine.address(layout, process, peer);
+        let dir = match &spec.dir {
+            Some(dir) => root.join(dir),
+            None => root.to_owned(),
+        };
         Program {
-            env: layout.environment(process, own.env.iter().cloned(), &ports, address_of),
-            dir: Some(
-                spec.dir
-                    .as_ref()
-                    .map_or(root.to_owned(), |dir| root.join(dir)),
-            ),
+            env: layout.environment(process, program.env.iter().cloned(), &ports, address_of),
+            dir: Some(dir),
             folder: Some(root.to_owned()),
-            ..own
+            ..program
         }
+    }
+
+    /// Returns the program of `--bin`, with the environment of the process that it replaces.
+    fn replacement(
+        &self,
+        process: usize,
+        table: &Process,
+        shipped: Option<&ShippedFiles<'_>>,
+    ) -> Program {
+        let mut program = Program {
+            source: None,
+            cluster_dir: None,
+            ..self.given.clone()
+        };
+        let placeholder = self.expand(process, &["-".into()], &table.env, shipped);
+        program.env.extend(placeholder.env);
+
+        if let Some(folder) = program.folder.take() {
+            program.grants.push(Grant::Read(folder));
+        }
+        if let Some(shipped) = shipped {
+            program.grants.push(Grant::Read(shipped.dir.clone()));
+        }
+        program
+    }
+}
+
+/// Finds the files that the words of a command name.
+struct FileResolver<'a> {
+    shipped: Option<&'a ShippedFiles<'a>>,
+    /// The project, if a word may refer to one of its files.
+    project: Option<&'a Path>,
+    /// The scenario's files in the working directory, which take precedence over the project's.
+    input_files: BTreeMap<String, String>,
+}
+
+impl FileResolver<'_> {
+    /// Returns the path of the file that `word` names, or else `word` itself.
+    fn resolve(&self, word: String) -> String {
+        let shipped_file = self.shipped.and_then(|files| files.resolve(&word));
+        match shipped_file.or_else(|| self.find_in_project(&word)) {
+            Some(file) => file.to_string_lossy().into_owned(),
+            None => word,
+        }
+    }
+
+    fn find_in_project(&self, word: &str) -> Option<PathBuf> {
+        let file = self.project?.join(word);
+        if Trust::current().is_graded() && !is_plain_path(word) {
+            return None;
+        }
+
+        let is_input_file = self.input_files.contains_key(word.trim_start_matches("./"));
+        (file.is_file() && !is_input_file).then_some(file)
     }
 }
 

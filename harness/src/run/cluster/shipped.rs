@@ -10,7 +10,7 @@ use results::untrusted::UntrustedDir;
 use workloads::scenario::FileUser;
 
 use crate::program::environment::env_var;
-use crate::program::{Grant, Program};
+use crate::program::{Grant, Program, program_argv};
 
 /// The copies for one process.
 pub(super) struct ShippedFiles<'a> {
@@ -76,6 +76,7 @@ impl<'a> ShippedFiles<'a> {
             ("PYTHONPATH", self.search_path("PYTHONPATH", program)),
             ("CLASSPATH", self.search_path("CLASSPATH", program)),
         ];
+
         // The scenario's own variables come later, and take precedence.
         program
             .env
@@ -84,26 +85,34 @@ impl<'a> ShippedFiles<'a> {
 
     /// Returns the directories of the copies, followed by those of the inherited `variable`.
     fn search_path(&self, variable: &str, program: &Program) -> String {
-        let words = crate::program::program_argv(program);
-        let parents = words.iter().filter_map(|word| Path::new(word).parent());
-        let own = parents
-            .filter(|dir| dir.starts_with(&self.dir))
-            .chain([self.dir.as_path()]);
-        let mut dirs = Vec::from_iter(own.map(|dir| dir.display().to_string()));
+        let mut dirs = Vec::new();
+        for word in program_argv(program) {
+            if let Some(dir) = Path::new(&word).parent()
+                && dir.starts_with(&self.dir)
+            {
+                dirs.push(dir.display().to_string());
+            }
+        }
+        dirs.push(self.dir.display().to_string());
 
         // `PYTHONSAFEPATH` also removes the directory of a script that has an absolute path.
         for grant in &program.grants {
             if let Grant::Named(script) = grant
                 && script.extension() == Some("py".as_ref())
+                && let Some(dir) = script.parent()
             {
-                dirs.extend(script.parent().map(|dir| dir.display().to_string()));
+                dirs.push(dir.display().to_string());
             }
         }
 
-        // A relative entry would refer to the project.
-        let inherited = env_var(variable).unwrap_or_default();
-        let inherited = std::env::split_paths(&inherited).filter(|dir| dir.is_absolute());
-        dirs.extend(inherited.map(|dir| dir.display().to_string()));
+        let inherited_path = env_var(variable).unwrap_or_default();
+        for dir in std::env::split_paths(&inherited_path) {
+            // A relative entry would refer to the project.
+            if dir.is_absolute() {
+                dirs.push(dir.display().to_string());
+            }
+        }
+
         dirs.dedup();
         dirs.join(":")
     }

@@ -27,34 +27,47 @@ const MAX_KEPT_INPUT_BYTES: u64 = 64 << 10;
 
 /// The large files of a staged project, such as executables. A replay stages them again.
 #[derive(Default)]
-pub(in crate::run) struct LargeInputs(Vec<(PathBuf, FileVersion)>);
+pub(in crate::run) struct LargeInputs {
+    files: Vec<(PathBuf, FileVersion)>,
+}
 
-/// The device, the inode and the length of a file, and the time of its last change.
-type FileVersion = ([u64; 3], [i64; 2]);
+/// The metadata that changes when a file is modified or replaced.
+#[derive(PartialEq)]
+struct FileVersion {
+    device: u64,
+    inode: u64,
+    size_bytes: u64,
+    changed_at_s: i64,
+    changed_at_subsec_ns: i64,
+}
 
 fn file_version(path: &Path) -> Option<FileVersion> {
-    let it = path.symlink_metadata().ok()?;
-    Some((
-        [it.dev(), it.ino(), it.len()],
-        [it.ctime(), it.ctime_nsec()],
-    ))
+    let metadata = path.symlink_metadata().ok()?;
+    Some(FileVersion {
+        device: metadata.dev(),
+        inode: metadata.ino(),
+        size_bytes: metadata.len(),
+        changed_at_s: metadata.ctime(),
+        changed_at_subsec_ns: metadata.ctime_nsec(),
+    })
 }
 
 impl LargeInputs {
     pub(super) fn find(dir: &Path) -> Self {
-        let large = tree_entries(dir)
-            .flatten()
-            .filter(|it| it.1 > MAX_KEPT_INPUT_BYTES);
-        Self(
-            large
-                .filter_map(|(path, _)| file_version(&path).map(|it| (path, it)))
-                .collect(),
-        )
+        let mut files = Vec::new();
+        for (path, size_bytes) in tree_entries(dir).flatten() {
+            if size_bytes > MAX_KEPT_INPUT_BYTES
+                && let Some(version) = file_version(&path)
+            {
+                files.push((path, version));
+            }
+        }
+        Self { files }
     }
 
     /// Removes the files that the run has not changed. A failure only wastes space.
     pub(in crate::run) fn remove_unchanged(self) {
-        for (path, version) in self.0 {
+        for (path, version) in self.files {
             if file_version(&path) == Some(version) {
                 let _ = fs::remove_file(path);
             }
@@ -73,24 +86,13 @@ pub(super) fn stage(
     built: Option<&BuildOutput>,
     to: &Path,
 ) -> io::Result<Vec<PathBuf>> {
-    let project = programs.project().filter(|_| root == Root::Project);
-    let from = built
-        .map(|built| built.dir.clone())
-        .or(project.map(Path::to_owned));
-    let mut linked = Vec::new();
-    let mut is_linked = |dir: &Path| {
-        dir.join("pyvenv.cfg")
-            .is_file()
-            .then(|| linked.push(dir.to_owned()))
-            .is_some()
-    };
-    let mut copy_to = |to: &Path| {
-        from.as_ref().map_or(Ok(()), |from| {
-            copy_tree_with_links(from, to, &mut is_linked)
-        })
+    let from = match built {
+        Some(output) => Some(output.dir.as_path()),
+        None => programs.source_of(root),
     };
     fs::create_dir_all(to)?;
-    copy_to(to)?;
+    let mut linked_dirs = copy_root(from, to)?;
+
     let handle = UntrustedDir::open(to)?;
     let mut files = programs.files(root);
     if root == Root::Project {
@@ -98,35 +100,54 @@ pub(super) fn stage(
             // `create_dir` fails if the submission already has an entry with this name. That entry
             // could be a symlink to anywhere, so it must not be reused.
             fs::create_dir(to.join(copy))?;
-            copy_to(&to.join(copy))?;
+            linked_dirs.extend(copy_root(from, &to.join(copy))?);
         }
-        let processes = programs.layout.processes.iter().enumerate();
-        let replaced = processes.filter(|(index, _)| programs.is_replaced(*index));
-        for dir in replaced.filter_map(|(_, process)| process.dir.as_ref()) {
-            handle.create_dir_all(dir)?;
+
+        for (index, process) in programs.layout.processes.iter().enumerate() {
+            if programs.is_replaced(index)
+                && let Some(dir) = &process.dir
+            {
+                handle.create_dir_all(dir)?;
+            }
         }
+
         for check in &programs.scenario.checks {
-            match &check.target {
-                CheckTarget::File { path, .. } if !files.contains_key(path) => {
-                    handle.remove_file(path)?;
-                }
-                _ => {}
+            if let CheckTarget::File { path, .. } = &check.target
+                && !files.contains_key(path)
+            {
+                handle.remove_file(path)?;
             }
         }
     }
-    files.retain(|path, _| built.is_none_or(|built| !built.files.contains(path)));
-    write_files(programs, root, &files, to).map(|()| linked)
+
+    if let Some(output) = built {
+        files.retain(|path, _| !output.files.contains(path));
+    }
+    write_files(programs, root, &files, to)?;
+    Ok(linked_dirs)
+}
+
+/// Copies `from`, if there is one. Links to its virtual environments, and returns their paths.
+fn copy_root(from: Option<&Path>, to: &Path) -> io::Result<Vec<PathBuf>> {
+    match from {
+        Some(from) => copy_tree_with_links(from, to, |dir| dir.join("pyvenv.cfg").is_file()),
+        None => Ok(Vec::new()),
+    }
 }
 
 fn copies(scenario: &Scenario) -> BTreeSet<&String> {
-    scenario.processes.iter().flat_map(|it| &it.copy).collect()
+    scenario
+        .processes
+        .iter()
+        .flat_map(|process| &process.copy)
+        .collect()
 }
 
 /// Returns whether `path` is in one of the separate copies of the project.
 pub(super) fn is_in_copy(scenario: &Scenario, path: &str) -> bool {
     copies(scenario)
         .iter()
-        .any(|it| Path::new(path).starts_with(it))
+        .any(|copy| Path::new(path).starts_with(copy))
 }
 
 /// Writes input files to `to`, the directory of `root`. Skips a file if the directory of its
@@ -137,16 +158,25 @@ pub(super) fn write_files(
     files: &BTreeMap<String, String>,
     to: &Path,
 ) -> io::Result<()> {
-    let dirs = programs.layout.processes.iter().flat_map(|it| &it.dir);
-    let missing =
-        Vec::from_iter(dirs.filter(|dir| root == Root::Project && !to.join(dir).is_dir()));
+    let missing_dirs: Vec<_> = programs
+        .layout
+        .processes
+        .iter()
+        .filter_map(|process| process.dir.as_ref())
+        .filter(|dir| root == Root::Project && !to.join(dir).is_dir())
+        .collect();
+
     let handle = UntrustedDir::open(to)?;
     for (name, text) in files {
-        if missing.iter().all(|dir| !Path::new(name).starts_with(dir)) {
-            handle.write(name, text.as_bytes()).map_err(|error| {
-                io::Error::new(error.kind(), format!("cannot write {name}: {error}"))
-            })?;
+        if missing_dirs
+            .iter()
+            .any(|dir| Path::new(name).starts_with(dir))
+        {
+            continue;
         }
+        handle.write(name, text.as_bytes()).map_err(|error| {
+            io::Error::new(error.kind(), format!("cannot write {name}: {error}"))
+        })?;
     }
     Ok(())
 }
@@ -203,8 +233,9 @@ mod tests {
             fs::create_dir_all(path.parent().expect("has a parent")).expect("create");
             fs::write(path, file).expect("write");
         }
-        let scenario = "[scenario]\nname='s'\n[[process]]\nname='client'\ncommand=['x']\n[[check]]\n\
-             name='c'\nfile='client/result.txt'\nequals='x'\n";
+
+        let scenario = "[scenario]\nname='s'\n[[process]]\nname='client'\ncommand=['x']\n\
+                        [[check]]\nname='c'\nfile='client/result.txt'\nequals='x'\n";
         copy(from.path(), &to, scenario).expect("copy");
         let exists = |file: &str| to.join(file).exists();
         assert!(exists("client/main.go"));
@@ -228,7 +259,9 @@ mod tests {
     fn input_files_replace_existing_files() {
         let from = tempfile::tempdir().expect("create temp dir");
         let to = tempfile::tempdir().expect("create temp dir");
-        let (empty, full) = (to.path().join("empty"), to.path().join("full"));
+        let empty = to.path().join("empty");
+        let full = to.path().join("full");
+
         copy(from.path(), &empty, WITH_FILE).expect("copy");
         assert!(
             !empty.join("server").exists(),
@@ -252,13 +285,9 @@ mod tests {
         fs::create_dir_all(from.path().join("server")).expect("create");
         let files = from.path().join("server/files");
         std::os::unix::fs::symlink(outside.path(), files).expect("create");
-        let copied = copy(from.path(), &to.path().join("copy"), WITH_FILE);
-        assert!(
-            copied
-                .expect_err("symlink is rejected")
-                .to_string()
-                .contains("symbolic link")
-        );
+
+        let error = copy(from.path(), &to.path().join("copy"), WITH_FILE).unwrap_err();
+        assert!(error.to_string().contains("symbolic link"));
         assert!(!outside.path().join("a.txt").exists());
         // A file behind the symlink must not be deleted as a stale result either.
         fs::write(outside.path().join("a.txt"), "mine").expect("write");

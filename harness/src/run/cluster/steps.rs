@@ -56,6 +56,7 @@ pub(super) fn find_steps(programs: &Programs<'_>, root: Root) -> Vec<Step> {
             }
         }
     }
+
     for host in root.hosts(layout) {
         if host < layout.node_count.max(1) {
             steps.extend(prepare_steps(programs, root, host));

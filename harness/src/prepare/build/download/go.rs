@@ -36,8 +36,10 @@ pub(crate) struct GoCaches {
 impl GoCaches {
     /// Returns the caches of this user, or `None` if they cannot be created.
     pub(crate) fn shared() -> Option<Self> {
-        let own_modules = env::var_os("GOMODCACHE").map(PathBuf::from);
-        let own_modules = own_modules.or_else(|| Some(env::home_dir()?.join("go/pkg/mod")));
+        let own_modules = match env::var_os("GOMODCACHE") {
+            Some(dir) => Some(PathBuf::from(dir)),
+            None => env::home_dir().map(|home| home.join("go/pkg/mod")),
+        };
         Self::create(&cache_dir()?, own_modules.filter(|dir| dir.exists())).ok()
     }
 
@@ -53,10 +55,14 @@ impl GoCaches {
 
     /// Returns a value that changes when Go is replaced or the module cache is deleted.
     fn generation(&self) -> String {
-        let go = find_in_path("go".as_ref(), "/".as_ref()).and_then(|go| go.metadata().ok());
-        let go = go.map(|file| (file.ino(), file.ctime()));
-        let modules = self.modules.metadata().ok();
-        let modules = modules.map(|dir| (dir.ino(), dir.created().ok()));
+        let go = find_in_path("go".as_ref(), "/".as_ref())
+            .and_then(|go| go.metadata().ok())
+            .map(|file| (file.ino(), file.ctime()));
+        let modules = self
+            .modules
+            .metadata()
+            .ok()
+            .map(|dir| (dir.ino(), dir.created().ok()));
         let variables = ["GOFLAGS", "GOTOOLCHAIN"].map(env_var);
         format!("{go:?} {modules:?} {variables:?}")
     }
@@ -88,6 +94,7 @@ impl PendingBuild<'_> {
         if !own_cache.exists() {
             caches.link_entries(&own_cache)?;
         }
+
         self.set_var("GOCACHE", &own_cache);
         self.set_var("GOMODCACHE", &caches.modules);
         self.set_var(
@@ -95,6 +102,7 @@ impl PendingBuild<'_> {
             super::file_url(&caches.modules.join("cache/download")),
         );
         self.set_var("GONOPROXY", "none");
+
         // The download has verified the modules.
         self.set_var("GOSUMDB", "off");
         // Go fails if it cannot add its index of a package to the cache.
@@ -124,7 +132,7 @@ impl PendingBuild<'_> {
             let name = blake3::hash(format!("{inputs} {import}").as_bytes());
             caches.build.join(MARKERS_DIR).join(name.to_string())
         };
-        let markers = BTreeSet::from_iter(module.standard_imports.iter().map(marker_of));
+        let markers: BTreeSet<_> = module.standard_imports.iter().map(marker_of).collect();
         if markers.iter().all(|marker| is_fresh(marker)) {
             return Ok(());
         }
@@ -149,10 +157,12 @@ impl PendingBuild<'_> {
                 Grant::Write(caches.modules.clone()),
             ],
         };
-        if self.download(download).await?.join("complete").exists() {
-            markers
-                .iter()
-                .try_for_each(|marker| fs::write(marker, ""))?;
+
+        let dir = self.download(download).await?;
+        if dir.join("complete").exists() {
+            for marker in &markers {
+                fs::write(marker, "")?;
+            }
         }
         Ok(())
     }
@@ -172,20 +182,20 @@ fn is_fresh(marker: &Path) -> bool {
 fn compilation_flags(args: &[String]) -> Vec<String> {
     let mut flags = Vec::new();
     // Any other command is a script, which the project may have written.
-    let Some(("build", rest)) = args
-        .split_first()
-        .map(|(first, rest)| (first.as_str(), rest))
-    else {
+    if args.first().map(String::as_str) != Some("build") {
         return flags;
-    };
-    let mut words = rest.iter();
+    }
+
+    let mut words = args[1..].iter();
     while let Some(word) = words.next() {
         let name = word.split('=').next().unwrap_or_default();
         if SWITCHES.contains(&name) || VALUE_FLAGS.contains(&name) {
             flags.push(word.clone());
         }
-        if VALUE_FLAGS.contains(&word.as_str()) {
-            flags.extend(words.next().cloned());
+        if VALUE_FLAGS.contains(&word.as_str())
+            && let Some(value) = words.next()
+        {
+            flags.push(value.clone());
         }
     }
     flags

@@ -30,9 +30,11 @@ impl GoModule {
                 .find(|dir| manifests.contains(&dir.join(name)))
         };
         let top = nearest("go.mod").unwrap_or(dir);
-        let own = parse_directives(&manifests.read(&top.join("go.mod")));
+        let own_directives = parse_directives(&manifests.read(&top.join("go.mod")));
         let mut dirs = vec![top];
-        if nearest("go.work").is_some() || own.iter().any(Directive::is_local_replacement) {
+        if nearest("go.work").is_some()
+            || own_directives.iter().any(Directive::is_local_replacement)
+        {
             dirs.extend(manifests.dirs_with("go.mod"));
         }
 
@@ -42,13 +44,17 @@ impl GoModule {
             directives.extend(parse_directives(&manifests.read(&dir.join("go.mod"))));
             module.checksums += &(manifests.read(&dir.join("go.sum")) + "\n");
         }
-        let local_modules = Vec::from_iter(directives.iter().filter_map(Directive::local_module));
+
+        let local_modules: Vec<_> = directives
+            .iter()
+            .filter_map(Directive::local_module)
+            .collect();
         let is_vendored = manifests.contains(&top.join("vendor/modules.txt"));
 
         module.manifest = "module dependencies\n".to_owned();
         for directive in &directives {
             let is_needed = match directive.verb.as_str() {
-                "go" | "toolchain" => own.contains(directive),
+                "go" | "toolchain" => own_directives.contains(directive),
                 "require" | "replace" | "exclude" => {
                     !is_vendored && !local_modules.contains(&directive.subject())
                 }
@@ -59,25 +65,34 @@ impl GoModule {
             }
         }
 
-        module.standard_imports.insert("runtime".to_owned());
-        for import in find_imports(manifests, &dirs) {
-            if local_modules
-                .iter()
-                .any(|name| Path::new(&import).starts_with(name))
-            {
+        module.add_imports(find_imports(manifests, &dirs), &local_modules, is_vendored);
+        module
+    }
+
+    /// Adds those of `imports` that the project does not contain.
+    fn add_imports(
+        &mut self,
+        imports: BTreeSet<String>,
+        local_modules: &[&str],
+        is_vendored: bool,
+    ) {
+        self.standard_imports.insert("runtime".to_owned());
+        for import in imports {
+            let path = Path::new(&import);
+            if local_modules.iter().any(|name| path.starts_with(name)) {
                 continue;
             }
+
             let has_domain = import
                 .split('/')
                 .next()
                 .is_some_and(|first| first.contains('.'));
             if !has_domain {
-                module.standard_imports.insert(import);
+                self.standard_imports.insert(import);
             } else if !is_vendored {
-                module.remote_imports.insert(import);
+                self.remote_imports.insert(import);
             }
         }
-        module
     }
 
     /// Returns a program that only imports the packages.
@@ -120,11 +135,20 @@ fn parse_directives(text: &str) -> Vec<Directive> {
     let mut block_verb = None;
     for line in text.lines() {
         let line = line.split("//").next().unwrap_or_default().trim();
-        let words = static_regex!(r"=>|[A-Za-z0-9_.~+/-]+").find_iter(line);
-        let mut words = words.map(|word| word.as_str().to_owned());
+        let mut words = static_regex!(r"=>|[A-Za-z0-9_.~+/-]+")
+            .find_iter(line)
+            .map(|word| word.as_str().to_owned());
         if line.ends_with('(') || line == ")" {
             block_verb = words.next();
-        } else if let Some(verb) = block_verb.clone().or_else(|| words.next()) {
+            continue;
+        }
+
+        // Inside `require ( ... )`, the lines have no verb of their own.
+        let verb = match &block_verb {
+            Some(verb) => Some(verb.clone()),
+            None => words.next(),
+        };
+        if let Some(verb) = verb {
             directives.push(Directive {
                 verb,
                 words: words.collect(),
@@ -140,8 +164,12 @@ fn find_imports(manifests: &Manifests, dirs: &[&Path]) -> BTreeSet<String> {
     let mut imports = BTreeSet::new();
     for file in manifests.files_with_extension("go") {
         if dirs.iter().any(|dir| file.starts_with(dir)) {
-            let room = MAX_IMPORTS - imports.len();
-            imports.extend(parse_imports(&manifests.read(file)).into_iter().take(room));
+            let capacity = MAX_IMPORTS - imports.len();
+            imports.extend(
+                parse_imports(&manifests.read(file))
+                    .into_iter()
+                    .take(capacity),
+            );
         }
     }
     imports
@@ -149,15 +177,14 @@ fn find_imports(manifests: &Manifests, dirs: &[&Path]) -> BTreeSet<String> {
 
 fn parse_imports(source: &str) -> Vec<String> {
     let source = static_regex!(r"//[^\n]*|/\*(?s:.*?)\*/").replace_all(source, " ");
-    let declaration = static_regex!(r#"(?m)(^|;)[ \t]*import[ \t]*(\([^)]*\)|[^;\n]+)"#);
-    let path = static_regex!(r#"["`]([A-Za-z0-9][A-Za-z0-9_.~+/-]*)["`]"#);
+    let declaration_regex = static_regex!(r#"(?m)(^|;)[ \t]*import[ \t]*(\([^)]*\)|[^;\n]+)"#);
+    let path_regex = static_regex!(r#"["`]([A-Za-z0-9][A-Za-z0-9_.~+/-]*)["`]"#);
     let mut imports = Vec::new();
-    for declaration in declaration.find_iter(&source) {
-        for found in path.captures_iter(declaration.as_str()) {
-            let name = if &found[1] == "C" {
-                "runtime/cgo"
-            } else {
-                &found[1]
+    for declaration in declaration_regex.find_iter(&source) {
+        for captures in path_regex.captures_iter(declaration.as_str()) {
+            let name = match &captures[1] {
+                "C" => "runtime/cgo",
+                name => name,
             };
             imports.push(name.to_owned());
         }

@@ -24,10 +24,13 @@ impl Manifests {
     pub(super) fn scan(root: &Path) -> io::Result<Self> {
         let mut files = Vec::new();
         for entry in walk(root).take(MAX_ENTRIES).flatten() {
-            if !entry.file_type().is_dir() {
-                files.extend(entry.path().strip_prefix(root).map(Path::to_owned));
+            if !entry.file_type().is_dir()
+                && let Ok(relative) = entry.path().strip_prefix(root)
+            {
+                files.push(relative.to_owned());
             }
         }
+
         Ok(Self {
             root: UntrustedDir::open(root)?,
             files,
@@ -55,9 +58,11 @@ impl Manifests {
             dir.iter()
                 .any(|part| part == "node_modules" || part == "vendor")
         };
-        let files = self.files.iter().filter(|file| file.ends_with(name));
-        let dirs = files.filter_map(|file| file.parent());
-        dirs.filter(|dir| !is_installed(dir))
+        self.files
+            .iter()
+            .filter(|file| file.ends_with(name))
+            .filter_map(|file| file.parent())
+            .filter(|dir| !is_installed(dir))
             .take(MAX_MANIFESTS)
             .collect()
     }

@@ -141,8 +141,9 @@ impl<'a> PendingBuild<'a> {
                 }
                 self.provide_cargo(manifests).await?;
                 self.provide_npm(manifests, Path::new(""), false).await?;
-                let requirements = manifests.read_all(Path::new(""), &["requirements.txt"]);
-                let requirements = Vec::from_iter(requirements.into_values()).join("\n");
+
+                let files = manifests.read_all(Path::new(""), &["requirements.txt"]);
+                let requirements = files.into_values().collect::<Vec<_>>().join("\n");
                 self.provide_pip("python3", &requirements, None).await
             }
         }
@@ -165,6 +166,7 @@ impl<'a> PendingBuild<'a> {
         for (name, text) in &download.files {
             handle.write(name, text.as_bytes())?;
         }
+
         let program = Program {
             dir: Some(dir.clone()),
             env: certificate_vars().chain(download.env).collect(),
@@ -202,6 +204,8 @@ fn file_url(dir: &Path) -> String {
 }
 
 fn certificate_vars() -> impl Iterator<Item = (String, String)> {
-    let lookup = |name: &str| Some((name.to_owned(), std::env::var(name).ok()?));
-    CERTIFICATE_VARS.into_iter().filter_map(lookup)
+    CERTIFICATE_VARS.into_iter().filter_map(|name| {
+        let value = std::env::var(name).ok()?;
+        Some((name.to_owned(), value))
+    })
 }

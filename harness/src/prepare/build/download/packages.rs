@@ -46,6 +46,7 @@ impl PendingBuild<'_> {
         if dirs.is_empty() {
             return Ok(());
         }
+
         let names = ["package.json", "package-lock.json", "npm-shrinkwrap.json"];
         let files = manifests.read_all(Path::new(""), &names);
         let key = format!("npm {top:?} {omits_dev}");
@@ -73,14 +74,16 @@ impl PendingBuild<'_> {
         if wanted.is_empty() {
             return Ok(());
         }
+
+        let mut args = vec![python.to_owned()];
+        if let Some(imports) = imports {
+            args.push(imports.to_owned());
+        }
+
         let download = Download {
             key: format!("pip {python} {wanted} {imports:?}"),
             script: PIP_SCRIPT,
-            args: [python]
-                .into_iter()
-                .chain(imports)
-                .map(str::to_owned)
-                .collect(),
+            args,
             files: BTreeMap::from([("requirements.txt".into(), wanted)]),
             ..Download::default()
         };
