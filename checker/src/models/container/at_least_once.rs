@@ -43,35 +43,22 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     for (index, op) in (0..).zip(&history.ops) {
         queue.push(history, index, op)?;
     }
+
     let unexpected = queue.find_unexpected(history);
     let missing = queue.find_missing(history);
-    let is_lost = |op: &&u32| {
-        queue
-            .drain
-            .is_some_and(|it| history.ops[**op as usize].ret < history.ops[it as usize].call)
-    };
-    let lost: Vec<&u32> = missing.iter().filter(is_lost).collect();
-    let mut violations = AnomalyCollector::new();
-    for enqueue in lost.iter().filter(|_| lost.len() > queue.unknown_removals) {
-        violations.push_with(|| queue.lost_value(history, **enqueue));
-    }
-    let duplicates = queue
+    let lost = queue.find_lost(history, &missing);
+
+    let duplicates: usize = queue
         .tallies
         .values()
-        .map(|it| it.dequeues.saturating_sub(it.acknowledged.max(1)));
-    let duplicates: usize = duplicates.sum();
-    let unknown_reason = match (missing.len(), queue.removed.len()) {
-        (0, 0) => Some("Nothing was checked: no value was dequeued.".to_owned()),
-        (0, _) => None,
-        (count, _) => Some(format!(
-            "{} never dequeued, but may still be queued or have been removed by an indeterminate \
-             operation. End the test with a drain.",
-            if count == 1 {
-                "1 value was".to_owned()
-            } else {
-                format!("{count} values were")
-            }
-        )),
+        .map(|tally| tally.dequeues.saturating_sub(tally.acknowledged.max(1)))
+        .sum();
+    let unknown_reason = if !missing.is_empty() {
+        Some(describe_missing(missing.len()))
+    } else if queue.removed.is_empty() {
+        Some("Nothing was checked: no value was dequeued.".to_owned())
+    } else {
+        None
     };
     Ok(Report {
         noun: "queue",
@@ -84,21 +71,35 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
             pluralize(duplicates, "duplicate")
         )),
         stats: [("duplicates", duplicates.into())].into(),
-        ..Report::from_violations(violations.chain(unexpected))
+        ..Report::from_violations(lost.chain(unexpected))
     })
+}
+
+/// Explains why `count` values that were never dequeued leave the verdict unknown.
+fn describe_missing(count: usize) -> String {
+    let subject = if count == 1 {
+        "1 value was".to_owned()
+    } else {
+        format!("{count} values were")
+    };
+    format!(
+        "{subject} never dequeued, but may still be queued or have been removed by an \
+         indeterminate operation. End the test with a drain."
+    )
 }
 
 impl Queue {
     fn push(&mut self, history: &History, index: u32, op: &Op) -> Result<(), UnsupportedOp> {
         let function = history.function_name(op);
         let returned = match (function, op.outcome) {
-            ("enqueue", EventKind::Fail) | ("drain", EventKind::Fail) => return Ok(()),
+            ("enqueue" | "drain", EventKind::Fail) => return Ok(()),
             ("enqueue", outcome) => {
                 let tally = self.tallies.entry(op.argument).or_default();
                 tally.first_attempt.get_or_insert(op.call);
-                tally.acknowledged += usize::from(outcome == EventKind::Ok);
-                self.acknowledged
-                    .extend((outcome == EventKind::Ok).then_some(index));
+                if outcome == EventKind::Ok {
+                    tally.acknowledged += 1;
+                    self.acknowledged.push(index);
+                }
                 return Ok(());
             }
             ("dequeue" | "drain", EventKind::Info) => {
@@ -110,14 +111,18 @@ impl Queue {
             // Jepsen's clients report an empty queue as a failed dequeue.
             ("dequeue", outcome) if outcome == EventKind::Fail || op.response == Val::NULL => &[],
             ("dequeue", _) => std::slice::from_ref(&op.response),
-            ("drain", _) => (history.values.collection_items(op.response))
+            ("drain", _) => history
+                .values
+                .collection_items(op.response)
                 .ok_or_else(|| unsupported_op(op, "a drain must return a list"))?,
             _ => {
                 let message = "unknown queue function (expected enqueue, dequeue or drain)";
                 return Err(unsupported_op(op, message));
             }
         };
-        self.drain = (function == "drain" || returned.is_empty()).then_some(index);
+
+        let is_drained = function == "drain" || returned.is_empty();
+        self.drain = is_drained.then_some(index);
         for value in returned {
             self.tallies.entry(*value).or_default().dequeues += 1;
             self.removed.push((index, *value));
@@ -129,10 +134,8 @@ impl Queue {
         let mut violations = AnomalyCollector::new();
         for (op, value) in &self.removed {
             let end = history.ops[*op as usize].ret;
-            if self.tallies[value]
-                .first_attempt
-                .is_none_or(|start| start > end)
-            {
+            let first_attempt = self.tallies[value].first_attempt;
+            if first_attempt.is_none_or(|start| start > end) {
                 violations.push_with(|| {
                     let action = format!("dequeued {}", history.values.display(*value));
                     let clause = history.describe(*op, &action);
@@ -149,26 +152,46 @@ impl Queue {
     fn find_missing(&mut self, history: &History) -> Vec<u32> {
         // Of equal values, the one that was acknowledged last may still be queued.
         self.acknowledged
-            .sort_by_key(|it| history.ops[*it as usize].ret);
-        let mut matched = FxHashMap::<Val, usize>::default();
-        let is_missing = |op: &u32| {
-            let value = history.ops[*op as usize].argument;
-            let count = matched.entry(value).or_default();
+            .sort_by_key(|&enqueue| history.ops[enqueue as usize].ret);
+
+        let mut enqueue_counts = FxHashMap::<Val, usize>::default();
+        let mut missing = Vec::new();
+        for &enqueue in &self.acknowledged {
+            let value = history.ops[enqueue as usize].argument;
+            let count = enqueue_counts.entry(value).or_default();
             *count += 1;
-            *count > self.tallies[&value].dequeues
-        };
-        self.acknowledged
-            .iter()
-            .copied()
-            .filter(is_missing)
-            .collect()
+            if *count > self.tallies[&value].dequeues {
+                missing.push(enqueue);
+            }
+        }
+        missing
     }
 
-    fn lost_value(&self, history: &History, enqueue: u32) -> Anomaly<u32> {
-        let value = history
-            .values
-            .display(history.ops[enqueue as usize].argument);
-        let drain = self.drain.unwrap_or(enqueue);
+    /// Reports the `missing` enqueues that completed before the drain started, unless
+    /// indeterminate removals can explain all of them.
+    fn find_lost(&self, history: &History, missing: &[u32]) -> AnomalyCollector<Anomaly<u32>> {
+        let mut violations = AnomalyCollector::new();
+        let Some(drain) = self.drain else {
+            return violations;
+        };
+
+        let drain_call = history.ops[drain as usize].call;
+        let lost: Vec<u32> = missing
+            .iter()
+            .copied()
+            .filter(|&enqueue| history.ops[enqueue as usize].ret < drain_call)
+            .collect();
+        if lost.len() > self.unknown_removals {
+            for enqueue in lost {
+                violations.push_with(|| self.lost_value(history, enqueue, drain));
+            }
+        }
+        violations
+    }
+
+    fn lost_value(&self, history: &History, enqueue: u32, drain: u32) -> Anomaly<u32> {
+        let value = history.ops[enqueue as usize].argument;
+        let action = format!("enqueued {}", history.values.display(value));
         let caveat = match self.unknown_removals {
             0 => String::new(),
             count => format!(
@@ -178,18 +201,17 @@ impl Queue {
         };
         let summary = format!(
             "{}, but it had not been dequeued when {} found the queue empty.{caveat}",
-            history.describe(enqueue, &format!("enqueued {value}")),
+            history.describe(enqueue, &action),
             history.op_label(drain)
         );
-        let is_equal =
-            |it: &u32| history.ops[*it as usize].argument == history.ops[enqueue as usize].argument;
-        let mut witness = Vec::from_iter(
-            self.acknowledged
-                .iter()
-                .copied()
-                .filter(is_equal)
-                .chain([drain]),
-        );
+
+        let mut witness: Vec<u32> = self
+            .acknowledged
+            .iter()
+            .copied()
+            .filter(|&op| history.ops[op as usize].argument == value)
+            .collect();
+        witness.push(drain);
         witness.sort_unstable();
         Anomaly {
             witness,

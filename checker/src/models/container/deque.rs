@@ -24,6 +24,16 @@ pub enum DequeEnd {
     Back,
 }
 
+impl DequeEnd {
+    /// Removes the value at this end of `items`.
+    fn pop(self, items: &mut VecDeque<Val>) -> Option<Val> {
+        match self {
+            Self::Front => items.pop_front(),
+            Self::Back => items.pop_back(),
+        }
+    }
+}
+
 /// An operation on a deque.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DequeOp {
@@ -46,16 +56,18 @@ impl Model for Deque {
 
     fn step(&self, state: &VecDeque<Val>, op: &DequeOp) -> Option<VecDeque<Val>> {
         let mut items = state.clone();
-        let pop = |items: &mut VecDeque<Val>, side: &DequeEnd| match side {
-            DequeEnd::Front => items.pop_front(),
-            DequeEnd::Back => items.pop_back(),
-        };
         match op {
             DequeOp::Push(DequeEnd::Front, value) => items.push_front(*value),
             DequeOp::Push(DequeEnd::Back, value) => items.push_back(*value),
-            DequeOp::Pop(side, found) if pop(&mut items, side) != *found => return None,
-            DequeOp::Pop(..) => {}
-            DequeOp::PopUnknown(side) => _ = pop(&mut items, side),
+            DequeOp::Pop(side, expected) => {
+                let popped = side.pop(&mut items);
+                if popped != *expected {
+                    return None;
+                }
+            }
+            DequeOp::PopUnknown(side) => {
+                side.pop(&mut items);
+            }
         }
         Some(items)
     }
@@ -86,13 +98,11 @@ impl Object for Deques {
         sink: &mut OpSink<'_, DequeOp>,
     ) -> Result<(), String> {
         let pop = |side| match recorded.outcome {
-            EventKind::Ok => DequeOp::Pop(
-                side,
-                Some(recorded.response).filter(|found| *found != Val::NULL),
-            ),
+            EventKind::Ok if recorded.response == Val::NULL => DequeOp::Pop(side, None),
+            EventKind::Ok => DequeOp::Pop(side, Some(recorded.response)),
             _ => DequeOp::PopUnknown(side),
         };
-        sink.push_by_outcome(match history.function_name(recorded) {
+        let op = match history.function_name(recorded) {
             "push_front" => DequeOp::Push(DequeEnd::Front, recorded.argument),
             "push_back" => DequeOp::Push(DequeEnd::Back, recorded.argument),
             "pop_front" => pop(DequeEnd::Front),
@@ -103,7 +113,8 @@ impl Object for Deques {
                      or pop_back)"
                 ));
             }
-        });
+        };
+        sink.push_by_outcome(op);
         Ok(())
     }
 

@@ -21,8 +21,11 @@ fn count_puts(explainer: &Explainer<'_, Op>, take: u32) -> usize {
     let Op::Take(value) = explainer.op(take).op else {
         return 0;
     };
-    let all = explainer.ops().iter();
-    all.filter(|timed| timed.op == Op::Put(value)).count()
+    explainer
+        .ops()
+        .iter()
+        .filter(|timed| timed.op == Op::Put(value))
+        .count()
 }
 
 /// Explains a value that was removed more often than it was added. Returns a summary and the steps
@@ -34,33 +37,37 @@ pub(super) fn explain(explainer: &Explainer<'_, Op>, ops: &[u32]) -> Explanation
         .copied()
         .filter(|op| !puts.contains(op))
         .collect();
-    let Some(&last) = takes.iter().max_by_key(|op| explainer.op(**op).ret) else {
+    let Some(&last_take) = takes.iter().max_by_key(|op| explainer.op(**op).ret) else {
         return (String::new(), Vec::new());
     };
-    let Op::Take(value) = explainer.op(last).op else {
+    let Op::Take(value) = explainer.op(last_take).op else {
         return (String::new(), Vec::new());
     };
-    let [put, taken] = [puts.len(), takes.len()].map(format_times);
-    let first = puts.iter().map(|op| explainer.op(*op).call).min();
-    let is_before = |timed: &TimedOp<Op>| first.is_some_and(|first| timed.call < first);
-    let put_before = explainer.ops().iter().filter(|timed| is_before(timed));
-    let is_same = |timed: &&TimedOp<Op>| timed.op == Op::Put(value);
+    let first_put_call = puts.iter().map(|&put| explainer.op(put).call).min();
+    let has_earlier_put =
+        first_put_call.is_some_and(|call| is_put_before(explainer.ops(), value, call));
+
     let value = explainer.format_value(value);
+    let counts = format!(
+        "{value} was added {} but removed {}",
+        format_times(puts.len()),
+        format_times(takes.len())
+    );
     let mut steps = Vec::new();
-    let counts = format!("{value} was added {put} but removed {taken}");
-    let until = explainer.op_label(last);
-    let summary = if put_before.filter(is_same).count() > 0 {
-        let since = explainer.op_label(puts.first().copied().unwrap_or(last));
+    let until = explainer.op_label(last_take);
+    let summary = if has_earlier_put {
+        let since = explainer.op_label(puts.first().copied().unwrap_or(last_take));
         steps.push(
             format!("Before {since}, {value} had been removed as many times as it had been added.")
                 .into(),
         );
         format!("from {since} to {until}, {counts}.")
-    } else if count_puts(explainer, last) == puts.len() {
+    } else if count_puts(explainer, last_take) == puts.len() {
         format!("{counts}.")
     } else {
         format!("by the time {until} completed, {counts}.")
     };
+
     let mut descriptions = explainer.describe_each(ops, &[]);
     // If there are too many operations, describe only the last one.
     if descriptions.len() > MAX_DESCRIBED_OPS {
@@ -68,6 +75,12 @@ pub(super) fn explain(explainer: &Explainer<'_, Op>, ops: &[u32]) -> Explanation
     }
     steps.extend(descriptions);
     (summary, steps)
+}
+
+/// Returns whether a put of `value` was invoked before `position`.
+fn is_put_before(ops: &[TimedOp<Op>], value: Val, position: u32) -> bool {
+    ops.iter()
+        .any(|timed| timed.call < position && timed.op == Op::Put(value))
 }
 
 /// Returns the operations in `ops` that add a value.

@@ -26,6 +26,12 @@ const MAX_EXPLAINED_OPS: usize = 6;
 /// Maximum number of values for which an explanation says when they were present.
 const MAX_EXPLAINED_VALUES: usize = 12;
 
+/// The words for adding and removing a value.
+struct Verbs {
+    put: &'static str,
+    take: &'static str,
+}
+
 impl Containers {
     /// Creates initially empty containers with the given removal order.
     #[must_use]
@@ -67,10 +73,8 @@ impl Containers {
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        match (
-            recorded.outcome,
-            history.values.collection_items(recorded.response),
-        ) {
+        let items = history.values.collection_items(recorded.response);
+        match (recorded.outcome, items) {
             (EventKind::Fail, _) => {}
             (EventKind::Ok, Some(values)) => {
                 for value in values {
@@ -135,7 +139,7 @@ impl Object for Containers {
             }
             "peek" | "top" => {}
             other => {
-                let [put, take] = self.function_names();
+                let Verbs { put, take } = self.function_names();
                 let noun = self.type_name();
                 return Err(format!(
                     "unknown {noun} function `{other}` (expected {put}, {take} or peek)"
@@ -174,7 +178,7 @@ impl Object for Containers {
     }
 
     fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
-        let [put, took] = self.past_tense_verbs();
+        let Verbs { put, take: took } = self.past_tense_verbs();
         match *op {
             ModelOp::Put(value) => format!("{put} {}", values.display(value)),
             ModelOp::Take(value) => format!("{took} {}", values.display(value)),
@@ -190,11 +194,8 @@ impl Object for Containers {
         witness: &Witness<ModelOp>,
     ) -> Explanation {
         let (summary, mut steps) = self.explain_witness(explainer, witness);
-        steps.extend(
-            value_counts::describe_wrong_values(explainer, self.0.discipline)
-                .into_iter()
-                .map(Step::from),
-        );
+        let wrong_values = value_counts::describe_wrong_values(explainer, self.0.discipline);
+        steps.extend(wrong_values.into_iter().map(Step::from));
         (summary, steps)
     }
 
@@ -239,81 +240,99 @@ impl Containers {
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
     ) -> Explanation {
-        let [added, _] = self.past_tense_verbs();
+        let added = self.past_tense_verbs().put;
         let (summary, mut steps) = match (witness.kind, &witness.ops[..]) {
-            (AnomalyKind::UnexpectedValue | AnomalyKind::ThinAirRead, [take, ..]) => (
-                format!(
-                    "{}, but that value was never {added}.",
-                    explainer.describe(*take)
-                ),
-                Vec::new(),
-            ),
-            (AnomalyKind::DuplicateTake, all)
-                if excess_removals::has_multiple_puts(explainer, all) =>
+            (AnomalyKind::UnexpectedValue | AnomalyKind::ThinAirRead, &[take, ..]) => {
+                let clause = explainer.describe(take);
+                let summary = format!("{clause}, but that value was never {added}.");
+                (summary, Vec::new())
+            }
+            (AnomalyKind::DuplicateTake, ops)
+                if excess_removals::has_multiple_puts(explainer, ops) =>
             {
-                excess_removals::explain(explainer, all)
+                excess_removals::explain(explainer, ops)
             }
-            (AnomalyKind::DuplicateTake, [one, other, put]) => (
-                format!(
-                    "{}, but that value was {added} only once ({}).",
-                    // A single drain can return both duplicates.
-                    match explainer.op_label(*one) == explainer.op_label(*other) {
-                        true => format!("{} twice", explainer.describe(*one)),
-                        false => explainer.describe_all(&[*one, *other]),
-                    },
-                    explainer.op_label(*put)
-                ),
-                Vec::new(),
-            ),
-            (AnomalyKind::TakeBeforePut, [take, put]) => (
-                format!(
+            (AnomalyKind::DuplicateTake, &[first, second, put]) => {
+                // A single drain can return both duplicates.
+                let takes = if explainer.op_label(first) == explainer.op_label(second) {
+                    format!("{} twice", explainer.describe(first))
+                } else {
+                    explainer.describe_all(&[first, second])
+                };
+                let summary = format!(
+                    "{takes}, but that value was {added} only once ({}).",
+                    explainer.op_label(put)
+                );
+                (summary, Vec::new())
+            }
+            (AnomalyKind::TakeBeforePut, &[take, put]) => {
+                let summary = format!(
                     "{} before {} {added} it.",
-                    explainer.describe(*take),
-                    explainer.op_label(*put)
-                ),
-                vec![
-                    explainer.describe_order(*take, *put),
+                    explainer.describe(take),
+                    explainer.op_label(put)
+                );
+                let steps = vec![
+                    explainer.describe_order(take, put),
                     format!("No other operation {added} that value.").into(),
-                ],
-            ),
-            (AnomalyKind::PriorityViolation, [taken, others @ ..]) => (
-                format!(
-                    "{}, but a greater value was present.",
-                    explainer.describe(*taken)
-                ),
-                describe_other_lifetimes(explainer, others, *taken),
-            ),
-            (AnomalyKind::MissedValue, [find, others @ ..]) => (
-                format!(
-                    "{}, but it held at least one value throughout that operation.",
-                    explainer.describe(*find)
-                ),
-                describe_other_lifetimes(explainer, others, *find),
-            ),
-            (kind, all) if self.0.discipline == Discipline::Lifo => {
-                explain_stack_order(explainer, kind, all)
+                ];
+                (summary, steps)
             }
-            (kind, all) => explain_queue_order(explainer, kind, all),
+            (AnomalyKind::PriorityViolation, [take, others @ ..]) => {
+                let clause = explainer.describe(*take);
+                let summary = format!("{clause}, but a greater value was present.");
+                (summary, describe_other_lifetimes(explainer, others, *take))
+            }
+            (AnomalyKind::MissedValue, [take, others @ ..]) => {
+                let clause = explainer.describe(*take);
+                let summary =
+                    format!("{clause}, but it held at least one value throughout that operation.");
+                (summary, describe_other_lifetimes(explainer, others, *take))
+            }
+            (kind, ops) if self.0.discipline == Discipline::Lifo => {
+                explain_stack_order(explainer, kind, ops)
+            }
+            (kind, ops) => explain_queue_order(explainer, kind, ops),
         };
-        steps.extend(describe_indeterminate_removals(explainer, &witness.ops).map(Step::from));
+
+        if let Some(note) = describe_indeterminate_removals(explainer, &witness.ops) {
+            steps.push(note.into());
+        }
         (summary, steps)
     }
 
     /// Returns the past-tense verbs for adding and removing a value.
-    fn past_tense_verbs(&self) -> [&'static str; 2] {
+    fn past_tense_verbs(&self) -> Verbs {
         match self.0.discipline {
-            Discipline::Fifo | Discipline::Unordered => ["enqueued", "dequeued"],
-            Discipline::Lifo => ["pushed", "popped"],
-            Discipline::Priority => ["inserted", "removed"],
+            Discipline::Fifo | Discipline::Unordered => Verbs {
+                put: "enqueued",
+                take: "dequeued",
+            },
+            Discipline::Lifo => Verbs {
+                put: "pushed",
+                take: "popped",
+            },
+            Discipline::Priority => Verbs {
+                put: "inserted",
+                take: "removed",
+            },
         }
     }
 
     /// Returns the conventional function names for adding and removing a value.
-    fn function_names(&self) -> [&'static str; 2] {
+    fn function_names(&self) -> Verbs {
         match self.0.discipline {
-            Discipline::Fifo | Discipline::Unordered => ["enqueue", "dequeue"],
-            Discipline::Lifo => ["push", "pop"],
-            Discipline::Priority => ["insert", "take"],
+            Discipline::Fifo | Discipline::Unordered => Verbs {
+                put: "enqueue",
+                take: "dequeue",
+            },
+            Discipline::Lifo => Verbs {
+                put: "push",
+                take: "pop",
+            },
+            Discipline::Priority => Verbs {
+                put: "insert",
+                take: "take",
+            },
         }
     }
 }
@@ -322,20 +341,17 @@ impl Containers {
 fn explain_stack_order(
     explainer: &Explainer<'_, ModelOp>,
     kind: AnomalyKind,
-    all: &[u32],
+    ops: &[u32],
 ) -> Explanation {
     let summary = match kind {
         AnomalyKind::LostValue => "a value was never popped, although a value below it was.",
         _ => "values were not popped in last-in, first-out order.",
     };
-    let steps = if all.len() > MAX_EXPLAINED_OPS {
-        describe_lifetimes(
-            explainer,
-            &excess_removals::filter_puts(explainer, all),
-            all,
-        )
+    let steps = if ops.len() > MAX_EXPLAINED_OPS {
+        let puts = excess_removals::filter_puts(explainer, ops);
+        describe_lifetimes(explainer, &puts, ops)
     } else {
-        explainer.describe_sequence(all)
+        explainer.describe_sequence(ops)
     };
     (summary.to_owned(), steps)
 }
@@ -344,52 +360,61 @@ fn explain_stack_order(
 fn explain_queue_order(
     explainer: &Explainer<'_, ModelOp>,
     kind: AnomalyKind,
-    all: &[u32],
+    ops: &[u32],
 ) -> Explanation {
-    let value = |op: &u32| match explainer.op(*op).op {
+    match (kind, ops) {
+        (AnomalyKind::OutOfOrder, &[first_put, second_put, early_take, late_take]) => {
+            let summary = format!(
+                "{}, but {} was still ahead of it in the queue.",
+                explainer.describe(early_take),
+                format_op_value(explainer, first_put)
+            );
+            let take_order = format!(
+                "{}, but started after {} completed.",
+                explainer.describe_capitalized(late_take),
+                explainer.op_label(early_take)
+            );
+            let steps = vec![
+                describe_enqueue_order(explainer, first_put, second_put),
+                explainer.real_time_step(early_take, late_take, take_order),
+            ];
+            (summary, steps)
+        }
+        (AnomalyKind::LostValue, &[first_put, second_put, take, ..]) => {
+            let summary = format!(
+                "{}, but {} was ahead of it and was never dequeued.",
+                explainer.describe(take),
+                format_op_value(explainer, first_put)
+            );
+            let steps = vec![describe_enqueue_order(explainer, first_put, second_put)];
+            (summary, steps)
+        }
+        _ => (explainer.describe_conflict(ops), Vec::new()),
+    }
+}
+
+/// Returns the step that says that the enqueue `first` completed before `second` started.
+fn describe_enqueue_order(
+    explainer: &Explainer<'_, ModelOp>,
+    first: u32,
+    second: u32,
+) -> Step<u32> {
+    let text = format!(
+        "{} and completed before the enqueue of {} ({}) started.",
+        explainer.describe_capitalized(first),
+        format_op_value(explainer, second),
+        explainer.op_label(second)
+    );
+    explainer.real_time_step(first, second, text)
+}
+
+/// Formats the value that `op` added or returned.
+fn format_op_value(explainer: &Explainer<'_, ModelOp>, op: u32) -> String {
+    match explainer.op(op).op {
         ModelOp::Put(value) | ModelOp::Take(value) | ModelOp::Peek(value) => {
             explainer.format_value(value)
         }
         ModelOp::ObserveEmpty | ModelOp::TakeUnknown => "another value".to_owned(),
-    };
-    let enqueued = |first: &u32, second: &u32| {
-        let text = format!(
-            "{} and completed before the enqueue of {} ({}) started.",
-            explainer.describe_capitalized(*first),
-            value(second),
-            explainer.op_label(*second)
-        );
-        explainer.real_time_step(*first, *second, text)
-    };
-    match (kind, all) {
-        (AnomalyKind::OutOfOrder, [first, second, taken, late]) => (
-            format!(
-                "{}, but {} was still ahead of it in the queue.",
-                explainer.describe(*taken),
-                value(first)
-            ),
-            vec![
-                enqueued(first, second),
-                explainer.real_time_step(
-                    *taken,
-                    *late,
-                    format!(
-                        "{}, but started after {} completed.",
-                        explainer.describe_capitalized(*late),
-                        explainer.op_label(*taken)
-                    ),
-                ),
-            ],
-        ),
-        (AnomalyKind::LostValue, [first, second, taken, ..]) => (
-            format!(
-                "{}, but {} was ahead of it and was never dequeued.",
-                explainer.describe(*taken),
-                value(first)
-            ),
-            vec![enqueued(first, second)],
-        ),
-        (_, all) => (explainer.describe_conflict(all), Vec::new()),
     }
 }
 
@@ -401,12 +426,13 @@ fn describe_indeterminate_removals(
 ) -> Option<String> {
     let is_indeterminate = |op: &&u32| matches!(explainer.op(**op).op, ModelOp::TakeUnknown);
     let count = ops.iter().filter(is_indeterminate).count();
-    (count > 0).then(|| {
-        format!(
-            "The missing values cannot all be explained by {}.",
-            pluralize(count, "indeterminate removal")
-        )
-    })
+    if count == 0 {
+        return None;
+    }
+    Some(format!(
+        "The missing values cannot all be explained by {}.",
+        pluralize(count, "indeterminate removal")
+    ))
 }
 
 /// Describes when each value in `ops` was present, skipping the value of the operation `except`.
@@ -430,14 +456,16 @@ fn describe_lifetimes(
     puts: &[u32],
     among: &[u32],
 ) -> Vec<Step<u32>> {
-    let messages = puts
-        .iter()
-        .take(MAX_EXPLAINED_VALUES)
-        .map(|put| describe_lifetime(explainer, *put, among));
-    let more = puts.len().saturating_sub(MAX_EXPLAINED_VALUES);
-    let more =
-        (more > 0).then(|| format!("The same applies to {}.", pluralize(more, "more value")));
-    messages.chain(more).map(Step::from).collect()
+    let mut steps = Vec::new();
+    for &put in puts.iter().take(MAX_EXPLAINED_VALUES) {
+        steps.push(describe_lifetime(explainer, put, among).into());
+    }
+
+    let omitted = puts.len().saturating_sub(MAX_EXPLAINED_VALUES);
+    if omitted > 0 {
+        steps.push(format!("The same applies to {}.", pluralize(omitted, "more value")).into());
+    }
+    steps
 }
 
 /// Describes the interval in which the value of `put` must have been in the container. Looks for
@@ -446,9 +474,13 @@ fn describe_lifetime(explainer: &Explainer<'_, ModelOp>, put: u32, among: &[u32]
     let ModelOp::Put(value) = explainer.op(put).op else {
         return String::new();
     };
-    let takes = |op: &&u32| explainer.op(**op).op == ModelOp::Take(value);
-    let (value, put) = (explainer.format_value(value), explainer.op_label(put));
-    match among.iter().find(takes) {
+    let take = among
+        .iter()
+        .find(|&&op| explainer.op(op).op == ModelOp::Take(value));
+
+    let value = explainer.format_value(value);
+    let put = explainer.op_label(put);
+    match take {
         Some(take) => format!(
             "The value {value} was present from the completion of {put} until the start of {}.",
             explainer.op_label(*take)

@@ -65,29 +65,20 @@ impl<V: Copy + Ord + Hash> Model for Container<V> {
     fn step(&self, values: &Vec<V>, op: &ContainerOp<V>) -> Vec<Vec<V>> {
         match op {
             ContainerOp::Put(value) => vec![self.with_value(values, *value)],
-            ContainerOp::Take(value) => {
-                let found = self
-                    .removable_indices(values)
-                    .find(|at| values[*at] == *value);
-                found
-                    .map(|at| without_index(values, at))
-                    .into_iter()
-                    .collect()
-            }
-            ContainerOp::Peek(value) => {
-                let is_next = self
-                    .removable_indices(values)
-                    .any(|at| values[at] == *value);
-                is_next.then(|| values.clone()).into_iter().collect()
-            }
-            ContainerOp::ObserveEmpty => {
-                let is_empty = values.is_empty();
-                is_empty.then(Vec::new).into_iter().collect()
-            }
+            ContainerOp::Take(value) => match self.find_removable(values, *value) {
+                Some(index) => vec![without_index(values, index)],
+                None => Vec::new(),
+            },
+            ContainerOp::Peek(value) => match self.find_removable(values, *value) {
+                Some(_) => vec![values.clone()],
+                None => Vec::new(),
+            },
+            ContainerOp::ObserveEmpty if values.is_empty() => vec![Vec::new()],
+            ContainerOp::ObserveEmpty => Vec::new(),
             ContainerOp::TakeUnknown if values.is_empty() => vec![Vec::new()],
             ContainerOp::TakeUnknown => self
                 .removable_indices(values)
-                .map(|at| without_index(values, at))
+                .map(|index| without_index(values, index))
                 .collect(),
         }
     }
@@ -115,6 +106,12 @@ impl<V: Copy + Ord> Container<V> {
         values
     }
 
+    /// Returns the index of `value` if it may be removed next.
+    fn find_removable(&self, values: &[V], value: V) -> Option<usize> {
+        self.removable_indices(values)
+            .find(|&index| values[index] == value)
+    }
+
     /// Returns the indices of the values that may be removed next.
     fn removable_indices(&self, values: &[V]) -> std::ops::Range<usize> {
         let count = values.len();
@@ -126,9 +123,9 @@ impl<V: Copy + Ord> Container<V> {
     }
 }
 
-fn without_index<V: Copy>(values: &[V], at: usize) -> Vec<V> {
+fn without_index<V: Copy>(values: &[V], index: usize) -> Vec<V> {
     let mut values = values.to_vec();
-    values.remove(at);
+    values.remove(index);
     values
 }
 
@@ -138,11 +135,18 @@ mod tests {
 
     use super::*;
 
+    /// Returns the state after 2, 3 and 1 were put, in that order.
+    fn fill(container: Container<u8>) -> Vec<u8> {
+        let mut state = container.initial();
+        for value in [2, 3, 1] {
+            state = container.step(&state, &ContainerOp::Put(value)).remove(0);
+        }
+        state
+    }
+
     fn removable_values(discipline: Discipline) -> Vec<u8> {
         let container = Container::new(discipline);
-        let full = [2, 3, 1].iter().fold(container.initial(), |values, value| {
-            container.step(&values, &ContainerOp::Put(*value)).remove(0)
-        });
+        let full = fill(container);
         let is_next = |value: &u8| !container.step(&full, &ContainerOp::Take(*value)).is_empty();
         (1..=3).filter(is_next).collect()
     }
@@ -164,9 +168,7 @@ mod tests {
             (Discipline::Unordered, &[1, 2, 3]),
         ] {
             let container = Container::new(discipline);
-            let full = [2, 3, 1].iter().fold(container.initial(), |values, value| {
-                container.step(&values, &ContainerOp::Put(*value)).remove(0)
-            });
+            let full = fill(container);
             for value in 0..5 {
                 let after = container.step(&full, &ContainerOp::Peek(value));
                 let expected: &[_] = if seen.contains(&value) {

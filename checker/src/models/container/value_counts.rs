@@ -1,7 +1,7 @@
 //! Lists all lost, duplicated and unexpected values of a container. A witness usually covers only
 //! one value, but others may be affected too.
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::formatting::{format_truncated_list, pluralize};
 use crate::history::{TimedOp, Val, ValueTable};
@@ -29,26 +29,26 @@ pub(super) fn describe_wrong_values(
     discipline: Discipline,
 ) -> Vec<String> {
     let ops = explainer.ops();
-    let cutoff = loss_cutoff(ops, discipline);
-    let mut counts: FxHashMap<Val, ValueCounts> = FxHashMap::default();
-    for timed in ops {
-        match timed.op {
-            Op::Put(value) => {
-                let count = counts.entry(value).or_default();
-                count.inserted += 1;
-                count.due += u32::from(timed.ret < cutoff);
-            }
-            Op::Take(value) => counts.entry(value).or_default().removed += 1,
-            _ => {}
+    let mut lost = Vec::new();
+    let mut duplicated = Vec::new();
+    let mut unexpected = Vec::new();
+    for (value, count) in count_values(ops, discipline) {
+        if count.inserted == 0 {
+            unexpected.push(value);
+        } else if count.removed > count.inserted {
+            duplicated.push(value);
+        } else if count.removed < count.due {
+            lost.push(value);
         }
     }
-    let values_matching = |predicate: fn(&ValueCounts) -> bool| -> Vec<Val> {
-        let all = counts.iter().filter(|(_, count)| predicate(count));
-        all.map(|(value, _)| *value).collect()
-    };
-    let lost = values_matching(|count| count.due > count.removed);
-    let indeterminate = ops.iter().filter(|timed| timed.op == Op::TakeUnknown);
-    let indeterminate = indeterminate.count();
+
+    let indeterminate = ops
+        .iter()
+        .filter(|timed| timed.op == Op::TakeUnknown)
+        .count();
+    if lost.len() <= indeterminate {
+        lost.clear();
+    }
     let caveat = match indeterminate {
         0 => String::new(),
         _ => format!(
@@ -56,64 +56,84 @@ pub(super) fn describe_wrong_values(
             pluralize(indeterminate, "indeterminate removal")
         ),
     };
-    let lost = if indeterminate < lost.len() {
-        lost
-    } else {
-        Vec::new()
-    };
-    let values = explainer.values();
-    let messages = [
-        summarize_values(values, lost, &format!("were never removed{caveat}")),
-        summarize_values(
-            values,
-            values_matching(|count| count.inserted > 0 && count.removed > count.inserted),
-            "were removed more times than they were added",
-        ),
-        summarize_values(
-            values,
-            values_matching(|count| count.inserted == 0),
-            "were removed but never added",
-        ),
+    let never_removed = format!("were never removed{caveat}");
+
+    let problems = [
+        (lost, never_removed.as_str()),
+        (duplicated, "were removed more times than they were added"),
+        (unexpected, "were removed but never added"),
     ];
-    messages.into_iter().flatten().collect()
+    problems
+        .into_iter()
+        .filter_map(|(affected, problem)| summarize_values(explainer.values(), affected, problem))
+        .collect()
+}
+
+/// Counts the insertions and removals of each value.
+fn count_values(ops: &[TimedOp<Op>], discipline: Discipline) -> FxHashMap<Val, ValueCounts> {
+    let cutoff = loss_cutoff(ops, discipline);
+    let mut counts: FxHashMap<Val, ValueCounts> = FxHashMap::default();
+    for timed in ops {
+        match timed.op {
+            Op::Put(value) => {
+                let count = counts.entry(value).or_default();
+                count.inserted += 1;
+                if timed.ret < cutoff {
+                    count.due += 1;
+                }
+            }
+            Op::Take(value) => counts.entry(value).or_default().removed += 1,
+            _ => {}
+        }
+    }
+    counts
 }
 
 /// Returns a history position such that every value inserted before it counts as lost if it is
 /// never removed. This is the latest invocation of an operation that found the container empty or,
 /// in a FIFO queue, of a put whose value was dequeued.
 fn loss_cutoff(ops: &[TimedOp<Op>], discipline: Discipline) -> u32 {
-    let empty_results = ops.iter().filter(|timed| timed.op == Op::ObserveEmpty);
-    let last_empty = empty_results.map(|timed| timed.call).max();
+    let mut cutoff = ops
+        .iter()
+        .filter(|timed| timed.op == Op::ObserveEmpty)
+        .map(|timed| timed.call)
+        .max()
+        .unwrap_or(0);
     if discipline != Discipline::Fifo {
-        return last_empty.unwrap_or(0);
+        return cutoff;
     }
-    let taken = ops.iter().filter_map(|timed| match timed.op {
-        Op::Take(value) => Some(value),
-        _ => None,
-    });
-    let taken: rustc_hash::FxHashSet<Val> = taken.collect();
-    let passed = ops.iter().filter_map(|timed| match timed.op {
-        Op::Put(value) if taken.contains(&value) => Some(timed.call),
-        _ => None,
-    });
-    passed.chain(last_empty).max().unwrap_or(0)
+
+    let mut taken_values = FxHashSet::default();
+    for timed in ops {
+        if let Op::Take(value) = timed.op {
+            taken_values.insert(value);
+        }
+    }
+    for timed in ops {
+        if let Op::Put(value) = timed.op
+            && taken_values.contains(&value)
+        {
+            cutoff = cutoff.max(timed.call);
+        }
+    }
+    cutoff
 }
 
 /// Returns a message that lists values with the same `problem`. Returns `None` for fewer than two
 /// values, because the witness already covers one.
 pub(crate) fn summarize_values(
     values: &ValueTable,
-    mut all: Vec<Val>,
+    mut affected: Vec<Val>,
     problem: &str,
 ) -> Option<String> {
-    if all.len() < 2 {
+    if affected.len() < 2 {
         return None;
     }
-    all.sort_unstable();
-    let shown = all.iter().map(|value| values.display(*value));
+    affected.sort_unstable();
+    let texts = affected.iter().map(|value| values.display(*value));
     Some(format!(
         "In total, {} values {problem}: {}.",
-        all.len(),
-        format_truncated_list(shown, MAX_LISTED_VALUES)
+        affected.len(),
+        format_truncated_list(texts, MAX_LISTED_VALUES)
     ))
 }

@@ -11,15 +11,16 @@ use crate::report::AnomalyKind;
 pub(super) fn presence_intervals<'a>(
     values: impl IntoIterator<Item = &'a ValueOps>,
 ) -> IntervalCover {
-    let present = (0..)
+    let intervals = (0..)
         .zip(values)
-        .filter(|(_, value)| value.has_presence_interval());
-    let intervals = present.map(|(value_index, value)| PresenceInterval {
-        start: value.put_ret,
-        end: value.take_call,
-        value_index,
-    });
-    IntervalCover::new(intervals.collect())
+        .filter(|(_, value)| value.has_presence_interval())
+        .map(|(value_index, value)| PresenceInterval {
+            start: value.put_ret,
+            end: value.take_call,
+            value_index,
+        })
+        .collect();
+    IntervalCover::new(intervals)
 }
 
 /// Returns the earliest linearization point of each empty take: the first position in its interval
@@ -36,16 +37,21 @@ pub(super) fn linearization_points<V>(
     if empty_takes.is_empty() {
         return Ok(Vec::new());
     }
+
     let intervals = presence_intervals(values);
-    let find_point = |take: &u32| {
-        let timed = &ops[*take as usize];
-        intervals
-            .first_uncovered(timed.call, timed.ret)
-            .map_err(|chain| {
-                let mut involved = vec![*take];
-                involved.extend(chain.iter().flat_map(|at| values[*at as usize].ops()));
-                (AnomalyKind::MissedValue, involved)
-            })
-    };
-    empty_takes.iter().map(find_point).collect()
+    let mut points = Vec::new();
+    for &take in empty_takes {
+        let timed = &ops[take as usize];
+        match intervals.first_uncovered(timed.call, timed.ret) {
+            Ok(position) => points.push(position),
+            Err(chain) => {
+                let mut involved = vec![take];
+                for value_index in chain {
+                    involved.extend(values[value_index as usize].ops());
+                }
+                return Err((AnomalyKind::MissedValue, involved));
+            }
+        }
+    }
+    Ok(points)
 }

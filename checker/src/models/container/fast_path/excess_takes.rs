@@ -7,6 +7,7 @@
 //! for n operations.
 
 use std::hash::Hash;
+use std::ops::RangeInclusive;
 
 use rustc_hash::FxHashMap;
 
@@ -23,6 +24,41 @@ use crate::report::AnomalyKind;
 pub(crate) fn find_violation<V: Copy + Eq + Hash>(
     ops: &[TimedOp<ContainerOp<V>>],
 ) -> Option<Witness<ContainerOp<V>>> {
+    let (value, span) = find_excess(ops)?;
+
+    let mut takes = Vec::new();
+    let mut puts = Vec::new();
+    let mut subhistory = Vec::new();
+    for (index, timed) in (0..).zip(ops) {
+        if timed.op == ContainerOp::Take(value) && span.contains(&timed.ret) {
+            takes.push(index);
+            subhistory.push(*timed);
+        } else if timed.op == ContainerOp::Put(value) && span.contains(&timed.call) {
+            puts.push(index);
+            subhistory.push(*timed);
+        }
+    }
+    Some(Witness {
+        kind: AnomalyKind::DuplicateTake,
+        ops: [takes, puts].concat(),
+        subhistory,
+    })
+}
+
+/// The copies of one value in the container.
+#[derive(Default)]
+struct Copies {
+    /// An upper bound on the number of remaining copies.
+    remaining: i64,
+    /// The position at which counting started.
+    since: u32,
+}
+
+/// Returns the first value whose takes outnumber its puts, and the positions over which they were
+/// counted.
+fn find_excess<V: Copy + Eq + Hash>(
+    ops: &[TimedOp<ContainerOp<V>>],
+) -> Option<(V, RangeInclusive<u32>)> {
     let mut events: Vec<(u32, V, i64)> = Vec::new();
     for timed in ops {
         match timed.op {
@@ -34,34 +70,19 @@ pub(crate) fn find_violation<V: Copy + Eq + Hash>(
         }
     }
     events.sort_unstable_by_key(|(position, ..)| *position);
-    // For each value, an upper bound on the remaining copies and the position at which counting
-    // started.
-    let mut counts: FxHashMap<V, (i64, u32)> = FxHashMap::default();
-    let violation = events.into_iter().find(|(position, value, change)| {
-        let (remaining, since) = counts.entry(*value).or_default();
-        if *remaining == 0 && *change > 0 {
-            *since = *position;
+
+    let mut copies_by_value: FxHashMap<V, Copies> = FxHashMap::default();
+    for (position, value, change) in events {
+        let copies = copies_by_value.entry(value).or_default();
+        if copies.remaining == 0 && change > 0 {
+            copies.since = position;
         }
-        *remaining += change;
-        *remaining < 0
-    });
-    let (position, value, _) = violation?;
-    let (_, since) = counts[&value];
-    let span = since..=position;
-    let select = |predicate: &dyn Fn(&TimedOp<ContainerOp<V>>) -> bool| -> Vec<u32> {
-        let all = (0..ops.len() as u32).filter(|op| predicate(&ops[*op as usize]));
-        all.collect()
-    };
-    let takes = select(&|timed| timed.op == ContainerOp::Take(value) && span.contains(&timed.ret));
-    let puts = select(&|timed| timed.op == ContainerOp::Put(value) && span.contains(&timed.call));
-    let involved = [takes, puts].concat();
-    let mut sorted = involved.clone();
-    sorted.sort_unstable();
-    Some(Witness {
-        kind: AnomalyKind::DuplicateTake,
-        subhistory: sorted.iter().map(|op| ops[*op as usize]).collect(),
-        ops: involved,
-    })
+        copies.remaining += change;
+        if copies.remaining < 0 {
+            return Some((value, copies.since..=position));
+        }
+    }
+    None
 }
 
 #[cfg(test)]
@@ -82,12 +103,14 @@ mod tests {
         let mut state = bag.initial();
         HistoryShape::generate(random).build_history(random, |random, _, has_effect| {
             let value = random.random_range(1..3);
-            let op = match one_in(random, 2) {
-                true => ContainerOp::Put(value),
-                false => ContainerOp::Take(value),
+            let op = if one_in(random, 2) {
+                ContainerOp::Put(value)
+            } else {
+                ContainerOp::Take(value)
             };
+
             let next = bag.step(&state, &op).into_iter().next();
-            if let Some(next) = next.filter(|_| has_effect) {
+            if has_effect && let Some(next) = next {
                 state = next;
             } else if !one_in(random, 5) {
                 return ContainerOp::Put(value);
@@ -100,13 +123,14 @@ mod tests {
     fn witness_starts_after_count_was_last_zero() {
         use ContainerOp::{Put, Take};
         let ops = [Put(1), Take(1), Put(1), Put(2), Take(1), Take(1)];
-        let timed = |(at, op): (u32, _)| TimedOp {
-            call: 2 * at,
-            ret: 2 * at + 1,
+        let timed = |(index, op): (u32, _)| TimedOp {
+            call: 2 * index,
+            ret: 2 * index + 1,
             op,
         };
         let ops: Vec<TimedOp<_>> = (0..).zip(ops).map(timed).collect();
         assert_eq!(find_violation(&ops[..5]), None);
+
         let witness = find_violation(&ops).expect("1 was put twice and taken three times");
         assert_eq!(witness.ops, [4, 5, 2]);
         assert_eq!(witness.subhistory, [ops[2], ops[4], ops[5]]);

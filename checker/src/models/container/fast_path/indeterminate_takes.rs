@@ -35,33 +35,31 @@ pub(super) fn check<V: Copy + Eq + Hash, R: ContainerFastPath<V>>(
 ) -> Option<Result<Vec<u32>, Contradiction>> {
     let matcher = TakeMatcher { input, takes };
     let definite = R::deadlines(input, true);
-    let empty_at = matcher.empty_take_positions().and_then(|empty_at| {
-        matcher.check_deadlines::<R>(definite.clone())?;
-        Ok(empty_at)
-    });
-    let empty_at = match empty_at {
+    let empty_at = match matcher.check_necessary_conditions::<R>(&definite) {
         Ok(empty_at) => empty_at,
-        // Prefer a contradiction from the relaxed check, because its witness is smaller.
         Err(contradiction) => {
-            return Some(Err(matcher
-                .check_relaxation::<R>()
-                .err()
-                .unwrap_or(contradiction)));
+            // Prefer a contradiction from the relaxed check, because its witness is smaller.
+            let relaxed = matcher.check_relaxation::<R>().err();
+            return Some(Err(relaxed.unwrap_or(contradiction)));
         }
     };
+
     let latest = R::deadlines(input, false);
-    let assigned = [latest, definite].into_iter().find_map(|deadlines| {
+    for deadlines in [latest, definite] {
         let values = matcher.assign(&deadlines, &empty_at);
-        R::decide(&ContainerInput {
+        let assignment = ContainerInput {
             values: &values,
             is_verdict_only: true,
             ..*input
-        })
-        .ok()
-    });
-    match assigned {
-        Some(order) => Some(Ok(order)),
-        None => matcher.check_relaxation::<R>().err().map(Err),
+        };
+        if let Ok(order) = R::decide(&assignment) {
+            return Some(Ok(order));
+        }
+    }
+
+    match matcher.check_relaxation::<R>() {
+        Ok(()) => None,
+        Err(contradiction) => Some(Err(contradiction)),
     }
 }
 
@@ -73,98 +71,130 @@ struct TakeMatcher<'a, V> {
 }
 
 impl<V: Copy + Eq + Hash> TakeMatcher<'_, V> {
-    fn take_invocation(&self, at: usize) -> Option<u32> {
-        let op = self.takes.get(at)?;
-        Some(self.input.ops[*op as usize].call)
+    /// Returns the put and take of the value with this index.
+    fn value(&self, index: u32) -> &ValueOps {
+        &self.input.values[index as usize]
+    }
+
+    /// Returns the position at which the operation with index `op` was invoked.
+    fn invocation(&self, op: u32) -> u32 {
+        self.input.ops[op as usize].call
+    }
+
+    /// Returns the invocation of the indeterminate take with this rank in invocation order.
+    fn take_invocation(&self, rank: usize) -> Option<u32> {
+        self.takes.get(rank).map(|&take| self.invocation(take))
+    }
+
+    /// Returns the indeterminate takes that were invoked before `position`.
+    fn takes_before(&self, position: u32) -> impl Iterator<Item = u32> {
+        self.takes
+            .iter()
+            .copied()
+            .filter(move |&take| self.invocation(take) < position)
     }
 
     /// Returns the indices of the lost values, sorted by the completion of their puts.
     fn lost_values(&self) -> Vec<u32> {
-        let values = (0..).zip(self.input.values);
-        let lost = values.filter(|(_, value)| value.take.is_none());
-        let mut lost: Vec<u32> = lost.map(|(at, _)| at).collect();
-        lost.sort_unstable_by_key(|at| self.input.values[*at as usize].put_ret);
+        let mut lost: Vec<u32> = (0..)
+            .zip(self.input.values)
+            .filter(|(_, value)| value.take.is_none())
+            .map(|(index, _)| index)
+            .collect();
+        lost.sort_unstable_by_key(|&index| self.value(index).put_ret);
         lost
+    }
+
+    /// Checks that there are enough indeterminate takes for the empty takes and for the `definite`
+    /// deadlines. Returns the positions of the empty takes.
+    fn check_necessary_conditions<R: ContainerFastPath<V>>(
+        &self,
+        definite: &[Deadline],
+    ) -> Result<Vec<u32>, Contradiction> {
+        let empty_at = self.empty_take_positions()?;
+        self.check_deadlines::<R>(definite.to_vec())?;
+        Ok(empty_at)
     }
 
     /// Returns, for each empty take, the earliest position after which it can be linearized.
     fn empty_take_positions(&self) -> Result<Vec<u32>, Contradiction> {
-        let ContainerInput {
-            values,
-            empty_takes: empty_take_ops,
-            ops,
-            ..
-        } = *self.input;
-        if empty_take_ops.is_empty() {
+        if self.input.empty_takes.is_empty() {
             return Ok(Vec::new());
         }
+
         let lost = self.lost_values();
-        let known = (0..)
-            .zip(values)
-            .filter(|(_, value)| value.take.is_some() && value.has_presence_interval());
-        let known = known.map(|(index, value)| PresenceInterval {
-            start: value.put_ret,
-            end: value.take_call,
-            value_index: index,
-        });
-        let covers = IntervalCover::new(known.chain(self.surplus_intervals(&lost)).collect());
-        let find_position = |empty_take: &u32| {
-            let timed = &ops[*empty_take as usize];
-            covers
-                .first_uncovered(timed.call, timed.ret)
-                .map_err(|chain| {
-                    let mut involved = vec![*empty_take];
-                    let is_known = |at: &&u32| **at != NEVER;
-                    let known = chain
-                        .iter()
-                        .filter(is_known)
-                        .map(|at| &values[*at as usize]);
-                    involved.extend(known.flat_map(ValueOps::ops));
-                    if chain.contains(&NEVER) {
-                        let invoked = self
-                            .takes
-                            .iter()
-                            .filter(|op| ops[**op as usize].call < timed.ret);
-                        let invoked: Vec<u32> = invoked.copied().collect();
-                        let too_many = lost.iter().take(invoked.len() + 1);
-                        involved.extend(too_many.map(|at| values[*at as usize].put));
-                        involved.extend(invoked);
-                    }
-                    (AnomalyKind::MissedValue, involved)
-                })
-        };
-        empty_take_ops.iter().map(find_position).collect()
+        let intervals = (0..)
+            .zip(self.input.values)
+            .filter(|(_, value)| value.take.is_some() && value.has_presence_interval())
+            .map(|(value_index, value)| PresenceInterval {
+                start: value.put_ret,
+                end: value.take_call,
+                value_index,
+            })
+            .chain(self.surplus_intervals(&lost))
+            .collect();
+        let cover = IntervalCover::new(intervals);
+
+        let mut positions = Vec::new();
+        for &empty_take in self.input.empty_takes {
+            let timed = &self.input.ops[empty_take as usize];
+            match cover.first_uncovered(timed.call, timed.ret) {
+                Ok(position) => positions.push(position),
+                Err(chain) => return Err(self.missed_value(empty_take, &chain, &lost)),
+            }
+        }
+        Ok(positions)
+    }
+
+    /// Returns the contradiction for an empty take that the values of `chain` cover. In `chain`,
+    /// `NEVER` stands for a surplus of `lost` values.
+    fn missed_value(&self, empty_take: u32, chain: &[u32], lost: &[u32]) -> Contradiction {
+        let mut involved = vec![empty_take];
+        for &index in chain {
+            if index != NEVER {
+                involved.extend(self.value(index).ops());
+            }
+        }
+
+        if chain.contains(&NEVER) {
+            let end = self.input.ops[empty_take as usize].ret;
+            let takes: Vec<u32> = self.takes_before(end).collect();
+            // These takes cannot have removed one value more than their number.
+            for &index in lost.iter().take(takes.len() + 1) {
+                involved.push(self.value(index).put);
+            }
+            involved.extend(takes);
+        }
+        (AnomalyKind::MissedValue, involved)
     }
 
     /// Returns the intervals in which the lost values put so far outnumber the indeterminate takes
     /// invoked so far. The container cannot be empty during them.
     fn surplus_intervals(&self, lost: &[u32]) -> Vec<PresenceInterval> {
-        let puts = lost
-            .iter()
-            .map(|at| (self.input.values[*at as usize].put_ret, 1));
-        let takes = self
-            .takes
-            .iter()
-            .map(|op| (self.input.ops[*op as usize].call, -1));
+        let puts = lost.iter().map(|&index| (self.value(index).put_ret, 1));
+        let takes = self.takes.iter().map(|&take| (self.invocation(take), -1));
         let mut events: Vec<(u32, i64)> = puts.chain(takes).collect();
         events.sort_unstable();
         events.push((NEVER, 0));
-        let (mut surplus, mut from) = (0, 0);
-        let mut covers = Vec::new();
+
+        let mut surplus = 0;
+        let mut start = 0;
+        let mut intervals = Vec::new();
         for (position, change) in events {
-            if surplus > 0 && (surplus + change == 0 || position == NEVER) {
-                covers.push(PresenceInterval {
-                    start: from,
+            let ends_interval = surplus + change == 0 || position == NEVER;
+            if surplus > 0 && ends_interval {
+                intervals.push(PresenceInterval {
+                    start,
                     end: position,
                     value_index: NEVER,
                 });
             }
             surplus += change;
             if surplus == 1 && change == 1 {
-                from = position;
+                start = position;
             }
         }
-        covers
+        intervals
     }
 
     /// Checks that enough indeterminate takes are invoked early enough to meet all deadlines.
@@ -172,53 +202,62 @@ impl<V: Copy + Eq + Hash> TakeMatcher<'_, V> {
         &self,
         mut deadlines: Vec<Deadline>,
     ) -> Result<(), Contradiction> {
-        deadlines.sort_unstable_by_key(|due| due.before);
-        let is_late = |(at, due): &(usize, &Deadline)| {
-            self.take_invocation(*at)
-                .is_none_or(|call| call >= due.before)
-        };
-        let Some((count, last)) = deadlines.iter().enumerate().find(is_late) else {
+        deadlines.sort_unstable_by_key(|deadline| deadline.before);
+        let first_missed = deadlines.iter().enumerate().find(|(rank, deadline)| {
+            self.take_invocation(*rank)
+                .is_none_or(|call| call >= deadline.before)
+        });
+        let Some((met_count, missed)) = first_missed else {
             return Ok(());
         };
-        let value = |at: u32| &self.input.values[at as usize];
-        let (kind, mut involved) = R::missed_deadline(value(last.lost), value(last.other));
-        let mut others = vec![last.other];
-        for due in deadlines[..count].iter().rev() {
-            let lost = value(due.lost);
+
+        // The witness also needs the lost values that use up the earlier takes, and for each of
+        // them a value that it must be taken before.
+        let (kind, mut involved) =
+            R::missed_deadline(self.value(missed.lost), self.value(missed.other));
+        let mut successors = vec![missed.other];
+        for deadline in deadlines[..met_count].iter().rev() {
+            let lost = self.value(deadline.lost);
             involved.push(lost.put);
-            if !others
+            let has_successor = successors
                 .iter()
-                .any(|other| R::precedes(self.input, lost, value(*other)))
-            {
-                others.push(due.other);
-                involved.extend(value(due.other).ops());
+                .any(|&successor| R::precedes(self.input, lost, self.value(successor)));
+            if !has_successor {
+                successors.push(deadline.other);
+                involved.extend(self.value(deadline.other).ops());
             }
         }
-        involved.extend(&self.takes[..count]);
+        involved.extend(&self.takes[..met_count]);
         Err((kind, involved))
     }
 
     /// Returns the values with indeterminate takes assigned to the lost ones, earliest deadline
     /// first.
-    fn assign(&self, due: &[Deadline], empty_at: &[u32]) -> Vec<ValueOps> {
+    fn assign(&self, deadlines: &[Deadline], empty_at: &[u32]) -> Vec<ValueOps> {
         let mut values = self.input.values.to_vec();
         let mut empty_at = empty_at.to_vec();
         empty_at.sort_unstable();
         let mut lost = self.lost_values();
-        let mut before = vec![NEVER; values.len()];
-        for at in &lost {
-            let next = empty_at.partition_point(|find| *find < values[*at as usize].put_ret);
-            before[*at as usize] = empty_at.get(next).map_or(NEVER, |find| find + 1);
+
+        // A lost value must be gone by the next empty take, and by its own deadline.
+        let mut due_before = vec![NEVER; values.len()];
+        for &index in &lost {
+            let put_ret = self.value(index).put_ret;
+            let next_empty = empty_at.partition_point(|&position| position < put_ret);
+            if let Some(position) = empty_at.get(next_empty) {
+                due_before[index as usize] = position + 1;
+            }
         }
-        for due in due {
-            let before = &mut before[due.lost as usize];
-            *before = due.before.min(*before);
+        for deadline in deadlines {
+            let due = &mut due_before[deadline.lost as usize];
+            *due = deadline.before.min(*due);
         }
-        lost.sort_by_key(|at| before[*at as usize]);
-        for (at, take) in lost.iter().zip(self.takes) {
-            let value = &mut values[*at as usize];
-            value.take = Some(*take);
-            value.take_call = self.input.ops[*take as usize].call;
+
+        lost.sort_by_key(|&index| due_before[index as usize]);
+        for (&index, &take) in lost.iter().zip(self.takes) {
+            let value = &mut values[index as usize];
+            value.take = Some(take);
+            value.take_call = self.invocation(take);
         }
         values
     }
@@ -228,12 +267,13 @@ impl<V: Copy + Eq + Hash> TakeMatcher<'_, V> {
     fn check_relaxation<R: ContainerFastPath<V>>(&self) -> Result<(), Contradiction> {
         let ops = self.input.ops;
         let mut values = self.input.values.to_vec();
-        let first = self.take_invocation(0).unwrap_or(NEVER);
-        let mut lost = Vec::new();
+        let earliest_take_call = self.take_invocation(0).unwrap_or(NEVER);
+        let mut lost_puts = Vec::new();
         for value in values.iter_mut().filter(|value| value.take.is_none()) {
-            value.take_call = first;
-            lost.push(value.put);
+            value.take_call = earliest_take_call;
+            lost_puts.push(value.put);
         }
+
         let input = ContainerInput {
             values: &values,
             with_order: false,
@@ -242,13 +282,20 @@ impl<V: Copy + Eq + Hash> TakeMatcher<'_, V> {
         let Err((kind, mut involved)) = R::decide(&input) else {
             return Ok(());
         };
-        if involved.iter().any(|op| lost.binary_search(op).is_ok()) {
+
+        if involved
+            .iter()
+            .any(|op| lost_puts.binary_search(op).is_ok())
+        {
             // Omit takes that were invoked after all involved operations completed, because they
             // cannot matter.
-            let returns = involved.iter().map(|op| ops[*op as usize].ret);
-            let end = returns.filter(|ret| *ret != NEVER).max().unwrap_or(NEVER);
-            let takes = self.takes.iter().copied();
-            involved.extend(takes.filter(|op| ops[*op as usize].call < end));
+            let end = involved
+                .iter()
+                .map(|&op| ops[op as usize].ret)
+                .filter(|&ret| ret != NEVER)
+                .max()
+                .unwrap_or(NEVER);
+            involved.extend(self.takes_before(end));
         }
         Err((kind, involved))
     }

@@ -1,6 +1,6 @@
 //! The interface shared by the fast paths for queues, stacks, priority queues and bags.
 
-use super::pairs::{Contradiction, ValueOps};
+use super::pairs::{Contradiction, TakeCompletion, ValueOps};
 use crate::history::TimedOp;
 use crate::models::container::spec::ContainerOp;
 use crate::report::AnomalyKind;
@@ -62,4 +62,15 @@ pub(super) struct Deadline {
     pub(super) before: u32,
     /// The index of the value whose take sets the deadline.
     pub(super) other: u32,
+}
+
+impl Deadline {
+    /// Creates the deadline of the value with index `lost`, which must be gone before `take`.
+    pub(super) fn new(lost: u32, take: TakeCompletion) -> Self {
+        Self {
+            lost,
+            before: take.position,
+            other: take.value_index,
+        }
+    }
 }

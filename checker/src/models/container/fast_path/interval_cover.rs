@@ -21,15 +21,16 @@ pub(super) struct PresenceInterval {
 impl IntervalCover {
     /// Builds the set in `O(n log n)` time for n intervals.
     pub(super) fn new(mut intervals: Vec<PresenceInterval>) -> Self {
-        intervals.sort_unstable_by_key(|cover| cover.start);
+        intervals.sort_unstable_by_key(|interval| interval.start);
+
+        let mut furthest = Vec::with_capacity(intervals.len());
         let mut best = 0;
-        let furthest = (0..intervals.len()).map(|at| {
-            if intervals[at].end > intervals[best].end {
-                best = at;
+        for (index, interval) in intervals.iter().enumerate() {
+            if interval.end > intervals[best].end {
+                best = index;
             }
-            best as u32
-        });
-        let furthest = furthest.collect();
+            furthest.push(best as u32);
+        }
         Self {
             intervals,
             furthest,
@@ -44,20 +45,21 @@ impl IntervalCover {
     /// that covers it, in order.
     pub(super) fn first_uncovered(&self, from: u32, until: u32) -> Result<u32, Vec<u32>> {
         let mut chain = Vec::new();
-        let mut covered = from;
-        while covered < until {
-            let started = self.intervals.partition_point(|c| c.start <= covered);
-            let furthest = started.checked_sub(1).map(|last| {
-                let furthest = self.furthest[last] as usize;
-                &self.intervals[furthest]
-            });
-            match furthest {
-                Some(cover) if cover.end > covered => {
-                    covered = cover.end;
-                    chain.push(cover.value_index);
-                }
-                _ => return Ok(covered),
+        let mut position = from;
+        while position < until {
+            let started_count = self
+                .intervals
+                .partition_point(|interval| interval.start <= position);
+            if started_count == 0 {
+                return Ok(position);
             }
+
+            let furthest = &self.intervals[self.furthest[started_count - 1] as usize];
+            if furthest.end <= position {
+                return Ok(position);
+            }
+            position = furthest.end;
+            chain.push(furthest.value_index);
         }
         Err(chain)
     }
@@ -69,16 +71,21 @@ mod tests {
 
     #[test]
     fn finds_minimal_chain_or_first_gap() {
-        let cover = |(from, until, value_index)| PresenceInterval {
-            start: from,
-            end: until,
+        let interval = |start, end, value_index| PresenceInterval {
+            start,
+            end,
             value_index,
         };
-        let covers = [(2, 5, 0), (0, 3, 1), (4, 9, 2), (3, 6, 3), (9, 12, 4)];
-        let covers = IntervalCover::new(covers.map(cover).to_vec());
-        assert_eq!(covers.first_uncovered(1, 8), Err(vec![1, 3, 2]));
-        assert_eq!(covers.first_uncovered(4, 12), Err(vec![2, 4]));
-        assert_eq!(covers.first_uncovered(4, 13), Ok(12));
-        assert_eq!(covers.first_uncovered(20, 21), Ok(20));
+        let cover = IntervalCover::new(vec![
+            interval(2, 5, 0),
+            interval(0, 3, 1),
+            interval(4, 9, 2),
+            interval(3, 6, 3),
+            interval(9, 12, 4),
+        ]);
+        assert_eq!(cover.first_uncovered(1, 8), Err(vec![1, 3, 2]));
+        assert_eq!(cover.first_uncovered(4, 12), Err(vec![2, 4]));
+        assert_eq!(cover.first_uncovered(4, 13), Ok(12));
+        assert_eq!(cover.first_uncovered(20, 21), Ok(20));
     }
 }

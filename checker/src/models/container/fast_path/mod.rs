@@ -29,24 +29,25 @@ fn check<V: Copy + Eq + Hash, R: ContainerFastPath<V>>(
     with_order: bool,
 ) -> Option<FastPathResult<ContainerOp<V>>> {
     let classified = ClassifiedOps::from_ops(ops)?;
-    let result = classified.match_pairs(ops).map(|values| {
-        let input = ContainerInput {
-            ops,
-            values: &values,
-            empty_takes: &classified.empty_takes,
-            with_order,
-            is_verdict_only: false,
-        };
-        let is_lost = |value: &ValueOps| value.take.is_none();
-        if classified.indeterminate_takes.is_empty() || !values.iter().any(is_lost) {
-            return Some(R::decide(&input));
+    let result = match classified.match_pairs(ops) {
+        Ok(values) => {
+            let input = ContainerInput {
+                ops,
+                values: &values,
+                empty_takes: &classified.empty_takes,
+                with_order,
+                is_verdict_only: false,
+            };
+            let is_lost = |value: &ValueOps| value.take.is_none();
+            if !classified.indeterminate_takes.is_empty() && values.iter().any(is_lost) {
+                indeterminate_takes::check::<V, R>(&input, &classified.indeterminate_takes)?
+            } else {
+                R::decide(&input)
+            }
         }
-        indeterminate_takes::check::<V, R>(&input, &classified.indeterminate_takes)
-    });
-    let result = match result {
-        Ok(result) => result?,
         Err(contradiction) => Err(contradiction),
     };
+
     Some(match result {
         Ok(order) => FastPathResult::Linearizable(order),
         Err((kind, involved)) => FastPathResult::NotLinearizable(Witness {

@@ -46,8 +46,23 @@ impl ValueOps {
 
     /// Returns the index of the put, followed by that of the take if there is one.
     pub(super) fn ops(&self) -> impl Iterator<Item = u32> {
-        [Some(self.put), self.take].into_iter().flatten()
+        std::iter::once(self.put).chain(self.take)
     }
+}
+
+/// The completion of a value's take. Earlier completions are ordered first.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct TakeCompletion {
+    pub(super) position: u32,
+    pub(super) value_index: u32,
+}
+
+impl TakeCompletion {
+    /// A placeholder that is ordered after every real completion.
+    pub(super) const NONE: Self = Self {
+        position: NEVER,
+        value_index: NEVER,
+    };
 }
 
 impl<V: Copy + Eq + Hash> ClassifiedOps<V> {
@@ -61,10 +76,12 @@ impl<V: Copy + Eq + Hash> ClassifiedOps<V> {
             indeterminate_takes: Vec::new(),
         };
         classified.puts.reserve(ops.len() / 2);
+
         for (id, timed) in (0..).zip(ops) {
             match timed.op {
                 ContainerOp::Put(value) => {
-                    if classified.puts.insert(value, id).is_some() {
+                    let earlier_put = classified.puts.insert(value, id);
+                    if earlier_put.is_some() {
                         return None;
                     }
                 }
@@ -100,6 +117,7 @@ impl<V: Copy + Eq + Hash> ClassifiedOps<V> {
                 return Err((AnomalyKind::TakeBeforePut, vec![*take, *put]));
             }
         }
+
         let mut values = Vec::with_capacity(self.puts.len());
         for (put, timed) in (0..).zip(ops) {
             if !matches!(timed.op, ContainerOp::Put(_)) {
@@ -109,15 +127,22 @@ impl<V: Copy + Eq + Hash> ClassifiedOps<V> {
             if take == NEVER && timed.is_indeterminate() {
                 continue;
             }
-            let taken = ops.get(take as usize);
-            values.push(ValueOps {
+
+            let mut value = ValueOps {
                 put,
                 put_call: timed.call,
                 put_ret: timed.ret,
-                take: taken.map(|_| take),
-                take_call: taken.map_or(NEVER, |taken| taken.call),
-                take_ret: taken.map_or(NEVER, |taken| taken.ret),
-            });
+                take: None,
+                take_call: NEVER,
+                take_ret: NEVER,
+            };
+            if take != NEVER {
+                let take_op = &ops[take as usize];
+                value.take = Some(take);
+                value.take_call = take_op.call;
+                value.take_ret = take_op.ret;
+            }
+            values.push(value);
         }
         Ok(values)
     }
@@ -151,17 +176,17 @@ mod tests {
     }
 
     fn put_then_indeterminate(op: Op) -> [TimedOp<Op>; 2] {
-        let op = TimedOp {
-            call: 2,
-            ret: NEVER,
-            op,
-        };
         let put = TimedOp {
             call: 0,
             ret: 1,
             op: ContainerOp::Put(1),
         };
-        [put, op]
+        let indeterminate = TimedOp {
+            call: 2,
+            ret: NEVER,
+            op,
+        };
+        [put, indeterminate]
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Coordinate compression: splits time into segments at the endpoints of intervals.
 
+use super::pairs::ValueOps;
+
 /// A partition of time into consecutive segments. A set of n boundaries gives n + 1 segments.
 pub(super) struct Segments {
     /// The boundaries between segments, sorted and distinct.
@@ -7,13 +9,14 @@ pub(super) struct Segments {
 }
 
 impl Segments {
-    /// Splits time at `positions`, which may be unsorted and contain duplicates.
-    pub(super) fn from_boundaries(mut positions: Vec<u32>) -> Self {
-        positions.sort_unstable();
-        positions.dedup();
-        Self {
-            boundaries: positions,
-        }
+    /// Splits time at both ends of the presence interval of each of `values`.
+    pub(super) fn from_presence_intervals<'a>(values: impl Iterator<Item = &'a ValueOps>) -> Self {
+        let mut boundaries: Vec<u32> = values
+            .flat_map(|value| [value.put_ret, value.take_call])
+            .collect();
+        boundaries.sort_unstable();
+        boundaries.dedup();
+        Self { boundaries }
     }
 
     /// Returns the number of segments.
@@ -28,9 +31,11 @@ impl Segments {
 
     /// Returns the first position of `segment`. The segment starts just after it.
     pub(super) fn first_position(&self, segment: usize) -> u32 {
-        segment
-            .checked_sub(1)
-            .map_or(0, |before| self.boundaries[before])
+        if segment == 0 {
+            0
+        } else {
+            self.boundaries[segment - 1]
+        }
     }
 
     /// Returns the last position of `segment`. Panics for the final segment, which is unbounded.

@@ -1,5 +1,6 @@
 //! Suffix-minimum queries that find the value whose take completes first.
 
+use super::pairs::TakeCompletion;
 use crate::history::NEVER;
 
 /// A Fenwick tree of values keyed by position. A query returns the earliest take completion among
@@ -8,8 +9,8 @@ use crate::history::NEVER;
 pub(super) struct SuffixMinTree {
     /// The positions at which values can be inserted, sorted.
     positions: Vec<u32>,
-    /// For each node, the earliest take completion and the index of its value.
-    nodes: Vec<(u32, u32)>,
+    /// For each node, the earliest take completion.
+    nodes: Vec<TakeCompletion>,
 }
 
 impl SuffixMinTree {
@@ -17,36 +18,45 @@ impl SuffixMinTree {
     pub(super) fn new(positions: impl Iterator<Item = u32>) -> Self {
         let mut positions: Vec<u32> = positions.collect();
         positions.sort_unstable();
-        let nodes = vec![(NEVER, NEVER); positions.len() + 1];
+        let nodes = vec![TakeCompletion::NONE; positions.len() + 1];
         Self { positions, nodes }
     }
 
     /// Inserts the value with index `value`, whose take completes at `ret`, in `O(log n)`.
     /// `position` must be one of those passed to `new`.
     pub(super) fn insert(&mut self, position: u32, ret: u32, value: u32) {
-        let mut at = self.suffix_len(position);
-        while let Some(node) = self.nodes.get_mut(at) {
-            *node = (*node).min((ret, value));
-            at += at & at.wrapping_neg();
+        let take = TakeCompletion {
+            position: ret,
+            value_index: value,
+        };
+        let mut index = self.suffix_len(position);
+        while let Some(node) = self.nodes.get_mut(index) {
+            *node = take.min(*node);
+            index += lowest_set_bit(index);
         }
     }
 
-    /// Returns the earliest take completion among the values at or after `position`, and the index
-    /// of that value, in `O(log n)`. Returns `None` if none of them has a completed take.
-    pub(super) fn suffix_min(&self, position: u32) -> Option<(u32, u32)> {
-        let mut at = self.suffix_len(position);
-        let mut first = (NEVER, NEVER);
-        while at > 0 {
-            first = first.min(self.nodes[at]);
-            at &= at - 1;
+    /// Returns the earliest take completion among the values at or after `position`, in
+    /// `O(log n)`. Returns `None` if none of them has a completed take.
+    pub(super) fn suffix_min(&self, position: u32) -> Option<TakeCompletion> {
+        let mut index = self.suffix_len(position);
+        let mut earliest = TakeCompletion::NONE;
+        while index > 0 {
+            earliest = earliest.min(self.nodes[index]);
+            index -= lowest_set_bit(index);
         }
-        (first.0 != NEVER).then_some(first)
+        (earliest.position != NEVER).then_some(earliest)
     }
 
     /// Returns the number of positions at or after `position`.
     fn suffix_len(&self, position: u32) -> usize {
-        self.positions.len() - self.positions.partition_point(|at| *at < position)
+        self.positions.len() - self.positions.partition_point(|key| *key < position)
     }
+}
+
+/// Returns `index` with all bits cleared except the lowest one that is set.
+fn lowest_set_bit(index: usize) -> usize {
+    index & index.wrapping_neg()
 }
 
 #[cfg(test)]
@@ -56,22 +66,20 @@ mod tests {
     #[test]
     fn query_ignores_earlier_positions() {
         let mut tree = SuffixMinTree::new([7, 3, 5, 9].into_iter());
-        assert_eq!(tree.suffix_min(0), None);
+        assert!(tree.suffix_min(0).is_none());
+
         tree.insert(3, 10, 0);
         tree.insert(7, 20, 1);
         tree.insert(9, 30, 2);
         tree.insert(5, 25, 3);
-        let first = [0, 3, 4, 6, 7, 8, 9, 10].map(|at| tree.suffix_min(at).map(|(_, value)| value));
-        let expected = [
-            Some(0),
-            Some(0),
-            Some(1),
-            Some(1),
-            Some(1),
-            Some(2),
-            Some(2),
-            None,
-        ];
-        assert_eq!(first, expected);
+        let first_taken = |position| tree.suffix_min(position).map(|take| take.value_index);
+        assert_eq!(first_taken(0), Some(0));
+        assert_eq!(first_taken(3), Some(0));
+        assert_eq!(first_taken(4), Some(1));
+        assert_eq!(first_taken(6), Some(1));
+        assert_eq!(first_taken(7), Some(1));
+        assert_eq!(first_taken(8), Some(2));
+        assert_eq!(first_taken(9), Some(2));
+        assert_eq!(first_taken(10), None);
     }
 }

@@ -38,34 +38,40 @@ impl<V> ContainerFastPath<V> for Bag {
     fn decide(input: &ContainerInput<'_, V>) -> Result<Vec<u32>, Contradiction> {
         let empty_at =
             empty_takes::linearization_points(input.values, input.empty_takes, input.ops)?;
-        Ok(if input.with_order {
-            linearize(input, &empty_at)
-        } else {
-            Vec::new()
-        })
+        if !input.with_order {
+            return Ok(Vec::new());
+        }
+        Ok(linearize(input, &empty_at))
     }
 }
 
+/// Linearizes puts as late as possible and takes as early as possible.
 fn linearize<V>(input: &ContainerInput<'_, V>, empty_at: &[u32]) -> Vec<u32> {
-    // Linearize puts as late as possible and takes as early as possible. The second argument of
-    // `insert` orders the operations that share a position.
+    // The ranks of the operations that share a position.
+    const TAKE: usize = 0;
+    const OVERLAPPING_PUT: usize = 1;
+    const OVERLAPPING_TAKE: usize = 2;
+    const EMPTY_TAKE: usize = 3;
+    const PUT: usize = 4;
+
     let mut points = LinearizationPoints::default();
     for value in input.values {
         let Some(take) = value.take else {
-            points.insert(value.put_ret - 1, 4, value.put);
+            points.insert(value.put_ret - 1, PUT, value.put);
             continue;
         };
         if value.has_presence_interval() {
-            points.insert(value.put_ret - 1, 4, value.put);
-            points.insert(value.take_call, 0, take);
+            points.insert(value.put_ret - 1, PUT, value.put);
+            points.insert(value.take_call, TAKE, take);
         } else {
             let shared_point = value.put_call.max(value.take_call);
-            points.insert(shared_point, 1, value.put);
-            points.insert(shared_point, 2, take);
+            points.insert(shared_point, OVERLAPPING_PUT, value.put);
+            points.insert(shared_point, OVERLAPPING_TAKE, take);
         }
     }
+
     for (empty_take, position) in input.empty_takes.iter().zip(empty_at) {
-        points.insert(*position, 3, *empty_take);
+        points.insert(*position, EMPTY_TAKE, *empty_take);
     }
     points.into_order()
 }

@@ -45,43 +45,45 @@ impl<V: Copy + Ord> ContainerFastPath<V> for PriorityQueue {
     fn decide(input: &ContainerInput<'_, V>) -> Result<Vec<u32>, Contradiction> {
         let empty_at =
             empty_takes::linearization_points(input.values, input.empty_takes, input.ops)?;
-        let values = descending_indices(input);
-        let values: Vec<ValueOps> = values.iter().map(|at| input.values[*at as usize]).collect();
+        let values: Vec<ValueOps> = descending_indices(input)
+            .iter()
+            .map(|&index| input.values[index as usize])
+            .collect();
         let take_positions = earliest_take_positions(&values)?;
-        Ok(if input.with_order {
-            linearize(input, &values, &take_positions, &empty_at)
-        } else {
-            Vec::new()
-        })
+
+        if !input.with_order {
+            return Ok(Vec::new());
+        }
+        Ok(linearize(input, &values, &take_positions, &empty_at))
     }
 
     /// For each value that no take returned, computes the time by which an indeterminate take has
     /// to remove it: before the first later take of a smaller value. If `definite`, a take is later
     /// only if it certainly takes effect after the put. Otherwise it only has to complete after it.
     fn deadlines(input: &ContainerInput<'_, V>, definite: bool) -> Vec<Deadline> {
-        let since = |value: &ValueOps| match definite {
-            true => earliest_take(value),
-            false => value.take_ret,
+        let take_position = |value: &ValueOps| {
+            if definite {
+                earliest_take(value)
+            } else {
+                value.take_ret
+            }
         };
-        let mut smaller = SuffixMinTree::new(input.values.iter().map(since));
+
+        let mut smaller_values = SuffixMinTree::new(input.values.iter().map(take_position));
         let mut deadlines = Vec::new();
-        for at in descending_indices(input).into_iter().rev() {
-            let value = &input.values[at as usize];
+        for index in descending_indices(input).into_iter().rev() {
+            let value = &input.values[index as usize];
             if value.take.is_some() {
-                smaller.insert(since(value), value.take_ret, at);
-            } else if let Some((before, other)) = smaller.suffix_min(value.put_ret) {
-                deadlines.push(Deadline {
-                    lost: at,
-                    before,
-                    other,
-                });
+                smaller_values.insert(take_position(value), value.take_ret, index);
+            } else if let Some(take) = smaller_values.suffix_min(value.put_ret) {
+                deadlines.push(Deadline::new(index, take));
             }
         }
         deadlines
     }
 
     fn precedes(input: &ContainerInput<'_, V>, lost: &ValueOps, other: &ValueOps) -> bool {
-        value(input, other) < value(input, lost) && lost.put_ret <= earliest_take(other)
+        priority(input, other) < priority(input, lost) && lost.put_ret <= earliest_take(other)
     }
 
     fn missed_deadline(lost: &ValueOps, other: &ValueOps) -> Contradiction {
@@ -101,55 +103,54 @@ fn linearize<V>(
     take_positions: &[u32],
     empty_at: &[u32],
 ) -> Vec<u32> {
+    // At the same position, takes come first in descending order of value, then empty takes, then
+    // puts. A value that is put and taken at one position is put just before its take.
+    let empty_take_rank = 2 * values.len();
     let mut points = LinearizationPoints::default();
-    let count = values.len();
-    for (rank, (value, position)) in values.iter().zip(take_positions).enumerate() {
-        let put_at = value.put_ret.saturating_sub(1).min(*position);
-        // At the same position, takes come first in descending order of value, then empty takes,
-        // then puts. A value that is put and taken at one position is put just before its take.
-        let put_rank = match value.take {
-            Some(take) => {
-                points.insert(*position, 2 * rank + 1, take);
-                if put_at == *position {
-                    2 * rank
-                } else {
-                    2 * count + 1
-                }
+    for (index, (value, &taken_at)) in values.iter().zip(take_positions).enumerate() {
+        let put_at = value.put_ret.saturating_sub(1).min(taken_at);
+        let mut put_rank = empty_take_rank + 1;
+        if let Some(take) = value.take {
+            let take_rank = 2 * index + 1;
+            points.insert(taken_at, take_rank, take);
+            if put_at == taken_at {
+                put_rank = take_rank - 1;
             }
-            None => 2 * count + 1,
-        };
+        }
         points.insert(put_at, put_rank, value.put);
     }
+
     for (empty_take, position) in input.empty_takes.iter().zip(empty_at) {
-        points.insert(*position, 2 * count, *empty_take);
+        points.insert(*position, empty_take_rank, *empty_take);
     }
     points.into_order()
 }
 
 /// Returns the element that the put of `value` inserted.
-fn value<V: Copy>(input: &ContainerInput<'_, V>, value: &ValueOps) -> Option<V> {
+fn priority<V: Copy>(input: &ContainerInput<'_, V>, value: &ValueOps) -> Option<V> {
     match input.ops[value.put as usize].op {
-        ContainerOp::Put(value) => Some(value),
+        ContainerOp::Put(element) => Some(element),
         _ => None,
     }
 }
 
 /// Returns the indices of the values in descending order of value.
 fn descending_indices<V: Copy + Ord>(input: &ContainerInput<'_, V>) -> Vec<u32> {
-    let values = (0..).zip(input.values);
-    let mut values: Vec<(Option<V>, u32)> =
-        values.map(|(at, pair)| (value(input, pair), at)).collect();
-    values.sort_unstable_by_key(|(value, _)| std::cmp::Reverse(*value));
-    values.into_iter().map(|(_, at)| at).collect()
+    let mut by_priority: Vec<(Option<V>, u32)> = (0..)
+        .zip(input.values)
+        .map(|(index, value)| (priority(input, value), index))
+        .collect();
+    by_priority.sort_unstable_by_key(|(priority, _)| std::cmp::Reverse(*priority));
+    by_priority.into_iter().map(|(_, index)| index).collect()
 }
 
 /// Returns, for each value, the earliest position after which its take can be linearized, or
 /// `NEVER` if it was not taken. `values` must be in descending order.
 fn earliest_take_positions(values: &[ValueOps]) -> Result<Vec<u32>, Contradiction> {
     let present = values.iter().filter(|value| value.has_presence_interval());
-    let ends = present.flat_map(|value| [value.put_ret, value.take_call]);
-    let segments = Segments::from_boundaries(ends.collect());
+    let segments = Segments::from_presence_intervals(present);
     let mut free = FreeSegments::new(segments.count());
+
     let mut positions = Vec::with_capacity(values.len());
     for (rank, value) in values.iter().enumerate() {
         let mut position = NEVER;
@@ -163,6 +164,7 @@ fn earliest_take_positions(values: &[ValueOps]) -> Result<Vec<u32>, Contradictio
             }
         }
         positions.push(position);
+
         if value.has_presence_interval() {
             free.cover(
                 segments.locate(value.put_ret),
@@ -176,11 +178,15 @@ fn earliest_take_positions(values: &[ValueOps]) -> Result<Vec<u32>, Contradictio
 /// Returns the contradiction for a value that was taken while greater values were definitely
 /// present.
 fn priority_violation(greater: &[ValueOps], value: &ValueOps) -> Contradiction {
-    let chain = empty_takes::presence_intervals(greater)
-        .first_uncovered(earliest_take(value), value.take_ret);
-    let mut involved: Vec<u32> = value.take.into_iter().collect();
-    for at in chain.err().unwrap_or_default() {
-        involved.extend(greater[at as usize].ops());
+    let presence = empty_takes::presence_intervals(greater);
+    let mut involved = Vec::new();
+    if let Some(take) = value.take {
+        involved.push(take);
+    }
+    if let Err(chain) = presence.first_uncovered(earliest_take(value), value.take_ret) {
+        for index in chain {
+            involved.extend(greater[index as usize].ops());
+        }
     }
     involved.push(value.put);
     (AnomalyKind::PriorityViolation, involved)
@@ -201,23 +207,24 @@ impl FreeSegments {
 
     /// Returns the first free segment at or after `segment`, with path compression.
     fn next_free(&mut self, segment: usize) -> usize {
-        let mut found = segment;
-        while self.next[found] as usize != found {
-            found = self.next[found] as usize;
+        let mut root = segment;
+        while self.next[root] as usize != root {
+            root = self.next[root] as usize;
         }
-        let mut at = segment;
-        while at != found {
-            at = std::mem::replace(&mut self.next[at], found as u32) as usize;
+
+        let mut current = segment;
+        while current != root {
+            current = std::mem::replace(&mut self.next[current], root as u32) as usize;
         }
-        found
+        root
     }
 
     /// Marks the segments in `from..until` as covered.
     fn cover(&mut self, from: usize, until: usize) {
-        let mut at = self.next_free(from);
-        while at < until {
-            self.next[at] = at as u32 + 1;
-            at = self.next_free(at + 1);
+        let mut segment = self.next_free(from);
+        while segment < until {
+            self.next[segment] = segment as u32 + 1;
+            segment = self.next_free(segment + 1);
         }
     }
 }

@@ -53,12 +53,12 @@ fn detects_take_while_greater_value_is_present() {
     let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
         panic!("1 was taken while 2 was present");
     };
-    assert_eq!(
-        (witness.kind, &witness.ops[..]),
-        (AnomalyKind::PriorityViolation, &[2, 1, 3, 0][..])
-    );
+    assert_eq!(witness.kind, AnomalyKind::PriorityViolation);
+    assert_eq!(witness.ops, [2, 1, 3, 0]);
+
     // If the takes overlap, 2 may have been taken first.
-    (ops[2].ret, ops[3].call) = (6, 5);
+    ops[2].ret = 6;
+    ops[3].call = 5;
     assert_eq!(
         check(&ops, true),
         Some(FastPathResult::Linearizable(vec![0, 1, 3, 2]))

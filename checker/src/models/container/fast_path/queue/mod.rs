@@ -47,30 +47,28 @@ impl<V> ContainerFastPath<V> for Queue {
         check_fifo_order(input.values)?;
         let empty_at =
             empty_takes::linearization_points(input.values, input.empty_takes, input.ops)?;
-        Ok(if input.with_order {
-            order::linearize(input, &empty_at)
-        } else {
-            Vec::new()
-        })
+        if !input.with_order {
+            return Ok(Vec::new());
+        }
+        Ok(order::linearize(input, &empty_at))
     }
 
     /// A lost value must be taken before every value that was put after it.
     fn deadlines(input: &ContainerInput<'_, V>, _: bool) -> Vec<Deadline> {
-        let values = || (0..).zip(input.values);
-        let mut later = SuffixMinTree::new(input.values.iter().map(|value| value.put_call));
-        for (at, value) in values() {
-            later.insert(value.put_call, value.take_ret, at);
+        let mut takes_by_put = SuffixMinTree::new(input.values.iter().map(|value| value.put_call));
+        for (index, value) in (0..).zip(input.values) {
+            takes_by_put.insert(value.put_call, value.take_ret, index);
         }
-        let lost = values().filter(|(_, value)| value.take.is_none());
-        let deadlines = lost.filter_map(|(lost, value)| {
-            let (before, other) = later.suffix_min(value.put_ret)?;
-            Some(Deadline {
-                lost,
-                before,
-                other,
-            })
-        });
-        deadlines.collect()
+
+        let mut deadlines = Vec::new();
+        for (index, value) in (0..).zip(input.values) {
+            if value.take.is_none()
+                && let Some(take) = takes_by_put.suffix_min(value.put_ret)
+            {
+                deadlines.push(Deadline::new(index, take));
+            }
+        }
+        deadlines
     }
 
     fn precedes(_: &ContainerInput<'_, V>, lost: &ValueOps, other: &ValueOps) -> bool {
@@ -86,17 +84,19 @@ impl<V> ContainerFastPath<V> for Queue {
 fn check_fifo_order(values: &[ValueOps]) -> Result<(), Contradiction> {
     let mut by_ret: Vec<&ValueOps> = values.iter().collect();
     by_ret.sort_unstable_by_key(|value| value.put_ret);
-    let mut earlier = by_ret.into_iter().peekable();
+    let mut unvisited = by_ret.into_iter().peekable();
+
     // Among the values put before the current one, the value whose take was invoked last.
-    let mut last: Option<&ValueOps> = None;
+    let mut last_taken: Option<&ValueOps> = None;
     for value in values {
-        while let Some(before) = earlier.next_if(|before| before.put_ret < value.put_call) {
-            if last.is_none_or(|last| last.take_call < before.take_call) {
-                last = Some(before);
+        while let Some(earlier) = unvisited.next_if(|next| next.put_ret < value.put_call) {
+            if last_taken.is_none_or(|last| last.take_call < earlier.take_call) {
+                last_taken = Some(earlier);
             }
         }
-        let Some(last) = last else { continue };
-        if value.take_ret < last.take_call {
+        if let Some(last) = last_taken
+            && value.take_ret < last.take_call
+        {
             return Err(fifo_violation(last, value));
         }
     }
@@ -106,11 +106,13 @@ fn check_fifo_order(values: &[ValueOps]) -> Result<(), Contradiction> {
 /// Returns the contradiction for `second` being taken ahead of `first`, although `first` was put
 /// earlier.
 fn fifo_violation(first: &ValueOps, second: &ValueOps) -> Contradiction {
-    let ops = [Some(first.put), Some(second.put), second.take, first.take];
-    let kind = if first.take.is_some() {
-        AnomalyKind::OutOfOrder
-    } else {
-        AnomalyKind::LostValue
-    };
-    (kind, ops.into_iter().flatten().collect())
+    let mut involved = vec![first.put];
+    involved.extend(second.ops());
+    match first.take {
+        Some(take) => {
+            involved.push(take);
+            (AnomalyKind::OutOfOrder, involved)
+        }
+        None => (AnomalyKind::LostValue, involved),
+    }
 }

@@ -1,6 +1,8 @@
 //! Segment trees that find the segments in which the stack can be empty, and the pushes and pops
 //! that overlap them.
 
+use std::ops::Range;
+
 /// The count assigned to a segment that was already returned. It exceeds any real count.
 const CONSUMED: u32 = 1 << 31;
 
@@ -25,26 +27,28 @@ struct Node {
 impl Coverage {
     /// Creates a tree with the given number of segments, in which each half-open range of `ranges`
     /// is covered once.
-    pub(super) fn new(segments: usize, ranges: &[(u32, u32)]) -> Self {
-        let size = segments.next_power_of_two();
-        let mut change = vec![0i32; segments + 1];
-        for (from, until) in ranges {
-            change[*from as usize] += 1;
-            change[*until as usize] -= 1;
+    pub(super) fn new(segments: usize, ranges: &[Range<u32>]) -> Self {
+        let mut changes = vec![0i32; segments + 1];
+        for range in ranges {
+            changes[range.start as usize] += 1;
+            changes[range.end as usize] -= 1;
         }
+
+        let size = segments.next_power_of_two();
         let mut nodes = vec![Node::default(); 2 * size];
         nodes[size..].fill(Node {
             min: CONSUMED,
             delta: 0,
         });
         let mut count = 0;
-        for (node, change) in nodes[size..size + segments].iter_mut().zip(change) {
+        for (node, change) in nodes[size..size + segments].iter_mut().zip(changes) {
             count += change;
             node.min = count as u32;
         }
+
         let mut coverage = Self { size, nodes };
-        for at in (1..size).rev() {
-            coverage.update(at);
+        for index in (1..size).rev() {
+            coverage.update(index);
         }
         coverage
     }
@@ -55,21 +59,27 @@ impl Coverage {
         if self.nodes[1].min != 0 {
             return None;
         }
-        let mut at = 1;
-        while at < self.size {
-            let is_left = self.nodes[2 * at].min <= self.nodes[2 * at + 1].min;
-            at = if is_left { 2 * at } else { 2 * at + 1 };
+
+        // Descend to the first leaf with the minimum count.
+        let mut index = 1;
+        while index < self.size {
+            let is_left = self.nodes[2 * index].min <= self.nodes[2 * index + 1].min;
+            index = if is_left { 2 * index } else { 2 * index + 1 };
         }
-        self.nodes[at].min = CONSUMED;
-        let segment = (at - self.size) as u32;
-        self.update_ancestors(at);
+
+        self.nodes[index].min = CONSUMED;
+        let segment = (index - self.size) as u32;
+        self.update_ancestors(index);
         Some(segment)
     }
 
-    /// Decrements the count of every segment in `from..until`.
-    pub(super) fn uncover(&mut self, from: u32, until: u32) {
-        let (first, last) = (self.size + from as usize, self.size + until as usize - 1);
-        let (mut left, mut right) = (first, last + 1);
+    /// Decrements the count of every segment in `range`.
+    pub(super) fn uncover(&mut self, range: &Range<u32>) {
+        let first_leaf = self.size + range.start as usize;
+        let last_leaf = self.size + range.end as usize - 1;
+
+        let mut left = first_leaf;
+        let mut right = last_leaf + 1;
         while left < right {
             if left % 2 == 1 {
                 self.decrement(left);
@@ -79,28 +89,30 @@ impl Coverage {
                 right -= 1;
                 self.decrement(right);
             }
-            (left, right) = (left / 2, right / 2);
+            left /= 2;
+            right /= 2;
         }
-        self.update_ancestors(first);
-        self.update_ancestors(last);
+
+        self.update_ancestors(first_leaf);
+        self.update_ancestors(last_leaf);
     }
 
-    fn decrement(&mut self, at: usize) {
-        let node = &mut self.nodes[at];
+    fn decrement(&mut self, index: usize) {
+        let node = &mut self.nodes[index];
         node.min = node.min.wrapping_sub(1);
         node.delta = node.delta.wrapping_sub(1);
     }
 
-    fn update_ancestors(&mut self, mut at: usize) {
-        while at > 1 {
-            at /= 2;
-            self.update(at);
+    fn update_ancestors(&mut self, mut index: usize) {
+        while index > 1 {
+            index /= 2;
+            self.update(index);
         }
     }
 
-    fn update(&mut self, at: usize) {
-        let min = self.nodes[2 * at].min.min(self.nodes[2 * at + 1].min);
-        self.nodes[at].min = min.wrapping_add(self.nodes[at].delta);
+    fn update(&mut self, index: usize) {
+        let min = self.nodes[2 * index].min.min(self.nodes[2 * index + 1].min);
+        self.nodes[index].min = min.wrapping_add(self.nodes[index].delta);
     }
 }
 
@@ -116,21 +128,22 @@ pub(super) struct StabbingTree {
 }
 
 impl StabbingTree {
-    /// Creates a tree of inclusive ranges, which are identified by their index in `spans`.
-    pub(super) fn new(spans: impl Iterator<Item = (u32, u32)>) -> Self {
-        let spans: Vec<(u32, u32)> = spans.collect();
+    /// Creates a tree of `ranges`, which are identified by their index.
+    pub(super) fn new(ranges: impl Iterator<Item = Range<u32>>) -> Self {
+        let ranges: Vec<Range<u32>> = ranges.collect();
         let mut starts: Vec<(u32, u32)> = (0..)
-            .zip(&spans)
-            .map(|(index, (first, _))| (*first, index))
+            .zip(&ranges)
+            .map(|(range_id, range)| (range.start, range_id))
             .collect();
         starts.sort_unstable();
+
         let size = starts.len().next_power_of_two();
         let mut ends = vec![0; 2 * size];
-        for (end, (_, index)) in ends[size..].iter_mut().zip(&starts) {
-            *end = spans[*index as usize].1 + 1;
+        for (end, &(_, range_id)) in ends[size..].iter_mut().zip(&starts) {
+            *end = ranges[range_id as usize].end;
         }
-        for at in (1..size).rev() {
-            ends[at] = ends[2 * at].max(ends[2 * at + 1]);
+        for index in (1..size).rev() {
+            ends[index] = ends[2 * index].max(ends[2 * index + 1]);
         }
         Self { size, starts, ends }
     }
@@ -140,23 +153,26 @@ impl StabbingTree {
         if self.ends[1] <= segment {
             return None;
         }
-        let mut at = 1;
-        while at < self.size {
-            at = if self.ends[2 * at] > segment {
-                2 * at
+
+        // Descend to the first range that ends after `segment`.
+        let mut index = 1;
+        while index < self.size {
+            index = if self.ends[2 * index] > segment {
+                2 * index
             } else {
-                2 * at + 1
+                2 * index + 1
             };
         }
-        let (start, index) = self.starts[at - self.size];
+        let (start, range_id) = self.starts[index - self.size];
         if start > segment {
             return None;
         }
-        self.ends[at] = 0;
-        while at > 1 {
-            at /= 2;
-            self.ends[at] = self.ends[2 * at].max(self.ends[2 * at + 1]);
+
+        self.ends[index] = 0;
+        while index > 1 {
+            index /= 2;
+            self.ends[index] = self.ends[2 * index].max(self.ends[2 * index + 1]);
         }
-        Some(index)
+        Some(range_id)
     }
 }

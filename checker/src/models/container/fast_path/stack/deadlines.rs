@@ -6,7 +6,7 @@ use std::collections::BinaryHeap;
 
 use crate::history::NEVER;
 use crate::models::container::fast_path::interface::Deadline;
-use crate::models::container::fast_path::pairs::ValueOps;
+use crate::models::container::fast_path::pairs::{TakeCompletion, ValueOps};
 use crate::models::container::fast_path::segments::Segments;
 use crate::models::container::fast_path::suffix_min::SuffixMinTree;
 
@@ -14,25 +14,24 @@ use crate::models::container::fast_path::suffix_min::SuffixMinTree;
 /// was definitely present throughout its push.
 pub(super) fn definite_deadlines(values: &[ValueOps]) -> Vec<Deadline> {
     let mut below = SuffixMinTree::new(values.iter().map(|value| value.take_call));
-    let mut present: Vec<u32> = matching_indices(values, ValueOps::has_presence_interval);
-    present.sort_unstable_by_key(|at| values[*at as usize].put_ret);
-    let mut present = present.into_iter().peekable();
-    // Values are sorted by the invocation of their push, which the sweep below relies on.
-    let lost = matching_indices(values, |value| value.take.is_none()).into_iter();
-    let deadlines = lost.filter_map(|lost| {
+    let mut present = matching_indices(values, ValueOps::has_presence_interval);
+    present.sort_unstable_by_key(|&index| values[index as usize].put_ret);
+    let mut unvisited = present.into_iter().peekable();
+
+    // Values are sorted by the invocation of their push, which this sweep relies on.
+    let mut deadlines = Vec::new();
+    for lost in matching_indices(values, |value| value.take.is_none()) {
         let value = values[lost as usize];
-        while let Some(at) = present.next_if(|at| values[*at as usize].put_ret < value.put_call) {
-            let other = values[at as usize];
-            below.insert(other.take_call, other.take_ret, at);
+        let is_pushed_earlier = |&index: &u32| values[index as usize].put_ret < value.put_call;
+        while let Some(index) = unvisited.next_if(is_pushed_earlier) {
+            let earlier = values[index as usize];
+            below.insert(earlier.take_call, earlier.take_ret, index);
         }
-        let (before, other) = below.suffix_min(value.put_ret)?;
-        Some(Deadline {
-            lost,
-            before,
-            other,
-        })
-    });
-    deadlines.collect()
+        if let Some(pop) = below.suffix_min(value.put_ret) {
+            deadlines.push(Deadline::new(lost, pop));
+        }
+    }
+    deadlines
 }
 
 /// Returns the deadlines that apply if each lost value is pushed at the time that gives it the
@@ -42,60 +41,90 @@ pub(super) fn latest_deadlines(values: &[ValueOps]) -> Vec<Deadline> {
     let mut present = matching_indices(values, |value| {
         value.has_presence_interval() && value.take.is_some()
     });
-    present.sort_unstable_by_key(|at| values[*at as usize].put_ret);
-    let ends = present.iter().map(|at| values[*at as usize]);
-    let ends = ends.flat_map(|value| [value.put_ret, value.take_call]);
-    let segments = Segments::from_boundaries(ends.collect());
-    // A segment tree of maxima. Each leaf holds `(pop completion, value index)` for the value whose
-    // pop completes first among those that are definitely present in that segment.
-    let size = segments.count();
-    let mut tree = vec![(NEVER, NEVER); 2 * size];
-    let mut active = BinaryHeap::new();
-    let mut present = present.into_iter().peekable();
-    for segment in 0..size {
-        let now = segments.first_position(segment);
-        while let Some(at) = present.next_if(|at| values[*at as usize].put_ret <= now) {
-            active.push(Reverse((values[at as usize].take_ret, at)));
-        }
-        let has_ended = |at: u32| values[at as usize].take_call <= now;
-        while active.peek().is_some_and(|Reverse((_, at))| has_ended(*at)) {
-            active.pop();
-        }
-        if let Some(Reverse(earliest)) = active.peek() {
-            tree[size + segment] = *earliest;
-        }
-    }
-    for at in (1..size).rev() {
-        tree[at] = tree[2 * at].max(tree[2 * at + 1]);
-    }
-    let lost = matching_indices(values, |value| value.take.is_none()).into_iter();
-    let deadlines = lost.filter_map(|lost| {
+    present.sort_unstable_by_key(|&index| values[index as usize].put_ret);
+    let segments =
+        Segments::from_presence_intervals(present.iter().map(|&index| &values[index as usize]));
+    let tree = FirstPopTree::new(values, &present, &segments);
+
+    let mut deadlines = Vec::new();
+    for lost in matching_indices(values, |value| value.take.is_none()) {
         let value = values[lost as usize];
-        let mut from = size + segments.locate(value.put_call);
-        let mut until = size + segments.locate(value.put_ret - 1) + 1;
-        let mut last = (0, 0);
-        while from < until {
-            if from % 2 == 1 {
-                last = last.max(tree[from]);
-                from += 1;
-            }
-            if until % 2 == 1 {
-                until -= 1;
-                last = last.max(tree[until]);
-            }
-            (from, until) = (from / 2, until / 2);
+        let first_segment = segments.locate(value.put_call);
+        let last_segment = segments.locate(value.put_ret - 1);
+        let pop = tree.latest(first_segment, last_segment);
+        if pop.position != NEVER {
+            deadlines.push(Deadline::new(lost, pop));
         }
-        let (before, other) = last;
-        (before != NEVER).then_some(Deadline {
-            lost,
-            before,
-            other,
-        })
-    });
-    deadlines.collect()
+    }
+    deadlines
+}
+
+/// A segment tree of maxima. Each leaf holds the pop that completes first among the values that
+/// are definitely present in that segment.
+struct FirstPopTree {
+    /// The number of leaves.
+    size: usize,
+    nodes: Vec<TakeCompletion>,
+}
+
+impl FirstPopTree {
+    /// Builds the tree for the values at the `present` indices, which must be sorted by the
+    /// completion of their pushes.
+    fn new(values: &[ValueOps], present: &[u32], segments: &Segments) -> Self {
+        let size = segments.count();
+        let mut nodes = vec![TakeCompletion::NONE; 2 * size];
+        let mut active = BinaryHeap::new();
+        let mut unvisited = present.iter().copied().peekable();
+        for segment in 0..size {
+            let now = segments.first_position(segment);
+            let is_pushed = |&index: &u32| values[index as usize].put_ret <= now;
+            while let Some(value_index) = unvisited.next_if(is_pushed) {
+                active.push(Reverse(TakeCompletion {
+                    position: values[value_index as usize].take_ret,
+                    value_index,
+                }));
+            }
+            while let Some(Reverse(pop)) = active.peek()
+                && values[pop.value_index as usize].take_call <= now
+            {
+                active.pop();
+            }
+            if let Some(Reverse(earliest)) = active.peek() {
+                nodes[size + segment] = *earliest;
+            }
+        }
+
+        for index in (1..size).rev() {
+            nodes[index] = nodes[2 * index].max(nodes[2 * index + 1]);
+        }
+        Self { size, nodes }
+    }
+
+    /// Returns the latest of the leaves in `first_segment..=last_segment`.
+    fn latest(&self, first_segment: usize, last_segment: usize) -> TakeCompletion {
+        let mut left = self.size + first_segment;
+        let mut right = self.size + last_segment + 1;
+        let mut latest = TakeCompletion::default();
+        while left < right {
+            if left % 2 == 1 {
+                latest = latest.max(self.nodes[left]);
+                left += 1;
+            }
+            if right % 2 == 1 {
+                right -= 1;
+                latest = latest.max(self.nodes[right]);
+            }
+            left /= 2;
+            right /= 2;
+        }
+        latest
+    }
 }
 
 fn matching_indices(values: &[ValueOps], predicate: impl Fn(&ValueOps) -> bool) -> Vec<u32> {
-    let all = (0..).zip(values).filter(|(_, value)| predicate(value));
-    all.map(|(at, _)| at).collect()
+    (0..)
+        .zip(values)
+        .filter(|(_, value)| predicate(value))
+        .map(|(index, _)| index)
+        .collect()
 }

@@ -1,11 +1,15 @@
 //! Repeatedly removes values that block no other value from a stack history.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use super::coverage::{Coverage, StabbingTree};
 use crate::history::NEVER;
 use crate::models::container::fast_path::pairs::ValueOps;
 use crate::models::container::fast_path::segments::Segments;
+
+/// The number of operations on each value: a push and a pop.
+const OPS_PER_VALUE: u8 = 2;
 
 /// The state and result of eliminating values from a stack history.
 pub(super) struct Elimination<'a> {
@@ -38,11 +42,8 @@ impl<'a> Elimination<'a> {
             .iter()
             .filter(|value| value.has_presence_interval())
             .collect();
-        let ends = values
-            .iter()
-            .flat_map(|value| [value.put_ret, value.take_call]);
         let mut elimination = Self {
-            segments: Segments::from_boundaries(ends.collect()),
+            segments: Segments::from_presence_intervals(values.iter().copied()),
             unblocked_ops: vec![0; values.len()],
             removals: Vec::with_capacity(values.len()),
             empty_segments: with_order.then(BTreeSet::new),
@@ -53,7 +54,7 @@ impl<'a> Elimination<'a> {
     }
 
     fn eliminate(&mut self) {
-        let ranges: Vec<(u32, u32)> = self
+        let ranges: Vec<Range<u32>> = self
             .values
             .iter()
             .map(|value| self.presence_range(value))
@@ -64,6 +65,7 @@ impl<'a> Elimination<'a> {
                 .iter()
                 .flat_map(|value| self.push_and_pop_ranges(value)),
         );
+
         let mut ready: Vec<u32> = Vec::new();
         loop {
             while let Some(segment) = coverage.pop_uncovered() {
@@ -71,56 +73,59 @@ impl<'a> Elimination<'a> {
                     empty.insert(segment);
                 }
                 while let Some(range_id) = blocked_ops.pop_containing(segment) {
-                    let value = range_id / 2;
+                    let value = range_id / u32::from(OPS_PER_VALUE);
                     self.unblocked_ops[value as usize] += 1;
-                    if self.unblocked_ops[value as usize] == 2 {
+                    if self.unblocked_ops[value as usize] == OPS_PER_VALUE {
                         ready.push(value);
                     }
                 }
             }
+
             if ready.is_empty() {
                 return;
             }
             for value in ready.drain(..) {
-                let (from, until) = ranges[value as usize];
-                coverage.uncover(from, until);
-                self.record_removal(value, from, until);
+                let presence = &ranges[value as usize];
+                coverage.uncover(presence);
+                self.record_removal(value, presence);
             }
         }
     }
 
     /// Returns the half-open range of segments in which `value` is definitely present.
-    fn presence_range(&self, value: &ValueOps) -> (u32, u32) {
-        let [from, until] = [value.put_ret, value.take_call].map(|end| self.segments.locate(end));
-        (from as u32, until as u32)
+    fn presence_range(&self, value: &ValueOps) -> Range<u32> {
+        let start = self.segments.locate(value.put_ret) as u32;
+        let end = self.segments.locate(value.take_call) as u32;
+        start..end
     }
 
-    /// Returns the inclusive ranges of segments in which `value` can be pushed and popped.
-    fn push_and_pop_ranges(&self, value: &ValueOps) -> [(u32, u32); 2] {
-        let (pushed, popped) = self.presence_range(value);
-        let last = match value.take_ret {
+    /// Returns the ranges of segments in which `value` can be pushed and popped.
+    fn push_and_pop_ranges(&self, value: &ValueOps) -> [Range<u32>; 2] {
+        let presence = self.presence_range(value);
+        let latest_pop = match value.take_ret {
             NEVER => NEVER,
             ret => ret - 1,
         };
-        let [first, last] = [value.put_call, last].map(|end| self.segments.locate(end) as u32);
-        [(first, pushed - 1), (popped, last)]
+        let push_start = self.segments.locate(value.put_call) as u32;
+        let pop_end = self.segments.locate(latest_pop) as u32 + 1;
+        [push_start..presence.start, presence.end..pop_end]
     }
 
     /// Records the removal of a value. It is pushed at the last time the stack can be empty before
-    /// segment `from`, and popped at the first such time from segment `until` on.
-    fn record_removal(&mut self, value: u32, from: u32, until: u32) {
+    /// the segments of its `presence`, and popped at the first such time after them.
+    fn record_removal(&mut self, value: u32, presence: &Range<u32>) {
         let mut removal = Removal {
             value,
             pushed_at: 0,
             popped_at: 0,
         };
         if let Some(empty) = &self.empty_segments {
-            let before = empty.range(..from).next_back();
-            let after = empty.range(until..).next();
-            removal.pushed_at =
-                before.map_or(0, |segment| self.segments.last_position(*segment as usize));
-            removal.popped_at =
-                after.map_or(0, |segment| self.segments.first_position(*segment as usize));
+            if let Some(&segment) = empty.range(..presence.start).next_back() {
+                removal.pushed_at = self.segments.last_position(segment as usize);
+            }
+            if let Some(&segment) = empty.range(presence.end..).next() {
+                removal.popped_at = self.segments.first_position(segment as usize);
+            }
         }
         self.removals.push(removal);
     }
@@ -137,8 +142,11 @@ impl<'a> Elimination<'a> {
 
     /// Returns the values that could not be removed because they block each other.
     pub(super) fn remaining(&self) -> Vec<ValueOps> {
-        let values = self.values.iter().zip(&self.unblocked_ops);
-        let remaining = values.filter(|(_, count)| **count < 2);
-        remaining.map(|(value, _)| **value).collect()
+        self.values
+            .iter()
+            .zip(&self.unblocked_ops)
+            .filter(|(_, count)| **count < OPS_PER_VALUE)
+            .map(|(value, _)| **value)
+            .collect()
     }
 }

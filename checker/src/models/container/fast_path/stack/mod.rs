@@ -59,20 +59,20 @@ impl<V> ContainerFastPath<V> for Stack {
     fn decide(input: &ContainerInput<'_, V>) -> Result<Vec<u32>, Contradiction> {
         let empty_at =
             empty_takes::linearization_points(input.values, input.empty_takes, input.ops)?;
+
         let elimination = Elimination::run(input.values, input.with_order);
         let remaining = elimination.remaining();
         if !remaining.is_empty() {
-            return Err(if input.is_verdict_only {
-                (AnomalyKind::OutOfOrder, Vec::new())
-            } else {
-                witness::minimal_contradiction(&remaining)
-            });
+            if input.is_verdict_only {
+                return Err((AnomalyKind::OutOfOrder, Vec::new()));
+            }
+            return Err(witness::minimal_contradiction(&remaining));
         }
-        Ok(if input.with_order {
-            order::linearize(input, &elimination, &empty_at)
-        } else {
-            Vec::new()
-        })
+
+        if !input.with_order {
+            return Ok(Vec::new());
+        }
+        Ok(order::linearize(input, &elimination, &empty_at))
     }
 
     fn deadlines(input: &ContainerInput<'_, V>, definite: bool) -> Vec<Deadline> {

@@ -13,29 +13,32 @@ pub(super) fn linearize<V>(
     elimination: &Elimination<'_>,
     empty_at: &[u32],
 ) -> Vec<u32> {
+    const OVERLAPPING_PUSH_RANK: usize = 0;
+    const OVERLAPPING_POP_RANK: usize = 1;
+    let empty_pop_rank = OVERLAPPING_POP_RANK + elimination.removals().len() + 1;
+
     let mut points = LinearizationPoints::default();
-    let count = elimination.removals().len();
-    for (rank, removal) in elimination.removals().iter().enumerate() {
+    for (height, removal) in (1..).zip(elimination.removals()) {
         let value = elimination.value(removal.value);
-        points.insert(removal.pushed_at, count + 3 + rank, value.put);
+        points.insert(removal.pushed_at, empty_pop_rank + height, value.put);
         if let Some(take) = value.take {
-            points.insert(removal.popped_at, count + 1 - rank, take);
+            points.insert(removal.popped_at, empty_pop_rank - height, take);
         }
     }
     for (empty_take, position) in input.empty_takes.iter().zip(empty_at) {
-        points.insert(*position, count + 2, *empty_take);
+        points.insert(*position, empty_pop_rank, *empty_take);
     }
+
     // For a value without a presence interval, the push and pop overlap, so both can take effect at
     // the same position.
-    for value in input
-        .values
-        .iter()
-        .filter(|value| !value.has_presence_interval())
-    {
+    for value in input.values {
+        if value.has_presence_interval() {
+            continue;
+        }
         let position = value.put_call.max(value.take_call);
-        points.insert(position, 0, value.put);
+        points.insert(position, OVERLAPPING_PUSH_RANK, value.put);
         if let Some(take) = value.take {
-            points.insert(position, 1, take);
+            points.insert(position, OVERLAPPING_POP_RANK, take);
         }
     }
     points.into_order()

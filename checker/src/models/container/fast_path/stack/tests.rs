@@ -61,10 +61,8 @@ fn detects_fifo_pop_order() {
     let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
         panic!("1 was popped while 2 was above it");
     };
-    assert_eq!(
-        (witness.kind, &witness.ops[..]),
-        (AnomalyKind::OutOfOrder, &[0, 2, 1, 3][..])
-    );
+    assert_eq!(witness.kind, AnomalyKind::OutOfOrder);
+    assert_eq!(witness.ops, [0, 2, 1, 3]);
 }
 
 #[test]
@@ -78,14 +76,17 @@ fn indeterminate_pop_can_explain_lost_value() {
         check(&ops, false),
         Some(FastPathResult::NotLinearizable(_))
     ));
+
     // This pop is invoked too late to have removed 2.
     ops.push(timed(8, NEVER, TakeUnknown));
     assert!(matches!(
         check(&ops, false),
         Some(FastPathResult::NotLinearizable(_))
     ));
-    ops[3] = ops[2];
-    ops[2] = timed(4, NEVER, TakeUnknown);
+
+    // An earlier pop can have removed it.
+    ops.pop();
+    ops.insert(2, timed(4, NEVER, TakeUnknown));
     let order = vec![0, 1, 2, 3];
     assert_eq!(check(&ops, true), Some(FastPathResult::Linearizable(order)));
 }
@@ -93,35 +94,31 @@ fn indeterminate_pop_can_explain_lost_value() {
 #[test]
 fn deep_stack_does_not_overflow_call_stack() {
     let count = 20_000;
-    let put = |n: u32| TimedOp {
-        call: 2 * n,
-        ret: 2 * n + 1,
-        op: Put(n),
-    };
-    let take = |n: u32| {
-        let call = 2 * (count + n);
-        TimedOp {
-            call,
-            ret: call + 1,
-            op: Take(n),
-        }
-    };
-    let take_reversed = |n: u32| TimedOp {
-        op: Take(count - 1 - n),
-        ..take(n)
-    };
-    let good: Vec<_> = (0..count)
-        .map(put)
-        .chain((0..count).map(take_reversed))
-        .collect();
+    let pushes = (0..count).map(Put);
+    let pops = (0..count).map(Take);
+
+    let lifo = sequential(pushes.clone().chain(pops.clone().rev()));
     let order: Vec<u32> = (0..2 * count).collect();
     assert_eq!(
-        check(&good, true),
+        check(&lifo, true),
         Some(FastPathResult::Linearizable(order))
     );
-    let bad: Vec<_> = (0..count).map(put).chain((0..count).map(take)).collect();
-    let Some(FastPathResult::NotLinearizable(witness)) = check(&bad, true) else {
+
+    let fifo = sequential(pushes.chain(pops));
+    let Some(FastPathResult::NotLinearizable(witness)) = check(&fifo, true) else {
         panic!("the values were popped in FIFO order");
     };
     assert_eq!(witness.subhistory.len(), 4);
+}
+
+/// Returns a history in which each operation completes before the next one starts.
+fn sequential(ops: impl Iterator<Item = ContainerOp<u32>>) -> Vec<TimedOp<ContainerOp<u32>>> {
+    (0..)
+        .zip(ops)
+        .map(|(index, op)| TimedOp {
+            call: 2 * index,
+            ret: 2 * index + 1,
+            op,
+        })
+        .collect()
 }
