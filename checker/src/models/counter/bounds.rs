@@ -1,5 +1,6 @@
 //! Jepsen's counter check: each read lies between the least and the greatest possible total.
 
+use super::Totals;
 use super::object::Counters;
 use super::spec::CounterOp;
 use crate::eventual::new_violation;
@@ -19,6 +20,7 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     let Some(part) = parse_parts(&Counters::default(), history, all)?.all.pop() else {
         return Ok(Report::default());
     };
+
     let adds = part.ops.iter().filter_map(|timed| match timed.op {
         CounterOp::Add(delta) => Some((timed, i128::from(delta))),
         CounterOp::Read(_) => None,
@@ -26,17 +28,19 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     // An increment raises the upper bound when it starts, and the lower one when it completes.
     let started = RunningTotals::new(adds.clone().map(|(timed, delta)| (timed.call, delta)));
     let completed = RunningTotals::new(adds.map(|(timed, delta)| (timed.ret, delta)));
-    let (mut violations, mut reads) = (AnomalyCollector::new(), 0_usize);
+
+    let mut violations = AnomalyCollector::new();
+    let mut reads = 0_usize;
     for (timed, index) in part.ops.iter().zip(&part.op_indices) {
         let CounterOp::Read(value) = timed.op else {
             continue;
         };
         reads += 1;
-        let (possible, certain) = (started.before(timed.ret), completed.before(timed.call));
-        let (min, max) = (
-            certain.increments + possible.decrements,
-            possible.increments + certain.decrements,
-        );
+
+        let possible = started.before(timed.ret);
+        let certain = completed.before(timed.call);
+        let min = certain.increments + possible.decrements;
+        let max = possible.increments + certain.decrements;
         let (kind, bound) = match i128::from(value) {
             value if value < min => (AnomalyKind::MissedAdd, format!("at least {min}")),
             value if value > max => (AnomalyKind::PhantomAdd, format!("at most {max}")),
@@ -51,6 +55,7 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
             new_violation(kind, summary, [*index])
         });
     }
+
     Ok(Report {
         noun: "counter",
         object_count: 1,
@@ -64,13 +69,6 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     })
 }
 
-/// The sums of the positive and of the negative adds.
-#[derive(Clone, Copy, Default)]
-struct Totals {
-    increments: i128,
-    decrements: i128,
-}
-
 /// The totals up to each event position, in ascending order.
 struct RunningTotals(Vec<(u32, Totals)>);
 
@@ -78,20 +76,21 @@ impl RunningTotals {
     fn new(adds: impl Iterator<Item = (u32, i128)>) -> Self {
         let mut adds: Vec<_> = adds.collect();
         adds.sort_unstable();
-        let running = adds
-            .into_iter()
-            .scan(Totals::default(), |totals, (position, delta)| {
-                totals.increments += delta.max(0);
-                totals.decrements += delta.min(0);
-                Some((position, *totals))
-            });
-        Self(running.collect())
+
+        let mut totals = Totals::default();
+        let mut running = Vec::with_capacity(adds.len());
+        for (position, delta) in adds {
+            totals.add(delta);
+            running.push((position, totals));
+        }
+        Self(running)
     }
 
     fn before(&self, position: u32) -> Totals {
-        let earlier = &self.0[..self.0.partition_point(|(at, _)| *at < position)];
-        earlier
-            .last()
-            .map_or_else(Totals::default, |(_, totals)| *totals)
+        let earlier_count = self.0.partition_point(|(event, _)| *event < position);
+        match self.0[..earlier_count].last() {
+            Some(&(_, totals)) => totals,
+            None => Totals::default(),
+        }
     }
 }

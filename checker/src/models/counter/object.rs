@@ -1,5 +1,6 @@
 //! Parses counter operations from a history and explains their violations.
 
+use super::Totals;
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::{Explainer, Explanation};
@@ -46,8 +47,8 @@ impl Object for Counters {
         match name {
             "read" | "r" => {
                 if recorded.outcome == EventKind::Ok {
-                    let found = Self::parse_integer(history, recorded.response)?;
-                    sink.push(CounterOp::Read(found));
+                    let total = Self::parse_integer(history, recorded.response)?;
+                    sink.push(CounterOp::Read(total));
                 }
             }
             "add" | "inc" | "dec" => {
@@ -90,7 +91,7 @@ impl Object for Counters {
     fn describe_op(&self, op: &CounterOp, _: &ValueTable) -> String {
         match op {
             CounterOp::Add(number) => format!("added {number}"),
-            CounterOp::Read(found) => format!("read {found}"),
+            CounterOp::Read(total) => format!("read {total}"),
         }
     }
 
@@ -107,14 +108,13 @@ impl Object for Counters {
         };
         let monotonic_note =
             Step::from("No operation in this history decreases the counter.".to_owned());
+
         match (witness.kind, &witness.ops[..]) {
-            (AnomalyKind::StaleRead, [first, second]) => (
-                at_least(second, number(first)),
-                vec![
-                    explainer.describe_with_order(*first, *second),
-                    monotonic_note,
-                ],
-            ),
+            (AnomalyKind::StaleRead, [first, second]) => {
+                let summary = at_least(second, number(first));
+                let order = explainer.describe_with_order(*first, *second);
+                (summary, vec![order, monotonic_note])
+            }
             (AnomalyKind::MissedAdd, [first, second, between @ ..]) => {
                 let sum: i128 = between.iter().map(number).sum();
                 let added = format!(
@@ -122,10 +122,8 @@ impl Object for Counters {
                     explainer.describe_capitalized(*first),
                     pluralize(between.len(), "acknowledged add")
                 );
-                (
-                    at_least(second, number(first) + sum),
-                    vec![added.into(), monotonic_note],
-                )
+                let summary = at_least(second, number(first) + sum);
+                (summary, vec![added.into(), monotonic_note])
             }
             (_, [read, ..]) => explain_bounds(explainer, witness, *read),
             _ => (String::new(), Vec::new()),
@@ -133,16 +131,21 @@ impl Object for Counters {
     }
 
     fn final_states(&self, ops: &[TimedOp<CounterOp>]) -> Option<Vec<FinalState<i128, CounterOp>>> {
-        let sum = ops.iter().try_fold(0i64, |sum, timed| match timed.op {
-            CounterOp::Add(number) => sum.checked_add(number),
-            CounterOp::Read(_) => Some(sum),
-        })?;
+        let mut sum = 0i64;
+        for timed in ops {
+            if let CounterOp::Add(number) = timed.op {
+                sum = sum.checked_add(number)?;
+            }
+        }
+
+        let setup = if sum == 0 {
+            Vec::new()
+        } else {
+            vec![CounterOp::Add(sum)]
+        };
         Some(vec![FinalState {
             state: sum.into(),
-            setup: (sum != 0)
-                .then_some(CounterOp::Add(sum))
-                .into_iter()
-                .collect(),
+            setup,
             probe: CounterOp::Read(sum),
         }])
     }
@@ -158,34 +161,43 @@ fn explain_bounds(
     witness: &Witness<CounterOp>,
     read: u32,
 ) -> Explanation {
-    let mut sums = [0i128; 2];
-    let mut counts = [0usize; 2];
+    let mut totals = Totals::default();
+    let mut increment_count = 0_usize;
     for timed in &witness.subhistory {
         if let CounterOp::Add(number) = timed.op {
-            sums[usize::from(number < 0)] += i128::from(number);
-            counts[usize::from(number < 0)] += 1;
+            totals.add(number.into());
+            if number >= 0 {
+                increment_count += 1;
+            }
         }
     }
-    let (added, subtracted) = (sums[0], -sums[1]);
-    let (read, limit) = (explainer.describe(read), added - subtracted);
-    let (summary, adds, subtractions) = match witness.kind {
-        AnomalyKind::MissedAdd => (
-            format!("{read}, expected at least {limit}."),
-            format!(
-                "Before the read started, {} had added {added}.",
-                pluralize(counts[0], "acknowledged operation")
-            ),
-            format!("At most {subtracted} could have been subtracted before the read completed."),
-        ),
-        _ => (
-            format!("{read}, expected at most {limit}."),
-            format!("Before the read completed, adds totaling {added} had started."),
-            format!(
+    let added = totals.increments;
+    let subtracted = -totals.decrements;
+    let limit = added - subtracted;
+
+    let clause = explainer.describe(read);
+    let mut steps = Vec::new();
+    let summary = if witness.kind == AnomalyKind::MissedAdd {
+        steps.push(format!(
+            "Before the read started, {} had added {added}.",
+            pluralize(increment_count, "acknowledged operation")
+        ));
+        if subtracted > 0 {
+            steps.push(format!(
+                "At most {subtracted} could have been subtracted before the read completed."
+            ));
+        }
+        format!("{clause}, expected at least {limit}.")
+    } else {
+        steps.push(format!(
+            "Before the read completed, adds totaling {added} had started."
+        ));
+        if subtracted > 0 {
+            steps.push(format!(
                 "Before the read started, acknowledged operations had subtracted {subtracted}."
-            ),
-        ),
+            ));
+        }
+        format!("{clause}, expected at most {limit}.")
     };
-    let subtractions = (counts[1] > 0).then_some(subtractions);
-    let steps = [adds].into_iter().chain(subtractions);
-    (summary, steps.map(Step::from).collect())
+    (summary, steps.into_iter().map(Step::from).collect())
 }

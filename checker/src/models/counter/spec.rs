@@ -28,7 +28,7 @@ impl Model for Counter {
     fn step(&self, sum: &i128, op: &CounterOp) -> Option<i128> {
         match *op {
             CounterOp::Add(number) => Some(sum + i128::from(number)),
-            CounterOp::Read(found) => (i128::from(found) == *sum).then_some(*sum),
+            CounterOp::Read(value) => (i128::from(value) == *sum).then_some(*sum),
         }
     }
 

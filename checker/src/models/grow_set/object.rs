@@ -73,7 +73,7 @@ impl Object for GrowOnlySets {
     fn describe_op(&self, op: &ModelOp, values: &ValueTable) -> String {
         match op {
             ModelOp::Add(value) => format!("added {}", values.display(*value)),
-            ModelOp::Read(found) => format!("read {}", format_set(found, values)),
+            ModelOp::Read(elements) => format!("read {}", format_set(elements, values)),
         }
     }
 
@@ -84,17 +84,16 @@ impl Object for GrowOnlySets {
     ) -> Explanation {
         let (summary, mut steps) = explain_witness(explainer, witness);
         let last = witness.ops.iter().max_by_key(|op| explainer.op(**op).call);
-        steps.extend(
-            last.into_iter()
-                .flat_map(|op| describe_wrong_values(explainer, *op))
-                .map(Step::from),
-        );
+        if let Some(&last) = last {
+            let wrong_values = describe_wrong_values(explainer, last);
+            steps.extend(wrong_values.into_iter().map(Step::from));
+        }
         (summary, steps)
     }
 
     fn read_values<'a>(&self, op: &'a ModelOp) -> &'a [Val] {
         match op {
-            ModelOp::Read(found) => found,
+            ModelOp::Read(elements) => elements,
             ModelOp::Add(_) => &[],
         }
     }
@@ -109,74 +108,81 @@ impl Object for GrowOnlySets {
 
 /// Explains the witness itself, which involves one or two values.
 fn explain_witness(explainer: &Explainer<'_, ModelOp>, witness: &Witness<ModelOp>) -> Explanation {
-    let values = explainer.values();
-    let witness_values: Vec<Val> = witness
-        .subhistory
-        .iter()
-        .flat_map(|timed| match &timed.op {
-            ModelOp::Add(value) => vec![*value],
-            ModelOp::Read(found) => found.to_vec(),
-        })
-        .collect();
-    let has = |op: u32, value: &Val| match &explainer.op(op).op {
-        ModelOp::Read(found) => found.binary_search(value).is_ok(),
-        ModelOp::Add(added) => added == value,
-    };
-    let first_difference = |one: u32, other: u32| {
-        let is_only_in_one = |value: &&Val| has(one, value) && !has(other, value);
-        witness_values
-            .iter()
-            .find(is_only_in_one)
-            .map(|value| values.display(*value))
-    };
+    let difference = |op, other| format_first_difference(explainer, witness, op, other);
     match (witness.kind, &witness.ops[..]) {
-        (AnomalyKind::ThinAirRead, [read, ..]) => {
-            let value = format_unwritten_value(&GrowOnlySets::default(), explainer, *read);
-            let read = explainer.describe(*read);
-            (format!("{read}, but {value} was never added."), Vec::new())
+        (AnomalyKind::ThinAirRead, &[read, ..]) => {
+            let value = format_unwritten_value(&GrowOnlySets::default(), explainer, read);
+            let summary = format!("{}, but {value} was never added.", explainer.describe(read));
+            (summary, Vec::new())
         }
-        (AnomalyKind::LongFork, [one, other]) => (
-            format!(
+        (AnomalyKind::LongFork, &[first, second]) => {
+            let summary = format!(
                 "{}, but one result must be a subset of the other.",
                 explainer.describe_all(&witness.ops)
-            ),
-            vec![
-                format!(
-                    "Only {} contains {}, and only {} contains {}.",
-                    explainer.op_label(*one),
-                    first_difference(*one, *other).unwrap_or_default(),
-                    explainer.op_label(*other),
-                    first_difference(*other, *one).unwrap_or_default()
-                )
-                .into(),
-            ],
-        ),
-        (AnomalyKind::FutureRead, [read, add]) => (
-            format!(
+            );
+            let step = format!(
+                "Only {} contains {}, and only {} contains {}.",
+                explainer.op_label(first),
+                difference(first, second),
+                explainer.op_label(second),
+                difference(second, first)
+            );
+            (summary, vec![step.into()])
+        }
+        (AnomalyKind::FutureRead, &[read, add]) => {
+            let summary = format!(
                 "{} before {}.",
-                explainer.describe(*read),
-                explainer.describe(*add)
-            ),
-            vec![explainer.describe_order(*read, *add)],
-        ),
-        (AnomalyKind::StaleRead, [between, later, earlier]) => (
-            format!(
+                explainer.describe(read),
+                explainer.describe(add)
+            );
+            (summary, vec![explainer.describe_order(read, add)])
+        }
+        (AnomalyKind::StaleRead, &[read, first_add, second_add]) => {
+            let summary = format!(
                 "{}, which contains {} but not {}.",
-                explainer.describe(*between),
-                first_difference(*earlier, *later).unwrap_or_default(),
-                first_difference(*later, *earlier).unwrap_or_default()
-            ),
-            explainer.describe_sequence(&[*later, *earlier]),
-        ),
-        (AnomalyKind::StaleRead, [later, earlier]) => (
-            format!(
+                explainer.describe(read),
+                difference(second_add, first_add),
+                difference(first_add, second_add)
+            );
+            let steps = explainer.describe_sequence(&[first_add, second_add]);
+            (summary, steps)
+        }
+        (AnomalyKind::StaleRead, &[earlier, read]) => {
+            let summary = format!(
                 "{}, but the result should contain {}.",
-                explainer.describe(*earlier),
-                first_difference(*later, *earlier).unwrap_or_default()
-            ),
-            vec![explainer.describe_with_order(*later, *earlier)],
-        ),
-        (_, all) => (explainer.describe_conflict(all), Vec::new()),
+                explainer.describe(read),
+                difference(earlier, read)
+            );
+            (summary, vec![explainer.describe_with_order(earlier, read)])
+        }
+        (_, ops) => (explainer.describe_conflict(ops), Vec::new()),
+    }
+}
+
+/// Formats the first value in the witness that `op` added or read, and `other` did not.
+fn format_first_difference(
+    explainer: &Explainer<'_, ModelOp>,
+    witness: &Witness<ModelOp>,
+    op: u32,
+    other: u32,
+) -> String {
+    let included = op_values(&explainer.op(op).op);
+    let excluded = op_values(&explainer.op(other).op);
+    for timed in &witness.subhistory {
+        for value in op_values(&timed.op) {
+            if included.binary_search(value).is_ok() && excluded.binary_search(value).is_err() {
+                return explainer.values().display(*value);
+            }
+        }
+    }
+    String::new()
+}
+
+/// Returns the sorted values that `op` added or read.
+fn op_values(op: &ModelOp) -> &[Val] {
+    match op {
+        ModelOp::Add(value) => std::slice::from_ref(value),
+        ModelOp::Read(elements) => elements,
     }
 }
 
@@ -184,32 +190,34 @@ fn explain_witness(explainer: &Explainer<'_, ModelOp>, witness: &Witness<ModelOp
 /// added.
 fn describe_wrong_values(explainer: &Explainer<'_, ModelOp>, read: u32) -> Vec<String> {
     let timed = explainer.op(read);
-    let ModelOp::Read(found) = &timed.op else {
+    let ModelOp::Read(elements) = &timed.op else {
         return Vec::new();
     };
-    let adds = explainer.ops().iter().filter_map(|add| match add.op {
-        ModelOp::Add(value) => Some((value, add.precedes(timed))),
-        ModelOp::Read(_) => None,
-    });
-    let adds: Vec<(Val, bool)> = adds.collect();
-    let is_missed =
-        |(value, is_before): &&(Val, bool)| *is_before && found.binary_search(value).is_err();
-    let missed = adds.iter().filter(is_missed).map(|(value, _)| *value);
-    let added: FxHashSet<Val> = adds.iter().map(|(value, _)| *value).collect();
-    let thin_air = found.iter().copied().filter(|value| !added.contains(value));
-    let messages = [
-        summarize_values(
-            explainer.values(),
-            missed.collect(),
-            "are missing from the read",
-        ),
-        summarize_values(
-            explainer.values(),
-            thin_air.collect(),
-            "were read but never added",
-        ),
+
+    let mut added = FxHashSet::default();
+    let mut missing = Vec::new();
+    for add in explainer.ops() {
+        if let ModelOp::Add(value) = add.op {
+            added.insert(value);
+            if add.precedes(timed) && elements.binary_search(&value).is_err() {
+                missing.push(value);
+            }
+        }
+    }
+    let thin_air = elements
+        .iter()
+        .copied()
+        .filter(|value| !added.contains(value))
+        .collect();
+
+    let problems = [
+        (missing, "are missing from the read"),
+        (thin_air, "were read but never added"),
     ];
-    messages.into_iter().flatten().collect()
+    problems
+        .into_iter()
+        .filter_map(|(affected, problem)| summarize_values(explainer.values(), affected, problem))
+        .collect()
 }
 
 /// Parses the response to a set read into a sorted list.
@@ -218,21 +226,25 @@ fn describe_wrong_values(explainer: &Explainer<'_, ModelOp>, read: u32) -> Vec<S
 ///
 /// Fails if the response is not a list or contains duplicates.
 pub(crate) fn parse_set(history: &History, response: Val) -> Result<Box<[Val]>, String> {
-    let Some(found) = history.values.collection_items(response) else {
+    let Some(elements) = history.values.collection_items(response) else {
         let shown = history.values.display(response);
         return Err(format!("a set read must return a list, got {shown}"));
     };
-    let mut found = found.to_vec();
-    found.sort_unstable();
-    if found.windows(2).any(|pair| pair[0] == pair[1]) {
+
+    let mut elements = elements.to_vec();
+    elements.sort_unstable();
+    if elements.windows(2).any(|pair| pair[0] == pair[1]) {
         return Err("a set read must not contain duplicate values".to_owned());
     }
-    Ok(found.into())
+    Ok(elements.into())
 }
 
 /// Formats a set for a message, truncating it after `MAX_LISTED_VALUES` values.
-pub(crate) fn format_set(found: &[Val], values: &ValueTable) -> String {
-    let mut items: Vec<String> = found.iter().map(|value| values.display(*value)).collect();
+pub(crate) fn format_set(elements: &[Val], values: &ValueTable) -> String {
+    let mut items: Vec<String> = elements
+        .iter()
+        .map(|value| values.display(*value))
+        .collect();
     let more = items.len().saturating_sub(MAX_LISTED_VALUES);
     if more > 0 {
         items.truncate(MAX_LISTED_VALUES);

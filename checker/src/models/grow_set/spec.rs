@@ -34,12 +34,12 @@ impl<V: Copy + Ord + Hash> Model for GrowOnlySet<V> {
         match op {
             GrowOnlySetOp::Add(value) => {
                 let mut values = values.clone();
-                if let Err(at) = values.binary_search(value) {
-                    values.insert(at, *value);
+                if let Err(index) = values.binary_search(value) {
+                    values.insert(index, *value);
                 }
                 Some(values)
             }
-            GrowOnlySetOp::Read(found) => (**found == **values).then(|| values.clone()),
+            GrowOnlySetOp::Read(result) => (**result == **values).then(|| values.clone()),
         }
     }
 

@@ -44,72 +44,84 @@ struct SetChecker<'a> {
 ///
 /// Fails if a function is unknown or a read does not return a list.
 pub(crate) fn check(history: &History, policy: ConflictPolicy) -> Result<Report, UnsupportedOp> {
+    let mut violations = AnomalyCollector::new();
     let replicas = ReplicaHistory::new(history);
+    let checker = SetChecker {
+        elements: group_updates(&replicas)?,
+        read_results: parse_reads(&replicas, &mut violations)?,
+        replicas,
+        policy,
+    };
+
+    for &read in &checker.replicas.reads {
+        if let Some(violation) = checker.find_phantom(read) {
+            violations.push_with(|| violation);
+        }
+        if let Some(violation) = checker.find_vanished(read) {
+            violations.push_with(|| violation);
+        }
+    }
+    for (&value, element) in &checker.elements {
+        if let Some(violation) = checker.find_wrong_final_read(value, element) {
+            violations.push_with(|| violation);
+        }
+    }
+
+    let read_result = |read: u32| &checker.read_results[&read];
+    Ok(checker
+        .replicas
+        .build_report("set", violations, read_result))
+}
+
+/// Groups the adds and removals by element.
+fn group_updates(
+    replicas: &ReplicaHistory<'_>,
+) -> Result<BTreeMap<Val, ElementUpdates>, UnsupportedOp> {
     let mut elements: BTreeMap<Val, ElementUpdates> = BTreeMap::new();
-    for update in &replicas.updates {
-        let op = replicas.op(*update);
+    for &update in &replicas.updates {
+        let op = replicas.op(update);
         let element = elements.entry(op.argument).or_default();
-        match canonical_function(history, op) {
-            "add" | "insert" => element.adds.push(*update),
-            "remove" | "delete" => element.removals.push(*update),
+        match canonical_function(replicas.history, op) {
+            "add" | "insert" => element.adds.push(update),
+            "remove" | "delete" => element.removals.push(update),
             _ => {
-                return Err(unsupported_op(
-                    op,
-                    "unknown replicated set function (expected add, remove or read)",
-                ));
+                let message = "unknown replicated set function (expected add, remove or read)";
+                return Err(unsupported_op(op, message));
             }
         }
     }
-    let (mut violations, mut read_results) = (AnomalyCollector::new(), BTreeMap::new());
-    for read in &replicas.reads {
-        let op = replicas.op(*read);
-        let items = history.values.collection_items(op.response);
-        let items = items.ok_or_else(|| unsupported_op(op, "a set read must return a list"))?;
-        let found: &mut BTreeSet<Val> = read_results.entry(*read).or_default();
-        for duplicate in items.iter().filter(|item| !found.insert(**item)) {
-            let (node, duplicate) = (
-                replicas.node_name(*read),
-                history.values.display(*duplicate),
-            );
-            let summary = format!(
-                "{} on {node} returned {duplicate} twice.",
-                history.op_label(*read)
-            );
-            violations.push_with(|| new_violation(AnomalyKind::DuplicateElement, summary, [*read]));
-        }
-    }
-    let checker = SetChecker {
-        replicas,
-        policy,
-        elements,
-        read_results,
-    };
-    for read in &checker.replicas.reads {
-        for found in checker
-            .find_phantom(*read)
-            .into_iter()
-            .chain(checker.find_vanished(*read))
-        {
-            violations.push_with(|| found);
-        }
-    }
-    for (value, element) in &checker.elements {
-        let check_final_read = |read: &u32| match checker.read_results[read].contains(value) {
-            true => checker.find_resurrection(*value, element, *read),
-            false => checker.find_lost_add(*value, element, *read),
+    Ok(elements)
+}
+
+/// Returns the elements of each read, by operation index, and reports duplicates.
+fn parse_reads(
+    replicas: &ReplicaHistory<'_>,
+    violations: &mut AnomalyCollector<Anomaly<u32>>,
+) -> Result<BTreeMap<u32, BTreeSet<Val>>, UnsupportedOp> {
+    let history = replicas.history;
+    let mut results: BTreeMap<u32, BTreeSet<Val>> = BTreeMap::new();
+    for &read in &replicas.reads {
+        let op = replicas.op(read);
+        let Some(items) = history.values.collection_items(op.response) else {
+            return Err(unsupported_op(op, "a set read must return a list"));
         };
-        if let Some(found) = checker
-            .replicas
-            .final_reads
-            .iter()
-            .find_map(check_final_read)
-        {
-            violations.push_with(|| found);
+
+        let elements = results.entry(read).or_default();
+        for &item in items {
+            let is_new = elements.insert(item);
+            if is_new {
+                continue;
+            }
+            let summary = format!(
+                "{} on {} returned {} twice.",
+                history.op_label(read),
+                replicas.node_name(read),
+                history.values.display(item)
+            );
+            violations.push_with(|| new_violation(AnomalyKind::DuplicateElement, summary, [read]));
         }
     }
-    Ok(checker
-        .replicas
-        .build_report("set", violations, |read| &checker.read_results[&read]))
+    Ok(results)
 }
 
 impl SetChecker<'_> {
@@ -123,38 +135,55 @@ impl SetChecker<'_> {
 
     /// Returns whether any of `updates` was invoked before `read` completed.
     fn may_observe(&self, read: u32, updates: &[u32]) -> bool {
-        let first = updates.first();
-        first.is_some_and(|update| !self.replicas.precedes(read, *update))
+        updates
+            .first()
+            .is_some_and(|update| !self.replicas.precedes(read, *update))
     }
 
     fn find_phantom(&self, read: u32) -> Option<Anomaly<u32>> {
         let value = self.read_results[&read].iter().find(|value| {
-            let element = self.elements.get(value);
-            !element.is_some_and(|element| self.may_observe(read, &element.adds))
+            self.elements
+                .get(value)
+                .is_none_or(|element| !self.may_observe(read, &element.adds))
         })?;
-        let (value, location) = (self.format_value(*value), self.op_location(read));
+        let value = self.format_value(*value);
+        let location = self.op_location(read);
         let summary = format!("{location} returned {value}, which had not been added.");
         Some(new_violation(AnomalyKind::PhantomElement, summary, [read]))
     }
 
     fn find_vanished(&self, read: u32) -> Option<Anomaly<u32>> {
-        let before = self.replicas.previous_read(read)?;
-        let mut gone = self.read_results[&before].difference(&self.read_results[&read]);
-        let value = gone.find(|value| {
-            let element = self.elements.get(value);
-            element.is_some_and(|element| !self.may_observe(read, &element.removals))
-        })?;
+        let previous_read = self.replicas.previous_read(read)?;
+        let cannot_be_removed = |value: &&Val| {
+            self.elements
+                .get(value)
+                .is_some_and(|element| !self.may_observe(read, &element.removals))
+        };
+        let value = self.read_results[&previous_read]
+            .difference(&self.read_results[&read])
+            .find(cannot_be_removed)?;
         let summary = format!(
             "{} did not return {}, although {} had returned it and no operation had removed it.",
             self.op_location(read),
             self.format_value(*value),
-            self.op_location(before)
+            self.op_location(previous_read)
         );
         Some(new_violation(
             AnomalyKind::LostElement,
             summary,
-            [before, read],
+            [previous_read, read],
         ))
+    }
+
+    /// Finds the first final read that wrongly contains or lacks `value`.
+    fn find_wrong_final_read(&self, value: Val, element: &ElementUpdates) -> Option<Anomaly<u32>> {
+        self.replicas.final_reads.iter().find_map(|&read| {
+            if self.read_results[&read].contains(&value) {
+                self.find_resurrection(value, element, read)
+            } else {
+                self.find_lost_add(value, element, read)
+            }
+        })
     }
 
     /// Finds an acknowledged add that no removal can have canceled, for an element that the final
@@ -170,10 +199,19 @@ impl SetChecker<'_> {
             ConflictPolicy::AddWins => replicas.precedes(removal, add),
             ConflictPolicy::EitherWins => replicas.precedes_locally(removal, add),
         };
-        let add = element.adds.iter().copied().rfind(|add| {
-            let mut removals = element.removals.iter().rev();
-            replicas.precedes(*add, read) && removals.all(|removal| survives(*add, *removal))
-        })?;
+        let survives_all = |add: u32| {
+            element
+                .removals
+                .iter()
+                .rev()
+                .all(|&removal| survives(add, removal))
+        };
+        let add = element
+            .adds
+            .iter()
+            .copied()
+            .rfind(|&add| replicas.precedes(add, read) && survives_all(add))?;
+
         let summary = format!(
             "{} is missing from {}'s final read ({}), although {} added it and no later operation \
              removed it.",
@@ -200,18 +238,26 @@ impl SetChecker<'_> {
         let replicas = &self.replicas;
         // With several adds, a read does not reveal which one the node has observed.
         let was_read_before = |removal: u32| {
-            let contains_value = |read| self.read_results[&read].contains(&value);
+            let contains_value = |previous| self.read_results[&previous].contains(&value);
             element.adds.len() == 1 && replicas.previous_read(removal).is_some_and(contains_value)
         };
-        let canceled = element.adds.iter().map(|add| {
-            let removal = element.removals.iter().copied().rfind(|removal| {
-                let has_observed =
-                    replicas.precedes_locally(*add, *removal) || was_read_before(*removal);
-                has_observed && replicas.precedes(*removal, read)
-            });
-            Some((*add, removal?))
-        });
-        let (add, removal) = canceled.collect::<Option<Vec<_>>>()?.pop()?;
+        let cancels = |removal: u32, add: u32| {
+            let has_observed = replicas.precedes_locally(add, removal) || was_read_before(removal);
+            has_observed && replicas.precedes(removal, read)
+        };
+
+        // Every add needs a removal that cancels it. The last such pair is reported.
+        let mut last_pair = None;
+        for &add in &element.adds {
+            let removal = element
+                .removals
+                .iter()
+                .copied()
+                .rfind(|&removal| cancels(removal, add))?;
+            last_pair = Some((add, removal));
+        }
+        let (add, removal) = last_pair?;
+
         let summary = format!(
             "{}'s final read ({}) contains {}, although {} removed it. That node had seen the \
              add, and the element was not added again.",

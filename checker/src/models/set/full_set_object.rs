@@ -46,16 +46,17 @@ impl Object for WholeSets {
             }
             "read" => {}
             _ => {
-                let op = parse_element_op(history, recorded)?;
-                let op = op.map(|op| WholeOp::Element(recorded.argument, op));
-                op.into_iter().for_each(|op| sink.push_by_outcome(op));
+                if let Some(op) = parse_element_op(history, recorded)? {
+                    sink.push_by_outcome(WholeOp::Element(recorded.argument, op));
+                }
             }
         }
         Ok(())
     }
 
     fn precheck(&self, ops: &[TimedOp<WholeOp>]) -> Option<(&'static str, Witness<WholeOp>)> {
-        Some(("phases", fast_path::find_violation(ops)?))
+        let witness = fast_path::find_violation(ops)?;
+        Some(("phases", witness))
     }
 
     fn format_state(&self, state: &Vec<Val>, history: &History) -> Option<String> {
@@ -64,7 +65,7 @@ impl Object for WholeSets {
 
     fn describe_op(&self, op: &WholeOp, values: &ValueTable) -> String {
         let (value, op) = match op {
-            WholeOp::Read(found) => return format!("read {}", format_set(found, values)),
+            WholeOp::Read(elements) => return format!("read {}", format_set(elements, values)),
             WholeOp::Element(value, op) => (values.display(*value), op),
         };
         match op {
@@ -86,12 +87,15 @@ impl Object for WholeSets {
         explainer: &Explainer<'_, WholeOp>,
         witness: &Witness<WholeOp>,
     ) -> Explanation {
-        let first = witness.ops.first().map(|op| explainer.describe(*op));
-        let first = first.unwrap_or_default();
-        if let (AnomalyKind::ThinAirRead, [read, ..]) = (witness.kind, &witness.ops[..]) {
-            let value = format_unwritten_value(self, explainer, *read);
+        let Some(&first_op) = witness.ops.first() else {
+            return (String::new(), Vec::new());
+        };
+        let first = explainer.describe(first_op);
+        if witness.kind == AnomalyKind::ThinAirRead {
+            let value = format_unwritten_value(self, explainer, first_op);
             return (format!("{first}, but {value} was never added."), Vec::new());
         }
+
         let element = witness.subhistory.iter().find_map(|timed| match timed.op {
             WholeOp::Element(value, _) => Some(value),
             WholeOp::Read(_) => None,
@@ -99,18 +103,9 @@ impl Object for WholeSets {
         let value = element
             .map(|value| explainer.format_value(value))
             .unwrap_or_default();
-        let observes_element = |op: &&u32| match &explainer.op(**op).op {
-            WholeOp::Read(found) => element.is_some_and(|value| found.contains(&value)),
-            WholeOp::Element(_, op) => requires_presence(op),
-        };
-        let last = witness
-            .ops
-            .iter()
-            .filter(observes_element)
-            .max_by_key(|op| explainer.op(**op).call);
-        let last = last.map(|op| explainer.describe(*op)).unwrap_or_default();
         let summary = match witness.kind {
             AnomalyKind::SeenAfterRemoval => {
+                let last = describe_last_observer(explainer, &witness.ops, element);
                 format!("{last}, but {value} had already been removed.")
             }
             AnomalyKind::MissedValue => format!("{first}, but {value} was in the set."),
@@ -119,6 +114,7 @@ impl Object for WholeSets {
             }
             _ => format!("{value} was removed more times than it was added."),
         };
+
         let mut steps = explainer.describe_sequence(&witness.ops);
         let text = match witness.kind {
             AnomalyKind::MissedValue => {
@@ -132,7 +128,7 @@ impl Object for WholeSets {
 
     fn read_values<'a>(&self, op: &'a WholeOp) -> &'a [Val] {
         match op {
-            WholeOp::Read(found) => found,
+            WholeOp::Read(elements) => elements,
             WholeOp::Element(value, op) if requires_presence(op) => from_ref(value),
             WholeOp::Element(..) => &[],
         }
@@ -148,4 +144,22 @@ impl Object for WholeSets {
     fn describe_state(&self, state: &Vec<Val>, values: &ValueTable) -> Option<String> {
         Some(format!("held {}", format_set(state, values)))
     }
+}
+
+/// Describes the last-invoked of `ops` that found `element` present.
+fn describe_last_observer(
+    explainer: &Explainer<'_, WholeOp>,
+    ops: &[u32],
+    element: Option<Val>,
+) -> String {
+    let observes_element = |op: &u32| match &explainer.op(*op).op {
+        WholeOp::Read(elements) => element.is_some_and(|value| elements.contains(&value)),
+        WholeOp::Element(_, element_op) => requires_presence(element_op),
+    };
+    ops.iter()
+        .copied()
+        .filter(observes_element)
+        .max_by_key(|&op| explainer.op(op).call)
+        .map(|op| explainer.describe(op))
+        .unwrap_or_default()
 }

@@ -34,15 +34,18 @@ impl<V: Copy + Ord + Hash> Model for FullSet<V> {
 
     fn step(&self, values: &Vec<V>, op: &FullSetOp<V>) -> Option<Vec<V>> {
         let (value, op) = match op {
-            FullSetOp::Read(found) => return (**found == **values).then(|| values.clone()),
+            FullSetOp::Read(result) => return (**result == **values).then(|| values.clone()),
             FullSetOp::Element(value, op) => (value, op),
         };
-        let index = values.binary_search(value);
-        let is_present = SetElement.step(&index.is_ok(), op)?;
+        let lookup = values.binary_search(value);
+        let is_present_after = SetElement.step(&lookup.is_ok(), op)?;
+
         let mut next = values.clone();
-        match index {
-            Ok(at) if !is_present => drop(next.remove(at)),
-            Err(at) if is_present => next.insert(at, *value),
+        match lookup {
+            Ok(index) if !is_present_after => {
+                next.remove(index);
+            }
+            Err(index) if is_present_after => next.insert(index, *value),
             _ => {}
         }
         Some(next)
@@ -67,26 +70,27 @@ mod tests {
         let add = |was_new| SetOp::Add { was_new };
         let remove = |was_present| SetOp::Remove { was_present };
         let step = |values: &Vec<u8>, value, op| set.step(values, &FullSetOp::Element(value, op));
-        let one = step(&set.initial(), 2, add(None)).expect("the add is legal");
-        let both = step(&one, 1, add(Some(true))).expect("the add is legal");
+
+        let only_two = step(&set.initial(), 2, add(None)).expect("the add is legal");
+        let both = step(&only_two, 1, add(Some(true))).expect("the add is legal");
         assert_eq!(both, [1, 2]);
         assert_eq!(step(&both, 1, add(None)), Some(both.clone()));
         assert_eq!(step(&both, 1, add(Some(false))), Some(both.clone()));
         assert_eq!(step(&both, 1, add(Some(true))), None);
-        assert_eq!(step(&both, 1, remove(None)), Some(one.clone()));
-        assert_eq!(step(&one, 1, remove(None)), Some(one.clone()));
-        assert_eq!(step(&one, 1, remove(Some(true))), None);
+        assert_eq!(step(&both, 1, remove(None)), Some(only_two.clone()));
+        assert_eq!(step(&only_two, 1, remove(None)), Some(only_two.clone()));
+        assert_eq!(step(&only_two, 1, remove(Some(true))), None);
     }
 
     #[test]
     fn read_and_contains_must_match_state() {
         let set = FullSet::<u8>::default();
         let step = |op| set.step(&vec![1, 2], &op);
-        let read = |found: &[u8]| FullSetOp::Read(found.into());
+        let read = |result: &[u8]| FullSetOp::Read(result.into());
         assert_eq!(step(read(&[1, 2])), Some(vec![1, 2]));
         assert_eq!(step(read(&[1])), None);
         for (value, is_present) in [(1, true), (2, true), (3, false)] {
-            let contains = |found| FullSetOp::Element(value, SetOp::Contains(found));
+            let contains = |result| FullSetOp::Element(value, SetOp::Contains(result));
             assert_eq!(step(contains(is_present)), Some(vec![1, 2]));
             assert_eq!(step(contains(!is_present)), None);
         }

@@ -68,62 +68,36 @@ impl Object for Sets {
 
     fn explain(&self, explainer: &Explainer<'_, SetOp>, witness: &Witness<SetOp>) -> Explanation {
         match (witness.kind, &witness.ops[..]) {
-            (AnomalyKind::ThinAirRead, [found, ..]) => (
-                format!("{}, but it was never added.", explainer.describe(*found)),
-                Vec::new(),
-            ),
-            (AnomalyKind::DuplicateTake, [one, other, rest @ ..]) => (
-                format!(
-                    "{}, but it was added only once.",
-                    explainer.describe_all(&[*one, *other])
-                ),
-                explainer.describe_each(rest, &[*one, *other]),
-            ),
-            (AnomalyKind::FutureRead | AnomalyKind::TakeBeforePut, [early, add]) => (
-                format!(
-                    "{} before {} added it.",
-                    explainer.describe(*early),
-                    explainer.op_label(*add)
-                ),
-                vec![explainer.describe_order(*early, *add)],
-            ),
-            (AnomalyKind::SeenAfterRemoval, all) => {
-                let is_removal = |op: &u32| matches!(explainer.op(*op).op, SetOp::Remove { .. });
-                let removals = all.iter().copied().filter(is_removal);
-                let mut pairs =
-                    removals.flat_map(|removal| all.iter().map(move |op| (removal, *op)));
-                let follows = |(removal, seen): &(u32, u32)| {
-                    explainer.op(*removal).precedes(explainer.op(*seen)) && !is_removal(seen)
-                };
-                match pairs.find(follows) {
-                    Some((removal, seen)) => (
-                        format!(
-                            "{} after {} had removed it.",
-                            explainer.describe(seen),
-                            explainer.op_label(removal)
-                        ),
-                        vec![
-                            explainer.describe_order(removal, seen),
-                            "No operation added the element again.".to_owned().into(),
-                        ],
-                    ),
-                    None => (explainer.describe_conflict(all), Vec::new()),
-                }
+            (AnomalyKind::ThinAirRead, &[read, ..]) => {
+                let summary = format!("{}, but it was never added.", explainer.describe(read));
+                (summary, Vec::new())
             }
-            (AnomalyKind::MissedValue, [missed, first, rest @ ..]) => (
-                format!("{}, but it was in the set.", explainer.describe(*missed)),
-                [
-                    vec![explainer.describe_with_order(*first, *missed)],
-                    explainer.describe_each(rest, &[*first]),
-                    vec![
-                        "No operation could have removed it in between."
-                            .to_owned()
-                            .into(),
-                    ],
-                ]
-                .concat(),
-            ),
-            (_, all) => (explainer.describe_conflict(all), Vec::new()),
+            (AnomalyKind::DuplicateTake, [first, second, rest @ ..]) => {
+                let removals = [*first, *second];
+                let summary = format!(
+                    "{}, but it was added only once.",
+                    explainer.describe_all(&removals)
+                );
+                (summary, explainer.describe_each(rest, &removals))
+            }
+            (AnomalyKind::FutureRead | AnomalyKind::TakeBeforePut, &[observer, add]) => {
+                let summary = format!(
+                    "{} before {} added it.",
+                    explainer.describe(observer),
+                    explainer.op_label(add)
+                );
+                (summary, vec![explainer.describe_order(observer, add)])
+            }
+            (AnomalyKind::SeenAfterRemoval, ops) => explain_seen_after_removal(explainer, ops),
+            (AnomalyKind::MissedValue, [miss, earlier, rest @ ..]) => {
+                let summary = format!("{}, but it was in the set.", explainer.describe(*miss));
+                let conclusion = "No operation could have removed it in between.".to_owned();
+                let mut steps = vec![explainer.describe_with_order(*earlier, *miss)];
+                steps.extend(explainer.describe_each(rest, &[*earlier]));
+                steps.push(conclusion.into());
+                (summary, steps)
+            }
+            (_, ops) => (explainer.describe_conflict(ops), Vec::new()),
         }
     }
 
@@ -146,29 +120,56 @@ impl Object for Sets {
     }
 }
 
+/// Explains an operation that found the element after a removal had completed.
+fn explain_seen_after_removal(explainer: &Explainer<'_, SetOp>, ops: &[u32]) -> Explanation {
+    let (removals, observers): (Vec<u32>, Vec<u32>) = ops
+        .iter()
+        .partition(|&&op| matches!(explainer.op(op).op, SetOp::Remove { .. }));
+
+    for removal in removals {
+        for &observer in &observers {
+            if explainer.op(removal).precedes(explainer.op(observer)) {
+                let summary = format!(
+                    "{} after {} had removed it.",
+                    explainer.describe(observer),
+                    explainer.op_label(removal)
+                );
+                let steps = vec![
+                    explainer.describe_order(removal, observer),
+                    "No operation added the element again.".to_owned().into(),
+                ];
+                return (summary, steps);
+            }
+        }
+    }
+    (explainer.describe_conflict(ops), Vec::new())
+}
+
 /// Parses an `add`, `remove` or `contains`. Returns `None` for a `contains` that did not succeed.
 ///
 /// # Errors
 ///
 /// Fails if the function is unknown, or if `contains` did not return a boolean.
 pub(super) fn parse_element_op(history: &History, recorded: &Op) -> Result<Option<SetOp>, String> {
-    let changed = parse_changed_flag(recorded);
-    Ok(Some(match history.function_name(recorded) {
-        "add" | "insert" => SetOp::Add { was_new: changed },
-        "remove" | "delete" => SetOp::Remove {
-            was_present: changed,
+    match history.function_name(recorded) {
+        "add" | "insert" => Ok(Some(SetOp::Add {
+            was_new: parse_changed_flag(recorded),
+        })),
+        "remove" | "delete" => Ok(Some(SetOp::Remove {
+            was_present: parse_changed_flag(recorded),
+        })),
+        "contains" if recorded.outcome != EventKind::Ok => Ok(None),
+        "contains" => match as_bool(recorded.response) {
+            Some(is_present) => Ok(Some(SetOp::Contains(is_present))),
+            None => Err(format!(
+                "`contains` must return true or false, got {}",
+                history.values.display(recorded.response)
+            )),
         },
-        "contains" if recorded.outcome != EventKind::Ok => return Ok(None),
-        "contains" => SetOp::Contains(as_bool(recorded.response).ok_or_else(|| {
-            let formatted = history.values.display(recorded.response);
-            format!("`contains` must return true or false, got {formatted}")
-        })?),
-        other => {
-            return Err(format!(
-                "unknown set function `{other}` (expected add, remove, contains or read)"
-            ));
-        }
-    }))
+        other => Err(format!(
+            "unknown set function `{other}` (expected add, remove, contains or read)"
+        )),
+    }
 }
 
 /// Returns whether `op` is legal only while the element is in the set.
@@ -181,7 +182,10 @@ pub(super) fn requires_presence(op: &SetOp) -> bool {
 /// A response equal to the argument is ignored: some histories echo the element, which may itself
 /// be a boolean.
 pub(crate) fn parse_changed_flag(recorded: &Op) -> Option<bool> {
-    as_bool(recorded.response).filter(|_| recorded.response != recorded.argument)
+    if recorded.response == recorded.argument {
+        return None;
+    }
+    as_bool(recorded.response)
 }
 
 fn as_bool(value: Val) -> Option<bool> {

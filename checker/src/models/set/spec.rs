@@ -34,15 +34,13 @@ impl Model for SetElement {
     }
 
     fn step(&self, is_present: &bool, op: &SetOp) -> Option<bool> {
-        let (required, next) = match *op {
+        let (required_state, next_state) = match *op {
             SetOp::Add { was_new } => (was_new.map(|was_new| !was_new), true),
-            SetOp::Remove {
-                was_present: was_there,
-            } => (was_there, false),
-            SetOp::Contains(found) => (Some(found), found),
+            SetOp::Remove { was_present } => (was_present, false),
+            SetOp::Contains(result) => (Some(result), result),
         };
-        let is_possible = required.is_none_or(|required| required == *is_present);
-        is_possible.then_some(next)
+        let is_possible = required_state.is_none_or(|required_state| required_state == *is_present);
+        is_possible.then_some(next_state)
     }
 
     fn role(&self, op: &SetOp) -> Role {
@@ -67,24 +65,23 @@ mod tests {
     #[test]
     fn results_reflect_prior_membership() {
         let step = |is_present, op| SetElement.step(&is_present, &op);
-        for (was_new, from_absent, from_present) in [
-            (None, Some(true), Some(true)),
-            (Some(true), Some(true), None),
-            (Some(false), None, Some(true)),
-        ] {
-            assert_eq!(step(false, SetOp::Add { was_new }), from_absent);
-            assert_eq!(step(true, SetOp::Add { was_new }), from_present);
-            let was_present = was_new;
-            let removed = |before: Option<bool>| before.map(|_| false);
-            assert_eq!(
-                step(true, SetOp::Remove { was_present }),
-                removed(from_absent)
-            );
-            assert_eq!(
-                step(false, SetOp::Remove { was_present }),
-                removed(from_present)
-            );
-        }
+
+        let add = |was_new| SetOp::Add { was_new };
+        assert_eq!(step(false, add(None)), Some(true));
+        assert_eq!(step(true, add(None)), Some(true));
+        assert_eq!(step(false, add(Some(true))), Some(true));
+        assert_eq!(step(true, add(Some(true))), None);
+        assert_eq!(step(false, add(Some(false))), None);
+        assert_eq!(step(true, add(Some(false))), Some(true));
+
+        let remove = |was_present| SetOp::Remove { was_present };
+        assert_eq!(step(true, remove(None)), Some(false));
+        assert_eq!(step(false, remove(None)), Some(false));
+        assert_eq!(step(true, remove(Some(true))), Some(false));
+        assert_eq!(step(false, remove(Some(true))), None);
+        assert_eq!(step(true, remove(Some(false))), None);
+        assert_eq!(step(false, remove(Some(false))), Some(false));
+
         assert_eq!(step(true, SetOp::Contains(true)), Some(true));
         assert_eq!(step(true, SetOp::Contains(false)), None);
     }

@@ -1,7 +1,7 @@
 //! Explanations of impossible counter values. A history does not show which adds make up a total,
 //! so the explanations never blame a particular add.
 
-use super::{CounterChecker, ObservedRead, SubsetSums, new_violation};
+use super::{CounterChecker, LowerBound, ObservedRead, SubsetSums, new_violation};
 use crate::formatting::format_list;
 use crate::report::{Anomaly, AnomalyKind};
 
@@ -15,20 +15,23 @@ impl CounterChecker<'_> {
         sums: &SubsetSums,
     ) -> Anomaly<u32> {
         let sum = self.acknowledged.sum();
-        let (least, most) = (sums.min_sum(), sums.max_sum());
-        let [low, high] = [least, most].map(|more| sum.saturating_add(more));
-        let lower_bound = self.lower_bounds.max().filter(|_| least > 0 && value < low);
-        let expected = match lower_bound {
-            Some((_, ObservedRead { op, value, .. })) => format!(
-                "at least {low}. Acknowledged adds total {sum}, and {} read {value}, which proves \
-                 that indeterminate adds contributed at least {least}.",
-                self.op_label(op)
+        let least = sums.min_sum();
+        let most = sums.max_sum();
+        let low = sum.saturating_add(least);
+        let high = sum.saturating_add(most);
+
+        let expected = match self.lower_bounds.max() {
+            Some(LowerBound { read, .. }) if least > 0 && value < low => format!(
+                "at least {low}. Acknowledged adds total {sum}, and {} read {}, which proves that \
+                 indeterminate adds contributed at least {least}.",
+                self.op_label(read.op),
+                read.value
             ),
-            None if (least, most) == (0, 0) => format!("{sum} (the sum of acknowledged adds)."),
-            None if least == most => format!(
+            _ if least == 0 && most == 0 => format!("{sum} (the sum of acknowledged adds)."),
+            _ if least == most => format!(
                 "{low} ({sum} from acknowledged adds, plus {least} from indeterminate adds)."
             ),
-            None => format!(
+            _ => format!(
                 "{low} to {high} ({sum} from acknowledged adds, plus {least} to {most} from \
                  indeterminate adds)."
             ),
@@ -40,6 +43,7 @@ impl CounterChecker<'_> {
         if (low..=high).contains(&value) {
             summary += " No subset of the indeterminate adds gives that total.";
         }
+
         let kind = if value < low {
             AnomalyKind::LostAdd
         } else {
@@ -77,7 +81,10 @@ impl CounterChecker<'_> {
 
     /// Formats the nodes that served `reads`, as in "n0, n1 and n2".
     pub(super) fn format_nodes(&self, reads: &[u32]) -> String {
-        let names = reads.iter().map(|read| self.node_name(*read).to_owned());
-        format_list(&names.collect::<Vec<String>>())
+        let names: Vec<String> = reads
+            .iter()
+            .map(|read| self.node_name(*read).to_owned())
+            .collect();
+        format_list(&names)
     }
 }

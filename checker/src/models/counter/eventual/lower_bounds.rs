@@ -16,6 +16,13 @@ pub(super) struct LowerBounds {
     max_bound: i128,
 }
 
+/// A lower bound on the current total, and the read that establishes it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct LowerBound {
+    pub(super) total: i128,
+    pub(super) read: ObservedRead,
+}
+
 /// A completed read that establishes a lower bound.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ObservedRead {
@@ -54,38 +61,45 @@ impl LowerBounds {
     /// Records an acknowledged add that was invoked at position `call`. Takes `O(log n)` for `n`
     /// reads, plus time linear in the number of reads that completed after `call`.
     pub(super) fn record_add(&mut self, call: u32, delta: i128) {
-        let later = self.reads.partition_point(|read| read.ret < call);
-        if later == 0 || delta <= 0 {
+        let first_later = self.reads.partition_point(|read| read.ret < call);
+        if first_later == 0 || delta <= 0 {
             return;
         }
         self.reads[0].increment = self.reads[0].increment.saturating_add(delta);
+
         // Reads that completed after the add started may already include it.
-        let (mut remaining, mut redundant) = (delta, 0);
-        for read in &mut self.reads[later..] {
+        let mut remaining = delta;
+        let mut redundant_count = 0;
+        for read in &mut self.reads[first_later..] {
             let overlap = remaining.min(read.increment);
-            (remaining, read.increment) = (remaining - overlap, read.increment - overlap);
+            remaining -= overlap;
+            read.increment -= overlap;
             if read.increment > 0 {
                 break;
             }
-            redundant += 1;
+            redundant_count += 1;
         }
-        self.reads.drain(later..later + redundant);
+        self.reads.drain(first_later..first_later + redundant_count);
         self.max_bound = self.max_bound.saturating_add(remaining);
     }
 
     /// Returns the greatest lower bound and the read that establishes it, or `None` if there is no
     /// such read.
-    pub(super) fn max(&self) -> Option<(i128, ObservedRead)> {
-        Some((self.max_bound, *self.reads.last()?))
+    pub(super) fn max(&self) -> Option<LowerBound> {
+        let read = *self.reads.last()?;
+        Some(LowerBound {
+            total: self.max_bound,
+            read,
+        })
     }
 
     /// Returns each retained read with the lower bound it now implies, in completion order. The
     /// bounds are increasing.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (i128, ObservedRead)> {
-        let mut bound = 0_i128;
-        self.reads.iter().map(move |read| {
-            bound = bound.saturating_add(read.increment);
-            (bound, *read)
+    pub(super) fn iter(&self) -> impl Iterator<Item = LowerBound> {
+        let mut total = 0_i128;
+        self.reads.iter().map(move |&read| {
+            total = total.saturating_add(read.increment);
+            LowerBound { total, read }
         })
     }
 }

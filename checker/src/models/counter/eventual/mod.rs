@@ -30,7 +30,7 @@ use crate::history::{EventKind, History, Op, Replicas, Val};
 use crate::report::{
     Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp, not_tested_summary,
 };
-use lower_bounds::{LowerBounds, ObservedRead};
+use lower_bounds::{LowerBound, LowerBounds, ObservedRead};
 use subset_sums::SubsetSums;
 
 /// Checks a history of `add`, `inc`, `dec` and `read` for eventual consistency.
@@ -45,10 +45,11 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
 /// Returns whether there is at least one final read, and all nodes' last final reads agree on a
 /// possible total.
 pub(crate) fn has_converged(history: &History) -> bool {
-    CounterChecker::from_history(history).is_ok_and(|counter| {
-        let (violations, _) = counter.check_final_reads();
-        violations.is_empty() && counter.final_reads().next().is_some()
-    })
+    let Ok(counter) = CounterChecker::from_history(history) else {
+        return false;
+    };
+    let (violations, _) = counter.check_final_reads();
+    violations.is_empty() && counter.final_reads().next().is_some()
 }
 
 /// The state accumulated by processing the events of a counter history in order.
@@ -123,7 +124,7 @@ struct ReadBounds {
     /// The adds acknowledged by any node.
     global: DeltaSum,
     /// The node's greatest lower bound, and the earlier read that establishes it.
-    lower_bound: Option<(i128, ObservedRead)>,
+    lower_bound: Option<LowerBound>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -156,18 +157,17 @@ impl<'a> CounterChecker<'a> {
             out_of_bounds: AnomalyCollector::new(),
             regressions: AnomalyCollector::new(),
         };
-        for (number, is_completion) in history.events() {
-            let op = &history.ops[number as usize];
-            match (canonical_function(history, op), is_completion) {
-                ("add" | "inc" | "dec", false) => counter.on_add_invoke(number, op),
-                ("add" | "inc" | "dec", true) => counter.on_add_complete(number, op),
-                ("read", false) => counter.on_read_invoke(number),
-                ("read", true) => counter.on_read_complete(number, op),
+
+        for (index, is_completion) in history.events() {
+            let op = &history.ops[index as usize];
+            match canonical_function(history, op) {
+                "add" | "inc" | "dec" if is_completion => counter.on_add_complete(index, op),
+                "add" | "inc" | "dec" => counter.on_add_invoke(index, op),
+                "read" if is_completion => counter.on_read_complete(index, op),
+                "read" => counter.on_read_invoke(index),
                 _ => {
-                    return Err(unsupported_op(
-                        op,
-                        "unknown counter function (expected add or read)",
-                    ));
+                    let message = "unknown counter function (expected add or read)";
+                    return Err(unsupported_op(op, message));
                 }
             }
         }
@@ -199,15 +199,14 @@ impl<'a> CounterChecker<'a> {
         }
     }
 
-    fn on_add_invoke(&mut self, number: u32, op: &Op) {
-        let Some(delta) = self.delta(op) else {
+    fn on_add_invoke(&mut self, op: u32, recorded: &Op) {
+        let Some(delta) = self.delta(recorded) else {
             self.non_integer_count += 1;
             return;
         };
         self.attempted.add(delta);
-        if op.is_indeterminate() {
-            self.indeterminate
-                .push(IndeterminateAdd { op: number, delta });
+        if recorded.is_indeterminate() {
+            self.indeterminate.push(IndeterminateAdd { op, delta });
         }
     }
 
@@ -219,6 +218,7 @@ impl<'a> CounterChecker<'a> {
             self.attempted.remove(delta);
             return;
         }
+
         let node = self.node_index(op);
         let replica = &mut self.nodes[node as usize];
         replica.acknowledged.add(delta);
@@ -238,72 +238,77 @@ impl<'a> CounterChecker<'a> {
     }
 
     fn on_read_complete(&mut self, op: u32, recorded: &Op) {
-        let bounds = self.pending_reads.remove(&op);
-        let (Some(bounds), EventKind::Ok) = (bounds, recorded.outcome) else {
+        let Some(bounds) = self.pending_reads.remove(&op) else {
             return;
         };
+        if recorded.outcome != EventKind::Ok {
+            return;
+        }
         let Some(value) = parse_integer(self.history, recorded.response) else {
             self.non_integer_count += 1;
             return;
         };
+
         self.reads += 1;
-        self.check_bounds(op, bounds, value);
-        self.check_monotonicity(op, bounds, value);
+        self.check_bounds(op, bounds.local, value);
+        self.record_staleness(bounds.global, value);
+        if let Some(bound) = bounds.lower_bound {
+            self.check_monotonicity(op, bound, value);
+        }
+
         let is_final = self.replicas.is_final[op as usize];
+        let node = self.node_index(op) as usize;
+        let replica = &mut self.nodes[node];
         // An impossibly high value must not become a lower bound for later reads.
         if value <= self.attempted.positive {
             let observed = ObservedRead::new(op, recorded, value);
-            let node = self.node_index(op) as usize;
-            self.nodes[node].lower_bounds.record_read(observed);
+            replica.lower_bounds.record_read(observed);
             if !is_final {
                 self.lower_bounds.record_read(observed);
             }
         }
-        let last = &mut self.nodes[self.replicas.replica_by_op[op as usize] as usize].final_read;
-        if is_final && last.is_none_or(|last| last.op < op) {
-            *last = Some(FinalRead { value, op });
+        if is_final && replica.final_read.is_none_or(|last| last.op < op) {
+            replica.final_read = Some(FinalRead { value, op });
         }
     }
 
-    fn check_bounds(&mut self, op: u32, bounds: ReadBounds, value: i128) {
-        let low = bounds
-            .local
-            .positive
-            .saturating_add(self.attempted.negative);
-        let high = self
-            .attempted
-            .positive
-            .saturating_add(bounds.local.negative);
-        let read = || {
-            format!(
-                "{} read {value} on {}",
-                self.op_label(op),
-                self.node_name(op)
-            )
-        };
-        let found = if value < low {
+    /// Checks that a read includes the `local` adds, which its node had acknowledged, and only
+    /// adds that have started.
+    fn check_bounds(&mut self, op: u32, local: DeltaSum, value: i128) {
+        let low = local.positive.saturating_add(self.attempted.negative);
+        let high = self.attempted.positive.saturating_add(local.negative);
+
+        if value < low {
             let summary = format!(
                 "{}, expected at least {low} given the adds that this node had already \
                  acknowledged.",
-                read()
+                self.describe_read(op, value)
             );
-            Some(new_violation(AnomalyKind::LostAdd, summary, [op]))
+            self.out_of_bounds
+                .push_with(|| new_violation(AnomalyKind::LostAdd, summary, [op]));
         } else if value > high {
             let summary = format!(
                 "{}, expected at most {high} given the adds that had started by then.",
-                read()
+                self.describe_read(op, value)
             );
-            Some(new_violation(AnomalyKind::PhantomAdd, summary, [op]))
-        } else {
-            None
-        };
-        if let Some(found) = found {
-            self.out_of_bounds.push_with(|| found);
+            self.out_of_bounds
+                .push_with(|| new_violation(AnomalyKind::PhantomAdd, summary, [op]));
         }
-        let expected = bounds
-            .global
-            .positive
-            .saturating_add(self.attempted.negative);
+    }
+
+    /// Describes a read, as in "op 9 read 2 on n0".
+    fn describe_read(&self, op: u32, value: i128) -> String {
+        format!(
+            "{} read {value} on {}",
+            self.op_label(op),
+            self.node_name(op)
+        )
+    }
+
+    /// Counts a read as stale if it misses some of the `global` adds, which any node had
+    /// acknowledged.
+    fn record_staleness(&mut self, global: DeltaSum, value: i128) {
+        let expected = global.positive.saturating_add(self.attempted.negative);
         if value < expected {
             self.stale_reads += 1;
             self.max_staleness = self.max_staleness.max(expected.saturating_sub(value));
@@ -312,33 +317,30 @@ impl<'a> CounterChecker<'a> {
 
     /// Checks that a read returns at least an earlier read of its node plus the adds that the node
     /// has acknowledged since. Applies only if nothing has been subtracted.
-    fn check_monotonicity(&mut self, op: u32, bounds: ReadBounds, value: i128) {
+    fn check_monotonicity(&mut self, op: u32, bound: LowerBound, value: i128) {
         let only_grows = self.attempted.negative == 0;
-        let floor = bounds.lower_bound.filter(|(floor, _)| value < *floor);
-        let Some((floor, observed)) = floor.filter(|_| only_grows) else {
+        let floor = bound.total;
+        if !only_grows || value >= floor {
             return;
-        };
-        let (node, earlier, before) = (
-            self.node_name(op),
-            self.op_label(observed.op),
-            observed.value,
-        );
-        let this = self.op_label(op);
-        if value < before {
+        }
+
+        let clause = self.describe_read(op, value);
+        let earlier_read = self.op_label(bound.read.op);
+        let earlier_value = bound.read.value;
+        let ops = [bound.read.op, op];
+        if value < earlier_value {
             let summary = format!(
-                "{this} read {value} on {node}, after {earlier} had read {before} on the same \
-                 node. Nothing had been subtracted."
+                "{clause}, after {earlier_read} had read {earlier_value} on the same node. Nothing \
+                 had been subtracted."
             );
-            let ops = [observed.op, op];
             self.regressions
                 .push_with(|| new_violation(AnomalyKind::CounterRegress, summary, ops));
         } else {
             let summary = format!(
-                "{this} read {value} on {node}, expected at least {floor}. The node had returned \
-                 {before} ({earlier}) and then acknowledged adds totaling {}.",
-                floor.saturating_sub(before)
+                "{clause}, expected at least {floor}. The node had returned {earlier_value} \
+                 ({earlier_read}) and then acknowledged adds totaling {}.",
+                floor.saturating_sub(earlier_value)
             );
-            let ops = [observed.op, op];
             self.out_of_bounds
                 .push_with(|| new_violation(AnomalyKind::LostAdd, summary, ops));
         }
@@ -356,7 +358,7 @@ impl<'a> CounterChecker<'a> {
             groups.entry(read.value).or_default().push(read.op);
         }
         for reads in groups.values_mut() {
-            reads.sort_by(|a, b| natural_cmp(self.node_name(*a), self.node_name(*b)));
+            reads.sort_by(|left, right| natural_cmp(self.node_name(*left), self.node_name(*right)));
         }
         groups
     }
@@ -366,8 +368,10 @@ impl<'a> CounterChecker<'a> {
     fn check_final_reads(&self) -> (AnomalyCollector<Anomaly<u32>>, u64) {
         let groups = self.final_reads_by_value();
         let sum = self.acknowledged.sum();
-        let (mut violations, mut undecided) = (AnomalyCollector::new(), 0);
+        let mut violations = AnomalyCollector::new();
         let sums = self.indeterminate_sums(&mut violations);
+
+        let mut undecided = 0;
         for (value, reads) in &groups {
             match sums.contains(value.saturating_sub(sum)) {
                 Some(true) => {}
@@ -377,6 +381,7 @@ impl<'a> CounterChecker<'a> {
                 None => undecided += 1,
             }
         }
+
         let mut disagreement = AnomalyCollector::new();
         if groups.len() > 1 {
             disagreement.push_with(|| self.divergence_violation(&groups));
@@ -390,27 +395,33 @@ impl<'a> CounterChecker<'a> {
         let mut adds = self.indeterminate.iter().peekable();
         let mut sums = SubsetSums::default();
         let only_grows = self.attempted.negative == 0;
-        for (lower_bound, observed) in self.lower_bounds.iter().take_while(|_| only_grows) {
-            let call = |add: &IndeterminateAdd| self.history.ops[add.op as usize].call;
-            let invoked = std::iter::from_fn(|| adds.next_if(|add| call(add) < observed.ret));
-            sums.extend(invoked.map(|add| add.delta));
-            let floor = lower_bound.saturating_sub(self.acknowledged.sum());
-            if floor > sums.max_sum() {
-                let excess = floor.saturating_sub(sums.max_sum());
-                violations.push_with(|| self.excess_violation(observed, excess));
+        if only_grows {
+            for LowerBound { total, read } in self.lower_bounds.iter() {
+                // Only the adds that started before the read completed can explain its value.
+                let has_started =
+                    |add: &&IndeterminateAdd| self.history.ops[add.op as usize].call < read.ret;
+                let started_adds = std::iter::from_fn(|| adds.next_if(has_started));
+                sums.extend(started_adds.map(|add| add.delta));
+
+                let floor = total.saturating_sub(self.acknowledged.sum());
+                if floor > sums.max_sum() {
+                    let excess = floor.saturating_sub(sums.max_sum());
+                    violations.push_with(|| self.excess_violation(read, excess));
+                }
+                sums.retain_at_least(floor);
             }
-            sums.retain_at_least(floor);
         }
+
         sums.extend(adds.map(|add| add.delta));
         sums
     }
 
     /// Builds the violation for final reads that returned different values.
     fn divergence_violation(&self, groups: &BTreeMap<i128, Vec<u32>>) -> Anomaly<u32> {
-        let results = groups.iter();
-        let results =
-            results.map(|(value, reads)| format!("{value} on {}", self.format_nodes(reads)));
-        let results: Vec<String> = results.collect();
+        let results: Vec<String> = groups
+            .iter()
+            .map(|(value, reads)| format!("{value} on {}", self.format_nodes(reads)))
+            .collect();
         let summary = format!("the final reads returned {}.", results.join(", and "));
         new_violation(
             AnomalyKind::Diverged,
@@ -424,7 +435,8 @@ impl<'a> CounterChecker<'a> {
         let out_of_bounds = std::mem::take(&mut self.out_of_bounds);
         let regressions = std::mem::take(&mut self.regressions);
         let violations = finals.chain(out_of_bounds).chain(regressions);
-        let not_tested = &*not_tested_summary("nothing was added");
+
+        let not_tested = not_tested_summary("nothing was added");
         let unknown_reason = if self.non_integer_count > 0 {
             Some("Some values are not integers, so the total could not be checked.")
         } else if self.final_reads().next().is_none() {
@@ -435,10 +447,11 @@ impl<'a> CounterChecker<'a> {
                  totals.",
             )
         } else if self.acknowledged == DeltaSum::default() {
-            Some(not_tested)
+            Some(not_tested.as_str())
         } else {
             None
         };
+
         let sum = self.acknowledged.sum();
         Report {
             noun: "counter",
@@ -454,17 +467,15 @@ impl<'a> CounterChecker<'a> {
     }
 
     fn stats(&self) -> BTreeMap<&'static str, Value> {
-        let finals = self.final_reads();
-        let finals = finals.map(|read| {
-            (
-                self.node_name(read.op).to_owned(),
-                to_json_number(read.value),
-            )
-        });
+        let mut final_values = Map::new();
+        for read in self.final_reads() {
+            let node = self.node_name(read.op).to_owned();
+            final_values.insert(node, to_json_number(read.value));
+        }
         [
             ("acknowledged_sum", to_json_number(self.acknowledged.sum())),
             ("unknown_adds", self.indeterminate.len().into()),
-            ("final_values", finals.collect::<Map<_, _>>().into()),
+            ("final_values", final_values.into()),
             ("reads", self.reads.into()),
             ("stale_reads", self.stale_reads.into()),
             ("stale_worst", to_json_number(self.max_staleness)),
@@ -473,8 +484,8 @@ impl<'a> CounterChecker<'a> {
     }
 }
 
-fn to_json_number(n: i128) -> Value {
-    Number::from_i128(n).map_or(Value::Null, Value::Number)
+fn to_json_number(integer: i128) -> Value {
+    Number::from_i128(integer).map_or(Value::Null, Value::Number)
 }
 
 #[cfg(test)]

@@ -2,8 +2,7 @@
 
 use proptest::prelude::*;
 
-use serde_json::Value;
-
+use super::oracle::{CompletedOps, subsets};
 use crate::budget::Budget;
 use crate::eventual::views;
 use crate::eventual::views::LocalVisibility;
@@ -11,7 +10,7 @@ use crate::history::Operation;
 use crate::level::Level;
 use crate::models::kind::ModelKind;
 use crate::report::{AnomalyKind, CheckResult, Verdict};
-use crate::testing::{TestEvent, TestHistory};
+use crate::testing::TestHistory;
 
 /// Checks a counter history for eventual consistency.
 pub(super) fn check(history: TestHistory) -> CheckResult {
@@ -19,7 +18,11 @@ pub(super) fn check(history: TestHistory) -> CheckResult {
 }
 
 fn anomaly_kinds(result: &CheckResult) -> Vec<AnomalyKind> {
-    result.anomalies.iter().map(|a| a.kind).collect()
+    result
+        .anomalies
+        .iter()
+        .map(|anomaly| anomaly.kind)
+        .collect()
 }
 
 /// Returns a history that adds 5 on n0, then 3 and 4 on n1.
@@ -34,8 +37,8 @@ fn three_adds() -> TestHistory {
 /// Appends final reads that return `values` on n0, n1 and so on, and checks the history.
 fn check_with_final_reads(mut history: TestHistory, values: &[i64]) -> CheckResult {
     history.start_final_phase();
-    for (n, value) in values.iter().enumerate() {
-        history.ok(&format!("n{n}"), "read", (), *value);
+    for (node, value) in values.iter().enumerate() {
+        history.ok(&format!("n{node}"), "read", (), *value);
     }
     check(history)
 }
@@ -207,12 +210,14 @@ fn non_integer_values_make_verdict_unknown() {
         check_with_final_reads(history, &[12, 12]).verdict,
         Verdict::Unknown
     );
+
     let mut history = three_adds();
     history.ok("n0", "read", (), "many");
     assert_eq!(
         check_with_final_reads(history, &[12, 12]).verdict,
         Verdict::Unknown
     );
+
     let mut history = three_adds();
     history.ok("n0", "read", (), "many");
     assert_eq!(
@@ -223,21 +228,23 @@ fn non_integer_values_make_verdict_unknown() {
 
 #[test]
 fn approximate_sums_still_enforce_bounds() {
-    let unknown = || {
+    let many_indeterminate_adds = || {
         let mut history = TestHistory::new();
-        (0..30).for_each(|n| history.info("n0", "add", 2 * 3_i64.pow(n)));
+        for exponent in 0..30 {
+            history.info("n0", "add", 2 * 3_i64.pow(exponent));
+        }
         history
     };
     assert_eq!(
-        check_with_final_reads(unknown(), &[12, 12]).verdict,
+        check_with_final_reads(many_indeterminate_adds(), &[12, 12]).verdict,
         Verdict::Unknown
     );
     assert_eq!(
-        check_with_final_reads(unknown(), &[3_i64.pow(30)]).verdict,
+        check_with_final_reads(many_indeterminate_adds(), &[3_i64.pow(30)]).verdict,
         Verdict::Invalid
     );
     assert_eq!(
-        check_with_final_reads(unknown(), &[12, 13]).verdict,
+        check_with_final_reads(many_indeterminate_adds(), &[12, 13]).verdict,
         Verdict::Invalid
     );
 }
@@ -259,12 +266,11 @@ fn add_equal_to_discrepancy_is_not_blamed() {
 fn summary_reports_range_of_possible_totals() {
     let summary = |deltas: &[i64], value| {
         let mut history = three_adds();
-        deltas
-            .iter()
-            .for_each(|delta| history.info("n0", "add", *delta));
-        check_with_final_reads(history, &[value]).anomalies[0]
-            .summary
-            .clone()
+        for delta in deltas {
+            history.info("n0", "add", *delta);
+        }
+        let result = check_with_final_reads(history, &[value]);
+        result.anomalies[0].summary.clone()
     };
     insta::assert_snapshot!(
         summary(&[6], 19),
@@ -351,12 +357,12 @@ fn failed_add_must_not_be_visible() {
 /// One step in the generation of a random history.
 #[derive(Debug, Clone)]
 pub(super) enum Action {
-    /// An add whose outcome is chosen by `end`: 0 fails, 1 or 2 is indeterminate, and 3 or more
+    /// An add whose outcome is chosen by `outcome`: 0 fails, 1 or 2 is indeterminate, and 3 or more
     /// succeeds.
     Add {
         node: u8,
         delta: i64,
-        end: u8,
+        outcome: u8,
     },
     Read {
         node: u8,
@@ -374,7 +380,7 @@ pub(super) enum Action {
 pub(super) fn arb_action() -> impl Strategy<Value = Action> {
     prop_oneof![
         4 => (0..2u8, 0..4i64, 0..6u8)
-            .prop_map(|(node, delta, end)| Action::Add { node, delta, end }),
+            .prop_map(|(node, delta, outcome)| Action::Add { node, delta, outcome }),
         2 => (0..2u8, 0..5i64).prop_map(|(node, value)| Action::Read { node, value }),
         1 => (0..2u8).prop_map(|node| Action::InvokeRead { node }),
         1 => (0..8i64).prop_map(|value| Action::CompleteRead { value }),
@@ -383,9 +389,11 @@ pub(super) fn arb_action() -> impl Strategy<Value = Action> {
 
 /// Returns the sum of the acknowledged adds.
 pub(super) fn acknowledged_sum(actions: &[Action]) -> i64 {
-    let deltas = actions.iter().map(|step| match step {
+    let deltas = actions.iter().map(|action| match action {
         Action::Add {
-            delta, end: 3.., ..
+            delta,
+            outcome: 3..,
+            ..
         } => *delta,
         _ => 0,
     });
@@ -397,11 +405,15 @@ pub(super) fn acknowledged_sum(actions: &[Action]) -> i64 {
 pub(super) fn build_history(actions: &[Action], final_values: [i64; 2]) -> TestHistory {
     let mut history = TestHistory::new();
     let mut pending_reads = Vec::new();
-    for step in actions {
-        match step {
-            Action::Add { node, delta, end } => {
+    for action in actions {
+        match action {
+            Action::Add {
+                node,
+                delta,
+                outcome,
+            } => {
                 let node = format!("n{node}");
-                match end {
+                match outcome {
                     0 => history.fail(&node, "add", *delta),
                     1 | 2 => history.info(&node, "add", *delta),
                     _ => history.ok(&node, "add", *delta, *delta),
@@ -419,8 +431,8 @@ pub(super) fn build_history(actions: &[Action], final_values: [i64; 2]) -> TestH
         }
     }
     history.start_final_phase();
-    for (n, value) in final_values.into_iter().enumerate() {
-        history.ok(&format!("n{n}"), "read", (), value);
+    for (node, value) in final_values.into_iter().enumerate() {
+        history.ok(&format!("n{node}"), "read", (), value);
     }
     history
 }
@@ -428,68 +440,71 @@ pub(super) fn build_history(actions: &[Action], final_values: [i64; 2]) -> TestH
 /// Returns whether the history is eventually consistent, by enumerating all pairs of reads and all
 /// subsets of indeterminate adds.
 fn is_valid_by_brute_force(history: TestHistory) -> bool {
-    let mut ops: Vec<Operation> = Vec::new();
-    for step in history.into_events() {
-        if let TestEvent::Complete(op) = step {
-            ops.push(op);
+    let ops = CompletedOps::from_history(history);
+    let final_values: Vec<i64> = ops
+        .reads
+        .iter()
+        .filter(|read| read.invocation.is_final)
+        .map(read_value)
+        .collect();
+
+    ops.reads.iter().all(|read| is_within_bounds(&ops, read))
+        && are_reads_monotonic(&ops)
+        && is_possible_total(&ops, final_values[0])
+        && final_values[0] == final_values[1]
+}
+
+fn read_value(read: &Operation) -> i64 {
+    read.completion.value.as_i64().expect("an integer")
+}
+
+/// Returns whether `first` completed before `second` started on the same node.
+pub(super) fn precedes_on_node(first: &Operation, second: &Operation) -> bool {
+    first.invocation.node == second.invocation.node
+        && first.completion.index < second.invocation.index
+}
+
+/// Returns whether `read` includes the adds that its node had acknowledged, and only adds that had
+/// started and not yet failed.
+fn is_within_bounds(ops: &CompletedOps, read: &Operation) -> bool {
+    let required = ops.adds_matching(|add| add.is_ok() && precedes_on_node(add, read));
+    let allowed = ops.adds_matching(|add| {
+        let has_failed = add.is_fail() && add.completion.index < read.completion.index;
+        add.invocation.index < read.completion.index && !has_failed
+    });
+    (ops.sum(required)..=ops.sum(allowed)).contains(&read_value(read))
+}
+
+/// Returns whether each read includes the earlier reads of its node, plus the adds in between.
+fn are_reads_monotonic(ops: &CompletedOps) -> bool {
+    for first in &ops.reads {
+        for second in &ops.reads {
+            if !precedes_on_node(first, second) {
+                continue;
+            }
+            let adds_between = ops.adds_matching(|add| {
+                add.is_ok() && precedes_on_node(first, add) && precedes_on_node(add, second)
+            });
+            if read_value(second) < read_value(first) + ops.sum(adds_between) {
+                return false;
+            }
         }
     }
-    let amount = |value: &Value| value.as_i64().expect("an integer");
-    let adds: Vec<&Operation> = ops.iter().filter(|op| op.invocation.f == "add").collect();
-    let reads = ops
-        .iter()
-        .filter(|op| op.invocation.f == "read" && op.is_ok());
-    let reads: Vec<&Operation> = reads.collect();
-    let total = |wanted: &dyn Fn(&Operation) -> bool| -> i64 {
-        let chosen = adds.iter().filter(|op| wanted(op));
-        chosen.map(|op| amount(&op.invocation.value)).sum()
-    };
-    let within_bounds = reads.iter().all(|read| {
-        let low = total(&|add| {
-            add.is_ok()
-                && add.invocation.node == read.invocation.node
-                && add.completion.index < read.invocation.index
+    true
+}
+
+/// Returns whether some choice of indeterminate adds gives `total` and suffices for every read.
+fn is_possible_total(ops: &CompletedOps, total: i64) -> bool {
+    let acknowledged = ops.adds_matching(Operation::is_ok);
+    let indeterminate = ops.adds_matching(Operation::is_info);
+    subsets(indeterminate).any(|subset| {
+        let effective = acknowledged | subset;
+        let reads_are_possible = ops.reads.iter().all(|read| {
+            let started = ops.adds_matching(|add| add.invocation.index < read.completion.index);
+            read_value(read) <= ops.sum(effective & started)
         });
-        let high = total(&|add| {
-            let has_failed = add.is_fail() && add.completion.index < read.completion.index;
-            add.invocation.index < read.completion.index && !has_failed
-        });
-        (low..=high).contains(&amount(&read.completion.value))
-    });
-    let is_monotonic = reads.iter().all(|a| {
-        reads.iter().all(|b| {
-            let since = total(&|add| {
-                add.is_ok()
-                    && add.invocation.node == a.invocation.node
-                    && add.invocation.index > a.completion.index
-                    && add.completion.index < b.invocation.index
-            });
-            a.invocation.node != b.invocation.node
-                || a.completion.index > b.invocation.index
-                || amount(&a.completion.value) + since <= amount(&b.completion.value)
-        })
-    });
-    let unknown: Vec<u64> = adds
-        .iter()
-        .filter(|op| op.is_info())
-        .map(|op| op.invocation.index)
-        .collect();
-    let finals = reads.iter().filter(|op| op.invocation.is_final);
-    let finals: Vec<i64> = finals.map(|op| amount(&op.completion.value)).collect();
-    let possible = (0..1u32 << unknown.len()).any(|subset| {
-        let happened = |add: &Operation| {
-            let bit = unknown
-                .iter()
-                .position(|index| *index == add.invocation.index);
-            add.is_ok() || bit.is_some_and(|place| subset >> place & 1 == 1)
-        };
-        let reads_are_possible = reads.iter().all(|read| {
-            let is_invoked = |add: &Operation| add.invocation.index < read.completion.index;
-            amount(&read.completion.value) <= total(&|add| happened(add) && is_invoked(add))
-        });
-        reads_are_possible && total(&happened) == finals[0]
-    });
-    within_bounds && is_monotonic && possible && finals[0] == finals[1]
+        reads_are_possible && ops.sum(effective) == total
+    })
 }
 
 proptest! {
@@ -498,14 +513,16 @@ proptest! {
     #[test]
     fn matches_brute_force(
         actions in prop::collection::vec(arb_action(), 0..9),
-        end in -1..4i64,
-        other in prop_oneof![4 => Just(0i64), 1 => -2..3i64],
+        surplus in -1..4i64,
+        divergence in prop_oneof![4 => Just(0i64), 1 => -2..3i64],
     ) {
-        let end = acknowledged_sum(&actions) + end;
-        let ends = [end, end + other];
-        let expected = is_valid_by_brute_force(build_history(&actions, ends));
-        let result = check(build_history(&actions, ends));
+        let total = acknowledged_sum(&actions) + surplus;
+        let final_values = [total, total + divergence];
+
+        let expected = is_valid_by_brute_force(build_history(&actions, final_values));
+        let result = check(build_history(&actions, final_values));
         prop_assert_eq!(result.verdict != Verdict::Invalid, expected, "{:?}", result);
+
         let is_tested = acknowledged_sum(&actions) > 0;
         prop_assert!(!is_tested || result.verdict != Verdict::Unknown, "{:?}", result);
     }
@@ -515,17 +532,18 @@ proptest! {
     #[test]
     fn violations_are_confirmed_by_generic_oracle(
         actions in prop::collection::vec(arb_action(), 0..9),
-        end in -1..4i64,
-        other in prop_oneof![4 => Just(0i64), 1 => -2..3i64],
+        surplus in -1..4i64,
+        divergence in prop_oneof![4 => Just(0i64), 1 => -2..3i64],
     ) {
-        let end = acknowledged_sum(&actions) + end;
-        let ends = [end, end + other];
-        let result = check(build_history(&actions, ends));
-        let history = build_history(&actions, ends).into_history();
+        let total = acknowledged_sum(&actions) + surplus;
+        let final_values = [total, total + divergence];
+        let result = check(build_history(&actions, final_values));
+
+        let history = build_history(&actions, final_values).into_history();
         let counters = crate::models::Counters::default();
-        let report = views::check_node_views(&counters,
-            LocalVisibility::Immediate, &history, &Budget::DEFAULT);
-        let report = report.expect("operations of a counter");
+        let visibility = LocalVisibility::Immediate;
+        let report = views::check_node_views(&counters, visibility, &history, &Budget::DEFAULT)
+            .expect("operations of a counter");
         let is_refuted = !report.violations.is_empty();
         prop_assert!(is_refuted || result.verdict != Verdict::Invalid, "{:?}", result);
     }

@@ -18,6 +18,9 @@ mod order;
 #[cfg(test)]
 mod tests;
 
+use rustc_hash::FxHashMap;
+
+use super::Totals;
 use crate::history::TimedOp;
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::models::counter::spec::CounterOp;
@@ -30,19 +33,16 @@ type Op = TimedOp<CounterOp>;
 #[must_use]
 pub(crate) fn check(ops: &[Op], with_order: bool) -> Option<FastPathResult<CounterOp>> {
     let events = sorted_events(ops);
-    let out_of_bounds = ReadBoundsIter::new(ops, &events).find_map(|read| read.find_violation(ops));
-    let is_negative_add = |op: &Op| matches!(op.op, CounterOp::Add(number) if number < 0);
-    let is_grow_only = !ops.iter().any(is_negative_add);
-    let witness = out_of_bounds.or_else(|| {
-        if is_grow_only {
-            monotonicity::find_violation(ops, &events)
-        } else {
-            None
-        }
-    });
-    if let Some(witness) = witness {
+    if let Some(witness) = find_read_out_of_bounds(ops, &events) {
         return Some(FastPathResult::NotLinearizable(witness));
     }
+
+    let is_negative_add = |timed: &Op| matches!(timed.op, CounterOp::Add(number) if number < 0);
+    let is_grow_only = !ops.iter().any(is_negative_add);
+    if is_grow_only && let Some(witness) = monotonicity::find_violation(ops, &events) {
+        return Some(FastPathResult::NotLinearizable(witness));
+    }
+
     order::linearize(ops, with_order).map(FastPathResult::Linearizable)
 }
 
@@ -81,83 +81,63 @@ struct ReadBounds {
     op: u32,
     value: i128,
     /// The sums of the positive and the negative adds that completed before the read was invoked.
-    definite: [i128; 2],
+    definite: Totals,
     /// The sums of the positive and the negative adds that were invoked before the read completed.
-    possible: [i128; 2],
+    possible: Totals,
 }
 
-/// An iterator over the bounds of completed reads, in completion order.
-struct ReadBoundsIter<'a> {
-    ops: &'a [Op],
-    events: std::slice::Iter<'a, Event>,
-    /// The sums of the positive and the negative adds completed so far.
-    completed: [i128; 2],
-    /// The sums of the positive and the negative adds invoked so far.
-    invoked: [i128; 2],
-    /// For each pending read, by operation index, the value of `completed` when it was invoked.
-    completed_at_call: rustc_hash::FxHashMap<u32, [i128; 2]>,
-}
+/// Returns a witness for the first read, in completion order, that is outside its bounds.
+fn find_read_out_of_bounds(ops: &[Op], events: &[Event]) -> Option<Witness<CounterOp>> {
+    let mut invoked_adds = Totals::default();
+    let mut completed_adds = Totals::default();
+    // For each pending read, by operation index, the completed adds when it was invoked.
+    let mut completed_at_call = FxHashMap::default();
 
-impl<'a> ReadBoundsIter<'a> {
-    fn new(ops: &'a [Op], events: &'a [Event]) -> Self {
-        Self {
-            ops,
-            events: events.iter(),
-            completed: [0; 2],
-            invoked: [0; 2],
-            completed_at_call: rustc_hash::FxHashMap::default(),
-        }
-    }
-}
-
-impl Iterator for ReadBoundsIter<'_> {
-    type Item = ReadBounds;
-
-    fn next(&mut self) -> Option<ReadBounds> {
-        for event in self.events.by_ref() {
-            match (self.ops[event.op as usize].op, event.is_return) {
-                (CounterOp::Add(number), is_return) => {
-                    let sums = if is_return {
-                        &mut self.completed
-                    } else {
-                        &mut self.invoked
-                    };
-                    sums[usize::from(number < 0)] += i128::from(number);
-                }
-                (CounterOp::Read(_), false) => {
-                    self.completed_at_call.insert(event.op, self.completed);
-                }
-                (CounterOp::Read(found), true) => {
-                    let definite = self.completed_at_call.remove(&event.op);
-                    return Some(ReadBounds {
-                        op: event.op,
-                        value: found.into(),
-                        definite: definite.expect("a read is called before it returns"),
-                        possible: self.invoked,
-                    });
+    for event in events {
+        match ops[event.op as usize].op {
+            CounterOp::Add(number) if event.is_return => completed_adds.add(number.into()),
+            CounterOp::Add(number) => invoked_adds.add(number.into()),
+            CounterOp::Read(value) if event.is_return => {
+                let definite = completed_at_call
+                    .remove(&event.op)
+                    .expect("a read is called before it returns");
+                let bounds = ReadBounds {
+                    op: event.op,
+                    value: value.into(),
+                    definite,
+                    possible: invoked_adds,
+                };
+                if let Some(witness) = bounds.find_violation(ops) {
+                    return Some(witness);
                 }
             }
+            CounterOp::Read(_) => {
+                completed_at_call.insert(event.op, completed_adds);
+            }
         }
-        None
     }
+    None
 }
 
 impl ReadBounds {
     fn find_violation(&self, ops: &[Op]) -> Option<Witness<CounterOp>> {
-        let lower = self.definite[0] + self.possible[1];
-        let upper = self.possible[0] + self.definite[1];
-        let read = &ops[self.op as usize];
-        let kind = match self.value {
-            found if found < lower => AnomalyKind::MissedAdd,
-            found if found > upper => AnomalyKind::PhantomAdd,
-            _ => return None,
+        let lower = self.definite.increments + self.possible.decrements;
+        let upper = self.possible.increments + self.definite.decrements;
+        let is_too_low = self.value < lower;
+        let kind = if is_too_low {
+            AnomalyKind::MissedAdd
+        } else if self.value > upper {
+            AnomalyKind::PhantomAdd
+        } else {
+            return None;
         };
+
         // If the result is too low, the witness needs the completed positive adds and all negative
         // adds that may have taken effect. If it is too high, the signs are swapped.
+        let read = &ops[self.op as usize];
         let is_relevant = |add: &Op| match add.op {
-            CounterOp::Add(number) if (number > 0) == (kind == AnomalyKind::MissedAdd) => {
-                add.precedes(read)
-            }
+            CounterOp::Add(number) if is_too_low && number > 0 => add.precedes(read),
+            CounterOp::Add(number) if !is_too_low && number <= 0 => add.precedes(read),
             CounterOp::Add(_) => add.call < read.ret,
             CounterOp::Read(_) => false,
         };

@@ -14,56 +14,44 @@ pub(super) fn find_violation(ops: &[Op], events: &[Event]) -> Option<Witness<Cou
     let mut bounds = LowerBoundTree::new(ops, events);
     for event in events {
         let timed = &ops[event.op as usize];
-        match (timed.op, event.is_return) {
-            (CounterOp::Add(number), true) => {
-                bounds.set(
-                    event.op,
-                    TreeNode {
-                        added: number.into(),
-                        lower_bound: None,
-                    },
-                );
-            }
-            (CounterOp::Read(found), true) => {
-                bounds.set(
-                    event.op,
-                    TreeNode {
-                        added: 0,
-                        lower_bound: Some((found.into(), event.op)),
-                    },
-                );
-            }
-            (CounterOp::Read(found), false) if !timed.is_indeterminate() => {
-                let bound = bounds.nodes[1]
-                    .lower_bound
-                    .filter(|(most, _)| *most > found.into());
-                if let Some((_, first)) = bound {
-                    return Some(build_witness(ops, first, event.op));
-                }
-            }
-            _ => {}
+        if event.is_return {
+            bounds.set(event.op, TreeNode::leaf(event.op, timed.op));
+        } else if let CounterOp::Read(value) = timed.op
+            && !timed.is_indeterminate()
+            && let Some(bound) = bounds.greatest()
+            && i128::from(value) < bound.total
+        {
+            return Some(build_witness(ops, bound.read, event.op));
         }
     }
     None
 }
 
 fn build_witness(ops: &[Op], first: u32, second: u32) -> Witness<CounterOp> {
-    let [one, other] = [first, second].map(|read| ops[read as usize]);
-    let is_add = |op: &Op| matches!(op.op, CounterOp::Add(_));
-    let is_between = |op: &Op| is_add(op) && one.precedes(op) && op.precedes(&other);
-    let has_decreased = match (one.op, other.op) {
-        (CounterOp::Read(one), CounterOp::Read(other)) => other < one,
+    let first_read = ops[first as usize];
+    let second_read = ops[second as usize];
+    let is_add = |timed: &Op| matches!(timed.op, CounterOp::Add(_));
+    let has_decreased = match (first_read.op, second_read.op) {
+        (CounterOp::Read(earlier), CounterOp::Read(later)) => later < earlier,
         _ => false,
     };
+
     let mut involved = vec![first, second];
     if !has_decreased {
-        let between = (0..).zip(ops).filter(|(_, op)| is_between(op));
-        involved.extend(between.map(|(id, _)| id));
+        for (index, timed) in (0..).zip(ops) {
+            if is_add(timed) && first_read.precedes(timed) && timed.precedes(&second_read) {
+                involved.push(index);
+            }
+        }
     }
+
     // The subhistory needs every add that the second read may have observed.
-    let is_before = |op: &&Op| is_add(op) && op.call < other.ret;
-    let mut subhistory: Vec<Op> = ops.iter().filter(is_before).copied().collect();
-    subhistory.extend([one, other]);
+    let mut subhistory: Vec<Op> = ops
+        .iter()
+        .filter(|timed| is_add(timed) && timed.call < second_read.ret)
+        .copied()
+        .collect();
+    subhistory.extend([first_read, second_read]);
     subhistory.sort_unstable_by_key(|timed| timed.call);
     Witness {
         kind: if has_decreased {
@@ -90,19 +78,63 @@ struct LowerBoundTree {
 struct TreeNode {
     /// The sum of the completed adds that were invoked in the range.
     added: i128,
-    /// The greatest lower bound at the end of the range, and the index of the read that implies it.
-    lower_bound: Option<(i128, u32)>,
+    /// The greatest lower bound at the end of the range.
+    lower_bound: Option<LowerBound>,
+}
+
+/// A lower bound on the counter.
+#[derive(Debug, Clone, Copy)]
+struct LowerBound {
+    total: i128,
+    /// The index of the read that implies the bound.
+    read: u32,
+}
+
+impl TreeNode {
+    /// Creates the leaf of the completed operation with this index.
+    fn leaf(index: u32, op: CounterOp) -> Self {
+        match op {
+            CounterOp::Add(number) => Self {
+                added: number.into(),
+                lower_bound: None,
+            },
+            CounterOp::Read(value) => Self {
+                added: 0,
+                lower_bound: Some(LowerBound {
+                    total: value.into(),
+                    read: index,
+                }),
+            },
+        }
+    }
+
+    /// Combines two adjacent ranges. Of equal bounds, keeps that of the earlier read.
+    fn combine(earlier: Self, later: Self) -> Self {
+        let mut lower_bound = later.lower_bound;
+        if let Some(mut carried) = earlier.lower_bound {
+            carried.total += later.added;
+            if lower_bound.is_none_or(|bound| bound.total <= carried.total) {
+                lower_bound = Some(carried);
+            }
+        }
+        Self {
+            added: earlier.added + later.added,
+            lower_bound,
+        }
+    }
 }
 
 impl LowerBoundTree {
     fn new(ops: &[Op], events: &[Event]) -> Self {
-        let is_leaf = |event: &&Event| {
-            matches!(ops[event.op as usize].op, CounterOp::Read(_)) == event.is_return
+        let is_leaf = |event: &&Event| match ops[event.op as usize].op {
+            CounterOp::Read(_) => event.is_return,
+            CounterOp::Add(_) => !event.is_return,
         };
         let mut leaves = vec![0; ops.len()];
         for (leaf, event) in (0..).zip(events.iter().filter(is_leaf)) {
             leaves[event.op as usize] = leaf;
         }
+
         let size = ops.len().next_power_of_two();
         Self {
             leaves,
@@ -111,20 +143,16 @@ impl LowerBoundTree {
     }
 
     fn set(&mut self, op: u32, node: TreeNode) {
-        let mut at = self.nodes.len() / 2 + self.leaves[op as usize] as usize;
-        self.nodes[at] = node;
-        while at > 1 {
-            at /= 2;
-            let [before, after] = [self.nodes[2 * at], self.nodes[2 * at + 1]];
-            let carried = before
-                .lower_bound
-                .map(|(most, read)| (most + after.added, read));
-            let is_greatest =
-                |(most, _): &(i128, u32)| after.lower_bound.is_none_or(|after| after.0 <= *most);
-            self.nodes[at] = TreeNode {
-                added: before.added + after.added,
-                lower_bound: carried.filter(is_greatest).or(after.lower_bound),
-            };
+        let mut index = self.nodes.len() / 2 + self.leaves[op as usize] as usize;
+        self.nodes[index] = node;
+        while index > 1 {
+            index /= 2;
+            self.nodes[index] = TreeNode::combine(self.nodes[2 * index], self.nodes[2 * index + 1]);
         }
+    }
+
+    /// Returns the greatest lower bound so far, which the root holds.
+    fn greatest(&self) -> Option<LowerBound> {
+        self.nodes[1].lower_bound
     }
 }

@@ -38,47 +38,52 @@ pub(super) fn linearize(ops: &[Op], with_order: bool) -> Option<Vec<u32>> {
                 increments.push(number);
             }
             CounterOp::Read(_) if timed.is_indeterminate() => {}
-            CounterOp::Read(found) => reads.entry(found).or_default().push(id),
+            CounterOp::Read(value) => reads.entry(value).or_default().push(id),
         }
     }
+
     let increment = increments.first().copied().unwrap_or(1);
-    (increment > 0 && increments.iter().all(|other| *other == increment)).then_some(())?;
+    if increment <= 0 || increments.iter().any(|other| *other != increment) {
+        return None;
+    }
+
     let gaps = find_gaps(ops, &reads);
-    let adds = assign_adds(ops, &adds, increment, &gaps)?;
-    Some(if with_order {
-        build_order(ops, &adds, &gaps, &reads)
-    } else {
-        Vec::new()
-    })
+    let adds_by_gap = assign_adds(ops, &adds, increment, &gaps)?;
+    if !with_order {
+        return Some(Vec::new());
+    }
+    Some(build_order(ops, &adds_by_gap, &gaps, &reads))
 }
 
 /// Returns the gaps between reads with different results, plus one before the first read and one
 /// after the last. `reads` maps each result to the indices of the reads that returned it.
 fn find_gaps(ops: &[Op], reads: &BTreeMap<i64, Vec<u32>>) -> Vec<Gap> {
-    let mut gaps = vec![Gap {
-        sum: 0,
-        after: 0,
-        before: NEVER,
-    }];
-    for (found, reads) in reads {
-        let times = reads.iter().map(|read| &ops[*read as usize]);
-        let last = gaps.len() - 1;
-        gaps[last].before = times.clone().map(|read| read.ret).min().unwrap_or(NEVER);
-        let called = times.map(|read| read.call).max().unwrap_or(0);
-        gaps.push(Gap {
-            sum: *found,
-            after: called.max(gaps[last].after),
+    let mut gaps = Vec::new();
+    let mut previous_value = 0;
+    let mut latest_call = 0;
+    for (&value, group) in reads {
+        let mut gap = Gap {
+            sum: value - previous_value,
+            after: latest_call,
             before: NEVER,
-        });
+        };
+        for &read in group {
+            let timed = &ops[read as usize];
+            gap.before = gap.before.min(timed.ret);
+            latest_call = latest_call.max(timed.call);
+        }
+        gaps.push(gap);
+        previous_value = value;
     }
-    // Convert the read results to differences: the sum of the adds in each gap.
-    let mut found = 0;
-    for at in 1..gaps.len() {
-        gaps[at - 1].sum = gaps[at].sum - found;
-        found = gaps[at].sum;
-    }
-    for at in (1..gaps.len()).rev() {
-        gaps[at - 1].before = gaps[at - 1].before.min(gaps[at].before);
+    gaps.push(Gap {
+        sum: 0,
+        after: latest_call,
+        before: NEVER,
+    });
+
+    // A gap cannot end later than the gaps that follow it.
+    for index in (1..gaps.len()).rev() {
+        gaps[index - 1].before = gaps[index - 1].before.min(gaps[index].before);
     }
     gaps
 }
@@ -87,55 +92,68 @@ fn find_gaps(ops: &[Op], reads: &BTreeMap<i64, Vec<u32>>) -> Vec<Gap> {
 fn assign_adds(ops: &[Op], adds: &[u32], increment: i64, gaps: &[Gap]) -> Option<Vec<Vec<u32>>> {
     let mut counts: Vec<usize> = Vec::with_capacity(gaps.len());
     for gap in &gaps[..gaps.len() - 1] {
-        counts.push(
-            usize::try_from(gap.sum / increment)
-                .ok()
-                .filter(|_| gap.sum % increment == 0)?,
-        );
+        if gap.sum % increment != 0 {
+            return None;
+        }
+        counts.push(usize::try_from(gap.sum / increment).ok()?);
     }
     let needed: usize = counts.iter().sum();
-    counts.push(adds.len().checked_sub(needed)?);
-    let times = gaps.iter().zip(&counts);
-    let times = times.flat_map(|(gap, count)| std::iter::repeat_n((gap.after, gap.before), *count));
-    let row = slots::assign_slots(ops, adds, &times.collect::<Vec<_>>(), needed);
-    let mut remaining = &row.ops[..];
+    let last_gap_count = adds.len().checked_sub(needed)?;
+    counts.push(last_gap_count);
+
+    // Each gap has one slot for each of its adds.
+    let intervals: Vec<_> = gaps
+        .iter()
+        .zip(&counts)
+        .flat_map(|(gap, count)| std::iter::repeat_n((gap.after, gap.before), *count))
+        .collect();
+    let assignment = slots::assign_slots(ops, adds, &intervals, needed);
+    if assignment.failure.is_some() {
+        return None;
+    }
+
+    let mut remaining = &assignment.ops[..];
     let mut adds_by_gap = Vec::with_capacity(gaps.len());
     for count in counts {
-        let (these, others) = remaining.split_at(count.min(remaining.len()));
-        adds_by_gap.push(these.to_vec());
-        remaining = others;
+        let (gap_adds, rest) = remaining.split_at(count.min(remaining.len()));
+        adds_by_gap.push(gap_adds.to_vec());
+        remaining = rest;
     }
-    row.failure.is_none().then_some(adds_by_gap)
+    Some(adds_by_gap)
 }
 
 /// Linearizes each add as early as possible within its gap, and each group of reads after the
 /// preceding gap.
 fn build_order(
     ops: &[Op],
-    adds: &[Vec<u32>],
+    adds_by_gap: &[Vec<u32>],
     gaps: &[Gap],
     reads: &BTreeMap<i64, Vec<u32>>,
 ) -> Vec<u32> {
     let mut points = LinearizationPoints::default();
-    let (mut at, mut rank) = (0, 0);
-    let mut reads = reads.values();
-    for (adds, gap) in adds.iter().zip(gaps) {
-        at = at.max(gap.after);
-        for add in adds {
-            at = at.max(ops[*add as usize].call);
+    let mut position = 0;
+    let mut rank = 0;
+    let mut read_groups = reads.values();
+    for (adds, gap) in adds_by_gap.iter().zip(gaps) {
+        position = position.max(gap.after);
+        for &add in adds {
+            position = position.max(ops[add as usize].call);
             rank += 1;
-            points.insert(at, rank, *add);
+            points.insert(position, rank, add);
         }
+
         rank += 1;
-        for read in reads.next().into_iter().flatten() {
-            points.insert(at.max(ops[*read as usize].call), rank, *read);
+        if let Some(group) = read_groups.next() {
+            for &read in group {
+                points.insert(position.max(ops[read as usize].call), rank, read);
+            }
         }
     }
-    let zero_adds = (0..)
-        .zip(ops)
-        .filter(|(_, timed)| timed.op == CounterOp::Add(0));
-    for (add, timed) in zero_adds {
-        points.insert(timed.call, 0, add);
+
+    for (index, timed) in (0..).zip(ops) {
+        if timed.op == CounterOp::Add(0) {
+            points.insert(timed.call, 0, index);
+        }
     }
     points.into_order()
 }

@@ -21,11 +21,15 @@ fn generate_history(random: &mut SeededRng, min: i64, max: i64) -> Vec<TimedOp<C
     let has_errors = one_in(random, 2);
     shape.build_history(random, |random, completes, has_effect| {
         if completes && !one_in(random, 3) {
-            let error = i64::from(has_errors && one_in(random, 4)) * random.random_range(-2..=2);
-            return CounterOp::Read(sum + error);
+            let is_wrong = has_errors && one_in(random, 4);
+            let error: i64 = random.random_range(-2..=2);
+            return CounterOp::Read(if is_wrong { sum + error } else { sum });
         }
+
         let number = random.random_range(min..=max);
-        sum += if has_effect { number } else { 0 };
+        if has_effect {
+            sum += number;
+        }
         CounterOp::Add(number)
     })
 }
@@ -41,8 +45,9 @@ fn unit_increments_are_always_decided() {
 #[test]
 fn grow_only_counters_agree_with_oracle() {
     let counts = compare_with_oracle(&Counter, |random| generate_history(random, 0, 4), check);
-    let fallback = &["left to the search"];
-    assert_outcomes(&counts, &[&OUTCOMES[..], fallback].concat());
+    let mut expected = OUTCOMES.to_vec();
+    expected.push("left to the search");
+    assert_outcomes(&counts, &expected);
 }
 
 #[test]
@@ -63,12 +68,10 @@ fn detects_missed_add_between_two_reads() {
         op(4, 6, Add(1)),
         op(8, 9, Read(1)),
     ];
-    let found = expect_witness(&ops);
-    assert_eq!(
-        (found.kind, &found.ops[..]),
-        (AnomalyKind::MissedAdd, &[1, 3, 2][..])
-    );
-    assert_eq!(found.subhistory, ops);
+    let witness = expect_witness(&ops);
+    assert_eq!(witness.kind, AnomalyKind::MissedAdd);
+    assert_eq!(witness.ops, [1, 3, 2]);
+    assert_eq!(witness.subhistory, ops);
 }
 
 fn has_violation(ops: &[TimedOp<CounterOp>]) -> bool {
@@ -86,18 +89,20 @@ fn expect_witness(ops: &[TimedOp<CounterOp>]) -> Witness<CounterOp> {
 fn detects_read_outside_bounds() {
     use CounterOp::{Add, Read};
     let adds = [op(0, 1, Add(2)), op(2, 9, Add(4)), op(10, NEVER, Add(8))];
-    for (found, kind) in [
+    for (value, kind) in [
         (1, Some(AnomalyKind::MissedAdd)),
         (2, None),
         (6, None),
         (7, Some(AnomalyKind::PhantomAdd)),
     ] {
         let mut ops = adds.to_vec();
-        ops.insert(2, op(3, 4, Read(found)));
-        assert_eq!(has_violation(&ops), kind.is_some(), "{found}");
+        ops.insert(2, op(3, 4, Read(value)));
+        assert_eq!(has_violation(&ops), kind.is_some(), "{value}");
+
         let Some(kind) = kind else { continue };
         let witness = expect_witness(&ops);
-        assert_eq!((witness.kind, &witness.ops[..]), (kind, &[2][..]));
+        assert_eq!(witness.kind, kind);
+        assert_eq!(witness.ops, [2]);
         // The witness has the adds that must have taken effect (too low) or that may have (too
         // high).
         let expected: &[_] = match kind {
@@ -111,21 +116,25 @@ fn detects_read_outside_bounds() {
 #[test]
 fn negative_adds_lower_both_bounds() {
     use CounterOp::{Add, Read};
-    let ops = |found| {
+    let ops = |value| {
         [
             op(0, 1, Add(5)),
             op(2, 3, Add(-1)),
             op(4, 9, Add(-2)),
-            op(5, 6, Read(found)),
+            op(5, 6, Read(value)),
         ]
     };
-    let kinds = [1, 2, 4, 5]
-        .map(|found| has_violation(&ops(found)).then(|| expect_witness(&ops(found)).kind));
-    let (missed, phantom) = (Some(AnomalyKind::MissedAdd), Some(AnomalyKind::PhantomAdd));
-    assert_eq!(kinds, [missed, None, None, phantom]);
-    assert_eq!(expect_witness(&ops(1)).subhistory, ops(1));
-    let [one, other, _, read] = ops(5);
-    assert_eq!(expect_witness(&ops(5)).subhistory, [one, other, read]);
+    assert!(!has_violation(&ops(2)));
+    assert!(!has_violation(&ops(4)));
+
+    let too_low = expect_witness(&ops(1));
+    assert_eq!(too_low.kind, AnomalyKind::MissedAdd);
+    assert_eq!(too_low.subhistory, ops(1));
+
+    let too_high = expect_witness(&ops(5));
+    let [increment, decrement, _, read] = ops(5);
+    assert_eq!(too_high.kind, AnomalyKind::PhantomAdd);
+    assert_eq!(too_high.subhistory, [increment, decrement, read]);
 }
 
 #[test]
@@ -138,12 +147,11 @@ fn two_read_witness_includes_all_observable_adds() {
         op(4, 5, Read(1)),
         op(6, 7, Add(1)),
     ];
-    let found = expect_witness(&ops);
-    assert_eq!(
-        (found.kind, &found.ops[..]),
-        (AnomalyKind::StaleRead, &[2, 3][..])
-    );
-    assert_eq!(found.subhistory, ops[..4]);
+    let witness = expect_witness(&ops);
+    assert_eq!(witness.kind, AnomalyKind::StaleRead);
+    assert_eq!(witness.ops, [2, 3]);
+    assert_eq!(witness.subhistory, ops[..4]);
+
     let ops = [
         op(0, 1, Add(2)),
         op(2, 30, Add(3)),
@@ -154,20 +162,21 @@ fn two_read_witness_includes_all_observable_adds() {
         op(11, 12, Add(1)),
     ];
     assert!(!has_violation(&ops));
-    let more = [
+
+    let repeated_reads = [
         op(0, 30, Add(1)),
         op(1, 2, Add(5)),
         op(3, 4, Read(6)),
         op(5, 6, Read(6)),
         op(7, 8, Add(1)),
     ];
-    assert!(!has_violation(&more));
+    assert!(!has_violation(&repeated_reads));
 }
 
 #[test]
 fn read_is_compared_with_greatest_earlier_read() {
     use CounterOp::{Add, Read};
-    let ops = [
+    let mut ops = [
         op(0, 50, Add(4)),
         op(1, 51, Add(1)),
         op(2, 3, Read(0)),
@@ -176,13 +185,11 @@ fn read_is_compared_with_greatest_earlier_read() {
         op(8, 52, Read(5)),
         op(10, 11, Read(1)),
     ];
-    let found = expect_witness(&ops);
-    assert_eq!(
-        (found.kind, &found.ops[..]),
-        (AnomalyKind::StaleRead, &[3, 6][..])
-    );
+    let witness = expect_witness(&ops);
+    assert_eq!(witness.kind, AnomalyKind::StaleRead);
+    assert_eq!(witness.ops, [3, 6]);
+
     // A read that overlaps the read of 5 may be linearized before it.
-    let mut ops = ops;
     ops[6] = op(7, 11, Read(4));
     ops.swap(5, 6);
     assert!(!has_violation(&ops));

@@ -18,12 +18,12 @@ impl FinalRead {
 impl GrowSetChecker<'_> {
     /// Returns the last final read of each node, sorted by node name.
     pub(super) fn final_reads(&self) -> Vec<&FinalRead> {
-        let reads = self
+        let mut reads: Vec<&FinalRead> = self
             .nodes
             .iter()
-            .filter_map(|node| node.final_read.as_ref());
-        let mut reads: Vec<&FinalRead> = reads.collect();
-        reads.sort_by(|a, b| natural_cmp(self.node_name(a.op), self.node_name(b.op)));
+            .filter_map(|node| node.final_read.as_ref())
+            .collect();
+        reads.sort_by(|left, right| natural_cmp(self.node_name(left.op), self.node_name(right.op)));
         reads
     }
 
@@ -32,25 +32,34 @@ impl GrowSetChecker<'_> {
     pub(super) fn find_lost_elements(&self) -> AnomalyCollector<Anomaly<u32>> {
         let reads = self.final_reads();
         let mut violations = AnomalyCollector::new();
-        for (number, element) in self.elements.iter().enumerate() {
-            let Some(add) = element.first_add.filter(|_| element.is_acknowledged) else {
+        for (index, element) in self.elements.iter().enumerate() {
+            if !element.is_acknowledged {
+                continue;
+            }
+            let Some(add) = element.first_add else {
                 continue;
             };
-            let has_vanished = |read: &&FinalRead| {
-                let node = &self.nodes[self.replicas.replica_by_op[read.op as usize] as usize];
-                let observation = node.observations.get(number).copied().flatten();
-                observation.is_some_and(|observation| observation.has_vanished)
-            };
+
             let (containing, missing): (Vec<_>, Vec<_>) = reads
                 .iter()
                 .copied()
-                .partition(|read| read.has_element(number));
-            if !missing.iter().all(has_vanished) {
+                .partition(|read| read.has_element(index));
+            if missing.iter().any(|read| !self.has_vanished(index, read)) {
                 violations
                     .push_with(|| self.lost_element_violation(add, element, &containing, &missing));
             }
         }
         violations
+    }
+
+    /// Returns whether the element with this index was reported as vanished from the node that
+    /// served `read`.
+    fn has_vanished(&self, element: usize, read: &FinalRead) -> bool {
+        let node = &self.nodes[self.node_index(read.op)];
+        match node.observations.get(element) {
+            Some(Some(observation)) => observation.has_vanished,
+            _ => false,
+        }
     }
 
     fn lost_element_violation(
@@ -66,23 +75,21 @@ impl GrowSetChecker<'_> {
             [only] if self.node_name(only.op) == node => format!(" Only {node} has it."),
             _ => String::new(),
         };
-        let names = missing
+        let names: Vec<String> = missing
             .iter()
-            .map(|read| self.node_name(read.op).to_owned());
+            .map(|read| self.node_name(read.op).to_owned())
+            .collect();
         let reads = if missing.len() == 1 { "read" } else { "reads" };
         let summary = format!(
             "{} is missing from the final {reads} on {}, although {node} acknowledged it \
              ({}).{holders}",
             self.format_value(element.value),
-            format_list(&names.collect::<Vec<String>>()),
+            format_list(&names),
             self.op_label(add),
         );
-        let reads = missing.iter().map(|read| read.op);
-        new_violation(
-            AnomalyKind::LostElement,
-            summary,
-            std::iter::once(add).chain(reads),
-        )
+
+        let ops = std::iter::once(add).chain(missing.iter().map(|read| read.op));
+        new_violation(AnomalyKind::LostElement, summary, ops)
     }
 
     /// Finds elements that a read returned although every add of them failed.
@@ -92,7 +99,8 @@ impl GrowSetChecker<'_> {
             |element: &&ElementState| element.attempts == 0 && !element.is_acknowledged;
         for element in self.elements.iter().filter(all_adds_failed) {
             // If the add started after the read completed, it cannot be the source of the element.
-            if let (Some(add), Some(read)) = (element.first_add, element.last_present)
+            if let Some(add) = element.first_add
+                && let Some(read) = element.last_present
                 && self.history.ops[add as usize].call < self.history.ops[read as usize].ret
             {
                 violations.push_with(|| {
@@ -115,43 +123,44 @@ impl GrowSetChecker<'_> {
     pub(super) fn find_divergence(&self) -> AnomalyCollector<Anomaly<u32>> {
         let reads = self.final_reads();
         let mut violations = AnomalyCollector::new();
-        let all = 0..self.elements.len();
-        let differs = |pair: &&[&FinalRead]| {
-            all.clone()
-                .any(|n| pair[0].has_element(n) != pair[1].has_element(n))
-        };
-        if let Some(pair) = reads.windows(2).find(differs) {
-            violations.push_with(|| self.divergence_violation(pair[0], pair[1]));
+        for [first, second] in reads.array_windows() {
+            let differ = (0..self.elements.len())
+                .any(|index| first.has_element(index) != second.has_element(index));
+            if differ {
+                violations.push_with(|| self.divergence_violation(first, second));
+                break;
+            }
         }
         violations
     }
 
-    fn divergence_violation(&self, one: &FinalRead, other: &FinalRead) -> Anomaly<u32> {
-        let only = |one: &FinalRead, other: &FinalRead| {
-            let elements = self.elements.iter().enumerate();
-            let only = elements
-                .filter(|(number, _)| one.has_element(*number) && !other.has_element(*number));
-            let only: Vec<String> = only
-                .map(|(_, element)| self.format_value(element.value))
-                .collect();
-            let node = self.node_name(one.op);
-            (!only.is_empty()).then(|| {
-                format!(
-                    "only {node} has {}",
-                    format_truncated_list(only.into_iter(), MAX_LISTED_ELEMENTS)
-                )
-            })
-        };
-        let differences = [only(one, other), only(other, one)];
-        let differences: Vec<String> = differences.into_iter().flatten().collect();
+    fn divergence_violation(&self, first: &FinalRead, second: &FinalRead) -> Anomaly<u32> {
+        let mut differences = Vec::new();
+        for (read, other) in [(first, second), (second, first)] {
+            let values = self.format_difference(read, other);
+            if !values.is_empty() {
+                let node = self.node_name(read.op);
+                let list = format_truncated_list(values.into_iter(), MAX_LISTED_ELEMENTS);
+                differences.push(format!("only {node} has {list}"));
+            }
+        }
+
         let summary = format!(
             "in the final reads on {} ({}) and {} ({}), {}.",
-            self.node_name(one.op),
-            self.op_label(one.op),
-            self.node_name(other.op),
-            self.op_label(other.op),
+            self.node_name(first.op),
+            self.op_label(first.op),
+            self.node_name(second.op),
+            self.op_label(second.op),
             differences.join(", and ")
         );
-        new_violation(AnomalyKind::Diverged, summary, [one.op, other.op])
+        new_violation(AnomalyKind::Diverged, summary, [first.op, second.op])
+    }
+
+    /// Formats each element that `read` contains and `other` lacks.
+    fn format_difference(&self, read: &FinalRead, other: &FinalRead) -> Vec<String> {
+        (0..self.elements.len())
+            .filter(|&index| read.has_element(index) && !other.has_element(index))
+            .map(|index| self.format_value(self.elements[index].value))
+            .collect()
     }
 }

@@ -17,6 +17,8 @@ mod convergence;
 mod latency;
 mod stability;
 
+use std::collections::BTreeMap;
+
 use rustc_hash::FxHashMap;
 
 use crate::eventual::{canonical_function, new_violation, unsupported_op};
@@ -48,10 +50,11 @@ pub(crate) fn check_stability(history: &History) -> Result<Report, UnsupportedOp
 /// equal and lack no acknowledged element. An element that vanished from a node after that node
 /// returned it is not counted as lacking.
 pub(crate) fn has_converged(history: &History) -> bool {
-    GrowSetChecker::from_history(history).is_ok_and(|set| {
-        let has_final_read = !set.final_reads().is_empty();
-        has_final_read && set.find_lost_elements().is_empty() && set.find_divergence().is_empty()
-    })
+    let Ok(set) = GrowSetChecker::from_history(history) else {
+        return false;
+    };
+    let has_final_read = !set.final_reads().is_empty();
+    has_final_read && set.find_lost_elements().is_empty() && set.find_divergence().is_empty()
 }
 
 /// The state accumulated by processing the events of a grow-only set history in order.
@@ -139,13 +142,14 @@ impl<'a> GrowSetChecker<'a> {
             duplicates: AnomalyCollector::new(),
             vanished: AnomalyCollector::new(),
         };
-        for (number, is_completion) in history.events() {
-            let op = &history.ops[number as usize];
-            match (canonical_function(history, op), is_completion) {
-                ("add", false) => set.on_add_invoke(number, op),
-                ("add", true) => set.on_add_complete(number, op),
-                ("read", false) => {}
-                ("read", true) => set.on_read_complete(number, op),
+
+        for (index, is_completion) in history.events() {
+            let op = &history.ops[index as usize];
+            match canonical_function(history, op) {
+                "add" if is_completion => set.on_add_complete(index, op),
+                "add" => set.on_add_invoke(index, op),
+                "read" if is_completion => set.on_read_complete(index, op),
+                "read" => {}
                 _ => {
                     let message = "unknown grow-only set function (expected add or read)";
                     return Err(unsupported_op(op, message));
@@ -157,36 +161,37 @@ impl<'a> GrowSetChecker<'a> {
 
     fn intern_element(&mut self, value: Val) -> usize {
         let next_index = self.elements.len();
-        let number = *self.index_by_value.entry(value).or_insert(next_index);
-        if number == next_index {
+        let index = *self.index_by_value.entry(value).or_insert(next_index);
+        if index == next_index {
             self.elements.push(ElementState {
                 value,
                 ..ElementState::default()
             });
         }
-        number
+        index
     }
 
-    fn on_add_invoke(&mut self, number: u32, op: &Op) {
+    fn on_add_invoke(&mut self, add: u32, op: &Op) {
         let index = self.intern_element(op.argument);
         self.elements[index].attempts += 1;
-        self.elements[index].first_add.get_or_insert(number);
+        self.elements[index].first_add.get_or_insert(add);
     }
 
-    fn on_add_complete(&mut self, number: u32, op: &Op) {
+    fn on_add_complete(&mut self, add: u32, op: &Op) {
         let index = self.intern_element(op.argument);
         let element = &mut self.elements[index];
         if op.outcome == EventKind::Fail {
             element.attempts -= 1;
         } else {
-            if !std::mem::replace(&mut element.is_acknowledged, true) {
-                element.first_add = Some(number);
+            if !element.is_acknowledged {
+                element.is_acknowledged = true;
+                element.first_add = Some(add);
             }
-            element.known_by.get_or_insert(number);
+            element.known_by.get_or_insert(add);
         }
     }
 
-    fn on_read_complete(&mut self, number: u32, op: &Op) {
+    fn on_read_complete(&mut self, read: u32, op: &Op) {
         if op.outcome != EventKind::Ok {
             return;
         }
@@ -194,11 +199,12 @@ impl<'a> GrowSetChecker<'a> {
             self.non_list_reads += 1;
             return;
         };
+
         self.reads += 1;
-        self.mark_elements(number, items);
-        self.check_monotonicity(number, op);
-        if self.replicas.is_final[number as usize] {
-            self.record_final_read(number);
+        self.mark_elements(read, items);
+        self.check_monotonicity(read, op);
+        if self.replicas.is_final[read as usize] {
+            self.record_final_read(read);
         }
     }
 
@@ -206,18 +212,21 @@ impl<'a> GrowSetChecker<'a> {
     fn mark_elements(&mut self, read: u32, items: &[Val]) {
         for item in items {
             if !self.index_by_value.contains_key(item) {
-                let found = self.phantom_violation(read, *item);
-                self.phantoms.push_with(|| found);
+                let violation = self.phantom_violation(read, *item);
+                self.phantoms.push_with(|| violation);
                 if self.phantom_count >= MAX_PHANTOMS {
                     continue;
                 }
                 self.phantom_count += 1;
             }
+
             let index = self.intern_element(*item);
-            if std::mem::replace(&mut self.elements[index].last_read_seq, self.reads) == self.reads
-            {
-                let found = self.duplicate_violation(read, *item);
-                self.duplicates.push_with(|| found);
+            let element = &mut self.elements[index];
+            let is_duplicate = element.last_read_seq == self.reads;
+            element.last_read_seq = self.reads;
+            if is_duplicate {
+                let violation = self.duplicate_violation(read, *item);
+                self.duplicates.push_with(|| violation);
             }
         }
     }
@@ -225,8 +234,10 @@ impl<'a> GrowSetChecker<'a> {
     /// Records whether the read contains each element, and reports missing elements that the node
     /// had returned before.
     fn check_monotonicity(&mut self, read: u32, op: &Op) {
-        let node = &mut self.nodes[self.replicas.replica_by_op[read as usize] as usize];
+        let node_index = self.node_index(read);
+        let node = &mut self.nodes[node_index];
         node.observations.resize(self.elements.len(), None);
+
         let mut vanished = Vec::new();
         for (element, observation) in self.elements.iter_mut().zip(&mut node.observations) {
             if element.last_read_seq == self.reads {
@@ -239,32 +250,43 @@ impl<'a> GrowSetChecker<'a> {
                 });
                 continue;
             }
+
             element.last_absent = element.last_absent.max(Some(read));
             if let Some(observation) = observation
                 && observation.ret < op.call
-                && !std::mem::replace(&mut observation.has_vanished, true)
+                && !observation.has_vanished
             {
+                observation.has_vanished = true;
                 vanished.push((element.value, observation.read));
             }
         }
-        for (value, first) in vanished {
-            let found = self.vanished_violation(read, value, first);
-            self.vanished.push_with(|| found);
+
+        for (value, earlier_read) in vanished {
+            let violation = self.vanished_violation(read, value, earlier_read);
+            self.vanished.push_with(|| violation);
         }
     }
 
     fn record_final_read(&mut self, op: u32) {
-        let last = &mut self.nodes[self.replicas.replica_by_op[op as usize] as usize].final_read;
-        if last.as_ref().is_none_or(|last| last.op < op) {
-            let contains = self.elements.iter();
-            let contains = contains.map(|element| element.last_read_seq == self.reads);
-            let contains = contains.collect();
-            *last = Some(FinalRead { op, contains });
+        let node_index = self.node_index(op);
+        let final_read = &mut self.nodes[node_index].final_read;
+        if final_read.as_ref().is_none_or(|last| last.op < op) {
+            let contains = self
+                .elements
+                .iter()
+                .map(|element| element.last_read_seq == self.reads)
+                .collect();
+            *final_read = Some(FinalRead { op, contains });
         }
     }
 
+    /// Returns the index of the replica that served `op`.
+    fn node_index(&self, op: u32) -> usize {
+        self.replicas.replica_by_op[op as usize] as usize
+    }
+
     fn node_name(&self, op: u32) -> &str {
-        &self.replicas.names[self.replicas.replica_by_op[op as usize] as usize]
+        &self.replicas.names[self.node_index(op)]
     }
 
     fn op_label(&self, op: u32) -> String {
@@ -276,33 +298,31 @@ impl<'a> GrowSetChecker<'a> {
     }
 
     fn phantom_violation(&self, read: u32, value: Val) -> Anomaly<u32> {
-        let (node, value, label) = (
-            self.node_name(read),
-            self.format_value(value),
-            self.op_label(read),
-        );
+        let node = self.node_name(read);
+        let value = self.format_value(value);
+        let label = self.op_label(read);
         let summary = format!("{label} on {node} returned {value}, which had not been added.");
         new_violation(AnomalyKind::PhantomElement, summary, [read])
     }
 
     fn duplicate_violation(&self, read: u32, value: Val) -> Anomaly<u32> {
-        let (node, value, label) = (
-            self.node_name(read),
-            self.format_value(value),
-            self.op_label(read),
-        );
+        let node = self.node_name(read);
+        let value = self.format_value(value);
+        let label = self.op_label(read);
         let summary = format!("{label} on {node} returned {value} twice.");
         new_violation(AnomalyKind::DuplicateElement, summary, [read])
     }
 
-    fn vanished_violation(&self, read: u32, value: Val, first: u32) -> Anomaly<u32> {
-        let (node, value) = (self.node_name(read), self.format_value(value));
-        let (before, label) = (self.op_label(first), self.op_label(read));
+    fn vanished_violation(&self, read: u32, value: Val, earlier_read: u32) -> Anomaly<u32> {
+        let node = self.node_name(read);
+        let value = self.format_value(value);
+        let earlier_label = self.op_label(earlier_read);
+        let label = self.op_label(read);
         let summary = format!(
-            "{label} on {node} did not return {value}, although {before} had returned it on the \
-             same node."
+            "{label} on {node} did not return {value}, although {earlier_label} had returned it \
+             on the same node."
         );
-        new_violation(AnomalyKind::LostElement, summary, [first, read])
+        new_violation(AnomalyKind::LostElement, summary, [earlier_read, read])
     }
 
     fn into_report(mut self) -> Report {
@@ -313,29 +333,37 @@ impl<'a> GrowSetChecker<'a> {
             .chain(self.find_visible_failed_adds())
             .chain(std::mem::take(&mut self.duplicates))
             .chain(self.find_divergence());
-        let count = |predicate: fn(&ElementState) -> bool| {
-            self.elements.iter().filter(|e| predicate(e)).count()
-        };
-        let acknowledged = count(|element| element.is_acknowledged);
-        let not_tested = &*not_tested_summary("no element was acknowledged");
+
+        let acknowledged = self
+            .elements
+            .iter()
+            .filter(|element| element.is_acknowledged)
+            .count();
+        let not_tested = not_tested_summary("no element was acknowledged");
         let unknown_reason = if self.non_list_reads > 0 {
             Some("Some reads did not return a list, so their contents could not be checked.")
         } else if self.final_reads().is_empty() {
             Some("No final read succeeded, so lost elements could not be checked.")
         } else if acknowledged == 0 {
-            Some(not_tested)
+            Some(not_tested.as_str())
         } else {
             None
         };
-        let mut stats = std::collections::BTreeMap::from([
-            (
-                "elements",
-                count(|element| element.first_add.is_some()).into(),
-            ),
+
+        let attempted = self
+            .elements
+            .iter()
+            .filter(|element| element.first_add.is_some())
+            .count();
+        let mut stats = BTreeMap::from([
+            ("elements", attempted.into()),
             ("acknowledged", acknowledged.into()),
             ("reads", self.reads.into()),
         ]);
-        stats.extend(self.stable_latency_ms().map(|ms| ("stable_latency_ms", ms)));
+        if let Some(latency) = self.stable_latency_ms() {
+            stats.insert("stable_latency_ms", latency);
+        }
+
         Report {
             noun: "set",
             object_count: 1,

@@ -20,7 +20,11 @@ fn check_history(history: TestHistory) -> CheckResult {
 }
 
 fn anomaly_kinds(result: &CheckResult) -> Vec<AnomalyKind> {
-    result.anomalies.iter().map(|a| a.kind).collect()
+    result
+        .anomalies
+        .iter()
+        .map(|anomaly| anomaly.kind)
+        .collect()
 }
 
 /// Returns a history in which n0 acknowledges element 1 and n1 acknowledges element 2.
@@ -34,8 +38,8 @@ fn two_adds() -> TestHistory {
 /// Appends final reads that return `reads` on n0, n1 and so on, and checks the history.
 fn check_with_final_reads(mut history: TestHistory, reads: &[&[i64]]) -> CheckResult {
     history.start_final_phase();
-    for (n, read) in reads.iter().enumerate() {
-        history.ok(&format!("n{n}"), "read", (), read.to_vec());
+    for (node, read) in reads.iter().enumerate() {
+        history.ok(&format!("n{node}"), "read", (), read.to_vec());
     }
     check_history(history)
 }
@@ -239,17 +243,19 @@ fn some_violations_need_no_final_read() {
 
 #[test]
 fn verdict_is_unknown_without_usable_reads() {
-    let unknown = check_history(two_adds());
-    assert_eq!(unknown.verdict, Verdict::Unknown);
-    assert!(unknown.summary.contains("No final read"), "{unknown:?}");
+    let result = check_history(two_adds());
+    assert_eq!(result.verdict, Verdict::Unknown);
+    assert!(result.summary.contains("No final read"), "{result:?}");
+
     let mut history = two_adds();
     history.ok("n0", "read", (), "all of them");
-    let unknown = check_with_final_reads(history, &[&[1, 2], &[1, 2]]);
-    assert_eq!(unknown.verdict, Verdict::Unknown);
+    let result = check_with_final_reads(history, &[&[1, 2], &[1, 2]]);
+    assert_eq!(result.verdict, Verdict::Unknown);
     insta::assert_snapshot!(
-        unknown.summary,
+        result.summary,
         @"Some reads did not return a list, so their contents could not be checked."
     );
+
     let mut history = two_adds();
     history.ok("n0", "read", (), [1, 1]);
     assert_eq!(check_history(history).verdict, Verdict::Invalid);
@@ -258,12 +264,15 @@ fn verdict_is_unknown_without_usable_reads() {
 #[test]
 fn latency_quantiles_cover_all_stable_elements() {
     let mut history = TestHistory::new();
-    (1..=100).for_each(|n| history.ok("n0", "broadcast", n, n));
+    for element in 1..=100 {
+        history.ok("n0", "broadcast", element, element);
+    }
     // The read at 200 ms returns half of the elements, and the read at 202 ms returns all but one.
     history.ok("n1", "read", (), (51..=100).collect::<Vec<_>>());
     history.ok("n1", "read", (), (2..=100).collect::<Vec<_>>());
     let all: Vec<i64> = (1..=100).collect();
     let result = check_with_final_reads(history, &[&all]);
+
     let latency = &result.stats["stable_latency_ms"];
     let quantiles = ["p50", "p95", "p99", "max"].map(|name| latency[name].as_f64());
     // Element n is acknowledged at 2n - 1 ms. For example, 2 is known at 3 ms and missing at 200
@@ -274,11 +283,11 @@ fn latency_quantiles_cover_all_stable_elements() {
 
 #[derive(Debug, Clone)]
 enum Action {
-    /// An add whose outcome is chosen by `end`: 0 fails, 1 or 2 is indeterminate, and 3 or more
+    /// An add whose outcome is chosen by `outcome`: 0 fails, 1 or 2 is indeterminate, and 3 or more
     /// succeeds.
     Add {
         node: u8,
-        end: u8,
+        outcome: u8,
     },
     Read {
         node: u8,
@@ -294,7 +303,7 @@ enum Action {
 
 fn arb_action() -> impl Strategy<Value = Action> {
     prop_oneof![
-        4 => (0..2u8, 0..6u8).prop_map(|(node, end)| Action::Add { node, end }),
+        4 => (0..2u8, 0..6u8).prop_map(|(node, outcome)| Action::Add { node, outcome }),
         2 => (0..2u8, arb_mask()).prop_map(|(node, mask)| Action::Read { node, mask }),
         1 => (0..2u8).prop_map(|node| Action::InvokeRead { node }),
         1 => arb_mask().prop_map(|mask| Action::CompleteRead { mask }),
@@ -309,21 +318,28 @@ fn arb_mask() -> impl Strategy<Value = u8> {
 /// Returns the elements `0..added`, omitting those selected by bits 0 to 4 of `mask`. Bit 5 adds a
 /// phantom element.
 fn read_result(added: i64, mask: u8) -> Vec<i64> {
-    let mut read: Vec<i64> = (0..added).filter(|n| mask >> n.min(&4) & 1 == 0).collect();
-    if mask >> 5 & 1 == 1 {
-        read.push(77);
+    const PHANTOM: i64 = 77;
+    const PHANTOM_BIT: i64 = 5;
+    let has_bit = |bit: i64| mask & (1 << bit) != 0;
+
+    let mut read: Vec<i64> = (0..added)
+        .filter(|&element| !has_bit(element.min(PHANTOM_BIT - 1)))
+        .collect();
+    if has_bit(PHANTOM_BIT) {
+        read.push(PHANTOM);
     }
     read
 }
 
 fn build_history(actions: &[Action], final_masks: [u8; 2]) -> TestHistory {
     let mut history = TestHistory::new();
-    let (mut pending_reads, mut added) = (Vec::new(), 0);
-    for step in actions {
-        match step {
-            Action::Add { node, end } => {
+    let mut pending_reads = Vec::new();
+    let mut added = 0;
+    for action in actions {
+        match action {
+            Action::Add { node, outcome } => {
                 let node = format!("n{node}");
-                match end {
+                match outcome {
                     0 => history.fail(&node, "broadcast", added),
                     1 | 2 => history.info(&node, "broadcast", added),
                     _ => history.ok(&node, "broadcast", added, added),
@@ -344,16 +360,17 @@ fn build_history(actions: &[Action], final_masks: [u8; 2]) -> TestHistory {
         }
     }
     history.start_final_phase();
-    for (n, mask) in final_masks.into_iter().enumerate() {
-        history.ok(&format!("n{n}"), "read", (), read_result(added, mask));
+    for (node, mask) in final_masks.into_iter().enumerate() {
+        history.ok(&format!("n{node}"), "read", (), read_result(added, mask));
     }
     history
 }
 
 fn completed_ops(history: TestHistory) -> Vec<Operation> {
-    let steps = history.into_events().into_iter();
-    steps
-        .filter_map(|step| match step {
+    history
+        .into_events()
+        .into_iter()
+        .filter_map(|event| match event {
             TestEvent::Complete(op) => Some(op),
             TestEvent::Invoke(_) => None,
         })
@@ -367,63 +384,91 @@ fn contents(read: &Operation) -> BTreeSet<i64> {
 
 /// Returns whether the history is eventually consistent, by comparing all reads and adds.
 fn is_valid_by_brute_force(ops: &[Operation]) -> bool {
-    let element = |op: &Operation| op.invocation.value.as_i64().expect("an integer");
-    let of_kind =
-        |f: &str| -> Vec<&Operation> { ops.iter().filter(|op| op.invocation.f == f).collect() };
-    let adds = of_kind("broadcast");
-    let mut reads = of_kind("read");
-    reads.retain(|op| op.is_ok());
-    let no_phantoms = reads.iter().all(|read| {
-        contents(read).into_iter().all(|e| {
-            adds.iter().any(|add| {
-                element(add) == e && add.invocation.index < read.completion.index && !add.is_fail()
-            })
-        })
-    });
-    let nothing_vanishes = reads.iter().all(|a| {
-        reads.iter().all(|b| {
-            a.invocation.node != b.invocation.node
-                || a.completion.index > b.invocation.index
-                || contents(a).is_subset(&contents(b))
-        })
-    });
-    let finals: Vec<_> = reads.iter().filter(|op| op.invocation.is_final).collect();
-    let acknowledged = adds.iter().filter(|op| op.is_ok()).map(|op| element(op));
-    let acknowledged: BTreeSet<i64> = acknowledged.collect();
-    let complete = finals
+    let adds = all_adds(ops);
+    let reads = successful_reads(ops);
+    if reads.iter().any(|read| has_phantom(read, &adds)) {
+        return false;
+    }
+
+    for first in &reads {
+        for second in &reads {
+            let precedes_on_node = first.invocation.node == second.invocation.node
+                && first.completion.index < second.invocation.index;
+            if precedes_on_node && !contents(first).is_subset(&contents(second)) {
+                return false;
+            }
+        }
+    }
+
+    let final_sets: Vec<_> = reads
         .iter()
-        .all(|read| acknowledged.is_subset(&contents(read)));
-    let agree = contents(finals[0]) == contents(finals[1]);
-    no_phantoms && nothing_vanishes && complete && agree
+        .filter(|read| read.invocation.is_final)
+        .map(|read| contents(read))
+        .collect();
+    let acknowledged: BTreeSet<i64> = adds
+        .iter()
+        .filter(|add| add.is_ok())
+        .map(|add| added_element(add))
+        .collect();
+    let are_complete = final_sets.iter().all(|set| acknowledged.is_subset(set));
+    are_complete && final_sets[0] == final_sets[1]
+}
+
+/// Returns whether `read` contains an element whose add failed or had not started.
+fn has_phantom(read: &Operation, adds: &[&Operation]) -> bool {
+    let allowed: BTreeSet<i64> = adds
+        .iter()
+        .filter(|add| add.invocation.index < read.completion.index && !add.is_fail())
+        .map(|add| added_element(add))
+        .collect();
+    !contents(read).is_subset(&allowed)
+}
+
+fn all_adds(ops: &[Operation]) -> Vec<&Operation> {
+    ops.iter()
+        .filter(|op| op.invocation.f == "broadcast")
+        .collect()
+}
+
+fn successful_reads(ops: &[Operation]) -> Vec<&Operation> {
+    ops.iter()
+        .filter(|op| op.invocation.f == "read" && op.is_ok())
+        .collect()
+}
+
+fn added_element(add: &Operation) -> i64 {
+    add.invocation.value.as_i64().expect("an integer")
 }
 
 /// Computes the maximum stable latency in milliseconds directly from its definition.
 fn brute_force_max_latency_ms(ops: &[Operation]) -> Option<f64> {
-    let reads = || {
-        ops.iter()
-            .filter(|op| op.invocation.f == "read" && op.is_ok())
-    };
-    let adds = ops.iter().filter(|op| op.invocation.f == "broadcast");
-    let latencies = adds.filter_map(|add| {
-        let element = add.invocation.value.as_i64()?;
-        let seen = || reads().filter(|read| add.invocation.index < read.completion.index);
-        let has = |read: &&Operation| contents(read).contains(&element);
-        let present = seen().filter(has).map(|r| r.invocation.index).max()?;
-        let absent = seen()
-            .filter(|r| !has(r))
-            .max_by_key(|r| r.invocation.index);
-        let first_seen = seen().filter(has).map(|r| r.completion.time_ns).min()?;
-        let known = match add.is_ok() {
-            true => first_seen.min(add.completion.time_ns),
-            false => first_seen,
-        };
-        match absent {
-            None => Some(0),
-            Some(absent) if absent.invocation.index > present => None,
-            Some(absent) => Some((absent.invocation.time_ns + 1).saturating_sub(known)),
-        }
-    });
-    latencies.max().map(|ns| ns as f64 / 1e6)
+    let reads = successful_reads(ops);
+    let max_ns = all_adds(ops)
+        .into_iter()
+        .filter_map(|add| brute_force_latency_ns(add, &reads))
+        .max()?;
+    Some(max_ns as f64 / 1e6)
+}
+
+/// Returns the stable latency of the element of `add`, or `None` if it is not stable.
+fn brute_force_latency_ns(add: &Operation, reads: &[&Operation]) -> Option<u64> {
+    let element = added_element(add);
+    let (hits, misses): (Vec<&Operation>, Vec<&Operation>) = reads
+        .iter()
+        .filter(|read| add.invocation.index < read.completion.index)
+        .partition(|read| contents(read).contains(&element));
+
+    let mut known_ns = hits.iter().map(|read| read.completion.time_ns).min()?;
+    if add.is_ok() {
+        known_ns = known_ns.min(add.completion.time_ns);
+    }
+
+    let last_hit = hits.iter().map(|read| read.invocation.index).max()?;
+    match misses.iter().max_by_key(|read| read.invocation.index) {
+        None => Some(0),
+        Some(last_miss) if last_miss.invocation.index > last_hit => None,
+        Some(last_miss) => Some((last_miss.invocation.time_ns + 1).saturating_sub(known_ns)),
+    }
 }
 
 proptest! {
@@ -432,20 +477,21 @@ proptest! {
     #[test]
     fn matches_brute_force(
         actions in prop::collection::vec(arb_action(), 0..9),
-        end in arb_mask(),
-        other in arb_mask(),
+        n0_mask in arb_mask(),
+        n1_mask in arb_mask(),
     ) {
         // The phantom 77 is only reported on its first appearance. It must not hide other
         // violations.
-        let history = || build_history(&actions, [end, other]);
+        let history = || build_history(&actions, [n0_mask, n1_mask]);
         let ops = completed_ops(history());
         let result = check_history(history());
         let expected = is_valid_by_brute_force(&ops);
         // Without an acknowledged element the verdict is unknown, so only `Invalid` is compared.
         prop_assert_eq!(result.verdict != Verdict::Invalid, expected, "{:?}", result);
-        let greatest = brute_force_max_latency_ms(&ops);
-        let reported = result.stats.get("stable_latency_ms").and_then(|l| l["max"].as_f64());
-        prop_assert_eq!(reported, greatest);
+
+        let latency = result.stats.get("stable_latency_ms");
+        let max_latency = latency.and_then(|quantiles| quantiles["max"].as_f64());
+        prop_assert_eq!(max_latency, brute_force_max_latency_ms(&ops));
     }
 
     /// Compares the checker with `check_node_views`. Concurrent reads are excluded, because the
@@ -453,18 +499,18 @@ proptest! {
     /// of states per node.
     #[test]
     fn matches_generic_oracle(
-        actions in prop::collection::vec(arb_action(), 0..9),
-        end in arb_mask(),
-        other in arb_mask(),
+        mut actions in prop::collection::vec(arb_action(), 0..9),
+        n0_mask in arb_mask(),
+        n1_mask in arb_mask(),
     ) {
-        let is_concurrent_read =
-            |step: &Action| matches!(step, Action::InvokeRead { .. } | Action::CompleteRead { .. });
-        let actions: Vec<Action> =
-            actions.into_iter().filter(|step| !is_concurrent_read(step)).collect();
-        let result = check_history(build_history(&actions, [end, other]));
-        let history = build_history(&actions, [end, other]).into_history();
+        actions.retain(|action| matches!(action, Action::Add { .. } | Action::Read { .. }));
+        let result = check_history(build_history(&actions, [n0_mask, n1_mask]));
+
+        let history = build_history(&actions, [n0_mask, n1_mask]).into_history();
         let sets = crate::models::GrowOnlySets::default();
-        let report = views::check_node_views(&sets, views::LocalVisibility::Eventual, &history, &Budget::DEFAULT).expect("operations of a set");
+        let visibility = views::LocalVisibility::Eventual;
+        let report = views::check_node_views(&sets, visibility, &history, &Budget::DEFAULT)
+            .expect("operations of a set");
         let is_valid = report.violations.is_empty();
         prop_assert_eq!(is_valid, result.verdict != Verdict::Invalid, "{:?}", result);
     }

@@ -49,7 +49,8 @@ fn find_witness<V: Copy + Ord + Hash>(
     ops: &[TimedOp<GrowOnlySetOp<V>>],
 ) -> Option<Witness<GrowOnlySetOp<V>>> {
     let adds = index_adds(ops)?;
-    let witness = group_ops(ops, &adds).err()?.to_witness(ops, &adds);
+    let contradiction = group_ops(ops, &adds).err()?;
+    let witness = contradiction.to_witness(ops, &adds);
     (witness.kind != AnomalyKind::ThinAirRead).then_some(witness)
 }
 
@@ -60,13 +61,36 @@ type AddIndex<V> = FxHashMap<V, u32>;
 fn index_adds<V: Copy + Eq + Hash>(ops: &[TimedOp<GrowOnlySetOp<V>>]) -> Option<AddIndex<V>> {
     let mut adds = AddIndex::default();
     for (id, timed) in (0..).zip(ops) {
-        if let GrowOnlySetOp::Add(value) = timed.op
-            && adds.insert(value, id).is_some()
-        {
-            return None;
+        if let GrowOnlySetOp::Add(value) = timed.op {
+            let earlier_add = adds.insert(value, id);
+            if earlier_add.is_some() {
+                return None;
+            }
         }
     }
     Some(adds)
+}
+
+/// A completed read.
+struct CompletedRead<'a, V> {
+    /// The index of the operation.
+    op: u32,
+    /// The sorted result.
+    values: &'a [V],
+}
+
+/// Returns the completed reads, sorted by the size of their results.
+fn reads_by_size<V>(ops: &[TimedOp<GrowOnlySetOp<V>>]) -> Vec<CompletedRead<'_, V>> {
+    let mut reads = Vec::new();
+    for (op, timed) in (0..).zip(ops) {
+        if let GrowOnlySetOp::Read(values) = &timed.op
+            && !timed.is_indeterminate()
+        {
+            reads.push(CompletedRead { op, values });
+        }
+    }
+    reads.sort_by_key(|read| read.values.len());
+    reads
 }
 
 /// Partitions the operations into groups, in linearization order. A group holds either the reads
@@ -76,53 +100,54 @@ fn group_ops<V: Copy + Ord + Hash>(
     ops: &[TimedOp<GrowOnlySetOp<V>>],
     adds: &AddIndex<V>,
 ) -> Result<Vec<Vec<u32>>, Contradiction<V>> {
-    let mut reads: Vec<(u32, &[V])> = Vec::new();
-    for (id, timed) in (0..).zip(ops) {
-        if let GrowOnlySetOp::Read(found) = &timed.op
-            && !timed.is_indeterminate()
-        {
-            reads.push((id, found));
-        }
-    }
-    reads.sort_by_key(|(_, found)| found.len());
-    let mut is_read = vec![false; ops.len()];
+    let mut is_observed = vec![false; ops.len()];
     let mut groups: Vec<Vec<u32>> = vec![Vec::new()];
-    let mut previous: (u32, &[V]) = (NEVER, &[]);
-    for (read, found) in reads {
+    let mut previous = CompletedRead {
+        op: NEVER,
+        values: &[],
+    };
+    for read in reads_by_size(ops) {
         let mut new_adds = Vec::new();
-        for value in found {
-            let Some(&add) = adds.get(value) else {
+        for &value in read.values {
+            let Some(&add) = adds.get(&value) else {
                 return Err(Contradiction::ThinAirRead {
-                    read,
-                    value: *value,
+                    read: read.op,
+                    value,
                 });
             };
-            if !std::mem::replace(&mut is_read[add as usize], true) {
+            if !is_observed[add as usize] {
+                is_observed[add as usize] = true;
                 new_adds.push(add);
             }
         }
-        if found.len() - new_adds.len() != previous.1.len() {
-            return Err(Contradiction::long_fork(previous, (read, found)));
+
+        let includes_previous = read.values.len() - new_adds.len() == previous.values.len();
+        if !includes_previous {
+            return Err(Contradiction::long_fork(&previous, &read));
         }
-        if new_adds.is_empty() {
-            groups
-                .last_mut()
-                .into_iter()
-                .for_each(|group| group.push(read));
-        } else {
-            groups.extend([new_adds, vec![read]]);
+
+        if !new_adds.is_empty() {
+            groups.push(new_adds);
+            groups.push(vec![read.op]);
+        } else if let Some(equal_reads) = groups.last_mut() {
+            equal_reads.push(read.op);
         }
-        previous = (read, found);
+        previous = read;
     }
-    let is_unobserved = |id: &u32| {
-        let timed = &ops[*id as usize];
+
+    let mut unobserved_adds = Vec::new();
+    for (id, timed) in (0..).zip(ops) {
         let is_add = matches!(timed.op, GrowOnlySetOp::Add(_));
-        is_add && !is_read[*id as usize] && !timed.is_indeterminate()
-    };
-    let mut unobserved: Vec<u32> = (0..ops.len() as u32).filter(is_unobserved).collect();
-    groups.push(std::mem::take(&mut unobserved));
+        if is_add && !is_observed[id as usize] && !timed.is_indeterminate() {
+            unobserved_adds.push(id);
+        }
+    }
+    groups.push(unobserved_adds);
+
     // Within a group, invocation order always respects real time.
-    groups.iter_mut().for_each(|group| group.sort_unstable());
+    for group in &mut groups {
+        group.sort_unstable();
+    }
     check_real_time_order(ops, &groups)?;
     Ok(groups)
 }
@@ -134,22 +159,21 @@ fn check_real_time_order<V: Copy>(
     groups: &[Vec<u32>],
 ) -> Result<(), Contradiction<V>> {
     // The operation with the latest invocation in the groups seen so far.
-    let mut last: Option<u32> = None;
+    let mut last_invoked: Option<u32> = None;
     for group in groups {
-        if let Some(last) = last {
-            let precedes_last = |id: &&u32| ops[**id as usize].precedes(&ops[last as usize]);
-            if let Some(later) = group.iter().find(precedes_last) {
-                return Err(Contradiction::RealTimeViolation {
-                    earlier: last,
-                    later: *later,
-                });
+        if let Some(earlier) = last_invoked {
+            for &later in group {
+                if ops[later as usize].precedes(&ops[earlier as usize]) {
+                    return Err(Contradiction::RealTimeViolation { earlier, later });
+                }
             }
         }
-        let members = group.iter().copied();
-        last = last
-            .into_iter()
-            .chain(members)
-            .max_by_key(|id| ops[*id as usize].call);
+
+        for &op in group {
+            if last_invoked.is_none_or(|last| ops[last as usize].call <= ops[op as usize].call) {
+                last_invoked = Some(op);
+            }
+        }
     }
     Ok(())
 }

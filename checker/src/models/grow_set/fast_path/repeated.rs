@@ -17,29 +17,39 @@ use crate::models::grow_set::spec::GrowOnlySetOp;
 pub(super) struct MergedHistory<'a, V> {
     ops: &'a [TimedOp<GrowOnlySetOp<V>>],
     merged: Vec<TimedOp<GrowOnlySetOp<V>>>,
-    /// For each merged operation, the original operation that was invoked first and the one that
-    /// completed first.
-    sources: Vec<[u32; 2]>,
+    /// Indexed like `merged`.
+    sources: Vec<Sources>,
+}
+
+/// The indices of the original operations that delimit a merged operation.
+struct Sources {
+    first_invoked: u32,
+    first_completed: u32,
 }
 
 impl<'a, V: Copy + Ord + Hash> MergedHistory<'a, V> {
     /// Merges the duplicate adds in `ops`, which must be sorted by invocation.
     pub(super) fn new(ops: &'a [TimedOp<GrowOnlySetOp<V>>]) -> Self {
         let mut merged: Vec<TimedOp<GrowOnlySetOp<V>>> = Vec::with_capacity(ops.len());
-        let mut sources: Vec<[u32; 2]> = Vec::with_capacity(ops.len());
-        let mut adds: FxHashMap<V, usize> = FxHashMap::default();
+        let mut sources: Vec<Sources> = Vec::with_capacity(ops.len());
+        let mut index_by_value: FxHashMap<V, usize> = FxHashMap::default();
         for (id, timed) in (0..).zip(ops) {
-            if let GrowOnlySetOp::Add(value) = timed.op {
-                let at = *adds.entry(value).or_insert(merged.len());
-                if let Some(first) = merged.get_mut(at) {
-                    if timed.ret < first.ret {
-                        (first.ret, sources[at][1]) = (timed.ret, id);
-                    }
-                    continue;
-                }
+            let index = match timed.op {
+                GrowOnlySetOp::Add(value) => *index_by_value.entry(value).or_insert(merged.len()),
+                GrowOnlySetOp::Read(_) => merged.len(),
+            };
+
+            let is_new = index == merged.len();
+            if is_new {
+                merged.push(timed.clone());
+                sources.push(Sources {
+                    first_invoked: id,
+                    first_completed: id,
+                });
+            } else if timed.ret < merged[index].ret {
+                merged[index].ret = timed.ret;
+                sources[index].first_completed = id;
             }
-            merged.push(timed.clone());
-            sources.push([id; 2]);
         }
         Self {
             ops,
@@ -64,29 +74,31 @@ impl<'a, V: Copy + Ord + Hash> MergedHistory<'a, V> {
     /// Maps a linearization back to the original operations. Adds without an effect are linearized
     /// as late as possible.
     fn expand_order(&self, order: &[u32]) -> Vec<u32> {
-        let first_called = |op: &u32| self.sources[*op as usize][0];
-        let order: Vec<u32> = order.iter().map(first_called).collect();
-        let mut last_call = 0;
-        let calls = order.iter().map(|op| {
-            last_call = self.ops[*op as usize].call.max(last_call);
-            last_call
-        });
-        let calls: Vec<u32> = calls.collect();
+        // An add without an effect precedes the operation whose slot it shares.
+        const NO_EFFECT_RANK: u8 = 0;
+        const EFFECTIVE_RANK: u8 = 1;
+
+        let mut placements = Vec::with_capacity(self.ops.len());
         let mut is_placed = vec![false; self.ops.len()];
-        order.iter().for_each(|op| is_placed[*op as usize] = true);
-        let has_no_effect = |op: &u32| {
-            let timed = &self.ops[*op as usize];
-            !is_placed[*op as usize] && !timed.is_indeterminate()
-        };
-        let without_effect = (0..self.ops.len() as u32).filter(has_no_effect);
-        let sort_key = |op: u32| {
-            let ret = self.ops[op as usize].ret;
-            (calls.partition_point(|call| *call < ret), 0, op)
-        };
-        let placed = (0..).zip(&order).map(|(at, op)| (at, 1, *op));
-        let mut all: Vec<(usize, u8, u32)> = without_effect.map(sort_key).chain(placed).collect();
-        all.sort_unstable();
-        all.into_iter().map(|(_, _, op)| op).collect()
+        let mut latest_call = 0;
+        let mut latest_call_by_slot = Vec::with_capacity(order.len());
+        for (slot, &merged_op) in order.iter().enumerate() {
+            let op = self.sources[merged_op as usize].first_invoked;
+            placements.push((slot, EFFECTIVE_RANK, op));
+            is_placed[op as usize] = true;
+            latest_call = latest_call.max(self.ops[op as usize].call);
+            latest_call_by_slot.push(latest_call);
+        }
+
+        for (op, timed) in (0..).zip(self.ops) {
+            if !is_placed[op as usize] && !timed.is_indeterminate() {
+                let slot = latest_call_by_slot.partition_point(|&call| call < timed.ret);
+                placements.push((slot, NO_EFFECT_RANK, op));
+            }
+        }
+
+        placements.sort_unstable();
+        placements.into_iter().map(|(_, _, op)| op).collect()
     }
 
     /// Maps a witness back to the original operations.
@@ -95,22 +107,25 @@ impl<'a, V: Copy + Ord + Hash> MergedHistory<'a, V> {
     /// add that was invoked first. The other adds in `witness.ops` completed too early, so each
     /// maps to the original add that completed first.
     fn expand_witness(&self, witness: &Witness<GrowOnlySetOp<V>>) -> Witness<GrowOnlySetOp<V>> {
-        let last = witness.ops.last();
         let original = |op: &u32| {
-            let is_early = Some(op) != last && witness.ops.contains(op);
-            self.sources[*op as usize][usize::from(is_early)]
+            let sources = &self.sources[*op as usize];
+            let completed_too_early = witness.ops.last() != Some(op) && witness.ops.contains(op);
+            if completed_too_early {
+                sources.first_completed
+            } else {
+                sources.first_invoked
+            }
         };
-        let original_index = |timed: &TimedOp<_>| {
-            let at = self.merged.partition_point(|other| other.call < timed.call);
-            original(&(at as u32))
-        };
-        let subhistory = witness.subhistory.iter().map(|timed| {
-            let TimedOp { call, ret, .. } = self.ops[original_index(timed) as usize];
-            let op = timed.op.clone();
-            TimedOp { call, ret, op }
-        });
-        let mut subhistory: Vec<_> = subhistory.collect();
+
+        let mut subhistory = witness.subhistory.clone();
+        for timed in &mut subhistory {
+            let merged_op = self.merged.partition_point(|other| other.call < timed.call) as u32;
+            let source = &self.ops[original(&merged_op) as usize];
+            timed.call = source.call;
+            timed.ret = source.ret;
+        }
         subhistory.sort_unstable_by_key(|timed| timed.call);
+
         Witness {
             kind: witness.kind,
             ops: witness.ops.iter().map(original).collect(),

@@ -11,19 +11,23 @@ use crate::testing::oracle::{HistoryShape, SeededRng, for_each_case, is_lineariz
 
 /// Generates a history in which every value is added at most once. One read may be corrupted.
 fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<GrowOnlySetOp<u8>>> {
-    let (mut set, mut added) = (Vec::new(), 0);
+    let mut set = Vec::new();
+    let mut added = 0;
     let mut ops = HistoryShape::generate(random).build_history(random, |random, _, has_effect| {
         if one_in(random, 2) {
             return GrowOnlySetOp::Read(set.clone().into());
         }
         added += 1;
-        set.extend(has_effect.then_some(added));
+        if has_effect {
+            set.push(added);
+        }
         GrowOnlySetOp::Add(added)
     });
+
     if one_in(random, 2) {
-        let at = random.random_range(0..ops.len());
-        if let GrowOnlySetOp::Read(found) = &mut ops[at].op {
-            *found = (1..=added + 1).filter(|_| one_in(random, 2)).collect();
+        let index = random.random_range(0..ops.len());
+        if let GrowOnlySetOp::Read(values) = &mut ops[index].op {
+            *values = (1..=added + 1).filter(|_| one_in(random, 2)).collect();
         }
     }
     ops.sort_by_key(|timed| timed.call);
@@ -57,6 +61,7 @@ fn agrees_with_oracle() {
         };
         *counts.borrow_mut().entry(kind).or_insert(0u64) += 1;
     });
+
     // All five outcomes occurred: linearizable, and four kinds of anomaly.
     assert_eq!(counts.borrow().len(), 5, "{:?}", counts.borrow());
 }
@@ -75,10 +80,11 @@ fn generate_history_with_duplicates(random: &mut SeededRng) -> Vec<TimedOp<GrowO
         }
         GrowOnlySetOp::Add(value)
     });
+
     if one_in(random, 2) {
-        let at = random.random_range(0..ops.len());
-        if let GrowOnlySetOp::Read(found) = &mut ops[at].op {
-            *found = (1..5).filter(|_| one_in(random, 2)).collect();
+        let index = random.random_range(0..ops.len());
+        if let GrowOnlySetOp::Read(values) = &mut ops[index].op {
+            *values = (1..5).filter(|_| one_in(random, 2)).collect();
         }
     }
     ops
@@ -113,6 +119,7 @@ fn witness_includes_read_between_two_adds() {
         panic!("1 was added before 3, but a read returned only 3");
     };
     assert_eq!(witness.subhistory, ops[1..4]);
+
     // An indeterminate read has no result, so it cannot cause a violation.
     let mut ops = ops.to_vec();
     ops[2].ret = NEVER;

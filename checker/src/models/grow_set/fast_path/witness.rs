@@ -3,7 +3,7 @@
 
 use std::hash::Hash;
 
-use super::{AddIndex, Witness};
+use super::{AddIndex, CompletedRead, Witness};
 use crate::history::TimedOp;
 use crate::models::grow_set::spec::GrowOnlySetOp;
 use crate::report::AnomalyKind;
@@ -19,26 +19,28 @@ pub(super) enum Contradiction<V> {
     RealTimeViolation { earlier: u32, later: u32 },
 }
 
+/// An anomaly, and the operations and values that demonstrate it.
+struct Evidence<V> {
+    kind: AnomalyKind,
+    ops: Vec<u32>,
+    values: Vec<V>,
+}
+
 impl<V: Copy + Ord + Hash> Contradiction<V> {
-    /// Creates the contradiction for two reads whose results are not ordered by inclusion. Each
-    /// argument holds the index of a read and its sorted result.
-    pub(super) fn long_fork(smaller: (u32, &[V]), larger: (u32, &[V])) -> Self {
-        let missing = |values: &[V], other: &[V]| {
-            values
-                .iter()
-                .copied()
-                .find(|value| other.binary_search(value).is_err())
-        };
-        match (missing(smaller.1, larger.1), missing(larger.1, smaller.1)) {
-            (Some(one), Some(other)) => Self::LongFork {
-                reads: [smaller.0, larger.0],
-                values: [one, other],
+    /// Creates the contradiction for two reads whose results are not ordered by inclusion.
+    pub(super) fn long_fork(smaller: &CompletedRead<'_, V>, larger: &CompletedRead<'_, V>) -> Self {
+        let only_in_smaller = first_missing(smaller.values, larger.values);
+        let only_in_larger = first_missing(larger.values, smaller.values);
+        match (only_in_smaller, only_in_larger) {
+            (Some(first), Some(second)) => Self::LongFork {
+                reads: [smaller.op, larger.op],
+                values: [first, second],
             },
             // Unreachable: `larger` is at least as large as `smaller` but is not a superset, so
             // each misses a value of the other.
             _ => Self::RealTimeViolation {
-                earlier: smaller.0,
-                later: larger.0,
+                earlier: smaller.op,
+                later: larger.op,
             },
         }
     }
@@ -49,68 +51,83 @@ impl<V: Copy + Ord + Hash> Contradiction<V> {
         ops: &[TimedOp<GrowOnlySetOp<V>>],
         adds: &AddIndex<V>,
     ) -> Witness<GrowOnlySetOp<V>> {
-        let (kind, involved, values) = match self {
-            Self::ThinAirRead { read, value } => {
-                (AnomalyKind::ThinAirRead, vec![*read], vec![*value])
-            }
-            Self::LongFork { reads, values } => {
-                (AnomalyKind::LongFork, reads.to_vec(), values.to_vec())
-            }
+        let evidence = match self {
+            Self::ThinAirRead { read, value } => Evidence {
+                kind: AnomalyKind::ThinAirRead,
+                ops: vec![*read],
+                values: vec![*value],
+            },
+            Self::LongFork { reads, values } => Evidence {
+                kind: AnomalyKind::LongFork,
+                ops: reads.to_vec(),
+                values: values.to_vec(),
+            },
             Self::RealTimeViolation { earlier, later } => {
                 classify_order_violation(ops, *earlier, *later)
             }
         };
-        let mut all = involved.clone();
-        all.extend(values.iter().filter_map(|value| adds.get(value)));
-        all.sort_unstable();
-        all.dedup();
+
+        let mut with_adds = evidence.ops.clone();
+        with_adds.extend(evidence.values.iter().filter_map(|value| adds.get(value)));
+        with_adds.sort_unstable();
+        with_adds.dedup();
+
+        let subhistory = with_adds
+            .iter()
+            .map(|op| restrict_to_values(&ops[*op as usize], &evidence.values))
+            .collect();
         Witness {
-            kind,
-            subhistory: all
-                .iter()
-                .map(|op| restrict_to_values(&ops[*op as usize], &values))
-                .collect(),
-            ops: involved,
+            kind: evidence.kind,
+            ops: evidence.ops,
+            subhistory,
         }
     }
 }
 
-/// Classifies a real-time order violation. Returns the anomaly, and the operations and values that
-/// demonstrate it.
+/// Classifies a real-time order violation.
 fn classify_order_violation<V: Copy + Ord>(
     ops: &[TimedOp<GrowOnlySetOp<V>>],
     earlier: u32,
     later: u32,
-) -> (AnomalyKind, Vec<u32>, Vec<V>) {
+) -> Evidence<V> {
     use GrowOnlySetOp::{Add, Read};
-    let pair = vec![later, earlier];
-    match (&ops[earlier as usize].op, &ops[later as usize].op) {
-        (Add(value), Read(_)) => (AnomalyKind::FutureRead, pair, vec![*value]),
-        (Read(_), Add(value)) => (AnomalyKind::StaleRead, pair, vec![*value]),
-        (Read(small), Read(large)) => {
-            let missing = large
-                .iter()
-                .find(|value| small.binary_search(value).is_err());
-            (
-                AnomalyKind::StaleRead,
-                pair,
-                missing.copied().into_iter().collect(),
-            )
+    let mut involved = vec![later, earlier];
+    let (kind, values) = match (&ops[earlier as usize].op, &ops[later as usize].op) {
+        (Add(value), Read(_)) => (AnomalyKind::FutureRead, vec![*value]),
+        (Read(_), Add(value)) => (AnomalyKind::StaleRead, vec![*value]),
+        (Read(smaller), Read(larger)) => {
+            let missing = first_missing(larger, smaller);
+            (AnomalyKind::StaleRead, missing.into_iter().collect())
         }
         (Add(first), Add(second)) => {
-            // Find a read that contains the first value but not the second.
-            let between = ops.iter().position(|timed| match &timed.op {
-                Read(found) => {
-                    let has = |value| found.binary_search(value).is_ok();
-                    !timed.is_indeterminate() && has(first) && !has(second)
-                }
-                Add(_) => false,
-            });
-            let between = between.map(|at| at as u32);
-            let all = between.into_iter().chain(pair).collect();
-            (AnomalyKind::StaleRead, all, vec![*first, *second])
+            if let Some(read) = ops.iter().position(|timed| separates(timed, first, second)) {
+                involved.insert(0, read as u32);
+            }
+            (AnomalyKind::StaleRead, vec![*first, *second])
         }
+    };
+    Evidence {
+        kind,
+        ops: involved,
+        values,
     }
+}
+
+/// Returns whether `timed` is a completed read that contains `first` but not `second`.
+fn separates<V: Ord>(timed: &TimedOp<GrowOnlySetOp<V>>, first: &V, second: &V) -> bool {
+    let GrowOnlySetOp::Read(values) = &timed.op else {
+        return false;
+    };
+    let contains = |value| values.binary_search(value).is_ok();
+    !timed.is_indeterminate() && contains(first) && !contains(second)
+}
+
+/// Returns the first of `values` that the sorted `set` lacks.
+fn first_missing<V: Copy + Ord>(values: &[V], set: &[V]) -> Option<V> {
+    values
+        .iter()
+        .copied()
+        .find(|value| set.binary_search(value).is_err())
 }
 
 /// Returns a copy of the operation in which a read result contains only `values`.
@@ -119,8 +136,11 @@ fn restrict_to_values<V: Copy + Ord>(
     values: &[V],
 ) -> TimedOp<GrowOnlySetOp<V>> {
     let op = match &timed.op {
-        GrowOnlySetOp::Read(found) => {
-            let kept = found.iter().copied().filter(|value| values.contains(value));
+        GrowOnlySetOp::Read(result) => {
+            let kept = result
+                .iter()
+                .copied()
+                .filter(|value| values.contains(value));
             GrowOnlySetOp::Read(kept.collect())
         }
         add @ GrowOnlySetOp::Add(_) => add.clone(),

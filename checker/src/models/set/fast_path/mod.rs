@@ -17,7 +17,7 @@ mod whole_set;
 
 pub(crate) use whole_set::find_violation;
 
-use crate::history::TimedOp;
+use crate::history::{NEVER, TimedOp};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::models::set::spec::SetOp;
 use crate::report::AnomalyKind;
@@ -32,25 +32,30 @@ use crate::report::AnomalyKind;
 pub(crate) fn check(ops: &[TimedOp<SetOp>], with_order: bool) -> Option<FastPathResult<SetOp>> {
     let element = ElementOps::from_ops(ops)?;
     Some(match element.find_presence() {
-        Err((kind, mut involved)) => {
-            let mut seen = Vec::new();
-            involved.retain(|op| {
-                !seen.contains(op) && {
-                    seen.push(*op);
-                    true
-                }
-            });
-            let mut subhistory: Vec<_> = involved.iter().map(|op| ops[*op as usize]).collect();
-            subhistory.sort_unstable_by_key(|timed| timed.call);
-            FastPathResult::NotLinearizable(Witness {
-                kind,
-                ops: involved,
-                subhistory,
-            })
+        Err((kind, involved)) => {
+            FastPathResult::NotLinearizable(build_witness(ops, kind, involved))
         }
         Ok(presence) if with_order => FastPathResult::Linearizable(element.linearize(&presence)),
         Ok(_) => FastPathResult::Linearizable(Vec::new()),
     })
+}
+
+/// Builds a witness from the `involved` operations, which may contain duplicates.
+fn build_witness(ops: &[TimedOp<SetOp>], kind: AnomalyKind, involved: Vec<u32>) -> Witness<SetOp> {
+    let mut distinct = Vec::new();
+    for op in involved {
+        if !distinct.contains(&op) {
+            distinct.push(op);
+        }
+    }
+
+    let mut subhistory: Vec<_> = distinct.iter().map(|op| ops[*op as usize]).collect();
+    subhistory.sort_unstable_by_key(|timed| timed.call);
+    Witness {
+        kind,
+        ops: distinct,
+        subhistory,
+    }
 }
 
 /// The indices of the operations on one element, grouped by type and result.
@@ -99,6 +104,7 @@ impl<'a> ElementOps<'a> {
         Some(element)
     }
 
+    /// Adds an operation to its groups. Returns `None` if the fast path does not apply.
     fn classify(&mut self, id: u32, timed: &TimedOp<SetOp>) -> Option<()> {
         match timed.op {
             SetOp::Contains(_) if timed.is_indeterminate() => {}
@@ -112,11 +118,8 @@ impl<'a> ElementOps<'a> {
             | SetOp::Add {
                 was_new: Some(false),
             } => self.present.push(id),
-            SetOp::Add { .. } => {
-                if self.add.replace(id).is_some() {
-                    return None;
-                }
-            }
+            SetOp::Add { .. } if self.add.is_some() => return None,
+            SetOp::Add { .. } => self.add = Some(id),
             SetOp::Contains(false)
             | SetOp::Remove {
                 was_present: Some(false),
@@ -147,22 +150,31 @@ impl<'a> ElementOps<'a> {
     /// Finds an interval in which the element can have been present, or returns the anomaly that
     /// rules one out.
     fn find_presence(&self) -> Result<Presence, (AnomalyKind, Vec<u32>)> {
-        let observers = || self.present.iter().chain(&self.removal).copied();
+        let first_observer = self.present.first().copied().or(self.removal);
         let Some(add) = self.add else {
-            return observers()
-                .next()
-                .map_or(Ok(None), |op| Err((AnomalyKind::ThinAirRead, vec![op])));
+            return match first_observer {
+                Some(observer) => Err((AnomalyKind::ThinAirRead, vec![observer])),
+                None => Ok(None),
+            };
         };
-        if self.op(add).is_indeterminate() && observers().next().is_none() {
+        if self.op(add).is_indeterminate() && first_observer.is_none() {
             return Ok(None);
         }
-        if let (Some(one), Some(other)) = (self.removal, self.second_removal) {
-            return Err((AnomalyKind::DuplicateTake, vec![one, other, add]));
+        if let Some(removal) = self.removal
+            && let Some(duplicate) = self.second_removal
+        {
+            return Err((AnomalyKind::DuplicateTake, vec![removal, duplicate, add]));
         }
-        let found = || self.present.iter().copied().chain([add]);
+
+        let presence_ops = || self.present.iter().copied().chain([add]);
         // The element was added before `first` completed, and removed after `last` was invoked.
-        let first = found().min_by_key(|id| self.op(*id).ret).unwrap_or(add);
-        let last = found().max_by_key(|id| self.op(*id).call).unwrap_or(add);
+        let first = presence_ops()
+            .min_by_key(|id| self.op(*id).ret)
+            .unwrap_or(add);
+        let last = presence_ops()
+            .max_by_key(|id| self.op(*id).call)
+            .unwrap_or(add);
+
         if self.op(first).precedes(self.op(add)) {
             return Err((AnomalyKind::FutureRead, vec![first, add]));
         }
@@ -185,64 +197,64 @@ impl<'a> ElementOps<'a> {
         first: u32,
         last: u32,
     ) -> Result<Presence, (AnomalyKind, Vec<u32>)> {
-        let (added_at, seen_at) = (self.op(first).ret, self.op(last).call);
-        let absent_after_add = self
+        let added_at = self.op(first).ret;
+        let seen_at = self.op(last).call;
+        let remove_between = |from: u32, until: u32| {
+            self.removal_candidates()
+                .iter()
+                .find_map(|&removal| self.try_removal(add, added_at, from, until, removal))
+        };
+
+        // The element must be gone by the time that any later operation has found it absent.
+        let first_miss = self
             .absent
             .iter()
-            .filter(|id| self.op(**id).call > added_at);
-        let missed = absent_after_add.min_by_key(|id| self.op(**id).ret).copied();
-        let Some(missed) = missed else {
-            if self.removal.is_none() {
-                let removal = None;
-                return Ok(Some(PresenceSpan {
-                    add,
-                    added_at,
-                    removal,
-                }));
+            .copied()
+            .filter(|&id| self.op(id).call > added_at)
+            .min_by_key(|&id| self.op(id).ret);
+        let Some(miss) = first_miss else {
+            if self.removal.is_some() {
+                return Ok(remove_between(seen_at, NEVER));
             }
-            return Ok(self
-                .removal_candidates()
-                .find_map(|r| self.try_removal(add, added_at, seen_at, u32::MAX, r)));
+            return Ok(Some(PresenceSpan {
+                add,
+                added_at,
+                removal: None,
+            }));
         };
-        let until = self.op(missed).ret;
-        let presence = self
-            .removal_candidates()
-            .find_map(|r| self.try_removal(add, added_at, seen_at, until, r));
-        if presence.is_some() {
-            return Ok(presence);
+        let deadline = self.op(miss).ret;
+        if let Some(presence) = remove_between(seen_at, deadline) {
+            return Ok(Some(presence));
         }
-        let mut involved = vec![missed, first];
+
+        let mut involved = vec![miss, first];
         // Include `last` only if some removal would explain the history without it.
-        let seen_first = self.op(add).call.max(self.op(first).call);
-        let would_fit = |r: u32| {
-            self.try_removal(add, added_at, seen_first, until, r)
-                .is_some()
-        };
-        if self.removal_candidates().any(would_fit) {
+        let first_seen_at = self.op(add).call.max(self.op(first).call);
+        if remove_between(first_seen_at, deadline).is_some() {
             involved.push(last);
         }
-        let is_seen_later = until <= seen_at;
         involved.push(add);
-        involved.extend(self.removal);
-        let is_removal = self.possible_removals.contains(&missed);
-        let kind = match (is_removal, is_seen_later) {
-            (true, true) => AnomalyKind::SeenAfterRemoval,
-            (true, false) => AnomalyKind::DuplicateTake,
-            (false, _) => AnomalyKind::MissedValue,
+        if let Some(removal) = self.removal {
+            involved.push(removal);
+        }
+
+        let is_removal = self.possible_removals.contains(&miss);
+        let kind = if !is_removal {
+            AnomalyKind::MissedValue
+        } else if deadline <= seen_at {
+            AnomalyKind::SeenAfterRemoval
+        } else {
+            AnomalyKind::DuplicateTake
         };
         Err((kind, involved))
     }
 
     /// Returns the removals that may have removed the element.
-    fn removal_candidates(&self) -> impl Iterator<Item = u32> {
-        let possible_removals: &[u32] = if self.removal.is_some() {
-            &[]
-        } else {
-            &self.possible_removals
-        };
-        self.removal
-            .into_iter()
-            .chain(possible_removals.iter().copied())
+    fn removal_candidates(&self) -> &[u32] {
+        match &self.removal {
+            Some(removal) => std::slice::from_ref(removal),
+            None => &self.possible_removals,
+        }
     }
 
     /// Returns the presence interval that ends with `removal` as early as possible. The removal
@@ -256,40 +268,39 @@ impl<'a> ElementOps<'a> {
         removal: u32,
     ) -> Presence {
         let timed = self.op(removal);
-        let after = timed.call.max(seen_at);
-        let removal = Some(removal);
-        // The removal can take effect before `added_at`, the latest point for the add. The element
-        // then needs to be present for only an instant.
-        if after < timed.ret.min(added_at) {
-            let added_at = after + 1;
-            return Some(PresenceSpan {
-                add,
-                added_at,
-                removal,
-            });
-        }
-        let is_possible = after.max(added_at) < timed.ret.min(until);
-        is_possible.then_some(PresenceSpan {
+        let earliest = timed.call.max(seen_at);
+        let mut span = PresenceSpan {
             add,
             added_at,
-            removal,
-        })
+            removal: Some(removal),
+        };
+
+        // The removal can take effect before `added_at`, the latest point for the add. The element
+        // then needs to be present for only an instant.
+        if earliest < timed.ret.min(added_at) {
+            span.added_at = earliest + 1;
+            return Some(span);
+        }
+        let is_possible = earliest.max(added_at) < timed.ret.min(until);
+        is_possible.then_some(span)
     }
 
     fn linearize(&self, presence: &Presence) -> Vec<u32> {
         let Some(interval) = presence else {
             return self.absent.clone();
         };
-        let others = self
+        let (before, after): (Vec<u32>, Vec<u32>) = self
             .absent
             .iter()
-            .filter(|id| Some(**id) != interval.removal);
-        let (before, after): (Vec<u32>, Vec<u32>) =
-            others.partition(|id| self.op(**id).call < interval.added_at);
+            .filter(|&&id| interval.removal != Some(id))
+            .partition(|&&id| self.op(id).call < interval.added_at);
+
         let mut order = before;
         order.push(interval.add);
         order.extend(&self.present);
-        order.extend(interval.removal);
+        if let Some(removal) = interval.removal {
+            order.push(removal);
+        }
         order.extend(after);
         order
     }

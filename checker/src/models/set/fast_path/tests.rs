@@ -14,17 +14,18 @@ use crate::testing::oracle::{HistoryShape, SeededRng, is_linearizable, one_in};
 /// Generates a history that usually has at most one add. Results may be missing, and one may be
 /// corrupted.
 fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<SetOp>> {
-    let (mut is_present, mut is_added) = (false, false);
+    let mut is_present = false;
+    let mut is_added = false;
     let has_results = !one_in(random, 3);
     let mut ops =
         HistoryShape::generate(random).build_history(random, |random, is_known, has_effect| {
-            let answer = |answer: bool| (is_known && has_results).then_some(answer);
+            let has_result = is_known && has_results;
             let op = match random.random_range(0..6) {
                 0..2 if !is_added || one_in(random, 20) => SetOp::Add {
-                    was_new: answer(!is_present),
+                    was_new: has_result.then_some(!is_present),
                 },
                 0..3 => SetOp::Remove {
-                    was_present: answer(is_present),
+                    was_present: has_result.then_some(is_present),
                 },
                 _ => SetOp::Contains(is_present),
             };
@@ -34,16 +35,13 @@ fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<SetOp>> {
             }
             op
         });
+
     if one_in(random, 2) {
-        let at = random.random_range(0..ops.len());
-        match &mut ops[at].op {
-            SetOp::Add { was_new: answer }
-            | SetOp::Remove {
-                was_present: answer,
-            } => {
-                *answer = answer.map(|answer| !answer);
-            }
-            SetOp::Contains(found) => *found = !*found,
+        let index = random.random_range(0..ops.len());
+        match &mut ops[index].op {
+            SetOp::Add { was_new } => *was_new = was_new.map(|result| !result),
+            SetOp::Remove { was_present } => *was_present = was_present.map(|result| !result),
+            SetOp::Contains(result) => *result = !*result,
         }
     }
     ops
@@ -88,10 +86,9 @@ fn detects_read_that_misses_present_element() {
     let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
         panic!("the last read missed the element");
     };
-    assert_eq!(
-        (witness.kind, &witness.ops[..]),
-        (AnomalyKind::MissedValue, &[2, 0][..])
-    );
+    assert_eq!(witness.kind, AnomalyKind::MissedValue);
+    assert_eq!(witness.ops, [2, 0]);
+
     // An indeterminate removal explains the missing element.
     ops.insert(2, timed(3, NEVER, SetOp::Remove { was_present: None }));
     assert_eq!(
@@ -102,10 +99,7 @@ fn detects_read_that_misses_present_element() {
 
 #[test]
 fn witness_includes_last_read_after_removal() {
-    let timed = |call, ret, op| TimedOp { call, ret, op };
-    let remove = |was_there| SetOp::Remove {
-        was_present: was_there,
-    };
+    let remove = |was_present| SetOp::Remove { was_present };
     let add = SetOp::Add {
         was_new: Some(true),
     };
@@ -129,22 +123,13 @@ fn witness_includes_last_read_after_removal() {
 
 #[test]
 fn indeterminate_op_with_result_falls_back_to_search() {
-    let ops = [true, false].map(|result| {
-        [
-            SetOp::Add {
-                was_new: Some(result),
-            },
-            SetOp::Remove {
-                was_present: Some(result),
-            },
-        ]
-    });
-    for op in ops.concat() {
-        let timed = TimedOp {
-            call: 0,
-            ret: NEVER,
-            op,
+    for result in [Some(true), Some(false)] {
+        let add = SetOp::Add { was_new: result };
+        let remove = SetOp::Remove {
+            was_present: result,
         };
-        assert_eq!(check(&[timed], false), None, "{op:?}");
+        for op in [add, remove] {
+            assert_eq!(check(&[timed(0, NEVER, op)], false), None, "{op:?}");
+        }
     }
 }

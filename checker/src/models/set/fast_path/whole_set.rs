@@ -23,12 +23,17 @@ const MAX_COST: usize = 1 << 24;
 pub(crate) fn find_violation<V: Copy + Ord + Hash>(
     ops: &[TimedOp<FullSetOp<V>>],
 ) -> Option<Witness<FullSetOp<V>>> {
-    let changed = ops.iter().filter_map(|timed| match timed.op {
-        FullSetOp::Element(value, _) => Some(value),
-        FullSetOp::Read(_) => None,
-    });
-    let mut seen: FxHashSet<V> = FxHashSet::default();
-    let values: Vec<V> = changed.filter(|value| seen.insert(*value)).collect();
+    let mut distinct_values = FxHashSet::default();
+    let mut values = Vec::new();
+    for timed in ops {
+        if let FullSetOp::Element(value, _) = timed.op {
+            let is_new = distinct_values.insert(value);
+            if is_new {
+                values.push(value);
+            }
+        }
+    }
+
     if values.len().saturating_mul(ops.len()) > MAX_COST {
         return None;
     }
@@ -40,41 +45,57 @@ fn check_value<V: Copy + Ord>(
     ops: &[TimedOp<FullSetOp<V>>],
     value: V,
 ) -> Option<Witness<FullSetOp<V>>> {
-    let (mut indices, mut projection) = (Vec::new(), Vec::new());
-    for (index, TimedOp { call, ret, op }) in (0..).zip(ops) {
-        let op = match op {
+    let mut original_indices = Vec::new();
+    let mut projection = Vec::new();
+    for (index, timed) in (0..).zip(ops) {
+        let op = match &timed.op {
             FullSetOp::Element(other, _) if *other != value => continue,
             FullSetOp::Element(_, op) => *op,
-            FullSetOp::Read(found) => SetOp::Contains(found.binary_search(&value).is_ok()),
+            FullSetOp::Read(elements) => SetOp::Contains(elements.binary_search(&value).is_ok()),
         };
-        let (call, ret) = (*call, *ret);
-        indices.push(index);
-        projection.push(TimedOp { call, ret, op });
+        original_indices.push(index);
+        projection.push(TimedOp {
+            call: timed.call,
+            ret: timed.ret,
+            op,
+        });
     }
+
     let FastPathResult::NotLinearizable(witness) = super::check(&projection, false)? else {
         return None;
     };
-    let witness_ops = witness.ops.iter().map(|op| indices[*op as usize]);
-    let mut involved: Vec<u32> = witness_ops.clone().collect();
-    involved.sort_unstable();
-    // Remove all other values from the reads in the witness.
-    let restrict_op = |op: &u32| {
-        let TimedOp { call, ret, op } = &ops[*op as usize];
-        let op = match op {
-            FullSetOp::Read(found) => {
-                let found = found.iter().copied().filter(|found| *found == value);
-                FullSetOp::Read(found.collect())
-            }
-            to => to.clone(),
-        };
-        let (call, ret) = (*call, *ret);
-        TimedOp { call, ret, op }
-    };
+
+    let involved: Vec<u32> = witness
+        .ops
+        .iter()
+        .map(|&op| original_indices[op as usize])
+        .collect();
+    let mut by_invocation = involved.clone();
+    by_invocation.sort_unstable();
+    let subhistory = by_invocation
+        .iter()
+        .map(|&op| restrict_to_value(&ops[op as usize], value))
+        .collect();
     Some(Witness {
         kind: witness.kind,
-        ops: witness_ops.collect(),
-        subhistory: involved.iter().map(restrict_op).collect(),
+        ops: involved,
+        subhistory,
     })
+}
+
+/// Returns a copy of the operation in which a read result contains at most `value`.
+fn restrict_to_value<V: Copy + Eq>(
+    timed: &TimedOp<FullSetOp<V>>,
+    value: V,
+) -> TimedOp<FullSetOp<V>> {
+    let FullSetOp::Read(elements) = &timed.op else {
+        return timed.clone();
+    };
+    let kept = elements.iter().copied().filter(|&element| element == value);
+    TimedOp {
+        op: FullSetOp::Read(kept.collect()),
+        ..*timed
+    }
 }
 
 #[cfg(test)]
@@ -104,10 +125,11 @@ mod tests {
                 }
                 op
             });
+
         if one_in(random, 2) {
-            let at = random.random_range(0..ops.len());
-            if let FullSetOp::Read(found) = &mut ops[at].op {
-                *found = (1..5).filter(|_| one_in(random, 3)).collect();
+            let index = random.random_range(0..ops.len());
+            if let FullSetOp::Read(elements) = &mut ops[index].op {
+                *elements = (1..5).filter(|_| one_in(random, 3)).collect();
             }
         }
         ops
