@@ -12,6 +12,8 @@ use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Val, canonical_json};
 use crate::report::{Anomaly, AnomalyCollector, Coverage, Report, UnsupportedOp};
 
+/// The functions of Jepsen's clients that transfer messages.
+const TRANSFER_FUNCTIONS: [&str; 3] = ["send", "poll", "txn"];
 /// The functions of Jepsen's clients that transfer no messages.
 const CONTROL_FUNCTIONS: [&str; 4] = ["assign", "subscribe", "crash", "debug-topic-partitions"];
 
@@ -40,39 +42,47 @@ struct Consumer {
 ///
 /// Fails if an operation is malformed, or sends a value to a key for the second time.
 pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
-    let mut all = Logs::default();
+    let mut logs = Logs::default();
     for (index, is_completion) in history.events() {
         let op = &history.ops[index as usize];
-        let (function, consumer) = (
-            history.function_name(op),
-            all.consumers.entry(op.process).or_default(),
-        );
-        let is_transfer = ["send", "poll", "txn"].contains(&function);
+        let function = history.function_name(op);
+        let is_transfer = TRANSFER_FUNCTIONS.contains(&function);
         if !is_transfer && !CONTROL_FUNCTIONS.contains(&function) {
             let message = "unknown kafka function (expected send, poll, txn, assign or subscribe)";
             return Err(unsupported_op(op, message));
         }
-        consumer.is_subscribed =
-            function == "subscribe" || consumer.is_subscribed && function != "assign";
-        if !is_transfer || op.outcome != EventKind::Ok && function != "send" {
+
+        let consumer = logs.consumers.entry(op.process).or_default();
+        match function {
+            "subscribe" => consumer.is_subscribed = true,
+            "assign" => consumer.is_subscribed = false,
+            _ => {}
+        }
+        let keeps_cursors = function == "send" || (is_transfer && op.outcome == EventKind::Ok);
+        if !keeps_cursors {
             consumer.cursors.clear();
         }
+
         if is_transfer {
             let witness = is_completion.then(|| new_witness(history, index));
-            all.push(history, op, witness.as_ref())
+            logs.push(history, op, witness.as_ref())
                 .ok_or_else(|| unsupported_op(op, EXPECTED))?;
         }
     }
-    for (index, op) in (0..).zip(&history.ops).filter(|it| it.1.is_indeterminate()) {
-        all.push_partial_result(history, index, op);
+
+    for (index, op) in (0..).zip(&history.ops) {
+        if op.is_indeterminate() {
+            logs.push_partial_result(history, index, op);
+        }
     }
-    Ok(all.into_report(history))
+    Ok(logs.into_report(history))
 }
 
 fn new_witness(history: &History, index: u32) -> Witness {
     Witness {
         op: index.into(),
-        messages: [None; 2],
+        request: None,
+        response: None,
         node: history.op_label(index),
     }
 }
@@ -83,58 +93,100 @@ fn parse_steps(history: &History, value: Val) -> Option<Vec<Vec<Value>>> {
 
 /// Returns a key as it appears in the result of a poll.
 fn key_name(key: &Value) -> String {
-    key.as_str().map_or_else(|| key.to_string(), str::to_owned)
+    match key.as_str() {
+        Some(name) => name.to_owned(),
+        None => key.to_string(),
+    }
+}
+
+/// Parses the `[offset value]` pairs that a poll returned for one key.
+fn parse_messages(pairs: &Value) -> Option<Vec<(u64, String)>> {
+    let mut messages = Vec::new();
+    for pair in pairs.as_array()? {
+        let offset = pair[0].as_u64()?;
+        let message = canonical_json(pair.get(1)?);
+        messages.push((offset, message));
+    }
+    Some(messages)
 }
 
 impl Logs {
-    /// Records the invocation of `op`, or its completion if there is a `witness`.
+    /// Records the invocation of `op`, or its completion if there is a `witness`. Returns `None` if
+    /// it is malformed or repeats a value.
     fn push(&mut self, history: &History, op: &Op, witness: Option<&Witness>) -> Option<()> {
         let is_ok = witness.is_some() && op.outcome == EventKind::Ok;
-        for step in parse_steps(history, if is_ok { op.response } else { op.argument })? {
-            match (
-                step.first()?.as_str()?.trim_start_matches(':'),
-                &step[1..],
-                witness,
-            ) {
-                ("send", [key, value], _) => {
-                    let log = self
-                        .logs
-                        .entry(key_name(key))
-                        .or_insert_with_key(|it| KeyLog::new(it));
-                    match (witness, value[0].as_u64()) {
-                        (None, _) => log.on_send_invoke(&canonical_json(value)).then_some(())?,
-                        (Some(send), _) if !is_ok => log.on_send_fail(&canonical_json(value), send),
-                        (Some(send), Some(offset)) => log.on_send_ok(
-                            op.process.into(),
-                            (offset, &canonical_json(value.get(1)?)),
-                            send,
-                            &mut self.anomalies,
-                        ),
-                        (Some(_), None) => {}
-                    }
+        let payload = if is_ok { op.response } else { op.argument };
+        for step in parse_steps(history, payload)? {
+            let (keyword, arguments) = step.split_first()?;
+            let function = keyword.as_str()?.trim_start_matches(':');
+            match (function, arguments) {
+                ("send", [key, value]) => self.push_send(op, key, value, witness)?,
+                ("poll", [result]) if is_ok && !result.is_null() => {
+                    self.push_poll(op.process, result, witness?)?;
                 }
-                ("poll", [result], Some(poll)) if is_ok && !result.is_null() => {
-                    self.push_poll(op.process, result, poll)?;
-                }
-                ("poll", [] | [_], _) => {}
+                ("poll", [] | [_]) => {}
                 _ => return None,
             }
         }
         Some(())
     }
 
+    /// Like [`Self::push`], for one send of `op`.
+    fn push_send(
+        &mut self,
+        op: &Op,
+        key: &Value,
+        value: &Value,
+        witness: Option<&Witness>,
+    ) -> Option<()> {
+        let log = self
+            .logs
+            .entry(key_name(key))
+            .or_insert_with_key(|name| KeyLog::new(name));
+        let Some(send) = witness else {
+            let is_unique = log.on_send_invoke(&canonical_json(value));
+            return is_unique.then_some(());
+        };
+
+        if op.outcome != EventKind::Ok {
+            log.on_send_fail(&canonical_json(value), send);
+        } else if let Some(offset) = value[0].as_u64() {
+            let message = canonical_json(value.get(1)?);
+            log.on_send_ok(
+                op.process.into(),
+                (offset, &message),
+                send,
+                &mut self.anomalies,
+            );
+        }
+        Some(())
+    }
+
+    /// Returns whether `steps` include sends, of which none was polled.
+    fn has_only_unpolled_sends(&self, steps: &[Vec<Value>]) -> bool {
+        let mut has_send = false;
+        for step in steps {
+            let [_, key, value] = step.as_slice() else {
+                continue;
+            };
+            if let Some(log) = self.logs.get(&key_name(key))
+                && log.is_polled(&canonical_json(value))
+            {
+                return false;
+            }
+            has_send = true;
+        }
+        has_send
+    }
+
     /// Records the result of an indeterminate operation, unless none of its sends was polled.
     fn push_partial_result(&mut self, history: &History, index: u32, op: &Op) -> Option<()> {
         let response = *history.partial_results.get(&(op.process, op.argument))?;
-        let sends = parse_steps(history, op.argument)?
-            .into_iter()
-            .filter(|it| it.len() == 3);
-        let is_seen = |it: Vec<Value>| {
-            self.logs
-                .get(&key_name(&it[1]))
-                .is_some_and(|log| log.is_polled(&canonical_json(&it[2])))
-        };
-        sends.map(is_seen).max().unwrap_or(true).then_some(())?;
+        let steps = parse_steps(history, op.argument)?;
+        if self.has_only_unpolled_sends(&steps) {
+            return None;
+        }
+
         // A process of its own keeps it from being compared with later operations.
         let op = Op {
             response,
@@ -149,20 +201,22 @@ impl Logs {
     fn push_poll(&mut self, process: u32, result: &Value, poll: &Witness) -> Option<()> {
         let consumer = self.consumers.entry(process).or_default();
         for (key, pairs) in result.as_object()? {
-            let parse = |pair: &Value| Some((pair[0].as_u64()?, canonical_json(pair.get(1)?)));
-            let messages: Vec<_> = pairs.as_array()?.iter().map(parse).collect::<Option<_>>()?;
+            let messages = parse_messages(pairs)?;
             let Some(&(last, _)) = messages.last() else {
                 continue;
             };
-            let from = consumer
-                .cursors
-                .insert(key.clone(), last.saturating_add(1))
-                .filter(|_| !consumer.is_subscribed);
+
+            let cursor = consumer.cursors.insert(key.clone(), last.saturating_add(1));
+            let from = match cursor {
+                Some(offset) if !consumer.is_subscribed => offset,
+                _ => 0,
+            };
+
             let log = self
                 .logs
                 .entry(key.clone())
                 .or_insert_with(|| KeyLog::new(key));
-            log.on_poll(from.unwrap_or(0), &messages, poll, &mut self.anomalies);
+            log.on_poll(from, &messages, poll, &mut self.anomalies);
             log.on_final_poll(Some(last), poll);
             self.polled_count += messages.len();
         }
@@ -174,18 +228,26 @@ impl Logs {
             log.find_aborted_and_skipped(&mut self.anomalies);
             log.find_unpolled(&mut self.anomalies);
         }
-        let unknown_reason = match self.polled_count {
-            0 => Some("Nothing was checked: no poll returned a message."),
-            _ => self
-                .logs
-                .values()
-                .any(|it| !it.is_fully_polled())
-                .then_some(
-                    "Some acknowledged messages were never polled. End the test with polls.",
-                ),
+        let violation_count = self.anomalies.count();
+        let violations = self
+            .anomalies
+            .into_vec()
+            .into_iter()
+            .map(|anomaly| with_context(anomaly.map_ops(|op| op as u32), history))
+            .collect();
+
+        let unknown_reason = if self.polled_count == 0 {
+            Some("Nothing was checked: no poll returned a message.")
+        } else if !self.logs.values().all(KeyLog::is_fully_polled) {
+            Some("Some acknowledged messages were never polled. End the test with polls.")
+        } else {
+            None
         };
-        let convert = |found: Anomaly| with_context(found.map_ops(|it| it as u32), history);
-        let has_txns = history.functions.iter().any(|it| &**it == "txn");
+        let mut notes = Vec::new();
+        if history.functions.iter().any(|name| &**name == "txn") {
+            notes.push("Transaction isolation was not checked.".to_owned());
+        }
+
         Report {
             noun: "log",
             coverage: Coverage::of_single_object(history),
@@ -196,36 +258,32 @@ impl Logs {
                 "Polls returned {} in order, each at one offset.",
                 pluralize(self.polled_count, "message")
             )),
-            notes: Vec::from_iter(
-                has_txns.then(|| "Transaction isolation was not checked.".to_owned()),
-            ),
-            violation_count: self.anomalies.count(),
-            violations: self.anomalies.into_vec().into_iter().map(convert).collect(),
+            notes,
+            violation_count,
+            violations,
             ..Report::default()
         }
     }
 }
 
 /// Adds the previous poll of each process to the witness, because it shows where the next starts.
-fn with_context(found: Anomaly<u32>, history: &History) -> Anomaly<u32> {
-    let previous = |id: &u32| {
-        history.ops[..*id as usize].iter().rposition(|it| {
-            it.process == history.ops[*id as usize].process && history.function_name(it) != "send"
-        })
-    };
-    let mut witness = Vec::from_iter(
-        found
-            .ops
+fn with_context(anomaly: Anomaly<u32>, history: &History) -> Anomaly<u32> {
+    let mut witness = anomaly.ops.clone();
+    for &index in &anomaly.ops {
+        let process = history.ops[index as usize].process;
+        let previous = history.ops[..index as usize]
             .iter()
-            .filter_map(previous)
-            .map(|it| it as u32)
-            .chain(found.ops.clone()),
-    );
+            .rposition(|op| op.process == process && history.function_name(op) != "send");
+        if let Some(previous) = previous {
+            witness.push(previous as u32);
+        }
+    }
     witness.sort_unstable();
     witness.dedup();
+
     Anomaly {
         witness,
         nodes: Vec::new(),
-        ..found
+        ..anomaly
     }
 }

@@ -8,6 +8,9 @@ use super::{Witness, with_witnesses};
 use crate::formatting::truncate;
 use crate::report::{Anomaly, AnomalyCollector, AnomalyKind};
 
+/// Maximum number of characters that are shown of a message that no client sent.
+const MAX_UNEXPECTED_CHARS: usize = 60;
+
 /// The observed state of one key's log. Keys and messages are given as canonical JSON.
 #[derive(Debug, Default)]
 pub struct KeyLog {
@@ -56,17 +59,14 @@ impl KeyLog {
 
     /// Records the start of a send. Returns `false` if the message was sent before.
     pub fn on_send_invoke(&mut self, message: &str) -> bool {
-        self.sends
-            .insert(message.to_owned(), SendState::default())
-            .is_none()
+        let earlier_send = self.sends.insert(message.to_owned(), SendState::default());
+        earlier_send.is_none()
     }
 
     /// Records that a send definitely failed.
     pub fn on_send_fail(&mut self, message: &str, send: &Witness) {
-        self.sends
-            .entry(message.to_owned())
-            .or_default()
-            .failed_send = Some(send.clone());
+        let state = self.sends.entry(message.to_owned()).or_default();
+        state.failed_send = Some(send.clone());
     }
 
     /// Checks and records the offset that a send of `process` returned.
@@ -78,17 +78,17 @@ impl KeyLog {
         anomalies: &mut AnomalyCollector,
     ) {
         let has_own_offset = self.record_offset(message, offset, send, anomalies);
-        let key = &self.key;
-        let last = (offset, send.clone());
-        if let Some((before, earlier)) = self.producers.insert(process, last)
-            && offset <= before
+        let previous_send = self.producers.insert(process, (offset, send.clone()));
+
+        if let Some((earlier_offset, earlier)) = previous_send
+            && offset <= earlier_offset
             && has_own_offset
         {
             let text = format!(
-                "Non-monotonic send on key {key}: a client sent two messages in sequence, and \
-                 got offset {before} from {} and then offset {offset} from {}. Offsets must \
+                "Non-monotonic send on key {}: a client sent two messages in sequence, and got \
+                 offset {earlier_offset} from {} and then offset {offset} from {}. Offsets must \
                  increase.",
-                earlier.node, send.node
+                self.key, earlier.node, send.node
             );
             let anomaly = Anomaly::new(AnomalyKind::NonmonotonicSend, text);
             anomalies.push(with_witnesses(anomaly, &[&earlier, send]));
@@ -104,7 +104,9 @@ impl KeyLog {
         observation: &Witness,
         anomalies: &mut AnomalyCollector,
     ) -> bool {
-        let (key, before) = (&self.key, anomalies.count());
+        let key = &self.key;
+        let count_before = anomalies.count();
+
         let entry = self.entries.entry(offset).or_insert_with(|| Entry {
             message: message.to_owned(),
             witness: observation.clone(),
@@ -118,18 +120,21 @@ impl KeyLog {
             let anomaly = Anomaly::new(AnomalyKind::InconsistentOffsets, text);
             anomalies.push(with_witnesses(anomaly, &[&entry.witness, observation]));
         }
-        let recorded = &mut self.sends.entry(message.to_owned()).or_default().offset;
-        let (first, witness) = recorded.get_or_insert_with(|| (offset, observation.clone()));
-        if *first != offset {
+
+        let state = self.sends.entry(message.to_owned()).or_default();
+        let (first_offset, witness) = state
+            .offset
+            .get_or_insert_with(|| (offset, observation.clone()));
+        if *first_offset != offset {
             let text = format!(
                 "Duplicate message on key {key}: message {message} was sent once, but {} \
-                 reported it at offset {first} and {} at offset {offset}.",
+                 reported it at offset {first_offset} and {} at offset {offset}.",
                 witness.node, observation.node
             );
             let anomaly = Anomaly::new(AnomalyKind::DuplicateMessage, text);
             anomalies.push(with_witnesses(anomaly, &[witness, observation]));
         }
-        anomalies.count() == before
+        anomalies.count() == count_before
     }
 
     /// Checks and records this key's messages in the response to a poll that started at offset
@@ -147,48 +152,53 @@ impl KeyLog {
             // A poll from offset 0 may start anywhere, because committed messages may have been
             // deleted.
             if offset > next && next > 0 {
-                let gap = self.gaps.entry((next, offset));
-                gap.or_insert_with(|| poll.clone());
+                self.gaps
+                    .entry((next, offset))
+                    .or_insert_with(|| poll.clone());
             } else if offset < next {
                 anomalies.push(self.nonmonotonic_poll_anomaly(from, previous, offset, poll));
             }
             previous = Some(offset);
-            if let Some(sent) = self.sends.get_mut(message) {
-                sent.is_polled = true;
+
+            if let Some(state) = self.sends.get_mut(message) {
+                state.is_polled = true;
                 self.record_offset(message, offset, poll, anomalies);
             } else {
-                let text = format!(
-                    "Unexpected message: {} returned {} at offset {offset} of key {}, but no \
-                     client had sent that message to this key.",
-                    poll.node,
-                    truncate(message, 60),
-                    self.key
-                );
-                anomalies.push(with_witnesses(
-                    Anomaly::new(AnomalyKind::PhantomValue, text),
-                    &[poll],
-                ));
+                anomalies.push(self.unexpected_message_anomaly(message, offset, poll));
             }
         }
+    }
+
+    /// Builds the anomaly for a polled message that no client sent.
+    fn unexpected_message_anomaly(&self, message: &str, offset: u64, poll: &Witness) -> Anomaly {
+        let text = format!(
+            "Unexpected message: {} returned {} at offset {offset} of key {}, but no client had \
+             sent that message to this key.",
+            poll.node,
+            truncate(message, MAX_UNEXPECTED_CHARS),
+            self.key
+        );
+        with_witnesses(Anomaly::new(AnomalyKind::PhantomValue, text), &[poll])
     }
 
     fn nonmonotonic_poll_anomaly(
         &self,
         from: u64,
-        before: Option<u64>,
+        previous: Option<u64>,
         offset: u64,
         poll: &Witness,
     ) -> Anomaly {
-        let (node, key) = (&poll.node, &self.key);
-        let text = match before {
+        let node = &poll.node;
+        let key = &self.key;
+        let text = match previous {
             None => format!(
                 "Non-monotonic poll on key {key}: a client polled from offset {from}, but \
                  {node} returned the earlier offset {offset}. The client would process that \
                  message twice."
             ),
-            Some(before) => format!(
+            Some(previous) => format!(
                 "Non-monotonic poll on key {key}: {node} returned offset {offset} after offset \
-                 {before} in the same response. Offsets must increase."
+                 {previous} in the same response. Offsets must increase."
             ),
         };
         with_witnesses(Anomaly::new(AnomalyKind::NonmonotonicPoll, text), &[poll])
@@ -196,13 +206,17 @@ impl KeyLog {
 
     /// Records the `last` offset that a poll returned, after all earlier ones had been requested.
     pub fn on_final_poll(&mut self, last: Option<u64>, poll: &Witness) {
-        self.empty_final_poll = last.is_none().then(|| poll.clone());
-        if let Some(last) = last
-            && self
-                .max_final_offset
-                .as_ref()
-                .is_none_or(|reach| reach.0 < last)
-        {
+        let Some(last) = last else {
+            self.empty_final_poll = Some(poll.clone());
+            return;
+        };
+
+        self.empty_final_poll = None;
+        let is_greatest = self
+            .max_final_offset
+            .as_ref()
+            .is_none_or(|(max_offset, _)| *max_offset < last);
+        if is_greatest {
             self.max_final_offset = Some((last, poll.clone()));
         }
     }
@@ -211,8 +225,10 @@ impl KeyLog {
     /// depend on later responses.
     pub fn find_aborted_and_skipped(&self, anomalies: &mut AnomalyCollector) {
         let key = &self.key;
-        for (message, sent) in &self.sends {
-            if let (Some(send), Some((offset, poll))) = (&sent.failed_send, &sent.offset) {
+        for (message, state) in &self.sends {
+            if let Some(send) = &state.failed_send
+                && let Some((offset, poll)) = &state.offset
+            {
                 let text = format!(
                     "Aborted read on key {key}: {} returned message {message} at offset \
                      {offset}, although its send had failed with a definite error.",
@@ -224,6 +240,7 @@ impl KeyLog {
                 ));
             }
         }
+
         for ((next, returned), poll) in &self.gaps {
             if let Some((offset, entry)) = self.entries.range(next..returned).next() {
                 let text = format!(
@@ -241,12 +258,16 @@ impl KeyLog {
     /// Returns the acknowledged messages that no poll has returned, each with its offset and its
     /// send operation.
     fn unpolled_messages(&self) -> impl Iterator<Item = (&String, &(u64, Witness))> {
-        let unpolled = self.sends.iter().filter(|(_, sent)| !sent.is_polled);
-        unpolled.filter_map(|(message, sent)| Some((message, sent.offset.as_ref()?)))
+        self.sends
+            .iter()
+            .filter_map(|(message, state)| match &state.offset {
+                Some(offset) if !state.is_polled => Some((message, offset)),
+                _ => None,
+            })
     }
 
     pub(super) fn is_polled(&self, message: &str) -> bool {
-        self.sends.get(message).is_some_and(|it| it.is_polled)
+        self.sends.get(message).is_some_and(|state| state.is_polled)
     }
 
     /// Returns whether every acknowledged message was polled.
@@ -264,7 +285,9 @@ impl KeyLog {
                  but no successful poll returned it, although",
                 self.key, send.node
             );
-            if let Some((last, poll)) = self.max_final_offset.as_ref().filter(|it| it.0 > *offset) {
+            if let Some((last, poll)) = &self.max_final_offset
+                && last > offset
+            {
                 let anomaly = Anomaly::new(
                     AnomalyKind::LostMessage,
                     format!("{text} polls reached offset {last}."),

@@ -18,7 +18,10 @@ use crate::report::Anomaly;
 pub struct Witness {
     /// The index of the operation.
     pub op: u64,
-    messages: [Option<u64>; 2],
+    /// The ID of the request message.
+    request: Option<u64>,
+    /// The ID of the response message.
+    response: Option<u64>,
     /// The name by which messages refer to the responder.
     pub node: String,
 }
@@ -29,7 +32,8 @@ impl Witness {
     pub fn from_op(op: &Operation) -> Self {
         Self {
             op: op.invocation.index,
-            messages: [op.invocation.message, op.completion.message],
+            request: op.invocation.message,
+            response: op.completion.message,
             node: op.invocation.node.clone(),
         }
     }
@@ -41,9 +45,15 @@ pub fn with_witnesses(mut anomaly: Anomaly, witnesses: &[&Witness]) -> Anomaly {
     let mut witnesses = witnesses.to_vec();
     witnesses.sort_by_key(|witness| witness.op);
     witnesses.dedup_by_key(|witness| witness.op);
+
     for witness in witnesses {
         anomaly.ops.push(witness.op);
-        anomaly.messages.extend(witness.messages.iter().flatten());
+        if let Some(request) = witness.request {
+            anomaly.messages.push(request);
+        }
+        if let Some(response) = witness.response {
+            anomaly.messages.push(response);
+        }
         if !anomaly.nodes.contains(&witness.node) {
             anomaly.nodes.push(witness.node.clone());
         }

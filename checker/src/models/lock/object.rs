@@ -54,28 +54,32 @@ impl Locks {
 fn parse_fencing_token(history: &History, recorded: &Op) -> Result<Option<u64>, String> {
     let response = recorded.response;
     let is_echo = response == recorded.argument;
-    // A token in quotes must not pass for the absence of one.
-    let is_numeric = || {
-        history.values.is_number(response)
-            || ![Val::NULL, Val::TRUE, Val::FALSE].contains(&response)
-                && history
-                    .values
-                    .display(response)
-                    .trim_matches('"')
-                    .parse::<u64>()
-                    .is_ok()
-    };
-    if recorded.outcome != EventKind::Ok || is_echo || !is_numeric() {
+    if recorded.outcome != EventKind::Ok || is_echo || !is_numeric(&history.values, response) {
         return Ok(None);
     }
-    let token = response
-        .as_integer()
-        .and_then(|token| u64::try_from(token).ok());
-    let token = token.ok_or_else(|| {
-        let shown = history.values.display(response);
-        format!("a fencing token must be an integer from 0 to 2^62, got {shown}")
-    });
-    token.map(Some)
+
+    if let Some(integer) = response.as_integer()
+        && let Ok(token) = u64::try_from(integer)
+    {
+        return Ok(Some(token));
+    }
+    Err(format!(
+        "a fencing token must be an integer from 0 to 2^62, got {}",
+        history.values.display(response)
+    ))
+}
+
+/// Returns whether `value` is a number or a token in quotes, which must not pass for the absence
+/// of a token.
+fn is_numeric(values: &ValueTable, value: Val) -> bool {
+    if values.is_number(value) {
+        return true;
+    }
+    if matches!(value, Val::NULL | Val::TRUE | Val::FALSE) {
+        return false;
+    }
+    let text = values.display(value);
+    text.trim_matches('"').parse::<u64>().is_ok()
 }
 
 impl Object for Locks {
@@ -95,24 +99,25 @@ impl Object for Locks {
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), String> {
-        let by = recorded.process;
-        // A `false` response means that the operation had no effect.
-        let mut record = |op| match recorded.outcome {
-            EventKind::Ok if recorded.response == Val::FALSE => sink.push_failed(op),
-            _ => sink.push_by_outcome(op),
-        };
-        match history.function_name(recorded) {
+        let process = recorded.process;
+        let op = match history.function_name(recorded) {
             "acquire" | "lock" => {
                 let token = parse_fencing_token(history, recorded)?;
-                record(ModelOp::Acquire { process: by, token });
+                ModelOp::Acquire { process, token }
             }
-            "release" | "unlock" => record(ModelOp::Release { process: by }),
+            "release" | "unlock" => ModelOp::Release { process },
             other => {
                 let noun = self.type_name();
                 return Err(format!(
                     "unknown {noun} function `{other}` (expected acquire or release)"
                 ));
             }
+        };
+
+        // A `false` response means that the operation had no effect.
+        match recorded.outcome {
+            EventKind::Ok if recorded.response == Val::FALSE => sink.push_failed(op),
+            _ => sink.push_by_outcome(op),
         }
         Ok(())
     }
@@ -122,10 +127,10 @@ impl Object for Locks {
         ops: &[TimedOp<ModelOp>],
         with_order: bool,
     ) -> Option<FastPathResult<ModelOp>> {
-        match self.model.is_reentrant {
-            true => None,
-            false => fast_path::check(&self.model, ops, with_order),
+        if self.model.is_reentrant {
+            return None;
         }
+        fast_path::check(&self.model, ops, with_order)
     }
 
     fn fast_path_name(&self) -> &'static str {
@@ -133,14 +138,15 @@ impl Object for Locks {
     }
 
     fn format_state(&self, state: &LockState<u32>, history: &History) -> Option<String> {
+        if state.holders.is_empty() {
+            return Some("free".to_owned());
+        }
         let holders = state
             .holders
             .iter()
             .map(|process| &history.processes[*process as usize]);
-        Some(match state.holders.is_empty() {
-            true => "free".to_owned(),
-            false => format!("held by {}", crate::models::format_values(holders, history)),
-        })
+        let names = crate::models::format_values(holders, history);
+        Some(format!("held by {names}"))
     }
 
     fn describe_op(&self, op: &ModelOp, _: &ValueTable) -> String {
@@ -158,12 +164,15 @@ impl Object for Locks {
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
     ) -> Explanation {
-        let holder = |op: &u32| match explainer.op(*op).op {
-            ModelOp::Acquire { process: by, .. } | ModelOp::Release { process: by } => by,
-        };
-        let is_single_process = witness.ops.iter().map(holder).is_sorted_by(|a, b| a == b);
-        let (noun, permits) = (self.type_name, self.model.permits);
-        let (summary, last) = match (witness.kind, &witness.ops[..]) {
+        let process_of = |op: &u32| explainer.op(*op).op.process();
+        let is_single_process = witness
+            .ops
+            .array_windows()
+            .all(|[op, next]| process_of(op) == process_of(next));
+        let noun = self.type_name;
+        let permits = self.model.permits;
+
+        let (summary, note) = match (witness.kind, &witness.ops[..]) {
             (AnomalyKind::TooManyHolders, [first, ..]) if is_single_process && permits == 1 => (
                 format!(
                     "{} acquired the {noun} while already holding it.",
@@ -179,23 +188,25 @@ impl Object for Locks {
                 "A process holds the lock from the completion of its acquire until the start of \
                  its release.",
             ),
-            (AnomalyKind::NonMonotonicToken, all) => (
-                describe_token_regression(explainer, all),
+            (AnomalyKind::NonMonotonicToken, ops) => (
+                describe_token_regression(explainer, ops),
                 "Each acquire must return a greater token than the previous one.",
             ),
-            (_, all) => return self.explain_invalid_release(explainer, all),
+            (_, ops) => return self.explain_invalid_release(explainer, ops),
         };
-        let step = |op: u32| {
+
+        let mut steps = Vec::new();
+        for op in explainer.sorted_by_call(&witness.ops) {
             let description = self.describe_op(&explainer.op(op).op, explainer.values());
-            capitalize(&format!(
+            let text = format!(
                 "{} {description} ({}).",
                 explainer.process_name(op),
                 explainer.op_label(op)
-            ))
-        };
-        let steps = explainer.sorted_by_call(&witness.ops).into_iter().map(step);
-        let steps = steps.chain([last.to_owned()]);
-        (summary, steps.map(Step::from).collect())
+            );
+            steps.push(Step::from(capitalize(&text)));
+        }
+        steps.push(Step::from(note.to_owned()));
+        (summary, steps)
     }
 
     fn describe_state(&self, state: &LockState<u32>, _: &ValueTable) -> Option<String> {
@@ -208,9 +219,9 @@ impl Locks {
     fn explain_invalid_release(
         &self,
         explainer: &Explainer<'_, ModelOp>,
-        all: &[u32],
+        ops: &[u32],
     ) -> Explanation {
-        let Some((&release, earlier)) = all.split_last() else {
+        let Some((&release, earlier)) = ops.split_last() else {
             return (String::new(), Vec::new());
         };
         let summary = format!(
@@ -220,14 +231,14 @@ impl Locks {
             explainer.op_label(release)
         );
         let steps = match *earlier {
-            [acquire, release] => vec![
-                format!(
+            [acquire, first_release] => {
+                let text = format!(
                     "It had acquired the lock in {} and already released it in {}.",
                     explainer.op_label(acquire),
-                    explainer.op_label(release)
-                )
-                .into(),
-            ],
+                    explainer.op_label(first_release)
+                );
+                vec![text.into()]
+            }
             _ => explainer.describe_each(earlier, &[]),
         };
         (summary, steps)
@@ -235,16 +246,25 @@ impl Locks {
 }
 
 /// Summarizes fencing tokens that do not increase.
-fn describe_token_regression(explainer: &Explainer<'_, ModelOp>, all: &[u32]) -> String {
-    let tokens = all.iter().filter_map(|op| match explainer.op(*op).op {
-        ModelOp::Acquire { token, .. } => Some((*op, token?)),
-        ModelOp::Release { .. } => None,
-    });
-    for (first, old) in tokens.clone() {
-        let follows = |op: u32| explainer.op(first).precedes(explainer.op(op));
-        if let Some((op, new)) = tokens.clone().find(|(op, new)| *new <= old && follows(*op)) {
-            let name = explainer.op_label(op);
-            return format!("{name} returned token {new}, expected a token greater than {old}.");
+fn describe_token_regression(explainer: &Explainer<'_, ModelOp>, ops: &[u32]) -> String {
+    let mut acquisitions = Vec::new();
+    for &op in ops {
+        if let ModelOp::Acquire {
+            token: Some(token), ..
+        } = explainer.op(op).op
+        {
+            acquisitions.push((op, token));
+        }
+    }
+
+    for &(earlier, old_token) in &acquisitions {
+        for &(later, new_token) in &acquisitions {
+            if new_token <= old_token && explainer.op(earlier).precedes(explainer.op(later)) {
+                return format!(
+                    "{} returned token {new_token}, expected a token greater than {old_token}.",
+                    explainer.op_label(later)
+                );
+            }
         }
     }
     "the tokens do not increase in the order in which the lock was held.".to_owned()

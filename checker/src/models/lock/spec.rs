@@ -62,6 +62,15 @@ pub enum LockOp<P> {
     },
 }
 
+impl<P> LockOp<P> {
+    /// Returns the process that acquires or releases.
+    pub(super) fn process(self) -> P {
+        match self {
+            Self::Acquire { process, .. } | Self::Release { process } => process,
+        }
+    }
+}
+
 /// The state of a lock.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct LockState<P> {
@@ -84,33 +93,28 @@ impl<P: Copy + Ord + Hash> Model for Lock<P> {
     }
 
     fn step(&self, state: &LockState<P>, op: &LockOp<P>) -> Option<LockState<P>> {
-        let LockState {
-            holders: mut by,
-            token,
-        } = state.clone();
+        let mut next = state.clone();
         match *op {
-            LockOp::Acquire {
-                process,
-                token: new_token,
-            } => {
-                let at = by.partition_point(|holder| *holder < process);
-                let is_reentry = self.is_reentrant && by.get(at) == Some(&process);
+            LockOp::Acquire { process, token } => {
+                let index = state.holders.partition_point(|holder| *holder < process);
+                let is_reentry = self.is_reentrant && state.holders.get(index) == Some(&process);
+                let is_available = is_reentry || state.holders.len() < self.permits as usize;
                 // A reentrant acquisition may return the current token again.
                 let is_token_valid =
-                    new_token.is_none() || new_token > token || is_reentry && new_token == token;
-                if by.len() >= self.permits as usize && !is_reentry || !is_token_valid {
+                    token.is_none() || token > state.token || (is_reentry && token == state.token);
+                if !is_available || !is_token_valid {
                     return None;
                 }
-                by.insert(at, process);
-                let token = new_token.or(token);
-                Some(LockState { holders: by, token })
+
+                next.holders.insert(index, process);
+                next.token = token.or(state.token);
             }
             LockOp::Release { process } => {
-                let at = by.binary_search(&process).ok()?;
-                by.remove(at);
-                Some(LockState { holders: by, token })
+                let index = state.holders.binary_search(&process).ok()?;
+                next.holders.remove(index);
             }
         }
+        Some(next)
     }
 
     fn role(&self, _op: &LockOp<P>) -> Role {
@@ -123,24 +127,25 @@ mod tests {
     use super::*;
 
     fn is_legal(lock: Lock<u8>, ops: &[LockOp<u8>]) -> bool {
-        let state = ops
-            .iter()
-            .try_fold(lock.initial(), |held, op| lock.step(&held, op));
-        state.is_some()
+        ops.iter()
+            .try_fold(lock.initial(), |state, op| lock.step(&state, op))
+            .is_some()
     }
 
     #[test]
     fn permits_belong_to_processes() {
-        let acquire = |by| LockOp::Acquire {
-            process: by,
+        let acquire = |process| LockOp::Acquire {
+            process,
             token: None,
         };
-        let release = |by| LockOp::Release { process: by };
+        let release = |process| LockOp::Release { process };
+
         let mutex = Lock::mutex();
         assert!(is_legal(mutex, &[acquire(1), release(1), acquire(2)]));
         assert!(!is_legal(mutex, &[acquire(1), acquire(2)]));
         assert!(!is_legal(mutex, &[acquire(1), acquire(1)]));
         assert!(!is_legal(mutex, &[acquire(1), release(2)]));
+
         let reentrant = Lock::reentrant();
         assert!(is_legal(
             reentrant,
@@ -150,20 +155,21 @@ mod tests {
             reentrant,
             &[acquire(1), acquire(1), release(1), acquire(2)]
         ));
-        let two = Lock::semaphore(2);
+
+        let semaphore = Lock::semaphore(2);
         assert!(is_legal(
-            two,
+            semaphore,
             &[acquire(2), acquire(2), release(2), acquire(1)]
         ));
-        assert!(!is_legal(two, &[acquire(2), acquire(1), acquire(2)]));
+        assert!(!is_legal(semaphore, &[acquire(2), acquire(1), acquire(2)]));
     }
 
     #[test]
     fn fencing_tokens_must_increase() {
         let acquire = |token| LockOp::Acquire { process: 1, token };
-        let three = Lock::semaphore(3);
-        let tokens = |tokens: [Option<u64>; 3]| is_legal(three, &tokens.map(acquire));
-        assert!(tokens([Some(1), None, Some(2)]));
-        assert!(!tokens([Some(2), None, Some(2)]));
+        let semaphore = Lock::semaphore(3);
+        let accepts = |tokens: [Option<u64>; 3]| is_legal(semaphore, &tokens.map(acquire));
+        assert!(accepts([Some(1), None, Some(2)]));
+        assert!(!accepts([Some(2), None, Some(2)]));
     }
 }

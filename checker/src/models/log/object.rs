@@ -40,17 +40,8 @@ impl Logs {
     pub(crate) fn from_history(history: &History) -> Self {
         let is_append = |op: &&Op| matches!(history.function_name(op), "append" | "send");
         let appends: Vec<&Op> = history.ops.iter().filter(is_append).collect();
-        let mut counts: FxHashMap<Val, u32> = FxHashMap::default();
-        for op in &appends {
-            *counts.entry(op.key).or_default() += 1;
-        }
-        let has_response = |op: &&&Op| op.outcome == EventKind::Ok && op.response != Val::NULL;
-        let mut responses = appends.iter().filter(has_response);
-        let mut offsets = responses.clone();
-        let overlapping = appends.windows(2).filter(|pair| pair[1].call < pair[0].ret);
-        let has_offsets = responses.any(|op| op.response != op.argument)
-            || (offsets.all(|op| to_offset(op.response).is_some_and(|at| at < counts[&op.key]))
-                && overlapping.count() <= MAX_OVERLAPPING_APPENDS);
+        let has_own_response = |op: &&Op| has_response(op) && op.response != op.argument;
+        let has_offsets = appends.iter().any(has_own_response) || are_plausible_offsets(&appends);
         Self {
             has_offsets,
             ..Self::default()
@@ -61,20 +52,49 @@ impl Logs {
     fn parse_append_offset(&self, history: &History, recorded: &Op) -> Result<Option<u32>, String> {
         let response = recorded.response;
         let is_echo = response == recorded.argument;
-        match to_offset(response) {
-            _ if recorded.outcome != EventKind::Ok || response == Val::NULL => Ok(None),
-            _ if is_echo && !self.has_offsets => Ok(None),
-            None if !is_echo => Err(format!(
+        if !has_response(recorded) || (is_echo && !self.has_offsets) {
+            return Ok(None);
+        }
+
+        let offset = to_offset(response);
+        if offset.is_none() && !is_echo {
+            return Err(format!(
                 "an append must return its offset or null, got {}",
                 history.values.display(response)
-            )),
-            offset => Ok(offset),
+            ));
         }
+        Ok(offset)
     }
 }
 
 fn to_offset(value: Val) -> Option<u32> {
-    value.as_integer().and_then(|n| u32::try_from(n).ok())
+    u32::try_from(value.as_integer()?).ok()
+}
+
+/// Returns whether `op` succeeded and returned something other than null.
+fn has_response(op: &Op) -> bool {
+    op.outcome == EventKind::Ok && op.response != Val::NULL
+}
+
+/// Returns whether responses that all equal their values can be offsets that the clients predicted.
+fn are_plausible_offsets(appends: &[&Op]) -> bool {
+    let mut count_by_key: FxHashMap<Val, u32> = FxHashMap::default();
+    for op in appends {
+        *count_by_key.entry(op.key).or_default() += 1;
+    }
+    let are_in_range = appends
+        .iter()
+        .filter(|op| has_response(op))
+        .all(|op| to_offset(op.response).is_some_and(|offset| offset < count_by_key[&op.key]));
+    if !are_in_range {
+        return false;
+    }
+
+    let overlap_count = appends
+        .array_windows()
+        .filter(|[append, next]| next.call < append.ret)
+        .count();
+    overlap_count <= MAX_OVERLAPPING_APPENDS
 }
 
 impl Object for Logs {
@@ -105,23 +125,21 @@ impl Object for Logs {
             }
             "read" | "poll" if !is_ok => {}
             "read" => {
-                let found = history.values.collection_items(recorded.response);
-                let found = found.ok_or_else(|| {
-                    let found = format_value(recorded.response);
-                    format!("a log read must return a list, got {found}")
-                })?;
-                sink.push(ModelOp::Read(found.into()));
+                let Some(values) = history.values.collection_items(recorded.response) else {
+                    let response = format_value(recorded.response);
+                    return Err(format!("a log read must return a list, got {response}"));
+                };
+                sink.push(ModelOp::Read(values.into()));
             }
             "poll" => {
-                let offset = to_offset(recorded.argument).ok_or_else(|| {
+                let Some(offset) = to_offset(recorded.argument) else {
                     let argument = format_value(recorded.argument);
-                    format!("the value of a poll must be an offset, got {argument}")
-                })?;
-                let found = (recorded.response != Val::NULL).then_some(recorded.response);
-                sink.push(ModelOp::Poll {
-                    offset,
-                    value: found,
-                });
+                    return Err(format!(
+                        "the value of a poll must be an offset, got {argument}"
+                    ));
+                };
+                let value = (recorded.response != Val::NULL).then_some(recorded.response);
+                sink.push(ModelOp::Poll { offset, value });
             }
             other => {
                 return Err(format!(
@@ -159,17 +177,19 @@ impl Object for Logs {
                 value,
                 offset: Some(offset),
             } => format!("appended {} at offset {offset}", show(value)),
-            ModelOp::Read(found) => {
+            ModelOp::Read(result) => {
                 let mut items: Vec<String> =
-                    found.iter().take(MAX_LISTED_VALUES).map(show).collect();
-                let more = found.len() - items.len();
-                items.extend((more > 0).then(|| format!("... ({more} more)")));
+                    result.iter().take(MAX_LISTED_VALUES).map(show).collect();
+                let more = result.len() - items.len();
+                if more > 0 {
+                    items.push(format!("... ({more} more)"));
+                }
                 format!("read [{}]", items.join(", "))
             }
             ModelOp::Poll {
                 offset,
-                value: Some(found),
-            } => format!("found {} at offset {offset}", show(found)),
+                value: Some(value),
+            } => format!("found {} at offset {offset}", show(value)),
             ModelOp::Poll { offset, .. } => format!("found nothing at offset {offset}"),
         }
     }
@@ -179,16 +199,21 @@ impl Object for Logs {
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
     ) -> Explanation {
-        let all = explainer.sorted_by_call(&witness.ops);
-        let (Some(first), Some(last)) = (witness.ops.get(..1), all.rchunks(1).next()) else {
+        if witness.ops.is_empty() {
             return (String::new(), Vec::new());
-        };
+        }
+
+        // The summary is about the first operation of the witness, the one that was invoked last,
+        // or all of them.
+        let all = explainer.sorted_by_call(&witness.ops);
+        let first = &witness.ops[..1];
+        let last = &all[all.len() - 1..];
         let never_appended;
         let (subject, problem) = match witness.kind {
             AnomalyKind::ThinAirRead => {
                 let value = format_unwritten_value(self, explainer, first[0]);
                 never_appended = format!("but {value} was never appended");
-                (first, &*never_appended)
+                (first, never_appended.as_str())
             }
             AnomalyKind::LongFork => (&all[..], "but one result must be a prefix of the other"),
             AnomalyKind::DuplicateOffset => (&all[..], "which puts two values at the same offset"),
@@ -209,15 +234,19 @@ impl Object for Logs {
             _ => (last, "but a value that was appended earlier is missing"),
         };
         let summary = format!("{}, {problem}.", explainer.describe_all(subject));
+
         let mut steps = explainer.describe_each(&all, subject);
-        steps.extend(recording_hint(explainer.ops(), witness.kind).map(Step::from));
-        let reads = witness.ops.iter().rev().map(|op| explainer.op(*op));
-        steps.extend(
-            reads
-                .into_iter()
-                .find_map(|read| describe_missing_values(explainer, read))
-                .map(Step::from),
-        );
+        if let Some(hint) = recording_hint(explainer.ops(), witness.kind) {
+            steps.push(Step::from(hint));
+        }
+        let missing_values = witness
+            .ops
+            .iter()
+            .rev()
+            .find_map(|&op| describe_missing_values(explainer, explainer.op(op)));
+        if let Some(message) = missing_values {
+            steps.push(Step::from(message));
+        }
         (summary, steps)
     }
 
@@ -227,8 +256,8 @@ impl Object for Logs {
 
     fn read_values<'a>(&self, op: &'a ModelOp) -> &'a [Val] {
         match op {
-            ModelOp::Read(found) => found,
-            ModelOp::Poll { value: found, .. } => found.as_slice(),
+            ModelOp::Read(result) => result,
+            ModelOp::Poll { value, .. } => value.as_slice(),
             ModelOp::Append { .. } => &[],
         }
     }
@@ -246,16 +275,21 @@ fn describe_missing_values(
     explainer: &Explainer<'_, ModelOp>,
     read: &TimedOp<ModelOp>,
 ) -> Option<String> {
-    let ModelOp::Read(found) = &read.op else {
+    let ModelOp::Read(result) = &read.op else {
         return None;
     };
-    let found: FxHashSet<Val> = found.iter().copied().collect();
-    let missed = explainer.ops().iter().filter_map(|append| match append.op {
-        ModelOp::Append { value, .. } if append.precedes(read) => Some(value),
-        _ => None,
-    });
-    let missed = missed.filter(|value| !found.contains(value)).collect();
-    summarize_values(explainer.values(), missed, "are missing from the read")
+    let result: FxHashSet<Val> = result.iter().copied().collect();
+
+    let mut missing = Vec::new();
+    for append in explainer.ops() {
+        if let ModelOp::Append { value, .. } = append.op
+            && append.precedes(read)
+            && !result.contains(&value)
+        {
+            missing.push(value);
+        }
+    }
+    summarize_values(explainer.values(), missing, "are missing from the read")
 }
 
 /// Returns a hint if the history was probably recorded with 1-based offsets, or with echoed values
@@ -269,10 +303,7 @@ fn recording_hint(ops: &[TimedOp<ModelOp>], kind: AnomalyKind) -> Option<String>
     );
     let offsets = ops.iter().filter_map(|timed| match timed.op {
         ModelOp::Append { offset, .. } => offset,
-        ModelOp::Poll {
-            offset,
-            value: found,
-        } => found.map(|_| offset),
+        ModelOp::Poll { offset, value } => value.is_some().then_some(offset),
         ModelOp::Read(_) => None,
     });
     if is_offset_anomaly && offsets.min() == Some(1) {
@@ -282,15 +313,29 @@ fn recording_hint(ops: &[TimedOp<ModelOp>], kind: AnomalyKind) -> Option<String>
                 .to_owned(),
         );
     }
-    let mut appends = ops.iter().filter_map(|timed| match timed.op {
-        ModelOp::Append { value, offset } => Some((value, offset?)),
-        _ => None,
-    });
-    let first = appends.next();
-    let is_echo = |(value, at): (Val, u32)| to_offset(value) == Some(at);
-    (first.is_some_and(is_echo) && appends.all(is_echo)).then(|| {
-        "Every append returned the appended value, which Splitbrain treated as an offset. If the \
-         response only echoes the value, record `null` instead."
-            .to_owned()
-    })
+
+    if are_offsets_echoes(ops) {
+        return Some(
+            "Every append returned the appended value, which Splitbrain treated as an offset. If \
+             the response only echoes the value, record `null` instead."
+                .to_owned(),
+        );
+    }
+    None
+}
+
+/// Returns whether some appends returned an offset, and each such offset equals the appended value.
+fn are_offsets_echoes(ops: &[TimedOp<ModelOp>]) -> bool {
+    let mut has_offsets = false;
+    for timed in ops {
+        if let ModelOp::Append { value, offset } = timed.op
+            && offset.is_some()
+        {
+            if to_offset(value) != offset {
+                return false;
+            }
+            has_offsets = true;
+        }
+    }
+    has_offsets
 }

@@ -48,13 +48,10 @@ impl<V: Copy + Eq + Hash> Model for Log<V> {
                 let is_possible = offset.is_none_or(|offset| offset as usize == values.len());
                 is_possible.then(|| [&values[..], &[*value]].concat())
             }
-            LogOp::Read(found) => (**found == **values).then(|| values.clone()),
-            LogOp::Poll {
-                offset,
-                value: found,
-            } => {
+            LogOp::Read(result) => (**result == **values).then(|| values.clone()),
+            LogOp::Poll { offset, value } => {
                 let actual = values.get(*offset as usize);
-                (actual == found.as_ref()).then(|| values.clone())
+                (actual == value.as_ref()).then(|| values.clone())
             }
         }
     }

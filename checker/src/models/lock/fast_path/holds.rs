@@ -25,20 +25,41 @@ pub(super) struct Hold {
     pub(super) until: u32,
     /// The 1-based rank in token order, or 0 if the hold has no token.
     pub(super) token_rank: usize,
-    /// The operation indices of the acquisition whose completion determines `from`, and of its
-    /// release. Set only for holds with a token.
-    pub(super) bounded_by: Option<(u32, Option<u32>)>,
+    /// The hold whose acquisition determines `from` by its completion. Set only for holds with a
+    /// token.
+    pub(super) bounded_by: Option<HoldOps>,
+}
+
+/// The operation indices of a hold.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct HoldOps {
+    pub(super) acquire: u32,
+    pub(super) release: Option<u32>,
+}
+
+impl HoldOps {
+    /// Appends the acquisition to `involved`, followed by the release if there is one.
+    pub(super) fn append_to(self, involved: &mut Vec<u32>) {
+        involved.push(self.acquire);
+        if let Some(release) = self.release {
+            involved.push(release);
+        }
+    }
 }
 
 impl Hold {
-    /// Returns the acquisition and release of this hold, followed by those of the hold that bounds
-    /// its start.
-    pub(super) fn ops(&self) -> impl Iterator<Item = u32> {
-        let (bounding_acquire, bounding_release) = self.bounded_by.unzip();
-        let own = [Some(self.acquire), self.release];
-        own.into_iter()
-            .chain([bounding_acquire, bounding_release.flatten()])
-            .flatten()
+    /// Returns the acquisition and release of this hold.
+    pub(super) fn ops(&self) -> HoldOps {
+        HoldOps {
+            acquire: self.acquire,
+            release: self.release,
+        }
+    }
+
+    /// Returns whether the token of another hold has moved the start of this one.
+    pub(super) fn has_moved(&self) -> bool {
+        self.bounded_by
+            .is_some_and(|bound| bound.acquire != self.acquire)
     }
 }
 
@@ -65,23 +86,18 @@ pub(super) fn collect_holds<P: Copy + Eq + Hash>(
     let mut holds: Vec<Hold> = Vec::with_capacity(ops.len() / 2);
     let mut unmatched_release = None;
     for (id, timed) in (0..).zip(ops) {
-        let (LockOp::Acquire { process: by, .. } | LockOp::Release { process: by }) = timed.op;
-        let process = processes.entry(by).or_default();
-        if process
-            .last_ret
-            .replace(timed.ret)
-            .is_some_and(|ret| ret >= timed.call)
-        {
+        let state = processes.entry(timed.op.process()).or_default();
+        let overlaps_previous = state.last_ret.is_some_and(|ret| ret >= timed.call);
+        if overlaps_previous {
             return None;
         }
+        state.last_ret = Some(timed.ret);
+
         match timed.op {
-            LockOp::Acquire { token, .. } if timed.is_indeterminate() => {
-                if token.is_some() {
-                    return None;
-                }
-            }
+            LockOp::Acquire { token: Some(_), .. } if timed.is_indeterminate() => return None,
+            LockOp::Acquire { token: None, .. } if timed.is_indeterminate() => {}
             LockOp::Acquire { token, .. } => {
-                process.held.push_back(holds.len());
+                state.held.push_back(holds.len());
                 holds.push(Hold {
                     acquire: id,
                     release: None,
@@ -93,22 +109,27 @@ pub(super) fn collect_holds<P: Copy + Eq + Hash>(
                     bounded_by: None,
                 });
             }
-            LockOp::Release { .. } => match process.held.pop_front() {
-                Some(at) => {
-                    (holds[at].release, holds[at].until) = (Some(id), timed.call);
-                    process.last_released = Some(at);
+            LockOp::Release { .. } => match state.held.pop_front() {
+                Some(index) => {
+                    holds[index].release = Some(id);
+                    holds[index].until = timed.call;
+                    state.last_released = Some(index);
                 }
-                None if timed.is_indeterminate() => {}
-                None => unmatched_release = unmatched_release.or(Some((id, process.last_released))),
+                None if timed.is_indeterminate() || unmatched_release.is_some() => {}
+                None => unmatched_release = Some((id, state.last_released)),
             },
         }
     }
-    Some(match unmatched_release {
-        Some((release, before)) => Err(Contradiction {
-            kind: AnomalyKind::ReleaseWithoutAcquire,
-            holds: before.into_iter().map(|at| holds[at]).collect(),
-            release: Some(release),
-        }),
-        None => Ok(holds),
-    })
+
+    let Some((release, last_released)) = unmatched_release else {
+        return Some(Ok(holds));
+    };
+    Some(Err(Contradiction {
+        kind: AnomalyKind::ReleaseWithoutAcquire,
+        holds: match last_released {
+            Some(index) => vec![holds[index]],
+            None => Vec::new(),
+        },
+        release: Some(release),
+    }))
 }

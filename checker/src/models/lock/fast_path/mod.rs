@@ -37,18 +37,22 @@ pub(crate) fn check<P: Copy + Eq + Hash>(
     ops: &[TimedOp<LockOp<P>>],
     with_order: bool,
 ) -> Option<FastPathResult<LockOp<P>>> {
-    let result = collect_holds(ops)?.and_then(|mut holds| {
-        check_permit_limit(&holds, lock.permits)?;
-        if order_by_token(&mut holds)? {
-            check_permit_limit(&holds, lock.permits)?;
-        }
-        Ok(holds)
-    });
+    let result = collect_holds(ops)?.and_then(|holds| schedule(holds, lock.permits));
     Some(match result {
         Err(contradiction) => FastPathResult::NotLinearizable(contradiction.to_witness(ops)),
         Ok(holds) if with_order => FastPathResult::Linearizable(linearize(&holds)),
         Ok(_) => FastPathResult::Linearizable(Vec::new()),
     })
+}
+
+/// Returns the holds with their starts in token order, if they never exceed the `permits`.
+fn schedule(mut holds: Vec<Hold>, permits: u32) -> Result<Vec<Hold>, Contradiction> {
+    check_permit_limit(&holds, permits)?;
+    let has_tokens = order_by_token(&mut holds)?;
+    if has_tokens {
+        check_permit_limit(&holds, permits)?;
+    }
+    Ok(holds)
 }
 
 /// The reason why a lock history is not linearizable.
@@ -61,11 +65,43 @@ struct Contradiction {
 }
 
 impl Contradiction {
+    /// Creates the contradiction for two holds whose tokens are equal or out of order.
+    fn non_monotonic_token(first: Hold, second: Hold) -> Self {
+        Self {
+            kind: AnomalyKind::NonMonotonicToken,
+            holds: vec![first, second],
+            release: None,
+        }
+    }
+
+    /// Creates the contradiction for more overlapping holds than there are permits.
+    fn overlap(holds: Vec<Hold>) -> Self {
+        let kind = if holds.iter().any(Hold::has_moved) {
+            AnomalyKind::NonMonotonicToken
+        } else {
+            AnomalyKind::TooManyHolders
+        };
+        Self {
+            kind,
+            holds,
+            release: None,
+        }
+    }
+
     fn to_witness<P: Copy>(&self, ops: &[TimedOp<LockOp<P>>]) -> Witness<LockOp<P>> {
-        let held = self.holds.iter();
-        let mut involved: Vec<u32> = held.flat_map(Hold::ops).chain(self.release).collect();
+        let mut involved = Vec::new();
+        for hold in &self.holds {
+            hold.ops().append_to(&mut involved);
+            if let Some(bound) = hold.bounded_by {
+                bound.append_to(&mut involved);
+            }
+        }
+        if let Some(release) = self.release {
+            involved.push(release);
+        }
         involved.sort_unstable();
         involved.dedup();
+
         Witness {
             kind: self.kind,
             subhistory: involved.iter().map(|op| ops[*op as usize]).collect(),
@@ -77,33 +113,35 @@ impl Contradiction {
 /// Moves the start of each hold earlier where token order requires it. Returns whether any hold has
 /// a fencing token, or a contradiction if tokens repeat or decrease in real-time order.
 fn order_by_token(holds: &mut [Hold]) -> Result<bool, Contradiction> {
-    let has_token = |at: &usize| holds[*at].token.is_some();
-    let mut by_token: Vec<usize> = (0..holds.len()).filter(has_token).collect();
-    by_token.sort_unstable_by_key(|at| holds[*at].token);
-    let token_violation = |one: &Hold, other: &Hold| Contradiction {
-        kind: AnomalyKind::NonMonotonicToken,
-        holds: vec![*one, *other],
-        release: None,
-    };
-    for pair in by_token.windows(2) {
-        let [one, other] = [pair[0], pair[1]].map(|at| &holds[at]);
-        if one.token == other.token {
-            return Err(token_violation(one, other));
+    let mut by_token: Vec<usize> = (0..holds.len())
+        .filter(|&index| holds[index].token.is_some())
+        .collect();
+    by_token.sort_unstable_by_key(|&index| holds[index].token);
+    for &[index, next] in by_token.array_windows() {
+        if holds[index].token == holds[next].token {
+            return Err(Contradiction::non_monotonic_token(
+                holds[index],
+                holds[next],
+            ));
         }
     }
+
     // The hold with the earliest completed acquisition among those with an equal or greater token.
-    let mut first: Option<Hold> = None;
-    for (rank, at) in by_token.iter().enumerate().rev() {
-        let hold = &mut holds[*at];
+    let mut earliest: Option<Hold> = None;
+    for (rank, &index) in by_token.iter().enumerate().rev() {
+        let hold = &mut holds[index];
         hold.token_rank = rank + 1;
-        if first.is_none_or(|first| hold.from < first.from) {
-            first = Some(*hold);
+        let bound = match earliest {
+            Some(other) if other.from <= hold.from => other,
+            _ => *hold,
+        };
+        earliest = Some(bound);
+
+        if bound.from < hold.call {
+            return Err(Contradiction::non_monotonic_token(*hold, bound));
         }
-        let Some(first) = first else { continue };
-        if first.from < hold.call {
-            return Err(token_violation(hold, &first));
-        }
-        (hold.from, hold.bounded_by) = (first.from, Some((first.acquire, first.release)));
+        hold.from = bound.from;
+        hold.bounded_by = Some(bound.ops());
     }
     Ok(!by_token.is_empty())
 }
@@ -116,29 +154,22 @@ fn check_permit_limit(holds: &[Hold], permits: u32) -> Result<(), Contradiction>
         changes.push((hold.until, false));
     }
     changes.sort_unstable();
-    let mut held = 0;
+
+    let mut held_count = 0;
     for (position, is_acquired) in changes {
         if !is_acquired {
-            held -= 1;
+            held_count -= 1;
             continue;
         }
-        held += 1;
-        if held > permits {
-            let is_active = |hold: &&Hold| (hold.from..hold.until).contains(&position);
-            let overlapping = holds.iter().filter(is_active).take(held as usize).copied();
-            let holds: Vec<Hold> = overlapping.collect();
-            let has_moved = |hold: &Hold| hold.bounded_by.is_some_and(|(by, _)| by != hold.acquire);
-            let kind = if holds.iter().any(has_moved) {
-                AnomalyKind::NonMonotonicToken
-            } else {
-                AnomalyKind::TooManyHolders
-            };
-            let release = None;
-            return Err(Contradiction {
-                kind,
-                holds,
-                release,
-            });
+        held_count += 1;
+        if held_count > permits {
+            let overlapping = holds
+                .iter()
+                .filter(|hold| (hold.from..hold.until).contains(&position))
+                .take(held_count as usize)
+                .copied()
+                .collect();
+            return Err(Contradiction::overlap(overlapping));
         }
     }
     Ok(())

@@ -14,68 +14,70 @@ type Op = LockOp<u8>;
 /// Generates a history of acquisitions and releases. Some operations are illegal, and some tokens
 /// are corrupted.
 fn generate_history(random: &mut SeededRng, lock: Lock<u8>) -> Vec<TimedOp<Op>> {
-    let mut held = lock.initial();
+    const LAST_PROCESS: u8 = 20;
+    let mut state = lock.initial();
     let mut ops: Vec<TimedOp<Op>> = Vec::new();
-    let (has_tokens, mut last_token) = (one_in(random, 2), 0);
+    let has_tokens = one_in(random, 2);
+    let mut last_token = 0;
     for (call, ret, has_effect) in HistoryShape::generate(random).iter_linearized() {
-        let timed = |op| TimedOp { call, ret, op };
-        let is_busy = |by: u8, ops: &[TimedOp<Op>]| {
-            let others = ops.iter().filter(|other| process_id(&other.op) == by);
-            others
-                .into_iter()
-                .any(|other| !other.precedes(&timed(other.op)) && other.call < ret)
-        };
-        let is_full = held.holders.len() >= lock.permits as usize;
+        let is_idle = |process: &u8| !is_busy(&ops, *process, call, ret);
+        let is_full = state.holders.len() >= lock.permits as usize;
         let acquires = one_in(random, if is_full { 12 } else { 3 });
-        let idle = held.holders.iter().copied().find(|by| !is_busy(*by, &ops));
+
         // If no holder is idle, occasionally let a busy holder release.
-        let busy = held
-            .holders
-            .first()
-            .copied()
-            .filter(|_| is_full && one_in(random, 20));
-        let holder = idle.or(busy);
+        let mut holder = state.holders.iter().copied().find(is_idle);
+        let allows_busy_holder = is_full && one_in(random, 20);
+        if holder.is_none() && allows_busy_holder {
+            holder = state.holders.first().copied();
+        }
         if is_full && holder.is_none() && !one_in(random, 12) {
             continue;
         }
-        let token = has_tokens && ret != NEVER && !one_in(random, 8);
-        let op = match holder.filter(|_| !acquires) {
-            Some(by) => LockOp::Release { process: by },
-            None => {
+
+        let has_token = has_tokens && ret != NEVER && !one_in(random, 8);
+        let op = match holder {
+            Some(process) if !acquires => LockOp::Release { process },
+            _ => {
                 last_token += 1;
-                let by = (0..20).find(|by| !is_busy(*by, &ops)).unwrap_or(20);
-                let token = token.then_some(last_token);
-                LockOp::Acquire { process: by, token }
+                LockOp::Acquire {
+                    process: (0..LAST_PROCESS).find(is_idle).unwrap_or(LAST_PROCESS),
+                    token: has_token.then_some(last_token),
+                }
             }
         };
         if has_effect {
-            held = lock.step(&held, &op).unwrap_or(held);
+            state = lock.step(&state, &op).unwrap_or(state);
         }
-        ops.push(timed(op));
+        ops.push(TimedOp { call, ret, op });
     }
+
     if one_in(random, 3) && !ops.is_empty() {
-        let at = random.random_range(0..ops.len());
-        ops[at].op = match ops[at].op {
-            LockOp::Acquire { process: by, token } if token.is_none() => {
-                LockOp::Release { process: by }
-            }
-            LockOp::Acquire { process: by, .. } => LockOp::Acquire {
-                process: by,
-                token: Some(random.random_range(0..=last_token + 1)),
-            },
-            LockOp::Release { process: by } => LockOp::Acquire {
-                process: by,
-                token: None,
-            },
-        };
+        let index = random.random_range(0..ops.len());
+        ops[index].op = corrupt(random, ops[index].op, last_token);
     }
     ops
 }
 
-fn process_id(op: &Op) -> u8 {
-    match *op {
-        LockOp::Acquire { process: by, .. } | LockOp::Release { process: by } => by,
+/// Gives `op` a random token if it has one. Otherwise turns it into the opposite operation.
+fn corrupt(random: &mut SeededRng, op: Op, last_token: u64) -> Op {
+    let process = op.process();
+    match op {
+        LockOp::Acquire { token: None, .. } => LockOp::Release { process },
+        LockOp::Acquire { .. } => LockOp::Acquire {
+            process,
+            token: Some(random.random_range(0..=last_token + 1)),
+        },
+        LockOp::Release { .. } => LockOp::Acquire {
+            process,
+            token: None,
+        },
     }
+}
+
+/// Returns whether an operation of `process` overlaps the interval from `call` to `ret`.
+fn is_busy(ops: &[TimedOp<Op>], process: u8, call: u32, ret: u32) -> bool {
+    ops.iter()
+        .any(|other| other.op.process() == process && other.ret >= call && other.call < ret)
 }
 
 #[test]
@@ -105,28 +107,28 @@ fn agrees_with_oracle() {
 #[test]
 fn detects_decreasing_token_and_overlapping_holders() {
     let timed = |call, ret, op| TimedOp { call, ret, op };
-    let acquire = |by, token| LockOp::Acquire { process: by, token };
+    let acquire = |process, token| LockOp::Acquire { process, token };
     let mut ops = [
         timed(0, 1, acquire(1, Some(7))),
         timed(2, 4, LockOp::Release { process: 1 }),
         timed(3, 5, acquire(2, Some(6))),
     ];
-    let kind = |ops: &[TimedOp<Op>]| match check(&Lock::mutex(), ops, false) {
-        Some(FastPathResult::NotLinearizable(witness)) => Some((witness.kind, witness.ops)),
+    let find_witness = |ops: &[TimedOp<Op>]| match check(&Lock::mutex(), ops, false) {
+        Some(FastPathResult::NotLinearizable(witness)) => Some(witness),
         _ => None,
     };
-    assert_eq!(
-        kind(&ops),
-        Some((AnomalyKind::NonMonotonicToken, vec![0, 1, 2]))
-    );
+    let witness = find_witness(&ops).expect("the token decreases");
+    assert_eq!(witness.kind, AnomalyKind::NonMonotonicToken);
+    assert_eq!(witness.ops, [0, 1, 2]);
+
     ops[2].op = acquire(2, Some(8));
-    assert_eq!(kind(&ops), None);
+    assert_eq!(find_witness(&ops), None);
+
     // The second acquisition completed before the first release was invoked.
-    (ops[1].call, ops[2].call, ops[2].ret) = (6, 3, 5);
+    ops[1].call = 6;
     ops[1].ret = 7;
     ops.swap(1, 2);
-    assert_eq!(
-        kind(&ops),
-        Some((AnomalyKind::TooManyHolders, vec![0, 1, 2]))
-    );
+    let witness = find_witness(&ops).expect("the holds overlap");
+    assert_eq!(witness.kind, AnomalyKind::TooManyHolders);
+    assert_eq!(witness.ops, [0, 1, 2]);
 }

@@ -1,11 +1,23 @@
 //! Lower and upper bounds on the linearization points of appends.
 
+use super::completed_ops;
 use super::offsets::{NONE, OffsetMap};
 use crate::history::{NEVER, TimedOp};
 use crate::models::log::spec::LogOp;
 
-/// A position in the history, and the index of the operation that imposes the bound.
-type Bound = (u32, u32);
+/// A bound on a linearization point. Bounds are ordered by position.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Bound {
+    pub(super) position: u32,
+    /// The index of the operation that imposes the bound.
+    pub(super) op: u32,
+}
+
+impl Bound {
+    fn new(position: u32, op: u32) -> Self {
+        Self { position, op }
+    }
+}
 
 /// The bounds on the linearization point of the append at each offset. Both bounds are
 /// non-decreasing in the offset.
@@ -20,42 +32,39 @@ impl AppendBounds {
     /// Computes the bounds from the appends themselves and from the reads and polls that observed
     /// or missed them.
     pub(super) fn new<V>(ops: &[TimedOp<LogOp<V>>], offsets: &OffsetMap) -> Self {
-        let mut earliest: Vec<Bound> = vec![(0, NONE); offsets.appends.len()];
-        let mut latest: Vec<Bound> = vec![(NEVER, NONE); offsets.appends.len()];
-        let known = (0..).zip(&offsets.appends);
-        for (place, append) in known.filter(|(_, append)| **append != NONE) {
-            let place: usize = place;
-            earliest[place] = (ops[*append as usize].call, *append);
-            latest[place] = (ops[*append as usize].ret, *append);
+        let mut earliest = vec![Bound::new(0, NONE); offsets.appends.len()];
+        let mut latest = vec![Bound::new(NEVER, NONE); offsets.appends.len()];
+        for (offset, &append) in offsets.appends.iter().enumerate() {
+            if append != NONE {
+                let timed = &ops[append as usize];
+                earliest[offset] = Bound::new(timed.call, append);
+                latest[offset] = Bound::new(timed.ret, append);
+            }
         }
-        let completed = (0..)
-            .zip(ops)
-            .filter(|(_, timed)| !timed.is_indeterminate());
-        for (id, timed) in completed {
+
+        for (id, timed) in completed_ops(ops) {
             // The minimum and maximum log length that are consistent with this operation.
             let (min_len, max_len) = match &timed.op {
                 LogOp::Append { .. } => continue,
-                LogOp::Read(found) => (found.len(), found.len()),
-                LogOp::Poll {
-                    offset,
-                    value: found,
-                } => match found {
+                LogOp::Read(values) => (values.len(), values.len()),
+                LogOp::Poll { offset, value } => match value {
                     Some(_) => (*offset as usize + 1, usize::MAX),
                     None => (0, *offset as usize),
                 },
             };
-            if let Some(last) = min_len.checked_sub(1) {
-                latest[last] = latest[last].min((timed.ret, id));
+            if let Some(last_observed) = min_len.checked_sub(1) {
+                latest[last_observed] = latest[last_observed].min(Bound::new(timed.ret, id));
             }
-            if let Some(first) = earliest.get_mut(max_len) {
-                *first = (*first).max((timed.call, id));
+            if let Some(first_missed) = earliest.get_mut(max_len) {
+                *first_missed = (*first_missed).max(Bound::new(timed.call, id));
             }
         }
-        for at in 1..earliest.len() {
-            earliest[at] = earliest[at].max(earliest[at - 1]);
+
+        for offset in 1..earliest.len() {
+            earliest[offset] = earliest[offset].max(earliest[offset - 1]);
         }
-        for at in (1..latest.len()).rev() {
-            latest[at - 1] = latest[at - 1].min(latest[at]);
+        for offset in (1..latest.len()).rev() {
+            latest[offset - 1] = latest[offset - 1].min(latest[offset]);
         }
         Self { earliest, latest }
     }
@@ -63,8 +72,10 @@ impl AppendBounds {
     /// Finds the first offset whose upper bound precedes its lower bound. Returns the operations
     /// that impose the lower and the upper bound, in that order.
     pub(super) fn find_inversion(&self) -> Option<(u32, u32)> {
-        let mut bounds = self.earliest.iter().zip(&self.latest);
-        let (late, early) = bounds.find(|(earliest, latest)| latest.0 < earliest.0)?;
-        Some((late.1, early.1))
+        self.earliest
+            .iter()
+            .zip(&self.latest)
+            .find(|(lower, upper)| upper.position < lower.position)
+            .map(|(lower, upper)| (lower.op, upper.op))
     }
 }

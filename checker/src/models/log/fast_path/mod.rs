@@ -28,7 +28,7 @@ mod witness;
 
 use std::hash::Hash;
 
-use crate::history::{NEVER, TimedOp};
+use crate::history::TimedOp;
 use crate::linearizability::fast_path::FastPathResult;
 use crate::linearizability::fast_path::linearization_points::LinearizationPoints;
 use crate::models::log::spec::LogOp;
@@ -46,39 +46,55 @@ pub(crate) fn check<V: Copy + Eq + Hash>(
     ops: &[TimedOp<LogOp<V>>],
     with_order: bool,
 ) -> Option<FastPathResult<LogOp<V>>> {
-    let result = OffsetMap::from_ops(ops)?.and_then(|mut offsets| {
-        let bounds = AppendBounds::new(ops, &offsets);
-        if let Some((late, early)) = bounds.find_inversion() {
-            return Err(Contradiction::from_inversion(ops, &offsets, late, early));
-        }
-        gaps::fill(ops, &mut offsets, &bounds)?;
-        Ok(offsets)
-    });
+    let result = OffsetMap::from_ops(ops)?.and_then(|offsets| assign_offsets(ops, offsets));
     Some(match result {
-        Err(contradiction) => FastPathResult::NotLinearizable(contradiction.to_witness(ops)),
+        Err(contradiction) => FastPathResult::NotLinearizable(contradiction.into_witness(ops)),
         Ok(offsets) if with_order => FastPathResult::Linearizable(linearize(ops, &offsets)),
         Ok(_) => FastPathResult::Linearizable(Vec::new()),
     })
 }
 
+/// Checks the observed `offsets` against real time, and assigns offsets to the other appends.
+fn assign_offsets<V>(
+    ops: &[TimedOp<LogOp<V>>],
+    mut offsets: OffsetMap,
+) -> Result<OffsetMap, Contradiction> {
+    let bounds = AppendBounds::new(ops, &offsets);
+    if let Some((late, early)) = bounds.find_inversion() {
+        return Err(Contradiction::from_inversion(ops, &offsets, late, early));
+    }
+    gaps::fill(ops, &mut offsets, &bounds)?;
+    Ok(offsets)
+}
+
+/// Returns the operations that completed, with their indices.
+fn completed_ops<O>(ops: &[TimedOp<O>]) -> impl Iterator<Item = (u32, &TimedOp<O>)> {
+    (0..)
+        .zip(ops)
+        .filter(|(_, timed)| !timed.is_indeterminate())
+}
+
 /// Returns a linearization in which every operation takes effect as early as possible.
 fn linearize<V>(ops: &[TimedOp<LogOp<V>>], offsets: &OffsetMap) -> Vec<u32> {
+    // Appends have odd ranks, and the reads and polls between them have even ranks.
     let earliest = AppendBounds::new(ops, offsets).earliest;
     let mut points = LinearizationPoints::default();
     for (offset, append) in offsets.appends.iter().enumerate() {
-        points.insert(earliest[offset].0, 2 * offset + 1, *append);
+        points.insert(earliest[offset].position, 2 * offset + 1, *append);
     }
-    for (id, timed) in (0..).zip(ops).filter(|(_, timed)| timed.ret != NEVER) {
-        let seen = match &timed.op {
+
+    for (id, timed) in completed_ops(ops) {
+        let min_len = match &timed.op {
             LogOp::Append { .. } => continue,
-            LogOp::Read(found) => found.len(),
-            LogOp::Poll {
-                offset,
-                value: found,
-            } => found.as_ref().map_or(0, |_| *offset as usize + 1),
+            LogOp::Read(values) => values.len(),
+            LogOp::Poll { value: None, .. } => 0,
+            LogOp::Poll { offset, .. } => *offset as usize + 1,
         };
-        let after = seen.checked_sub(1).map_or(0, |last| earliest[last].0);
-        points.insert(timed.call.max(after), 2 * seen, id);
+        let position = match earliest[..min_len].last() {
+            Some(last_append) => timed.call.max(last_append.position),
+            None => timed.call,
+        };
+        points.insert(position, 2 * min_len, id);
     }
     points.into_order()
 }

@@ -4,7 +4,8 @@ use std::hash::Hash;
 
 use rustc_hash::FxHashMap;
 
-use super::contradiction::Contradiction;
+use super::completed_ops;
+use super::contradiction::{Contradiction, Observation, Occupant};
 use crate::history::TimedOp;
 use crate::models::log::spec::LogOp;
 
@@ -33,21 +34,23 @@ impl OffsetMap {
         for (id, timed) in (0..).zip(ops) {
             if let LogOp::Append { value, offset } = timed.op {
                 let is_unsupported = offset.is_some() && timed.is_indeterminate();
-                if is_unsupported || append_by_value.insert(value, id).is_some() {
+                let earlier_append = append_by_value.insert(value, id);
+                if is_unsupported || earlier_append.is_some() {
                     return None;
                 }
             }
         }
+
         let mut offsets = Self {
             appends: vec![NONE; append_by_value.len()],
             observed_by: vec![NONE; append_by_value.len()],
             offset_by_op: vec![NONE; ops.len()],
         };
-        let result = offsets.record_observations(ops, &append_by_value);
-        Some(result.map(|()| {
-            offsets.reserve_tail(ops);
-            offsets
-        }))
+        if let Err(contradiction) = offsets.record_observations(ops, &append_by_value) {
+            return Some(Err(contradiction));
+        }
+        offsets.reserve_tail(ops);
+        Some(Ok(offsets))
     }
 
     fn record_observations<V: Copy + Eq + Hash>(
@@ -55,52 +58,47 @@ impl OffsetMap {
         ops: &[TimedOp<LogOp<V>>],
         append_by_value: &FxHashMap<V, u32>,
     ) -> Result<(), Contradiction> {
-        let completed = || {
-            (0..)
-                .zip(ops)
-                .filter(|(_, timed)| !timed.is_indeterminate())
+        let find_append = |value: &V, by: u32| match append_by_value.get(value) {
+            Some(&append) => Ok(append),
+            None => Err(Contradiction::ThinAirRead { by }),
         };
-        let find = |value: &V, by: u32| {
-            append_by_value
-                .get(value)
-                .copied()
-                .ok_or(Contradiction::ThinAirRead { by })
-        };
-        let mut longest: (u32, &[V]) = (NONE, &[]);
-        for (id, timed) in completed() {
-            if let LogOp::Read(found) = &timed.op
-                && found.len() > longest.1.len()
+
+        let mut longest_read = NONE;
+        let mut longest_values: &[V] = &[];
+        for (id, timed) in completed_ops(ops) {
+            if let LogOp::Read(values) = &timed.op
+                && values.len() > longest_values.len()
             {
-                longest = (id, found);
+                longest_read = id;
+                longest_values = values;
             }
         }
-        for (offset, value) in (0..).zip(longest.1) {
-            self.record(find(value, longest.0)?, offset, longest.0)?;
+        for (offset, value) in (0..).zip(longest_values) {
+            let append = find_append(value, longest_read)?;
+            self.record(append, offset, longest_read)?;
         }
-        for (id, timed) in completed() {
+
+        for (id, timed) in completed_ops(ops) {
             match &timed.op {
-                LogOp::Append { value, offset } => {
-                    if let Some(offset) = offset {
-                        self.record(find(value, id)?, *offset, id)?;
-                    }
+                LogOp::Append {
+                    value,
+                    offset: Some(offset),
                 }
-                LogOp::Read(found) => {
-                    let differs = found
-                        .iter()
-                        .zip(longest.1)
-                        .find(|(one, other)| one != other);
-                    if let Some((one, other)) = differs {
-                        let appends = [find(one, id)?, find(other, id)?];
-                        let reads = [id, longest.0];
-                        return Err(Contradiction::LongFork { reads, appends });
-                    }
-                }
-                LogOp::Poll {
+                | LogOp::Poll {
                     offset,
-                    value: found,
+                    value: Some(value),
                 } => {
-                    if let Some(value) = found {
-                        self.record(find(value, id)?, *offset, id)?;
+                    let append = find_append(value, id)?;
+                    self.record(append, *offset, id)?;
+                }
+                LogOp::Append { .. } | LogOp::Poll { .. } => {}
+                LogOp::Read(values) => {
+                    for (value, expected) in values.iter().zip(longest_values) {
+                        if value != expected {
+                            let appends = [find_append(value, id)?, find_append(expected, id)?];
+                            let reads = [id, longest_read];
+                            return Err(Contradiction::LongFork { reads, appends });
+                        }
                     }
                 }
             }
@@ -111,63 +109,75 @@ impl OffsetMap {
     /// Records that operation `by` observed `append` at `offset`. Fails if this contradicts an
     /// earlier observation or the offset is out of range.
     fn record(&mut self, append: u32, offset: u32, by: u32) -> Result<(), Contradiction> {
-        let at = offset as usize;
-        let previous = self.offset_by_op[append as usize];
-        if previous == offset {
+        let known_offset = self.offset_by_op[append as usize];
+        if known_offset == offset {
             return Ok(());
         }
-        if previous != NONE {
-            let by = [self.observed_by[previous as usize], by];
-            let other = self.appends.get(at).copied().filter(|other| *other != NONE);
-            let occupant = other.map(|other| (other, self.observed_by[at]));
-            let offsets = [previous, offset];
+
+        let index = offset as usize;
+        if known_offset != NONE {
             return Err(Contradiction::InconsistentOffsets {
                 append,
-                offsets,
-                by,
-                other: occupant,
+                first: Observation::new(self.observed_by[known_offset as usize], known_offset),
+                second: Observation::new(by, offset),
+                occupant: self.occupant(index),
             });
         }
-        if self.appends.get(at).is_none() {
+        if index >= self.appends.len() {
             // There are too few appends for the log to reach this offset.
             return Err(Contradiction::OffsetOutOfRange { by });
         }
-        if self.appends[at] != NONE {
+        if let Some(occupant) = self.occupant(index) {
             return Err(Contradiction::DuplicateOffset {
-                appends: [self.appends[at], append],
-                by: [self.observed_by[at], by],
+                appends: [occupant.append, append],
+                by: [occupant.observed_by, by],
             });
         }
-        (self.appends[at], self.observed_by[at]) = (append, by);
-        self.offset_by_op[append as usize] = offset;
+
+        self.assign(index, append);
+        self.observed_by[index] = by;
         Ok(())
+    }
+
+    /// Returns the append that was observed at `offset`, if any.
+    fn occupant(&self, offset: usize) -> Option<Occupant> {
+        let append = *self.appends.get(offset)?;
+        if append == NONE {
+            return None;
+        }
+        Some(Occupant {
+            append,
+            observed_by: self.observed_by[offset],
+        })
     }
 
     /// Resizes the map so that every completed append with an unknown offset fits after the last
     /// observed offset.
     fn reserve_tail<V>(&mut self, ops: &[TimedOp<LogOp<V>>]) {
-        let end = self.appends.iter().rposition(|append| *append != NONE);
-        let known = end.map_or(0, |last| last + 1);
-        self.observed_by.truncate(known);
-        let is_completed = |id: &u32| !ops[*id as usize].is_indeterminate();
-        let others = self
+        let last_observed = self.appends.iter().rposition(|append| *append != NONE);
+        let observed_len = last_observed.map_or(0, |offset| offset + 1);
+        self.observed_by.truncate(observed_len);
+        self.appends.truncate(observed_len);
+
+        let tail_len = self
             .unassigned_appends(ops)
             .into_iter()
-            .filter(is_completed)
+            .filter(|&append| !ops[append as usize].is_indeterminate())
             .count();
-        self.appends.truncate(known);
-        self.appends.resize(known + others, NONE);
+        self.appends.resize(observed_len + tail_len, NONE);
     }
 
     /// Returns the appends whose offset is unknown, in invocation order.
     pub(super) fn unassigned_appends<V>(&self, ops: &[TimedOp<LogOp<V>>]) -> Vec<u32> {
-        let appends = (0..).zip(ops).filter(|(id, timed)| {
-            matches!(timed.op, LogOp::Append { .. }) && self.offset_by_op[*id as usize] == NONE
-        });
-        appends.map(|(id, _)| id).collect()
+        (0..)
+            .zip(ops)
+            .filter(|(_, timed)| matches!(timed.op, LogOp::Append { .. }))
+            .map(|(append, _)| append)
+            .filter(|&append| self.offset_by_op[append as usize] == NONE)
+            .collect()
     }
 
-    /// Assigns `append` to an offset that no operation observed.
+    /// Assigns `append` to an unoccupied offset.
     pub(super) fn assign(&mut self, offset: usize, append: u32) {
         self.appends[offset] = append;
         self.offset_by_op[append as usize] = offset as u32;

@@ -13,53 +13,62 @@ type Op = LogOp<u8>;
 /// Generates a history in which either most appends return their offset or none do. One result may
 /// be corrupted.
 fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<Op>> {
-    let (mut log, mut appended) = (Vec::new(), 0);
+    let mut log = Vec::new();
+    let mut last_value = 0;
     let has_offsets = one_in(random, 2);
     let shape = HistoryShape::generate(random).with_many_indeterminate(random);
     let mut ops = shape.build_history(random, |random, is_known, has_effect| {
         match random.random_range(0..6) {
             0..3 => {
-                appended += 1;
+                last_value += 1;
                 let returns_offset = is_known && has_offsets && !one_in(random, 4);
                 let offset = returns_offset.then_some(log.len() as u32);
-                log.extend(has_effect.then_some(appended));
-                let value = appended;
-                LogOp::Append { value, offset }
+                if has_effect {
+                    log.push(last_value);
+                }
+                LogOp::Append {
+                    value: last_value,
+                    offset,
+                }
             }
             3..5 if !has_offsets || one_in(random, 3) => LogOp::Read(log.clone().into()),
             _ => {
                 let offset = random.random_range(0..=log.len());
-                let found = log.get(offset).copied();
-                let offset = offset as u32;
                 LogOp::Poll {
-                    offset,
-                    value: found,
+                    offset: offset as u32,
+                    value: log.get(offset).copied(),
                 }
             }
         }
     });
+
     if one_in(random, 2) {
-        let at = random.random_range(0..ops.len());
-        match &mut ops[at].op {
-            LogOp::Append { offset, .. } => {
-                *offset = offset.map(|_| random.random_range(0..=u32::from(appended)));
-            }
-            LogOp::Read(found) => {
-                let count = random.random_range(0..=3);
-                let values = (0..count).map(|_| random.random_range(1..=appended + 1));
-                *found = values.collect();
-            }
-            LogOp::Poll {
-                offset,
-                value: found,
-            } => {
-                *offset = random.random_range(0..=u32::from(appended));
-                let value = random.random_range(0..=appended + 1);
-                *found = (value > 0).then_some(value);
-            }
-        }
+        let index = random.random_range(0..ops.len());
+        corrupt(random, &mut ops[index].op, last_value);
     }
     ops
+}
+
+/// Replaces the result of `op` with a random one.
+fn corrupt(random: &mut SeededRng, op: &mut Op, last_value: u8) {
+    match op {
+        LogOp::Append { offset, .. } => {
+            if let Some(offset) = offset {
+                *offset = random.random_range(0..=u32::from(last_value));
+            }
+        }
+        LogOp::Read(values) => {
+            let count = random.random_range(0..=3);
+            *values = (0..count)
+                .map(|_| random.random_range(1..=last_value + 1))
+                .collect();
+        }
+        LogOp::Poll { offset, value } => {
+            *offset = random.random_range(0..=u32::from(last_value));
+            let number = random.random_range(0..=last_value + 1);
+            *value = (number > 0).then_some(number);
+        }
+    }
 }
 
 #[test]
@@ -94,14 +103,12 @@ fn detects_acknowledged_append_missing_from_read() {
     let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
         panic!("8 is missing");
     };
-    assert_eq!(
-        (witness.kind, &witness.ops[..]),
-        (AnomalyKind::MissedValue, &[1, 2][..])
-    );
-    let missing = timed(4, 5, LogOp::Read(Box::new([])));
+    assert_eq!(witness.kind, AnomalyKind::MissedValue);
+    assert_eq!(witness.ops, [1, 2]);
+    let empty_read = timed(4, 5, LogOp::Read(Box::new([])));
     assert_eq!(
         witness.subhistory,
-        [timed(2, 3, append(8, Some(0))), missing]
+        [timed(2, 3, append(8, Some(0))), empty_read]
     );
 }
 

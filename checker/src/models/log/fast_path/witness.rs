@@ -3,7 +3,7 @@
 //! Removing values from a valid log history leaves a valid log history. A witness therefore omits
 //! all irrelevant values and renumbers the offsets of the remaining ones.
 
-use super::contradiction::Contradiction;
+use super::contradiction::{Contradiction, Evidence, Observation, Occupant};
 use super::offsets::OffsetMap;
 use crate::history::TimedOp;
 use crate::linearizability::fast_path::Witness;
@@ -21,189 +21,171 @@ impl Contradiction {
     ) -> Self {
         let op_offset = |op: u32| match &ops[op as usize].op {
             LogOp::Append { .. } => offsets.offset(op),
-            LogOp::Read(found) => found.len().saturating_sub(usize::from(op == early)),
+            // The early read observed its last offset, and the late read missed the next one.
+            LogOp::Read(values) if op == early => values.len().saturating_sub(1),
+            LogOp::Read(values) => values.len(),
             LogOp::Poll { offset, .. } => *offset as usize,
         };
-        let (first, last) = (op_offset(late), op_offset(early));
-        let append_at = |offset: usize| offsets.appends[offset];
-        let observed_by = |offset: usize| offsets.observed_by.get(offset).copied();
+        let late_offset = op_offset(late);
+        let early_offset = op_offset(early);
+        let is_late_append = matches!(ops[late as usize].op, LogOp::Append { .. });
+        let is_early_read = matches!(ops[early as usize].op, LogOp::Read(_));
+
         let mut involved = vec![early, late];
-        let (kind, kept) = match (&ops[late as usize].op, &ops[early as usize].op) {
-            (LogOp::Append { .. }, LogOp::Read(_)) => (AnomalyKind::FutureRead, vec![late]),
-            (LogOp::Append { .. }, _) if first == last => (AnomalyKind::FutureRead, vec![late]),
-            (LogOp::Append { .. }, _) => {
-                involved.extend(observed_by(first).into_iter().chain(observed_by(last)));
-                (AnomalyKind::OutOfOrder, vec![late, append_at(last)])
+        let (kind, kept) = if !is_late_append {
+            let missed_append = offsets.appends[early_offset];
+            (AnomalyKind::MissedValue, vec![missed_append])
+        } else if is_early_read || late_offset == early_offset {
+            (AnomalyKind::FutureRead, vec![late])
+        } else {
+            for offset in [late_offset, early_offset] {
+                if let Some(&observer) = offsets.observed_by.get(offset) {
+                    involved.push(observer);
+                }
             }
-            _ => (AnomalyKind::MissedValue, vec![append_at(last)]),
+            let early_append = offsets.appends[early_offset];
+            (AnomalyKind::OutOfOrder, vec![late, early_append])
         };
         involved.extend(&kept);
-        Self::OrderViolation {
-            kind,
-            ops: involved,
-            kept,
-            empty_poll_offset: 0,
-            offsets: Vec::new(),
-        }
+        Self::OrderViolation(Evidence::new(kind, involved, kept))
     }
 
     /// Builds a witness that is restricted to the values involved in this contradiction.
-    pub(super) fn to_witness<V: Copy + Eq>(&self, ops: &[TimedOp<LogOp<V>>]) -> Witness<LogOp<V>> {
-        let evidence = self.evidence(ops);
-        let mut all = [&evidence.ops[..], &evidence.kept[..]].concat();
-        all.sort_unstable();
-        all.dedup();
+    pub(super) fn into_witness<V: Copy + Eq>(self, ops: &[TimedOp<LogOp<V>>]) -> Witness<LogOp<V>> {
+        let keeps_results = matches!(
+            self,
+            Self::ThinAirRead { .. } | Self::OffsetOutOfRange { .. }
+        );
+        let evidence = self.into_evidence(ops);
+        let values: Vec<V> = evidence
+            .kept
+            .iter()
+            .filter_map(|&append| appended_value(&ops[append as usize]))
+            .collect();
+
         let mut involved = Vec::new();
         for op in &evidence.ops {
             if !involved.contains(op) {
                 involved.push(*op);
             }
         }
-        let kept = evidence
-            .kept
-            .iter()
-            .filter_map(|op| appended_value(&ops[*op as usize]));
-        let values: Vec<V> = kept.collect();
-        let reduce = |op: &u32| {
-            let timed = &ops[*op as usize];
-            let observation = evidence.offsets.iter().find(|(by, _)| by == op);
-            if matches!(
-                self,
-                Self::ThinAirRead { .. } | Self::OffsetOutOfRange { .. }
-            ) {
-                timed.clone()
+
+        let mut indices = [&evidence.ops[..], &evidence.kept[..]].concat();
+        indices.sort_unstable();
+        indices.dedup();
+        let mut subhistory = Vec::with_capacity(indices.len());
+        for index in indices {
+            let TimedOp { call, ret, ref op } = ops[index as usize];
+            let op = if keeps_results {
+                op.clone()
             } else {
-                restrict_op(
-                    timed,
-                    &values,
-                    observation.map(|(_, offset)| *offset),
-                    evidence.empty_poll_offset,
-                )
-            }
-        };
+                evidence.restrict_op(index, op, &values)
+            };
+            subhistory.push(TimedOp { call, ret, op });
+        }
+
         Witness {
             kind: evidence.kind,
-            subhistory: all.iter().map(reduce).collect(),
             ops: involved,
+            subhistory,
         }
     }
 
-    fn evidence<V: Copy>(&self, all: &[TimedOp<LogOp<V>>]) -> Evidence {
-        let evidence = |kind, ops: &[u32], kept: &[u32]| Evidence {
-            kind,
-            ops: ops.to_vec(),
-            kept: kept.to_vec(),
-            offsets: Vec::new(),
-            empty_poll_offset: 0,
-        };
+    fn into_evidence<V: Copy>(self, ops: &[TimedOp<LogOp<V>>]) -> Evidence {
         match self {
-            Self::ThinAirRead { by } => evidence(AnomalyKind::ThinAirRead, &[*by], &[]),
-            Self::OffsetOutOfRange { by } => {
-                let is_append = |id: &u32| appended_value(&all[*id as usize]).is_some();
-                let appends: Vec<u32> = (0..all.len() as u32).filter(is_append).collect();
-                evidence(AnomalyKind::OffsetOutOfRange, &[*by], &appends)
+            Self::ThinAirRead { by } => {
+                Evidence::new(AnomalyKind::ThinAirRead, vec![by], Vec::new())
             }
-            Self::LongFork { reads, appends } => evidence(AnomalyKind::LongFork, reads, appends),
-            Self::DuplicateOffset { appends, by } => Evidence {
-                offsets: by.iter().map(|by| (*by, 0)).collect(),
-                ..evidence(AnomalyKind::DuplicateOffset, by, appends)
-            },
+            Self::OffsetOutOfRange { by } => {
+                let is_append = |id: &u32| appended_value(&ops[*id as usize]).is_some();
+                let appends = (0..ops.len() as u32).filter(is_append).collect();
+                Evidence::new(AnomalyKind::OffsetOutOfRange, vec![by], appends)
+            }
+            Self::LongFork { reads, appends } => {
+                Evidence::new(AnomalyKind::LongFork, reads.to_vec(), appends.to_vec())
+            }
+            Self::DuplicateOffset { appends, by } => {
+                let observations = by.map(|observer| Observation::new(observer, 0)).to_vec();
+                Evidence::from_observations(
+                    AnomalyKind::DuplicateOffset,
+                    observations,
+                    appends.to_vec(),
+                )
+            }
             Self::InconsistentOffsets {
                 append,
-                offsets: [one, two],
-                by: [by_one, by_two],
-                other,
-            } => match other.filter(|_| two < one) {
-                Some((other, by_other)) => Evidence {
-                    offsets: vec![(*by_one, 1), (*by_two, 0), (by_other, 0)],
-                    ..evidence(
-                        AnomalyKind::ValueAtTwoOffsets,
-                        &[*by_one, *by_two, by_other],
-                        &[*append, other],
-                    )
-                },
-                None => Evidence {
-                    offsets: vec![
-                        (*by_one, u32::from(one > two)),
-                        (*by_two, u32::from(two > one)),
-                    ],
-                    ..evidence(
-                        AnomalyKind::ValueAtTwoOffsets,
-                        &[*by_one, *by_two],
-                        &[*append],
-                    )
-                },
-            },
-            Self::OrderViolation {
-                kind,
-                ops,
-                kept,
-                empty_poll_offset,
-                offsets,
-            } => Evidence {
-                empty_poll_offset: *empty_poll_offset,
-                offsets: offsets.clone(),
-                ..evidence(*kind, ops, kept)
-            },
+                first,
+                second,
+                occupant,
+            } => Evidence::value_at_two_offsets(append, first, second, occupant),
+            Self::OrderViolation(evidence) => evidence,
         }
     }
 }
 
-/// The operations and values that make up the witness of a contradiction.
-struct Evidence {
-    kind: AnomalyKind,
-    /// Operations that contradict each other.
-    ops: Vec<u32>,
-    /// The appends of the values to keep in the witness, in log order.
-    kept: Vec<u32>,
-    /// Pairs of an operation index and the offset that it observed, as an index into `kept`.
-    offsets: Vec<(u32, u32)>,
-    /// The offset that polls which found nothing get in the witness, as an index into `kept`.
-    empty_poll_offset: u32,
+impl Evidence {
+    /// Creates the evidence for [`Contradiction::InconsistentOffsets`]. The lower of the two
+    /// offsets becomes 0, and the higher one 1.
+    fn value_at_two_offsets(
+        append: u32,
+        first: Observation,
+        second: Observation,
+        occupant: Option<Occupant>,
+    ) -> Self {
+        let mut kept = vec![append];
+        let mut observations = Vec::new();
+        if first.offset < second.offset {
+            observations.push(Observation::new(first.by, 0));
+            observations.push(Observation::new(second.by, 1));
+        } else {
+            observations.push(Observation::new(first.by, 1));
+            observations.push(Observation::new(second.by, 0));
+            if let Some(occupant) = occupant {
+                observations.push(Observation::new(occupant.observed_by, 0));
+                kept.push(occupant.append);
+            }
+        }
+        Self::from_observations(AnomalyKind::ValueAtTwoOffsets, observations, kept)
+    }
+
+    /// Restricts the operation with this index to `values`, and renumbers its offset.
+    fn restrict_op<V: Copy + Eq>(&self, index: u32, op: &LogOp<V>, values: &[V]) -> LogOp<V> {
+        match *op {
+            LogOp::Append { offset: None, .. } => op.clone(),
+            LogOp::Append { value, .. } => LogOp::Append {
+                value,
+                offset: self.new_offset(index, value, values),
+            },
+            LogOp::Read(ref result) => {
+                let kept = result.iter().filter(|value| values.contains(value));
+                LogOp::Read(kept.copied().collect())
+            }
+            LogOp::Poll { value, .. } => {
+                let offset = value.and_then(|value| self.new_offset(index, value, values));
+                LogOp::Poll {
+                    offset: offset.unwrap_or(self.empty_poll_offset),
+                    value,
+                }
+            }
+        }
+    }
+
+    /// Returns the offset at which `op` observes `value` in the witness. An explicit observation
+    /// overrides the position in `values`.
+    fn new_offset<V: Copy + Eq>(&self, op: u32, value: V, values: &[V]) -> Option<u32> {
+        for observation in &self.observations {
+            if observation.by == op {
+                return Some(observation.offset);
+            }
+        }
+        let index = values.iter().position(|&kept| kept == value)?;
+        Some(index as u32)
+    }
 }
 
 fn appended_value<V: Copy>(timed: &TimedOp<LogOp<V>>) -> Option<V> {
     match timed.op {
         LogOp::Append { value, .. } => Some(value),
         _ => None,
-    }
-}
-
-/// Restricts an operation to `values` and renumbers its offset. `fixed_offset` overrides the
-/// position in `values`, and an empty poll gets `empty_poll_offset`.
-fn restrict_op<V: Copy + Eq>(
-    timed: &TimedOp<LogOp<V>>,
-    values: &[V],
-    fixed_offset: Option<u32>,
-    empty_poll_offset: u32,
-) -> TimedOp<LogOp<V>> {
-    let new_offset = |value: &V| {
-        let index = values.iter().position(|kept| kept == value);
-        fixed_offset.or(index.map(|at| at as u32))
-    };
-    let op = match &timed.op {
-        LogOp::Append { value, offset } => LogOp::Append {
-            value: *value,
-            offset: offset.and_then(|_| new_offset(value)),
-        },
-        LogOp::Read(found) => LogOp::Read(
-            found
-                .iter()
-                .copied()
-                .filter(|value| values.contains(value))
-                .collect(),
-        ),
-        LogOp::Poll { value: found, .. } => LogOp::Poll {
-            offset: found
-                .as_ref()
-                .and_then(new_offset)
-                .unwrap_or(empty_poll_offset),
-            value: *found,
-        },
-    };
-    TimedOp {
-        call: timed.call,
-        ret: timed.ret,
-        op,
     }
 }
