@@ -6,7 +6,6 @@
 //!
 //! Runs in `O(n log n)` for `n` operations if few versions are concurrent.
 
-use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use crate::eventual::replica_history::ReplicaHistory;
@@ -38,11 +37,18 @@ impl Version {
     fn covers(&self, other: &Self) -> bool {
         match (&self.stamp, &other.stamp) {
             (Stamp::Timestamp(own), Stamp::Timestamp(other)) => own >= other,
-            (Stamp::Clock(own), Stamp::Clock(other)) => {
-                own.compare(other).is_some_and(Ordering::is_ge)
-            }
+            (Stamp::Clock(own), Stamp::Clock(other)) => own.covers(other),
             _ => true,
         }
+    }
+
+    /// Returns whether another of `siblings`, which include this version, covers it.
+    fn is_superseded(&self, siblings: &[Self]) -> bool {
+        siblings
+            .iter()
+            .filter(|sibling| sibling.covers(self))
+            .count()
+            > 1
     }
 }
 
@@ -67,38 +73,29 @@ pub(crate) fn check(
     model: ModelKind,
     initial: Val,
 ) -> Result<Report, UnsupportedOp> {
-    let replicas = ReplicaHistory::new(history);
-    let mut versions = vec![Vec::new(); history.ops.len()];
-    let mut writes = BTreeMap::new();
-    for update in &replicas.updates {
-        let op = replicas.op(*update);
-        let version = parse_written_version(history, model, op)
-            .map_err(|message| unsupported_op(op, &message))?;
-        writes.entry(version.clone()).or_insert(*update);
-        versions[*update as usize].push(version);
-    }
-    let rewrites_initial = writes.keys().any(|version| version.value == initial);
-    let mut functions = history.functions.iter();
-    let is_digest = model.is_plain_register() && functions.all(|f| matches!(&**f, "read" | "r"));
-    for read in &replicas.reads {
-        let op = replicas.op(*read);
-        if op.response != initial {
-            let found = parse_read_versions(history, model, op.response);
-            versions[*read as usize] = found.map_err(|message| unsupported_op(op, &message))?;
-        }
-    }
-    let checker = RegisterChecker {
-        replicas,
-        versions,
-        writes,
-    };
-    let (replicas, mut violations) = (&checker.replicas, AnomalyCollector::new());
-    for read in replicas.reads.iter().copied().filter(|_| !is_digest) {
-        // If the initial value is written explicitly, a read may return it after any other value.
-        let may_be_reset = rewrites_initial && model.is_plain_register();
-        let missed = || checker.find_missed_version(read).filter(|_| !may_be_reset);
-        if let Some(found) = checker.find_invalid_version(read).or_else(missed) {
-            violations.push_with(|| found);
+    let checker = RegisterChecker::from_history(history, model, initial)?;
+    let replicas = &checker.replicas;
+
+    let is_read_only = history
+        .functions
+        .iter()
+        .all(|function| matches!(&**function, "read" | "r"));
+    let is_digest = model.is_plain_register() && is_read_only;
+    // If the initial value is written explicitly, a read may return it after any other value.
+    let rewrites_initial = checker
+        .writes
+        .keys()
+        .any(|version| version.value == initial);
+    let may_be_reset = model.is_plain_register() && rewrites_initial;
+
+    let mut violations = AnomalyCollector::new();
+    if !is_digest {
+        for &read in &replicas.reads {
+            if let Some(violation) = checker.find_invalid_version(read) {
+                violations.push_with(|| violation);
+            } else if !may_be_reset && let Some(violation) = checker.find_missed_version(read) {
+                violations.push_with(|| violation);
+            }
         }
     }
     Ok(replicas.build_report("register", violations, |read| checker.op_versions(read)))
@@ -106,8 +103,14 @@ pub(crate) fn check(
 
 fn parse_version(history: &History, model: ModelKind, raw: Val) -> Result<Version, String> {
     let stamp = match model {
-        ModelKind::LwwRegister => Stamp::Timestamp(parse_timestamped(history, raw)?.0),
-        ModelKind::MvRegister => Stamp::Clock(parse_clocked(history, raw)?.0),
+        ModelKind::LwwRegister => {
+            let (timestamp, _) = parse_timestamped(history, raw)?;
+            Stamp::Timestamp(timestamp)
+        }
+        ModelKind::MvRegister => {
+            let (clock, _) = parse_clocked(history, raw)?;
+            Stamp::Clock(clock)
+        }
         _ => return Ok(unstamped_version(raw)),
     };
     let value = as_pair(history, raw).map_or(raw, |[value, _]| value);
@@ -115,17 +118,17 @@ fn parse_version(history: &History, model: ModelKind, raw: Val) -> Result<Versio
 }
 
 fn unstamped_version(value: Val) -> Version {
-    let stamp = Stamp::Unknown;
-    Version { value, stamp }
+    Version {
+        value,
+        stamp: Stamp::Unknown,
+    }
 }
 
 /// Parses the version that a write or compare-and-set wrote. If the argument is `[value, null]`,
 /// the node chooses the stamp and returns it in the response.
 fn parse_written_version(history: &History, model: ModelKind, op: &Op) -> Result<Version, String> {
-    match (
-        canonical_function(history, op),
-        as_pair(history, op.argument),
-    ) {
+    let function = canonical_function(history, op);
+    match (function, as_pair(history, op.argument)) {
         ("cas", Some([_, to])) if model.is_plain_register() => Ok(unstamped_version(to)),
         ("write", Some([value, Val::NULL])) if !model.is_plain_register() => match op.outcome {
             EventKind::Ok => parse_version(history, model, op.response),
@@ -146,15 +149,51 @@ fn parse_read_versions(
     if model != ModelKind::MvRegister {
         return Ok(vec![parse_version(history, model, response)?]);
     }
-    let items = history.values.list_items(response);
-    let items = items.ok_or("a read must return a list of versions")?.iter();
-    let found = items.map(|item| parse_version(history, model, *item));
-    let mut found = found.collect::<Result<Vec<_>, _>>()?;
-    found.sort_unstable();
-    Ok(found)
+
+    let items = history
+        .values
+        .list_items(response)
+        .ok_or("a read must return a list of versions")?;
+    let mut versions = Vec::new();
+    for &item in items {
+        versions.push(parse_version(history, model, item)?);
+    }
+    versions.sort_unstable();
+    Ok(versions)
 }
 
-impl RegisterChecker<'_> {
+impl<'a> RegisterChecker<'a> {
+    /// Parses the versions of all updates and reads. A read of `initial` has no versions.
+    fn from_history(
+        history: &'a History,
+        model: ModelKind,
+        initial: Val,
+    ) -> Result<Self, UnsupportedOp> {
+        let replicas = ReplicaHistory::new(history);
+        let mut versions = vec![Vec::new(); history.ops.len()];
+        let mut writes = BTreeMap::new();
+        for &update in &replicas.updates {
+            let op = replicas.op(update);
+            let version = parse_written_version(history, model, op)
+                .map_err(|message| unsupported_op(op, &message))?;
+            writes.entry(version.clone()).or_insert(update);
+            versions[update as usize].push(version);
+        }
+
+        for &read in &replicas.reads {
+            let op = replicas.op(read);
+            if op.response != initial {
+                versions[read as usize] = parse_read_versions(history, model, op.response)
+                    .map_err(|message| unsupported_op(op, &message))?;
+            }
+        }
+        Ok(Self {
+            replicas,
+            versions,
+            writes,
+        })
+    }
+
     fn op_versions(&self, op: u32) -> &[Version] {
         &self.versions[op as usize]
     }
@@ -179,32 +218,36 @@ impl RegisterChecker<'_> {
     /// Finds a version in `read` that had not been written yet, or that one of its siblings
     /// supersedes.
     fn find_invalid_version(&self, read: u32) -> Option<Anomaly<u32>> {
-        let was_written = |version: &Version| {
-            let write = self.writes.get(version);
-            write.is_some_and(|write| !self.replicas.precedes(read, *write))
-        };
-        self.op_versions(read).iter().find_map(|version| {
-            let mut covering = self
-                .op_versions(read)
-                .iter()
-                .filter(|other| other.covers(version));
-            let (kind, problem) =
-                if !was_written(version) && !was_written(&unstamped_version(version.value)) {
-                    (
-                        AnomalyKind::ThinAirRead,
-                        "does not match any version written by then",
-                    )
-                } else if covering.nth(1).is_some() {
-                    (
-                        AnomalyKind::DominatedSibling,
-                        "is superseded by one of its siblings",
-                    )
-                } else {
-                    return None;
-                };
+        let siblings = self.op_versions(read);
+        for version in siblings {
+            let was_written = self.may_observe(read, version)
+                || self.may_observe(read, &unstamped_version(version.value));
+            let (kind, problem) = if !was_written {
+                (
+                    AnomalyKind::ThinAirRead,
+                    "does not match any version written by then",
+                )
+            } else if version.is_superseded(siblings) {
+                (
+                    AnomalyKind::DominatedSibling,
+                    "is superseded by one of its siblings",
+                )
+            } else {
+                continue;
+            };
+
             let value = self.replicas.history.values.display(version.value);
-            Some(self.read_violation(kind, read, &format!("but {value} {problem}"), None))
-        })
+            let reason = format!("but {value} {problem}");
+            return Some(self.read_violation(kind, read, &reason, None));
+        }
+        None
+    }
+
+    /// Returns whether a write of `version` started before `read` completed.
+    fn may_observe(&self, read: u32, version: &Version) -> bool {
+        self.writes
+            .get(version)
+            .is_some_and(|&write| !self.replicas.precedes(read, write))
     }
 
     /// Reports a version that `read` neither returns nor supersedes, although it must. Such a
@@ -212,30 +255,40 @@ impl RegisterChecker<'_> {
     /// read, from an acknowledged write.
     fn find_missed_version(&self, read: u32) -> Option<Anomaly<u32>> {
         let replicas = &self.replicas;
-        let previous_read = replicas
-            .previous_read(read)
-            .map(|op| (op, AnomalyKind::StaleRead, "returned by"));
-        let writes = match replicas.final_reads.contains(&read) {
-            true => &replicas.updates[..],
-            false => &[],
-        };
-        let writes = writes
+        if let Some(previous) = replicas.previous_read(read)
+            && let Some(reason) = self.describe_uncovered(read, previous, "returned by")
+        {
+            let kind = AnomalyKind::StaleRead;
+            return Some(self.read_violation(kind, read, &reason, Some(previous)));
+        }
+
+        if !replicas.final_reads.contains(&read) {
+            return None;
+        }
+        for &write in &replicas.updates {
+            if replicas.precedes(write, read)
+                && let Some(reason) = self.describe_uncovered(read, write, "written by")
+            {
+                let kind = AnomalyKind::LostWrite;
+                return Some(self.read_violation(kind, read, &reason, Some(write)));
+            }
+        }
+        None
+    }
+
+    /// Describes the first version of the `earlier` operation that `read` does not cover.
+    fn describe_uncovered(&self, read: u32, earlier: u32, relation: &str) -> Option<String> {
+        let is_covered = |old: &Version| self.op_versions(read).iter().any(|new| new.covers(old));
+        let version = self
+            .op_versions(earlier)
             .iter()
-            .filter(|write| replicas.precedes(**write, read));
-        let writes = writes.map(|op| (*op, AnomalyKind::LostWrite, "written by"));
-        previous_read
-            .into_iter()
-            .chain(writes)
-            .find_map(|(op, kind, relation)| {
-                let is_missed =
-                    |old: &&Version| !self.op_versions(read).iter().any(|new| new.covers(old));
-                let missed = self.op_versions(op).iter().find(is_missed)?;
-                let (value, location) = (
-                    replicas.history.values.display(missed.value),
-                    replicas.history.op_label_with_node(op),
-                );
-                let reason = format!("expected {value} ({relation} {location}) or a newer version");
-                Some(self.read_violation(kind, read, &reason, Some(op)))
-            })
+            .find(|version| !is_covered(version))?;
+
+        let history = self.replicas.history;
+        let value = history.values.display(version.value);
+        let location = history.op_label_with_node(earlier);
+        Some(format!(
+            "expected {value} ({relation} {location}) or a newer version"
+        ))
     }
 }

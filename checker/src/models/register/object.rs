@@ -70,6 +70,7 @@ impl Registers {
                 "the register model does not support cas. Use the cas-register model".to_owned(),
             );
         }
+
         let cas = self.parse_cas(history, recorded)?;
         let is_failed = matches!(
             cas,
@@ -86,19 +87,24 @@ impl Registers {
     }
 
     fn parse_cas(&self, history: &History, recorded: &Op) -> Result<ModelOp, String> {
-        let pair = history.values.list_items(recorded.argument);
-        let Some([from, to]) = pair.and_then(|pair| <&[Val; 2]>::try_from(pair).ok()) else {
-            let shown = history.values.display(recorded.argument);
+        let Some(&[from, to]) = history.values.list_items(recorded.argument) else {
+            let argument = history.values.display(recorded.argument);
             return Err(format!(
-                "the value of a cas must be [from, to], got {shown}"
+                "the value of a cas must be [from, to], got {argument}"
             ));
         };
+
         // Many clients record a failed compare-and-set as `ok` with the response `false`.
         let is_fail = recorded.outcome == EventKind::Fail || recorded.response == Val::FALSE;
+        let succeeded = if recorded.is_indeterminate() {
+            None
+        } else {
+            Some(!is_fail)
+        };
         Ok(ModelOp::Cas {
-            from: *from,
-            to: *to,
-            succeeded: (!recorded.is_indeterminate()).then_some(!is_fail),
+            from,
+            to,
+            succeeded,
         })
     }
 }
@@ -129,6 +135,7 @@ impl Object for Registers {
         if !is_read && recorded.common_function != CommonFunction::Write {
             return self.parse_cas_or_unknown(history, recorded, sink);
         }
+
         let op = if is_read {
             ModelOp::Read(recorded.response)
         } else {
@@ -155,7 +162,8 @@ impl Object for Registers {
     }
 
     fn precheck(&self, ops: &[TimedOp<ModelOp>]) -> Option<(&'static str, Witness<ModelOp>)> {
-        Some(("overwrites", fast_path::find_violation(&self.model, ops)?))
+        let witness = fast_path::find_violation(&self.model, ops)?;
+        Some(("overwrites", witness))
     }
 
     fn precheck_guarantees(&self) -> &'static [&'static str] {
@@ -176,7 +184,8 @@ impl Object for Registers {
                 to,
                 succeeded,
             } => {
-                let (from, to) = (show(from), show(to));
+                let from = show(from);
+                let to = show(to);
                 match succeeded {
                     Some(false) => {
                         format!("failed to change {from} to {to}")
@@ -192,94 +201,85 @@ impl Object for Registers {
         explainer: &Explainer<'_, ModelOp>,
         witness: &Witness<ModelOp>,
     ) -> Explanation {
-        let found = |op: u32| explainer.format_value(stale_reads::operand(&explainer.op(op).op));
+        let initial = self.model.initial;
+        let operand = |op: u32| explainer.format_value(stale_reads::operand(&explainer.op(op).op));
         match (witness.kind, &witness.ops[..]) {
-            (AnomalyKind::ThinAirRead, [op, ..]) => (
-                format!(
+            (AnomalyKind::ThinAirRead, &[read, ..]) => {
+                let summary = format!(
                     "{}, but no operation wrote {}.",
-                    explainer.describe(*op),
-                    found(*op)
-                ),
-                vec![
-                    format!(
-                        "The initial value is {}.",
-                        explainer.format_value(self.model.initial)
-                    )
-                    .into(),
-                ],
-            ),
-            (AnomalyKind::FutureRead, [read, write]) => {
-                (
-                    format!(
-                        "{}, but {} had not been written yet.",
-                        explainer.describe(*read),
-                        found(*read)
-                    ),
-                    vec![explainer.real_time_step(*read, *write, format!(
-                    "The first write of that value is {}, which started after {} completed.",
-                    explainer.op_label(*write),
-                    explainer.op_label(*read)
-                ))],
-                )
+                    explainer.describe(read),
+                    operand(read)
+                );
+                let step = format!("The initial value is {}.", explainer.format_value(initial));
+                (summary, vec![step.into()])
             }
-            (AnomalyKind::DoubleCas, [one, _]) => (
-                format!(
+            (AnomalyKind::FutureRead, &[read, write]) => {
+                let summary = format!(
+                    "{}, but {} had not been written yet.",
+                    explainer.describe(read),
+                    operand(read)
+                );
+                let step = format!(
+                    "The first write of that value is {}, which started after {} completed.",
+                    explainer.op_label(write),
+                    explainer.op_label(read)
+                );
+                (summary, vec![explainer.real_time_step(read, write, step)])
+            }
+            (AnomalyKind::DoubleCas, &[cas, _]) => {
+                let summary = format!(
                     "{}, but only one of them can succeed.",
                     explainer.describe_all(&witness.ops)
-                ),
-                vec![
-                    format!(
-                        "The register held {} only once, because no value is written twice.",
-                        found(*one)
-                    )
-                    .into(),
-                ],
-            ),
-            (AnomalyKind::CasCycle, cycle) => (
-                format!(
+                );
+                let step = format!(
+                    "The register held {} only once, because no value is written twice.",
+                    operand(cas)
+                );
+                (summary, vec![step.into()])
+            }
+            (AnomalyKind::CasCycle, cycle) => {
+                let summary = format!(
                     "{}, but these operations form a cycle. Each depends on a value that was \
                      written only by one of the others.",
                     explainer.describe_all(cycle)
-                ),
-                Vec::new(),
-            ),
+                );
+                (summary, Vec::new())
+            }
             (AnomalyKind::StaleRead, [reader, other, writers @ ..])
                 if stale_reads::is_overwrite_witness(explainer, &witness.ops) =>
             {
-                stale_reads::explain_overwritten(
-                    explainer,
-                    *reader,
-                    *other,
-                    writers,
-                    self.model.initial,
-                )
+                stale_reads::explain_overwritten(explainer, *reader, *other, writers, initial)
             }
-            (AnomalyKind::StaleRead, [later, earlier]) => {
-                stale_reads::explain_stale_after_cas(explainer, *later, *earlier)
+            (AnomalyKind::StaleRead, &[newer, stale]) => {
+                stale_reads::explain_stale_after_cas(explainer, newer, stale)
             }
-            (_, all) => stale_reads::explain_value_cycle(explainer, all, self.model.initial),
+            (_, ops) => stale_reads::explain_value_cycle(explainer, ops, initial),
         }
     }
 
     fn final_states(&self, ops: &[TimedOp<ModelOp>]) -> Option<Vec<FinalState<Val, ModelOp>>> {
-        let changes = |timed: &&TimedOp<ModelOp>| self.model.role(&timed.op) != Role::Observer;
-        let changes: Vec<&TimedOp<ModelOp>> = ops.iter().filter(changes).collect();
-        let last_call = changes.iter().map(|timed| timed.call).max();
-        // An update that completed before another update was invoked cannot be the last one.
-        let may_be_last = changes.iter().filter(|timed| Some(timed.ret) > last_call);
-        let mut values: Vec<Val> = may_be_last
-            .map(|timed| stale_reads::resulting_value(&timed.op))
+        let updates: Vec<&TimedOp<ModelOp>> = ops
+            .iter()
+            .filter(|timed| self.model.role(&timed.op) != Role::Observer)
             .collect();
-        if changes.is_empty() {
-            values.push(self.model.initial);
-        }
+        let mut values = match updates.iter().map(|update| update.call).max() {
+            // An update that completed before another update was invoked cannot be the last one.
+            Some(last_call) => updates
+                .iter()
+                .filter(|update| update.ret > last_call)
+                .map(|update| stale_reads::resulting_value(&update.op))
+                .collect(),
+            None => vec![self.model.initial],
+        };
         values.sort_unstable();
         values.dedup();
+
         let final_state = |value| FinalState {
             state: value,
-            setup: match value == self.model.initial {
-                true => Vec::new(),
-                false => vec![ModelOp::Write(value)],
+            setup: if value == self.model.initial {
+                Vec::new()
+            } else {
+                vec![ModelOp::Write(value)]
             },
             probe: ModelOp::Read(value),
         };
@@ -292,7 +292,7 @@ impl Object for Registers {
 
     fn read_values<'a>(&self, op: &'a ModelOp) -> &'a [Val] {
         match stale_reads::observed_value(op) {
-            Some(seen) if *seen != self.model.initial => from_ref(seen),
+            Some(value) if *value != self.model.initial => from_ref(value),
             _ => &[],
         }
     }

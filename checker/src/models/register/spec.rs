@@ -41,7 +41,7 @@ impl<V: Copy + Eq + Hash> Model for Register<V> {
 
     fn step(&self, state: &V, op: &RegisterOp<V>) -> Option<V> {
         match *op {
-            RegisterOp::Read(found) => (found == *state).then_some(found),
+            RegisterOp::Read(value) => (value == *state).then_some(value),
             RegisterOp::Write(value) => Some(value),
             RegisterOp::Cas {
                 from,
@@ -64,10 +64,14 @@ impl<V: Copy + Eq + Hash> Model for Register<V> {
             RegisterOp::Cas { from, to, .. } if from == to => Role::Observer,
             RegisterOp::Cas { .. } => Role::Update,
             // This form compiles without a branch, which the CPU would often mispredict.
-            read_or_write => match matches!(read_or_write, RegisterOp::Read(_)) {
-                true => Role::Observer,
-                false => Role::Overwrite,
-            },
+            read_or_write => {
+                let is_read = matches!(read_or_write, RegisterOp::Read(_));
+                if is_read {
+                    Role::Observer
+                } else {
+                    Role::Overwrite
+                }
+            }
         }
     }
 }

@@ -14,8 +14,11 @@ fn summarize_stale_read(explainer: &Explainer<'_, Op<Val>>, reader: u32, other: 
         (_, Op::Read(_)) => "changed it to",
         _ => "changed the value to",
     };
-    let (reader_description, other) = (explainer.describe(reader), explainer.op_label(other));
-    format!("{reader_description}, after {other} had {action} {newer}.")
+    format!(
+        "{}, after {} had {action} {newer}.",
+        explainer.describe(reader),
+        explainer.op_label(other)
+    )
 }
 
 /// Returns whether the `ops` of a stale-read witness come from `fast_path::find_violation` rather
@@ -24,7 +27,10 @@ fn summarize_stale_read(explainer: &Explainer<'_, Op<Val>>, reader: u32, other: 
 /// The former lists operations from latest to earliest. The latter ends with two operations in
 /// real-time order.
 pub(super) fn is_overwrite_witness(explainer: &Explainer<'_, Op<Val>>, ops: &[u32]) -> bool {
-    matches!(ops, [.., one, other] if !explainer.op(*one).precedes(explainer.op(*other)))
+    let [.., second_last, last] = *ops else {
+        return false;
+    };
+    !explainer.op(second_last).precedes(explainer.op(last))
 }
 
 /// Explains a stale read in which `other` wrote or observed a different value after all `writers`
@@ -36,32 +42,35 @@ pub(super) fn explain_overwritten(
     writers: &[u32],
     initial: Val,
 ) -> Explanation {
-    let found = observed_value(&explainer.op(reader).op)
+    let stale_value = observed_value(&explainer.op(reader).op)
         .copied()
         .unwrap_or(initial);
-    let value = explainer.format_value(found);
+    let value = explainer.format_value(stale_value);
+
     let mut steps: Vec<Step<u32>> = writers
         .iter()
-        .map(|m| explainer.describe_with_order(*m, other))
+        .map(|writer| explainer.describe_with_order(*writer, other))
         .collect();
     steps.push(explainer.describe_order(other, reader));
-    let may_write = |timed: &&TimedOp<Op<Val>>| match timed.op {
-        Op::Write(value) => value == found,
-        Op::Cas { to, succeeded, .. } => to == found && succeeded != Some(false),
-        Op::Read(_) => false,
-    };
-    let count = explainer.ops().iter().filter(may_write).count();
     if writers.is_empty() {
         steps.push(format!("The initial value is {value}.").into());
     }
-    let text = match count.saturating_sub(writers.len()) {
-        0 => format!("No operation wrote {value} again."),
-        _ => format!(
+
+    let may_write = |timed: &&TimedOp<Op<Val>>| match timed.op {
+        Op::Write(to) => to == stale_value,
+        Op::Cas { to, succeeded, .. } => to == stale_value && succeeded != Some(false),
+        Op::Read(_) => false,
+    };
+    let write_count = explainer.ops().iter().filter(may_write).count();
+    let text = if write_count <= writers.len() {
+        format!("No operation wrote {value} again.")
+    } else {
+        format!(
             "Every other write of {value} completed before {} started, or started after {} \
              completed.",
             explainer.op_label(other),
             explainer.op_label(reader)
-        ),
+        )
     };
     steps.push(text.into());
     (summarize_stale_read(explainer, reader, other), steps)
@@ -71,25 +80,23 @@ pub(super) fn explain_overwritten(
 /// chain of compare-and-sets.
 pub(super) fn explain_stale_after_cas(
     explainer: &Explainer<'_, Op<Val>>,
-    later: u32,
-    earlier: u32,
+    newer: u32,
+    stale: u32,
 ) -> Explanation {
-    let (first, then) = (&explainer.op(earlier).op, &explainer.op(later).op);
-    let value = observed_value(first)
-        .copied()
-        .unwrap_or_else(|| resulting_value(first));
-    let [old_value, new_value] =
-        [value, resulting_value(then)].map(|value| explainer.format_value(value));
-    let summary = match first {
+    let stale_op = &explainer.op(stale).op;
+    let old_value = explainer.format_value(observed_or_resulting_value(stale_op));
+    let new_value = explainer.format_value(resulting_value(&explainer.op(newer).op));
+
+    let summary = match stale_op {
         Op::Write(_) => format!(
             "{} before {} wrote {old_value}.",
-            explainer.describe(later),
-            explainer.op_label(earlier)
+            explainer.describe(newer),
+            explainer.op_label(stale)
         ),
-        _ => summarize_stale_read(explainer, earlier, later),
+        _ => summarize_stale_read(explainer, stale, newer),
     };
     let steps = vec![
-        explainer.describe_order(later, earlier),
+        explainer.describe_order(newer, stale),
         format!(
             "One or more compare-and-sets changed {old_value} to {new_value}, and no value is \
              written twice."
@@ -107,44 +114,55 @@ pub(super) fn explain_value_cycle(
     ops: &[u32],
     initial: Val,
 ) -> Explanation {
-    let [a_first, b_last, b_first, a_last] = match *ops {
-        [a, b, c, d] => [a, b, c, d],
+    let (old_first, new_last, new_first, old_last) = match *ops {
+        [old_first, new_last, new_first, old_last] => {
+            (Some(old_first), new_last, new_first, old_last)
+        }
         // The initial value precedes all others.
-        [b_last, b_first, a_last] => [b_last, b_last, b_first, a_last],
+        [new_last, new_first, old_last] => (None, new_last, new_first, old_last),
         _ => return (String::new(), Vec::new()),
     };
-    let last = &explainer.op(a_last).op;
-    let found = observed_value(last)
-        .copied()
-        .unwrap_or_else(|| resulting_value(last));
-    let value = |op: u32| resulting_value(&explainer.op(op).op);
+    let value_after = |op: u32| resulting_value(&explainer.op(op).op);
+
     let mut steps = Vec::new();
-    if ops.len() == 4 {
+    if let Some(old_first) = old_first {
         let text = format!(
             "{} and completed before {} started, so {} is older than {}.",
-            explainer.describe_capitalized(a_first),
-            explainer.op_label(b_last),
-            explainer.format_value(value(a_first)),
-            explainer.format_value(value(b_last))
+            explainer.describe_capitalized(old_first),
+            explainer.op_label(new_last),
+            explainer.format_value(value_after(old_first)),
+            explainer.format_value(value_after(new_last))
         );
-        steps.push(explainer.real_time_step(a_first, b_last, text));
+        steps.push(explainer.real_time_step(old_first, new_last, text));
     }
-    steps.push(explainer.describe_order(b_first, a_last));
-    let has_only_two_values = value(a_first) == found && value(b_first) == value(b_last);
-    let formatted = explainer.format_value(found);
-    let text = match ops.len() {
-        3 if found == initial => {
-            format!("The initial value is {formatted}, and no operation wrote it again.")
+    steps.push(explainer.describe_order(new_first, old_last));
+
+    let stale_value = observed_or_resulting_value(&explainer.op(old_last).op);
+    let stale_text = explainer.format_value(stale_value);
+    let has_one_new_value = value_after(new_first) == value_after(new_last);
+    let conclusion = match old_first {
+        None if stale_value == initial => {
+            format!("The initial value is {stale_text}, and no operation wrote it again.")
         }
-        4 if has_only_two_values => format!("No operation wrote {formatted} again."),
+        Some(old_first) if value_after(old_first) == stale_value && has_one_new_value => {
+            format!("No operation wrote {stale_text} again.")
+        }
         _ => format!(
             "These values were written by an unbroken chain of compare-and-set operations, so \
-             {formatted} cannot come after {}.",
-            explainer.format_value(value(b_first))
+             {stale_text} cannot come after {}.",
+            explainer.format_value(value_after(new_first))
         ),
     };
-    steps.push(text.into());
-    (summarize_stale_read(explainer, a_last, b_first), steps)
+    steps.push(conclusion.into());
+    (summarize_stale_read(explainer, old_last, new_first), steps)
+}
+
+/// Returns the value that `op` observed, or else the value that it wrote.
+fn observed_or_resulting_value(op: &Op<Val>) -> Val {
+    match observed_value(op) {
+        Some(value) => *value,
+        None => resulting_value(op),
+    }
 }
 
 /// Returns the value that a read or a successful compare-and-set observed.

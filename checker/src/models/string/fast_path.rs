@@ -19,9 +19,6 @@ use crate::report::AnomalyKind;
 /// Stands for the put of the initial, empty string.
 const INITIAL: u32 = u32::MAX;
 
-/// The number of equal updates beyond which splitting the reads could take quadratic time.
-const MAX_REPEATS: usize = 64;
-
 type Timed = TimedOp<StringOp>;
 
 /// Checks `ops`, which are sorted by invocation. Returns `None` if an ambiguous read matters.
@@ -32,112 +29,181 @@ pub(super) fn check(ops: &[Timed], with_order: bool) -> Option<FastPathResult<St
     })
 }
 
-/// Returns a linearization, or else reads that are enough to rule one out.
-fn decide(ops: &[Timed], with_order: bool) -> Option<Result<Vec<u32>, Vec<u32>>> {
-    let (updates, mut splits) = (Updates::new(ops), Vec::new());
-    if updates.by_text.values().any(|it| it.len() > MAX_REPEATS) {
-        return None;
-    }
-    for (index, read) in (0..).zip(ops).filter(|it| it.1.op.is_read()) {
-        match updates.split(read) {
-            (None, true) => return Some(Err(vec![index])),
-            (parts, is_certain) => splits.push((index, parts?, is_certain)),
-        }
-    }
-    let result = check_register(ops, &splits, with_order);
-    if result.is_ok() || splits.iter().all(|it| it.2) {
-        return Some(result);
-    }
-    splits.retain(|it| it.2);
-    check_register(ops, &splits, false).err().map(Err)
+/// A read and the updates that spell its result.
+struct SplitRead {
+    read: u32,
+    /// A put, followed by appends.
+    parts: Vec<u32>,
+    /// Whether there is certainly no other way to split the result.
+    is_unique: bool,
 }
 
-fn check_register(
-    ops: &[Timed],
-    splits: &[(u32, Vec<u32>, bool)],
-    with_order: bool,
-) -> Result<Vec<u32>, Vec<u32>> {
-    let mut reduced = Vec::from_iter(
-        (0..)
-            .zip(ops)
-            .map(|(id, it)| (!it.op.is_read()).then_some(RegisterOp::Write(id))),
-    );
-    let mut first_readers = vec![None; ops.len()];
-    for (read, parts, _) in splits {
-        (reduced[*read as usize], first_readers[*read as usize]) =
-            (parts.last().copied().map(RegisterOp::Read), Some(*read));
-        for &[from, to] in parts.array_windows() {
-            let cas = RegisterOp::Cas {
-                from,
-                to,
-                succeeded: (!ops[to as usize].is_indeterminate()).then_some(true),
-            };
-            let first = *first_readers[to as usize].get_or_insert(*read);
-            if reduced[to as usize].replace(cas) != Some(cas) && first != *read {
-                return Err(vec![first, *read]);
-            }
+/// Returns a linearization, or else reads that are enough to rule one out.
+fn decide(ops: &[Timed], with_order: bool) -> Option<Result<Vec<u32>, Vec<u32>>> {
+    let updates = Updates::new(ops);
+    if updates.has_too_many_repeats() {
+        return None;
+    }
+
+    let mut splits = Vec::new();
+    for (read, timed) in (0..).zip(ops) {
+        if !timed.op.is_read() {
+            continue;
+        }
+        match updates.split(timed) {
+            Split::Found { parts, is_unique } => splits.push(SplitRead {
+                read,
+                parts,
+                is_unique,
+            }),
+            Split::Impossible => return Some(Err(vec![read])),
+            Split::Unknown => return None,
         }
     }
-    let reduced = Vec::from_iter(ops.iter().zip(reduced).filter_map(|(it, op)| {
-        Some(TimedOp {
-            call: it.call,
-            ret: it.ret,
-            op: op?,
-        })
-    }));
-    match register::fast_path::check(&Register { initial: INITIAL }, &reduced, with_order)
-        .expect("the values are unique")
-    {
-        FastPathResult::Linearizable(order) => Ok(order),
-        FastPathResult::NotLinearizable(witness) => {
-            let readers = witness
-                .subhistory
-                .iter()
-                .filter_map(|it| first_readers[ops.partition_point(|op| op.call < it.call)]);
-            Err(BTreeSet::from_iter(readers).into_iter().collect())
+
+    let result = check_register(ops, &splits, with_order);
+    if result.is_ok() || splits.iter().all(|split| split.is_unique) {
+        return Some(result);
+    }
+
+    // The violation counts only if it remains without the ambiguous reads.
+    splits.retain(|split| split.is_unique);
+    match check_register(ops, &splits, false) {
+        Ok(_) => None,
+        Err(reads) => Some(Err(reads)),
+    }
+}
+
+/// Checks the register history of the updates and the reads in `splits`. Returns a linearization,
+/// or else the reads that rule one out.
+fn check_register(
+    ops: &[Timed],
+    splits: &[SplitRead],
+    with_order: bool,
+) -> Result<Vec<u32>, Vec<u32>> {
+    let reduction = Reduction::new(ops, splits)?;
+    let mut history = Vec::new();
+    for (&TimedOp { call, ret, .. }, op) in ops.iter().zip(reduction.register_ops) {
+        if let Some(op) = op {
+            history.push(TimedOp { call, ret, op });
         }
+    }
+
+    let model = Register { initial: INITIAL };
+    let result =
+        register::fast_path::check(&model, &history, with_order).expect("the values are unique");
+    let witness = match result {
+        FastPathResult::Linearizable(order) => return Ok(order),
+        FastPathResult::NotLinearizable(witness) => witness,
+    };
+
+    let mut reads = BTreeSet::new();
+    for timed in &witness.subhistory {
+        let index = ops.partition_point(|original| original.call < timed.call);
+        if let Some(read) = reduction.first_readers[index] {
+            reads.insert(read);
+        }
+    }
+    Err(reads.into_iter().collect())
+}
+
+/// The reduction of a string history to a register history. Both lists are indexed by operation.
+struct Reduction {
+    /// The equivalent register operation, or `None` for a read that is left out.
+    register_ops: Vec<Option<RegisterOp<u32>>>,
+    /// The first read that observed each append. A read maps to itself.
+    first_readers: Vec<Option<u32>>,
+}
+
+impl Reduction {
+    /// Reduces the updates and the reads in `splits`. Fails with two reads if they disagree on the
+    /// predecessor of an append.
+    fn new(ops: &[Timed], splits: &[SplitRead]) -> Result<Self, Vec<u32>> {
+        let mut register_ops = Vec::with_capacity(ops.len());
+        for (id, timed) in (0..).zip(ops) {
+            let is_update = !timed.op.is_read();
+            register_ops.push(is_update.then_some(RegisterOp::Write(id)));
+        }
+
+        let mut first_readers = vec![None; ops.len()];
+        for split in splits {
+            let read = split.read;
+            register_ops[read as usize] = split.parts.last().copied().map(RegisterOp::Read);
+            first_readers[read as usize] = Some(read);
+
+            for &[from, to] in split.parts.array_windows() {
+                let has_completed = !ops[to as usize].is_indeterminate();
+                let cas = RegisterOp::Cas {
+                    from,
+                    to,
+                    succeeded: has_completed.then_some(true),
+                };
+                let first_reader = *first_readers[to as usize].get_or_insert(read);
+                if first_reader != read && register_ops[to as usize] != Some(cas) {
+                    return Err(vec![first_reader, read]);
+                }
+                register_ops[to as usize] = Some(cas);
+            }
+        }
+        Ok(Self {
+            register_ops,
+            first_readers,
+        })
     }
 }
 
 /// Any read can be left out, and so can an update whose text no remaining read contains.
 fn find_witness(ops: &[Timed], reads: Vec<u32>) -> Witness<StringOp> {
-    let select = |ids: &[&[u32]]| {
-        Vec::from_iter(
-            BTreeSet::from_iter(ids.concat())
-                .into_iter()
-                .map(|it| ops[it as usize].clone()),
-        )
-    };
-    let (fails, op) = (
-        |ids: &[&[u32]]| matches!(decide(&select(ids), false), Some(Err(_))),
-        |id: &u32| &ops[*id as usize].op,
-    );
-    let end = reads.iter().map(|it| ops[*it as usize].ret).max();
-    let updates = Vec::from_iter(
-        (0..ops.len() as u32).filter(|it| !op(it).is_read() && Some(ops[*it as usize].call) < end),
-    );
-    let reads = minimize(reads, |kept| fails(&[kept, &updates]));
-    let (seen, missed): (Vec<u32>, Vec<u32>) = updates.iter().partition(|it| {
+    let timed = |id: u32| &ops[id as usize];
+    let end = reads.iter().map(|&read| timed(read).ret).max().unwrap_or(0);
+    let updates: Vec<u32> = (0..ops.len() as u32)
+        .filter(|&id| !timed(id).op.is_read() && timed(id).call < end)
+        .collect();
+    let reads = minimize(reads, |kept| has_violation(ops, &[kept, &updates]));
+
+    let is_observed = |update: &u32| {
+        let text = timed(*update).op.text();
         reads
             .iter()
-            .any(|read| op(read).text().contains(op(it).text()))
+            .any(|&read| timed(read).op.text().contains(text))
+    };
+    let (observed_updates, other_updates): (Vec<u32>, Vec<u32>) =
+        updates.into_iter().partition(is_observed);
+    let missed_updates = minimize(other_updates, |kept| {
+        has_violation(ops, &[kept, &reads, &observed_updates])
     });
-    let missed = minimize(missed, |kept| fails(&[kept, &reads, &seen]));
-    let kind = match (&reads[..], &missed[..]) {
-        ([read], [update]) if ops[*update as usize].precedes(&ops[*read as usize]) => {
-            match op(update) {
-                StringOp::Append(_) => AnomalyKind::LostElement,
-                _ => AnomalyKind::StaleRead,
-            }
-        }
+
+    let kind = match (&reads[..], &missed_updates[..]) {
+        (&[read], &[update]) if timed(update).precedes(timed(read)) => match timed(update).op {
+            StringOp::Append(_) => AnomalyKind::LostElement,
+            _ => AnomalyKind::StaleRead,
+        },
         _ => AnomalyKind::NoOrder,
     };
     Witness {
         kind,
-        subhistory: select(&[&reads, &seen, &missed]),
-        ops: [reads, missed].concat(),
+        subhistory: subhistory(ops, &[&reads, &observed_updates, &missed_updates]),
+        ops: [reads, missed_updates].concat(),
     }
 }
+
+/// Returns whether the operations in `groups` are certainly not linearizable on their own.
+fn has_violation(ops: &[Timed], groups: &[&[u32]]) -> bool {
+    matches!(decide(&subhistory(ops, groups), false), Some(Err(_)))
+}
+
+/// Returns the operations whose indices are in any of `groups`, sorted by invocation.
+fn subhistory(ops: &[Timed], groups: &[&[u32]]) -> Vec<Timed> {
+    let ids = BTreeSet::from_iter(groups.concat());
+    ids.into_iter().map(|id| ops[id as usize].clone()).collect()
+}
+
+/// The number of equal updates beyond which splitting the reads could take quadratic time.
+const MAX_REPEATS: usize = 64;
+/// The number of search steps that splitting any read may take.
+const BASE_STEPS: usize = 64;
+/// The number of further search steps for each byte of the read's result.
+const STEPS_PER_BYTE: usize = 4;
 
 /// An index of the puts and appends.
 struct Updates<'a> {
@@ -145,99 +211,188 @@ struct Updates<'a> {
     /// The updates by their text and by whether they are puts, in order of invocation.
     by_text: FxHashMap<(&'a str, bool), Vec<u32>>,
     lengths: BTreeSet<usize>,
-    /// The completions of the puts, each with the latest invocation among the puts completed by
-    /// then.
-    puts: Vec<(u32, u32)>,
+    /// The puts, in order of completion.
+    puts: Vec<PutCompletion>,
+}
+
+/// The completion of a put.
+struct PutCompletion {
+    ret: u32,
+    /// The latest invocation among the puts completed by then.
+    latest_call: u32,
+}
+
+/// The result of splitting a read into updates.
+enum Split {
+    /// A put and appends spell the result. If `is_unique`, there are certainly no others.
+    Found { parts: Vec<u32>, is_unique: bool },
+    /// No updates spell the result.
+    Impossible,
+    /// The search ran out of steps before it found a split.
+    Unknown,
+}
+
+/// An update that the depth-first search for a split has yet to try.
+struct Branch {
+    /// The number of updates that precede it in the split.
+    depth: usize,
+    update: u32,
+    /// The offset in the read's result at which its text ends.
+    end: usize,
+    /// The latest invocation so far. Further updates must complete after it.
+    floor: u32,
 }
 
 impl<'a> Updates<'a> {
     fn new(ops: &'a [Timed]) -> Self {
-        let (mut by_text, mut puts) = (FxHashMap::<_, Vec<u32>>::default(), Vec::new());
-        for (id, it) in (0..).zip(ops).filter(|it| !it.1.op.is_read()) {
-            let is_put = matches!(it.op, StringOp::Put(_));
-            by_text.entry((it.op.text(), is_put)).or_default().push(id);
-            puts.extend(is_put.then_some((it.ret, it.call)));
+        let mut by_text = FxHashMap::<_, Vec<u32>>::default();
+        let mut puts = Vec::new();
+        for (id, timed) in (0..).zip(ops) {
+            if timed.op.is_read() {
+                continue;
+            }
+            let is_put = matches!(timed.op, StringOp::Put(_));
+            let key = (timed.op.text(), is_put);
+            by_text.entry(key).or_default().push(id);
+            if is_put {
+                puts.push(PutCompletion {
+                    ret: timed.ret,
+                    latest_call: timed.call,
+                });
+            }
         }
-        puts.sort_unstable();
-        (1..puts.len()).for_each(|at| puts[at].1 = puts[at].1.max(puts[at - 1].1));
+
+        puts.sort_unstable_by_key(|put| (put.ret, put.latest_call));
+        for index in 1..puts.len() {
+            puts[index].latest_call = puts[index].latest_call.max(puts[index - 1].latest_call);
+        }
+
         Self {
             ops,
-            lengths: by_text.keys().map(|it| it.0.len()).collect(),
+            lengths: by_text.keys().map(|(text, _)| text.len()).collect(),
             by_text,
             puts,
         }
     }
 
-    /// Returns a put and appends that spell the result of `read` in an order that real time allows,
-    /// and whether there are certainly no others.
-    fn split(&self, read: &Timed) -> (Option<Vec<u32>>, bool) {
-        let text = read.op.text();
-        let last_put = self.puts[..self.puts.partition_point(|it| it.0 < read.call)].last();
-        // Each entry has the depth, the update, the end of its text, and the latest invocation so
-        // far.
-        let mut stack = Vec::from_iter(last_put.is_none().then_some((0, INITIAL, 0, 0)));
-        let (mut parts, mut found, mut end, mut floor) =
-            (Vec::new(), None, 0, last_put.map_or(0, |it| it.1));
-        for _ in 0..64 + 4 * text.len() {
-            for length in self.lengths.range(..=text.len() - end) {
-                let Some(ids) = text
-                    .get(end..end + length)
-                    .and_then(|it| self.by_text.get(&(it, parts.is_empty())))
-                else {
-                    continue;
-                };
-                let next = self.candidates(ids, &parts, floor, read.ret);
-                stack.extend(next.map(|id| {
-                    (
-                        parts.len(),
-                        id,
-                        end + length,
-                        floor.max(self.ops[id as usize].call),
-                    )
-                }));
-            }
-            let Some((depth, id, next_end, next_floor)) = stack.pop() else {
-                return (found, true);
-            };
-            parts.truncate(depth);
-            parts.push(id);
-            (end, floor) = (next_end, next_floor);
-            if end == text.len() && found.replace(parts.clone()).is_some() {
-                break;
-            }
-        }
-        (found, false)
+    /// Returns whether more than [`MAX_REPEATS`] updates are equal.
+    fn has_too_many_repeats(&self) -> bool {
+        self.by_text.values().any(|ids| ids.len() > MAX_REPEATS)
     }
 
-    /// Returns those of several equal updates that can follow `parts`, between two positions.
-    fn candidates(
-        &self,
-        ids: &[u32],
-        parts: &[u32],
-        floor: u32,
-        mut deadline: u32,
-    ) -> impl Iterator<Item = u32> {
-        ids.iter().copied().filter(move |id| {
-            let it = &self.ops[*id as usize];
-            let mut recent = parts.iter().rev().take_while(|part| {
-                self.ops
-                    .get(**part as usize)
-                    .is_some_and(|part| part.ret > it.call)
-            });
-            let is_possible =
-                it.ret > floor && it.call < deadline && !recent.any(|part| part == id);
-            // An append that follows the put cannot be skipped in favor of a later one.
-            if is_possible
-                && parts.first().is_some_and(|put| {
-                    self.ops
-                        .get(*put as usize)
-                        .is_none_or(|put| put.precedes(it))
-                })
-            {
-                deadline = deadline.min(it.ret);
+    /// Searches for a put and appends that spell the result of `read` in an order that real time
+    /// allows.
+    fn split(&self, read: &Timed) -> Split {
+        let text = read.op.text();
+        let mut stack = Vec::new();
+        let mut parts = Vec::new();
+
+        // The result can build on the initial string only if no put completed before the read.
+        let earlier_put_count = self.puts.partition_point(|put| put.ret < read.call);
+        let mut floor = 0;
+        match self.puts[..earlier_put_count].last() {
+            Some(put) => floor = put.latest_call,
+            None => stack.push(Branch {
+                depth: 0,
+                update: INITIAL,
+                end: 0,
+                floor,
+            }),
+        }
+
+        let mut end = 0;
+        let mut solution = None;
+        let mut is_exhaustive = false;
+        for _ in 0..BASE_STEPS + STEPS_PER_BYTE * text.len() {
+            self.push_branches(read, &parts, end, floor, &mut stack);
+            let Some(branch) = stack.pop() else {
+                is_exhaustive = true;
+                break;
+            };
+            parts.truncate(branch.depth);
+            parts.push(branch.update);
+            end = branch.end;
+            floor = branch.floor;
+
+            if end == text.len() {
+                let is_ambiguous = solution.is_some();
+                solution = Some(parts.clone());
+                if is_ambiguous {
+                    break;
+                }
             }
-            is_possible
-        })
+        }
+
+        match solution {
+            Some(parts) => Split::Found {
+                parts,
+                is_unique: is_exhaustive,
+            },
+            None if is_exhaustive => Split::Impossible,
+            None => Split::Unknown,
+        }
+    }
+
+    /// Pushes the updates that can follow `parts`. They match the result of `read` at the offset
+    /// `start`, and complete after the position `floor`.
+    fn push_branches(
+        &self,
+        read: &Timed,
+        parts: &[u32],
+        start: usize,
+        floor: u32,
+        stack: &mut Vec<Branch>,
+    ) {
+        let text = read.op.text();
+        let needs_put = parts.is_empty();
+        for length in self.lengths.range(..=text.len() - start) {
+            let end = start + length;
+            let Some(piece) = text.get(start..end) else {
+                continue;
+            };
+            let Some(equal_updates) = self.by_text.get(&(piece, needs_put)) else {
+                continue;
+            };
+
+            let mut deadline = read.ret;
+            for &update in equal_updates {
+                let timed = &self.ops[update as usize];
+                let is_in_time = timed.ret > floor && timed.call < deadline;
+                if !is_in_time || self.is_recent_part(update, parts) {
+                    continue;
+                }
+                stack.push(Branch {
+                    depth: parts.len(),
+                    update,
+                    end,
+                    floor: floor.max(timed.call),
+                });
+
+                // An append that follows the put cannot be skipped in favor of a later one.
+                if self.follows_put(timed, parts) {
+                    deadline = deadline.min(timed.ret);
+                }
+            }
+        }
+    }
+
+    /// Returns whether `update` is among the last of `parts`, which completed after it started.
+    fn is_recent_part(&self, update: u32, parts: &[u32]) -> bool {
+        let call = self.ops[update as usize].call;
+        parts
+            .iter()
+            .rev()
+            .take_while(|&&part| part != INITIAL && self.ops[part as usize].ret > call)
+            .any(|&part| part == update)
+    }
+
+    /// Returns whether `parts` start with a put that completed before `update` started.
+    fn follows_put(&self, update: &Timed, parts: &[u32]) -> bool {
+        match parts.first() {
+            Some(&INITIAL) => true,
+            Some(&put) => self.ops[put as usize].precedes(update),
+            None => false,
+        }
     }
 }
 
@@ -249,31 +404,37 @@ mod tests {
     use crate::linearizability::fast_path::differential::compare_with_oracle;
     use crate::testing::oracle::{HistoryShape, SeededRng, one_in};
 
+    /// Generates a history in which some operations act on an outdated string.
+    fn generate_history(random: &mut SeededRng) -> Vec<super::Timed> {
+        const TEXTS: [&str; 10] = ["", "a", "b", "ab", "c", "d", "e", "f", "g", "é"];
+        let mut states = vec![String::new()];
+        HistoryShape::generate(random).build_history(random, |random, completes, has_effect| {
+            let text = TEXTS[random.random_range(0..TEXTS.len())];
+            let version = if one_in(random, 4) {
+                random.random_range(0..states.len())
+            } else {
+                states.len() - 1
+            };
+            let state = states[version].clone();
+
+            let (op, next) = match random.random_range(0..6) {
+                0..2 if completes => return StringOp::Get(state.into()),
+                2 => (StringOp::Put(text.into()), text.to_owned()),
+                _ => (StringOp::Append(text.into()), state + text),
+            };
+            if has_effect {
+                states.push(next);
+            }
+            op
+        })
+    }
+
     #[test]
     fn agrees_with_brute_force() {
-        let generate = |random: &mut SeededRng| {
-            let mut states = vec![String::new()];
-            HistoryShape::generate(random).build_history(random, |random, completes, has_effect| {
-                let text =
-                    ["", "a", "b", "ab", "c", "d", "e", "f", "g", "é"][random.random_range(0..10)];
-                let state = states[if one_in(random, 4) {
-                    random.random_range(0..states.len())
-                } else {
-                    states.len() - 1
-                }]
-                .clone();
-                let (op, next) = match random.random_range(0..6) {
-                    0..2 if completes => return StringOp::Get(state.into()),
-                    2 => (StringOp::Put(text.into()), text.to_owned()),
-                    _ => (StringOp::Append(text.into()), state + text),
-                };
-                states.extend(has_effect.then_some(next));
-                op
-            })
-        };
-        let counts = compare_with_oracle(&StringModel, generate, super::check);
+        let counts = compare_with_oracle(&StringModel, generate_history, super::check);
+        assert_eq!(counts.len(), 5, "{counts:?}");
         assert!(
-            counts.len() == 5 && counts["left to the search"] * 10 < counts["linearizable"],
+            counts["left to the search"] * 10 < counts["linearizable"],
             "{counts:?}"
         );
     }

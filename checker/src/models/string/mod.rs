@@ -42,8 +42,10 @@ impl StringOp {
 
 /// Quotes a string. Of a long one, only the end remains, where the recent appends are.
 fn quote(text: &str) -> String {
-    match text.char_indices().nth_back(60) {
-        Some((at, _)) => format!("...{:?}", &text[at..]),
+    /// The number of characters that remain before the last one.
+    const CONTEXT_CHARS: usize = 60;
+    match text.char_indices().nth_back(CONTEXT_CHARS) {
+        Some((start, _)) => format!("...{:?}", &text[start..]),
         None => format!("{text:?}"),
     }
 }
@@ -61,7 +63,7 @@ impl Model for StringModel {
         match op {
             StringOp::Put(text) => Some(text.clone()),
             StringOp::Append(text) => Some(format!("{state}{text}").into()),
-            StringOp::Get(found) => (found == state).then(|| state.clone()),
+            StringOp::Get(text) => (text == state).then(|| state.clone()),
         }
     }
 
@@ -77,8 +79,8 @@ impl Model for StringModel {
 /// Parses a JSON string, treating null as the empty string.
 fn parse_string(history: &History, value: Val) -> Result<Arc<str>, String> {
     let json = history.values.to_json(value);
-    let text = serde_json::from_str::<Option<String>>(&json);
-    let text = text.map_err(|_| format!("values must be strings, got {json}"))?;
+    let text = serde_json::from_str::<Option<String>>(&json)
+        .map_err(|_| format!("values must be strings, got {json}"))?;
     Ok(text.unwrap_or_default().into())
 }
 
@@ -134,24 +136,25 @@ impl Object for Strings {
         witness: &Witness<StringOp>,
     ) -> Explanation {
         match witness.ops[..] {
-            [read] => (
-                format!(
+            [read] => {
+                let summary = format!(
                     "{}, which no ordering of the updates can explain.",
                     explainer.describe(read)
-                ),
-                Vec::new(),
-            ),
-            [read, update] if witness.kind != AnomalyKind::NoOrder => (
-                format!(
+                );
+                (summary, Vec::new())
+            }
+            [read, update] if witness.kind != AnomalyKind::NoOrder => {
+                let summary = format!(
                     "{}, in which {} is missing.",
                     explainer.describe(read),
                     quote(explainer.op(update).op.text())
-                ),
-                vec![
+                );
+                let steps = vec![
                     explainer.describe_with_order(update, read),
                     "No later put explains the result.".to_owned().into(),
-                ],
-            ),
+                ];
+                (summary, steps)
+            }
             _ => (
                 explainer.describe_conflict(&witness.ops),
                 explainer.describe_sequence(&witness.ops),

@@ -29,48 +29,46 @@ pub(crate) fn check<V: Copy + Ord>(
     ops: &[TimedOp<Op<V>>],
     with_order: bool,
 ) -> Option<FastPathResult<Op<V>>> {
-    let is_relevant = |op: &u32| {
-        let timed = &ops[*op as usize];
-        matches!(timed.op, VersionedOp::Write(_)) || !timed.is_indeterminate()
-    };
-    let mut by_version: Vec<u32> = (0..ops.len() as u32).filter(is_relevant).collect();
-    // Within a version, writes sort before reads. The stable sort preserves invocation order.
-    by_version.sort_by_key(|op| {
-        (
-            version(&ops[*op as usize].op),
-            is_read(&ops[*op as usize].op),
-        )
-    });
+    let by_version = sort_by_version(ops);
     if has_timestamp_tie(ops, &by_version) {
         return None;
     }
+
     let mut points: Vec<(u32, usize, u32)> = Vec::with_capacity(by_version.len());
+    // The bound that the reads of all older versions impose.
     let mut lower_bound = LowerBound::default();
-    let same_version =
-        |a: &u32, b: &u32| version(&ops[*a as usize].op) == version(&ops[*b as usize].op);
-    for group in by_version.chunk_by(same_version) {
-        let mut latest = lower_bound;
-        for op in group {
-            let timed = &ops[*op as usize];
-            let bound = match (is_read(&timed.op), version(&timed.op)) {
-                (false, _) => lower_bound,
-                (true, None) => LowerBound::default(),
-                (true, Some(_)) if is_read(&ops[group[0] as usize].op) => {
-                    return Some(not_linearizable(ops, AnomalyKind::ThinAirRead, &[*op]));
+    let version_of = |op: &u32| version(&ops[*op as usize].op);
+    for group in by_version.chunk_by(|op, next| version_of(op) == version_of(next)) {
+        let is_written = !is_read(&ops[group[0] as usize].op);
+        let mut next_lower_bound = lower_bound;
+        for &op in group {
+            let timed = &ops[op as usize];
+            let bound = match timed.op {
+                VersionedOp::Write(_) => lower_bound,
+                VersionedOp::Read(None) => LowerBound::default(),
+                VersionedOp::Read(Some(_)) if is_written => {
+                    let first_write = group[0];
+                    LowerBound::new(ops, first_write, op).max(lower_bound)
                 }
-                (true, Some(_)) => LowerBound::new(ops, group[0], *op).max(lower_bound),
+                VersionedOp::Read(Some(_)) => {
+                    return Some(not_linearizable(ops, AnomalyKind::ThinAirRead, &[op]));
+                }
             };
             if timed.ret < bound.call {
-                return Some(bound_violation(ops, *op, bound));
+                return Some(bound_violation(ops, op, bound));
             }
-            let time = bound.call.max(timed.call);
-            points.push((time, points.len(), *op));
+
+            let position = bound.call.max(timed.call);
+            let rank = points.len();
+            points.push((position, rank, op));
             if is_read(&timed.op) {
-                latest = latest.max(bound).max(LowerBound::new(ops, *op, *op));
+                let own_invocation = LowerBound::new(ops, op, op);
+                next_lower_bound = next_lower_bound.max(bound).max(own_invocation);
             }
         }
-        lower_bound = latest;
+        lower_bound = next_lower_bound;
     }
+
     if !with_order {
         return Some(FastPathResult::Linearizable(Vec::new()));
     }
@@ -79,14 +77,34 @@ pub(crate) fn check<V: Copy + Ord>(
     Some(FastPathResult::Linearizable(order))
 }
 
+/// Returns the indices of the writes and the completed reads, sorted by version.
+fn sort_by_version<V: Copy + Ord>(ops: &[TimedOp<Op<V>>]) -> Vec<u32> {
+    let is_relevant = |index: &u32| {
+        let timed = &ops[*index as usize];
+        !is_read(&timed.op) || !timed.is_indeterminate()
+    };
+    let mut indices: Vec<u32> = (0..ops.len() as u32).filter(is_relevant).collect();
+
+    // Within a version, writes sort before reads. The stable sort preserves invocation order.
+    indices.sort_by_key(|&index| {
+        let op = &ops[index as usize].op;
+        (version(op), is_read(op))
+    });
+    indices
+}
+
 /// Returns whether two different values were written with the same timestamp. `by_version` must be
 /// sorted by version.
 fn has_timestamp_tie<V: Copy + Ord>(ops: &[TimedOp<Op<V>>], by_version: &[u32]) -> bool {
-    let written = by_version.iter().map(|op| &ops[*op as usize].op);
-    let written = written.filter(|op| !is_read(op)).filter_map(version);
     let mut last = None;
-    for (timestamp, value) in written {
-        if last.is_some_and(|(before, other)| before == timestamp && other != value) {
+    for &index in by_version {
+        let VersionedOp::Write((timestamp, value)) = ops[index as usize].op else {
+            continue;
+        };
+        if let Some((last_timestamp, last_value)) = last
+            && last_timestamp == timestamp
+            && last_value != value
+        {
             return true;
         }
         last = Some((timestamp, value));
@@ -127,10 +145,12 @@ fn bound_violation<V: Copy + Ord>(
     let LowerBound {
         invoked_op, read, ..
     } = late;
-    match (read == early, invoked_op == read) {
-        (true, _) => not_linearizable(ops, AnomalyKind::FutureRead, &[read, invoked_op]),
-        (_, true) => not_linearizable(ops, AnomalyKind::StaleRead, &[read, early]),
-        (_, false) => not_linearizable(ops, AnomalyKind::StaleRead, &[read, early, invoked_op]),
+    if read == early {
+        not_linearizable(ops, AnomalyKind::FutureRead, &[read, invoked_op])
+    } else if invoked_op == read {
+        not_linearizable(ops, AnomalyKind::StaleRead, &[read, early])
+    } else {
+        not_linearizable(ops, AnomalyKind::StaleRead, &[read, early, invoked_op])
     }
 }
 
@@ -141,21 +161,23 @@ fn not_linearizable<V: Copy + Ord>(
     kind: AnomalyKind,
     involved: &[u32],
 ) -> FastPathResult<Op<V>> {
-    let first_writer = |op: &u32| {
-        let read = version(&ops[*op as usize].op)?;
-        let writes =
-            |timed: &TimedOp<Op<V>>| matches!(timed.op, VersionedOp::Write(v) if v == read);
-        ops.iter().position(writes).map(|at| at as u32)
-    };
-    let reads = involved.iter().filter(|op| is_read(&ops[**op as usize].op));
-    let mut all: Vec<u32> = reads.filter_map(first_writer).collect();
-    all.extend(involved);
-    all.sort_unstable();
-    all.dedup();
+    let mut indices = involved.to_vec();
+    for &op in involved {
+        let VersionedOp::Read(Some(version)) = ops[op as usize].op else {
+            continue;
+        };
+        let write = VersionedOp::Write(version);
+        if let Some(writer) = ops.iter().position(|timed| timed.op == write) {
+            indices.push(writer as u32);
+        }
+    }
+    indices.sort_unstable();
+    indices.dedup();
+
     FastPathResult::NotLinearizable(Witness {
         kind,
         ops: involved.to_vec(),
-        subhistory: all.iter().map(|op| ops[*op as usize].clone()).collect(),
+        subhistory: indices.iter().map(|op| ops[*op as usize].clone()).collect(),
     })
 }
 
@@ -168,6 +190,6 @@ fn is_read<V>(op: &Op<V>) -> bool {
 fn version<V: Copy>(op: &Op<V>) -> Option<LwwEntry<V>> {
     match *op {
         VersionedOp::Write(version) => Some(version),
-        VersionedOp::Read(found) => found,
+        VersionedOp::Read(result) => result,
     }
 }

@@ -59,8 +59,11 @@ impl<T: Ord + Clone> LwwRegister<T> {
     pub fn on_write_invoke(&mut self, op: u64, value: &str, ts: Option<T>) {
         match &ts {
             Some(ts) => self.index_timestamp(ts, op, value),
-            None => _ = self.unknown_ts_ops.insert(op),
+            None => {
+                self.unknown_ts_ops.insert(op);
+            }
         }
+
         let write = WriteAttempt {
             op,
             ts,
@@ -86,13 +89,14 @@ impl<T: Ord + Clone> LwwRegister<T> {
         write.is_acknowledged = true;
         self.unknown_ts_ops.remove(&op);
         self.index_timestamp(ts, op, value);
-        if self
-            .latest_acknowledged
-            .as_ref()
-            .is_none_or(|(best, _)| best < ts)
-        {
+
+        let is_latest = self
+            .latest_acknowledged()
+            .is_none_or(|(latest_ts, _)| latest_ts < ts);
+        if is_latest {
             self.latest_acknowledged = Some((ts.clone(), op));
         }
+
         match previous_ts {
             Some(previous_ts) if previous_ts != *ts => Err(previous_ts),
             _ => Ok(()),
@@ -104,9 +108,11 @@ impl<T: Ord + Clone> LwwRegister<T> {
         let Some(writes) = self.by_value.get_mut(value) else {
             return;
         };
-        for write in writes.extract_if(.., |w| w.op == op) {
+        for write in writes.extract_if(.., |write| write.op == op) {
             self.unknown_ts_ops.remove(&op);
-            if let Some(ops) = write.ts.and_then(|ts| self.by_ts.get_mut(&ts)) {
+            if let Some(ts) = &write.ts
+                && let Some(ops) = self.by_ts.get_mut(ts)
+            {
                 ops.remove(&op);
             }
         }
@@ -120,20 +126,27 @@ impl<T: Ord + Clone> LwwRegister<T> {
     /// Fails if the value was never written, or was only written with other timestamps.
     pub fn check_read(&mut self, value: &str, ts: &T) -> Result<(), LwwReadError<T>> {
         let writes = self.by_value.entry(value.to_owned()).or_default();
-        if writes.iter().any(|w| w.ts.as_ref() == Some(ts)) {
+        if writes.iter().any(|write| write.ts.as_ref() == Some(ts)) {
             return Ok(());
         }
-        if let Some(write) = writes.iter_mut().find(|w| w.ts.is_none()) {
+
+        if let Some(write) = writes.iter_mut().find(|write| write.ts.is_none()) {
             write.ts = Some(ts.clone());
             let op = write.op;
             self.unknown_ts_ops.remove(&op);
             self.index_timestamp(ts, op, value);
             return Ok(());
         }
-        let known = writes.iter().find_map(|w| Some((w.ts.clone()?, w.op)));
-        Err(known.map_or(LwwReadError::NeverWritten, |(expected, op)| {
-            LwwReadError::WrongTimestamp { expected, op }
-        }))
+
+        for write in writes {
+            if let Some(expected) = &write.ts {
+                return Err(LwwReadError::WrongTimestamp {
+                    expected: expected.clone(),
+                    op: write.op,
+                });
+            }
+        }
+        Err(LwwReadError::NeverWritten)
     }
 
     /// Returns the greatest acknowledged timestamp, and the first operation acknowledged with it.
@@ -153,11 +166,13 @@ impl<T: Ord + Clone> LwwRegister<T> {
     /// entry on any node.
     #[must_use]
     pub fn is_newest(&self, ts: &T, own: u64) -> bool {
-        self.unknown_ts_ops.is_empty()
-            && self
-                .by_ts
-                .range(ts..)
-                .all(|(_, ops)| ops.keys().all(|op| *op == own))
+        if !self.unknown_ts_ops.is_empty() {
+            return false;
+        }
+        self.by_ts
+            .range(ts..)
+            .flat_map(|(_, ops)| ops.keys())
+            .all(|op| *op == own)
     }
 
     /// Returns whether two different values may have been written with the timestamp `ts`. This is
@@ -186,7 +201,10 @@ fn find_write<'a, T>(
     op: u64,
     value: &str,
 ) -> Option<&'a mut WriteAttempt<T>> {
-    by_value.get_mut(value)?.iter_mut().find(|w| w.op == op)
+    by_value
+        .get_mut(value)?
+        .iter_mut()
+        .find(|write| write.op == op)
 }
 
 #[cfg(test)]

@@ -26,51 +26,53 @@ type Op<V> = VersionedOp<MultiValueEntry<V>, Vec<MultiValueEntry<V>>>;
 pub(crate) fn find_violation<V: Copy + Ord + Hash>(
     ops: &[TimedOp<Op<V>>],
 ) -> Option<Witness<Op<V>>> {
-    let written: FxHashSet<&MultiValueEntry<V>> = ops
+    let written_versions: FxHashSet<&MultiValueEntry<V>> = ops
         .iter()
         .filter_map(|timed| written_version(&timed.op))
         .collect();
-    let mut returns: Vec<u32> = (0..ops.len() as u32).collect();
-    returns.retain(|op| !ops[*op as usize].is_indeterminate());
-    returns.sort_unstable_by_key(|op| ops[*op as usize].ret);
-    let mut returns = returns.into_iter().peekable();
+    let mut by_completion: Vec<u32> = (0..ops.len() as u32).collect();
+    by_completion.retain(|op| !ops[*op as usize].is_indeterminate());
+    by_completion.sort_unstable_by_key(|op| ops[*op as usize].ret);
+    let mut by_completion = by_completion.into_iter().peekable();
+
     // The versions known to have been present, each with the operation that wrote or read it.
     let mut present: Vec<(&MultiValueEntry<V>, u32)> = Vec::new();
     for (index, timed) in (0..).zip(ops) {
-        while let Some(op) = returns.next_if(|op| ops[*op as usize].precedes(timed)) {
+        while let Some(op) = by_completion.next_if(|op| ops[*op as usize].precedes(timed)) {
             for version in versions(&ops[op as usize].op) {
-                insert_sibling(&mut present, (version, op), |(version, _)| &version.0);
+                insert_sibling(&mut present, (version, op), |((clock, _), _)| clock);
             }
         }
-        let VersionedOp::Read(found) = &timed.op else {
+
+        let VersionedOp::Read(siblings) = &timed.op else {
             continue;
         };
         if timed.is_indeterminate() {
             continue;
         }
-        if found.iter().any(|version| !written.contains(version)) {
+        if siblings
+            .iter()
+            .any(|version| !written_versions.contains(version))
+        {
             return Some(build_witness(ops, AnomalyKind::ThinAirRead, vec![index]));
         }
-        let is_missed = |(version, _): &&(&MultiValueEntry<V>, u32)| !is_covered(version, found);
-        if let Some((_, before)) = present.iter().find(is_missed) {
-            return Some(build_witness(
-                ops,
-                AnomalyKind::StaleRead,
-                vec![index, *before],
-            ));
+        for &(version, source) in &present {
+            if !is_covered(version, siblings) {
+                let involved = vec![index, source];
+                return Some(build_witness(ops, AnomalyKind::StaleRead, involved));
+            }
         }
     }
     None
 }
 
-/// Returns whether `found` contains a version whose clock is equal to or greater than that of
+/// Returns whether `siblings` contains a version whose clock is equal to or greater than that of
 /// `version`.
-pub(crate) fn is_covered<V>(version: &MultiValueEntry<V>, found: &[MultiValueEntry<V>]) -> bool {
-    let supersedes = |other: &MultiValueEntry<V>| {
-        let order = version.0.compare(&other.0);
-        order.is_some_and(std::cmp::Ordering::is_le)
-    };
-    found.iter().any(supersedes)
+pub(crate) fn is_covered<V>(version: &MultiValueEntry<V>, siblings: &[MultiValueEntry<V>]) -> bool {
+    let (clock, _) = version;
+    siblings
+        .iter()
+        .any(|(other_clock, _)| other_clock.covers(clock))
 }
 
 fn written_version<V>(op: &Op<V>) -> Option<&MultiValueEntry<V>> {
@@ -80,10 +82,11 @@ fn written_version<V>(op: &Op<V>) -> Option<&MultiValueEntry<V>> {
     }
 }
 
-fn versions<V>(op: &Op<V>) -> &[MultiValueEntry<V>] {
+/// Returns the versions that `op` wrote or read.
+pub(super) fn versions<V>(op: &Op<V>) -> &[MultiValueEntry<V>] {
     match op {
         VersionedOp::Write(version) => std::slice::from_ref(version),
-        VersionedOp::Read(found) => found,
+        VersionedOp::Read(siblings) => siblings,
     }
 }
 
@@ -93,23 +96,27 @@ fn build_witness<V: Copy + Ord>(
     kind: AnomalyKind,
     involved: Vec<u32>,
 ) -> Witness<Op<V>> {
-    let mut all = involved.clone();
+    let mut indices = involved.clone();
     for op in &involved {
-        let VersionedOp::Read(found) = &ops[*op as usize].op else {
+        let VersionedOp::Read(siblings) = &ops[*op as usize].op else {
             continue;
         };
-        let writer = |version| {
-            ops.iter()
-                .position(|timed| written_version(&timed.op) == Some(version))
-        };
-        all.extend(found.iter().filter_map(writer).map(|at| at as u32));
+        for version in siblings {
+            let writer = ops
+                .iter()
+                .position(|timed| written_version(&timed.op) == Some(version));
+            if let Some(writer) = writer {
+                indices.push(writer as u32);
+            }
+        }
     }
-    all.sort_unstable();
-    all.dedup();
+    indices.sort_unstable();
+    indices.dedup();
+
     Witness {
         kind,
         ops: involved,
-        subhistory: all.iter().map(|op| ops[*op as usize].clone()).collect(),
+        subhistory: indices.iter().map(|op| ops[*op as usize].clone()).collect(),
     }
 }
 
@@ -145,10 +152,11 @@ mod tests {
                 }
                 write
             });
+
         if one_in(random, 2) {
-            let at = random.random_range(0..ops.len());
-            if let VersionedOp::Read(found) = &mut ops[at].op {
-                *found = vec![generate_version(random)];
+            let index = random.random_range(0..ops.len());
+            if let VersionedOp::Read(siblings) = &mut ops[index].op {
+                *siblings = vec![generate_version(random)];
             }
         }
         ops
@@ -158,18 +166,17 @@ mod tests {
     fn completed_writes_count_despite_pending_ones() {
         let version = |clock: [u64; 2], value| (VectorClock(clock.to_vec()), value);
         let timed = |call, ret, op| TimedOp { call, ret, op };
-        let [seen, missed] = [version([1, 0], 1), version([0, 1], 2)];
+        let returned_version = version([1, 0], 1);
+        let missed_version = version([0, 1], 2);
         let ops = [
             timed(0, 9, VersionedOp::Write(version([2, 2], 3))),
-            timed(1, 2, VersionedOp::Write(seen.clone())),
-            timed(3, 4, VersionedOp::Write(missed)),
-            timed(5, 6, VersionedOp::Read(vec![seen])),
+            timed(1, 2, VersionedOp::Write(returned_version.clone())),
+            timed(3, 4, VersionedOp::Write(missed_version)),
+            timed(5, 6, VersionedOp::Read(vec![returned_version])),
         ];
         let witness = find_violation(&ops).expect("the read missed the completed write of 2");
-        assert_eq!(
-            (witness.kind, witness.ops),
-            (AnomalyKind::StaleRead, vec![3, 2])
-        );
+        assert_eq!(witness.kind, AnomalyKind::StaleRead);
+        assert_eq!(witness.ops, [3, 2]);
         assert_eq!(witness.subhistory, ops[1..]);
     }
 

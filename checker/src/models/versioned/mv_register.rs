@@ -23,17 +23,22 @@ impl VectorClock {
     /// concurrent.
     #[must_use]
     pub fn compare(&self, other: &Self) -> Option<Ordering> {
-        let at = |clock: &Self, i: usize| clock.0.get(i).copied().unwrap_or(0);
+        let entry = |clock: &Self, index: usize| clock.0.get(index).copied().unwrap_or(0);
         let mut order = Ordering::Equal;
-        for i in 0..self.0.len().max(other.0.len()) {
-            match (order, at(self, i).cmp(&at(other, i))) {
-                (_, Ordering::Equal) => {}
-                (Ordering::Equal, entry) => order = entry,
-                (order, entry) if order == entry => {}
-                _ => return None,
+        for index in 0..self.0.len().max(other.0.len()) {
+            let entry_order = entry(self, index).cmp(&entry(other, index));
+            if order == Ordering::Equal {
+                order = entry_order;
+            } else if entry_order == order.reverse() {
+                return None;
             }
         }
         Some(order)
+    }
+
+    /// Returns whether this clock is greater than or equal to `other`.
+    pub(crate) fn covers(&self, other: &Self) -> bool {
+        self.compare(other).is_some_and(Ordering::is_ge)
     }
 
     /// Returns whether this clock is strictly greater than `other`.
@@ -56,9 +61,7 @@ impl VectorClock {
 /// Inserts `new` into a set of mutually concurrent siblings, and removes those that it dominates.
 /// Returns `false` and changes nothing if a stored clock is greater than or equal to the new one.
 pub fn insert_sibling<T>(stored: &mut Vec<T>, new: T, clock: impl Fn(&T) -> &VectorClock) -> bool {
-    let supersedes_new =
-        |old: &T| matches!(clock(&new).compare(clock(old)), Some(order) if order.is_le());
-    if stored.iter().any(supersedes_new) {
+    if stored.iter().any(|old| clock(old).covers(clock(&new))) {
         return false;
     }
     stored.retain(|old| !clock(&new).dominates(clock(old)));
@@ -141,41 +144,39 @@ impl MvRegister {
         if let MvRequest::Put(clock) | MvRequest::Resolve(clock) = &request {
             self.clocks.insert(op, clock.clone());
         }
-        let is_indeterminate = false;
-        self.pending.insert(
-            op,
-            PendingOp {
-                request,
-                is_indeterminate,
-            },
-        );
+        let pending = PendingOp {
+            request,
+            is_indeterminate: false,
+        };
+        self.pending.insert(op, pending);
     }
 
     /// Removes an operation that definitely had no effect.
     pub fn on_fail(&mut self, op: u64) {
         self.pending.remove(&op);
-        let before = std::mem::take(&mut self.configurations);
-        let remaining = before
-            .into_iter()
-            .filter(|c| !c.linearized.contains_key(&op));
-        self.configurations = remaining.collect();
+        self.configurations
+            .retain(|configuration| !configuration.linearized.contains_key(&op));
+
         // If no configuration remains, a response depended on the failed operation. This method
         // cannot report an error, so checking stops instead.
-        self.is_undecided |= self.configurations.is_empty();
+        if self.configurations.is_empty() {
+            self.is_undecided = true;
+        }
     }
 
     /// Marks an operation as indeterminate. It may take effect at any later time, or never.
     pub fn on_info(&mut self, op: u64) {
         match self.pending.get_mut(&op) {
             Some(pending) if pending.request != MvRequest::Get => pending.is_indeterminate = true,
-            _ => _ = self.pending.remove(&op),
+            _ => {
+                self.pending.remove(&op);
+            }
         }
-        let before = std::mem::take(&mut self.configurations);
-        let forget = |mut configuration: Configuration| {
+
+        for mut configuration in std::mem::take(&mut self.configurations) {
             configuration.linearized.remove(&op);
-            configuration
-        };
-        self.configurations = before.into_iter().map(forget).collect();
+            self.configurations.insert(configuration);
+        }
     }
 
     /// Records the successful completion of an operation and checks its response.
@@ -193,6 +194,7 @@ impl MvRegister {
             return Ok(());
         };
         self.pending.remove(&op);
+
         let mut possible = BTreeSet::new();
         for mut configuration in reached {
             let Some(expected) = configuration.linearized.remove(&op) else {
@@ -207,6 +209,7 @@ impl MvRegister {
             self.is_undecided = true;
             return Err(possible);
         }
+
         self.prune_dominated_writes();
         Ok(())
     }
@@ -214,37 +217,42 @@ impl MvRegister {
     /// Drops indeterminate writes that can no longer have an effect, because a stored clock
     /// dominates them in every configuration.
     fn prune_dominated_writes(&mut self) {
-        let is_dominated = |pending: &PendingOp| match &pending.request {
-            MvRequest::Put(clock) | MvRequest::Resolve(clock) => {
-                let dominates_write =
-                    |old: &u64| self.clocks.get(old).is_some_and(|c| c.dominates(clock));
-                pending.is_indeterminate
-                    && self
-                        .configurations
-                        .iter()
-                        .all(|c| c.stored.iter().any(dominates_write))
+        let mut dominated_ops = Vec::new();
+        for (&op, pending) in &self.pending {
+            if let MvRequest::Put(clock) | MvRequest::Resolve(clock) = &pending.request
+                && pending.is_indeterminate
+                && self.is_always_dominated(clock)
+            {
+                dominated_ops.push(op);
             }
-            MvRequest::Get => false,
-        };
-        let dominated = self
-            .pending
-            .iter()
-            .filter(|(_, pending)| is_dominated(pending));
-        let dominated: Vec<u64> = dominated.map(|(op, _)| *op).collect();
-        for op in dominated {
+        }
+        for op in dominated_ops {
             self.pending.remove(&op);
         }
+    }
+
+    /// Returns whether every configuration stores a write that dominates `clock`.
+    fn is_always_dominated(&self, clock: &VectorClock) -> bool {
+        let dominates = |write: &u64| {
+            self.clocks
+                .get(write)
+                .is_some_and(|stored_clock| stored_clock.dominates(clock))
+        };
+        self.configurations
+            .iter()
+            .all(|configuration| configuration.stored.iter().any(dominates))
     }
 
     /// Linearizes pending operations in every order until `op` is linearized, and returns the
     /// resulting configurations. Returns `None` if there are too many.
     fn explore_until(&mut self, op: u64) -> Option<BTreeSet<Configuration>> {
-        let mut todo: Vec<Configuration> = std::mem::take(&mut self.configurations)
+        let mut worklist: Vec<Configuration> = std::mem::take(&mut self.configurations)
             .into_iter()
             .collect();
-        let mut seen: BTreeSet<Configuration> = todo.iter().cloned().collect();
+        let mut seen: BTreeSet<Configuration> = worklist.iter().cloned().collect();
         let mut reached = BTreeSet::new();
-        while let Some(configuration) = todo.pop() {
+
+        while let Some(configuration) = worklist.pop() {
             if configuration.linearized.contains_key(&op) {
                 // The other pending operations can be linearized later, when they complete.
                 reached.insert(configuration);
@@ -258,8 +266,9 @@ impl MvRegister {
                     return None;
                 }
                 let next = self.apply(&configuration, *other, pending);
-                if seen.insert(next.clone()) {
-                    todo.push(next);
+                let is_new = seen.insert(next.clone());
+                if is_new {
+                    worklist.push(next);
                 }
             }
         }
@@ -268,33 +277,31 @@ impl MvRegister {
 
     /// Returns the configuration that results from linearizing `op` next.
     fn apply(&self, before: &Configuration, op: u64, pending: &PendingOp) -> Configuration {
-        let after = |stored: BTreeSet<u64>, response: MvResponse| {
-            let mut done = before.linearized.clone();
-            if !pending.is_indeterminate {
-                done.insert(op, response);
-            }
-            Configuration {
-                stored,
-                linearized: done,
+        let mut after = before.clone();
+        let response = match &pending.request {
+            MvRequest::Get => MvResponse::Siblings(before.stored.clone()),
+            MvRequest::Put(clock) => match self.siblings_after_write(&before.stored, op, clock) {
+                Some(siblings) => {
+                    after.stored = siblings;
+                    match after.stored.len() {
+                        1 => MvResponse::Written,
+                        count => MvResponse::Conflict(count as u64),
+                    }
+                }
+                None => MvResponse::Rejected,
+            },
+            MvRequest::Resolve(clock) => {
+                if let Some(siblings) = self.siblings_after_write(&before.stored, op, clock) {
+                    after.stored = siblings;
+                }
+                MvResponse::Resolved
             }
         };
-        let stored = before.stored.clone();
-        match &pending.request {
-            MvRequest::Get => after(stored.clone(), MvResponse::Siblings(stored)),
-            MvRequest::Put(clock) => {
-                let stored = self.siblings_after_write(&before.stored, op, clock);
-                let response = match stored.as_ref().map(BTreeSet::len) {
-                    None => MvResponse::Rejected,
-                    Some(1) => MvResponse::Written,
-                    Some(n) => MvResponse::Conflict(n as u64),
-                };
-                after(stored.unwrap_or_else(|| before.stored.clone()), response)
-            }
-            MvRequest::Resolve(clock) => {
-                let kept = self.siblings_after_write(&before.stored, op, clock);
-                after(kept.unwrap_or(stored), MvResponse::Resolved)
-            }
+
+        if !pending.is_indeterminate {
+            after.linearized.insert(op, response);
         }
+        after
     }
 
     /// Returns the siblings after a write, or `None` if the write is rejected.
@@ -304,15 +311,16 @@ impl MvRegister {
         op: u64,
         clock: &VectorClock,
     ) -> Option<BTreeSet<u64>> {
-        let compare = |old: &u64| self.clocks.get(old).and_then(|old| clock.compare(old));
-        if stored
+        let compare = |write: &u64| clock.compare(self.clocks.get(write)?);
+        let is_superseded = stored
             .iter()
-            .any(|old| compare(old).is_some_and(Ordering::is_le))
-        {
+            .any(|write| compare(write).is_some_and(Ordering::is_le));
+        if is_superseded {
             return None;
         }
-        let kept = stored.iter().filter(|old| compare(old).is_none());
-        Some(kept.copied().chain([op]).collect())
+
+        let concurrent_writes = stored.iter().filter(|write| compare(write).is_none());
+        Some(concurrent_writes.copied().chain([op]).collect())
     }
 }
 
@@ -325,7 +333,7 @@ pub fn is_valid_put_response(
     definite: &[VectorClock],
     others: &[VectorClock],
 ) -> bool {
-    let supersedes_put = |old: &VectorClock| old.compare(clock).is_some_and(Ordering::is_ge);
+    let supersedes_put = |old: &VectorClock| old.covers(clock);
     let must_reject = definite.iter().any(supersedes_put);
     match response {
         MvResponse::Rejected => must_reject || others.iter().any(supersedes_put),
@@ -349,8 +357,9 @@ fn is_valid_sibling_count(
 ) -> bool {
     let mut base: Vec<&VectorClock> = Vec::new();
     for old in definite.iter().chain([clock]) {
-        insert_sibling(&mut base, old, |c| c);
+        insert_sibling(&mut base, old, |sibling| sibling);
     }
+
     let mut candidates: Vec<&VectorClock> = Vec::new();
     for other in others {
         // Skip writes that are already dominated, or that would have caused the put to be rejected.
@@ -362,18 +371,22 @@ fn is_valid_sibling_count(
             candidates.push(other);
         }
     }
+
     if candidates.len() > MAX_ENUMERATED_WRITES {
         return siblings <= (base.len() + candidates.len()) as u64;
     }
-    (0..1_u32 << candidates.len()).any(|subset| {
+    for subset in 0..(1_u32 << candidates.len()) {
         let mut stored = base.clone();
-        for (i, other) in candidates.iter().enumerate() {
-            if subset & (1 << i) != 0 {
-                insert_sibling(&mut stored, *other, |c| c);
+        for (index, other) in candidates.iter().enumerate() {
+            if subset & (1 << index) != 0 {
+                insert_sibling(&mut stored, *other, |sibling| sibling);
             }
         }
-        stored.len() as u64 == siblings
-    })
+        if stored.len() as u64 == siblings {
+            return true;
+        }
+    }
+    false
 }
 
 #[cfg(test)]

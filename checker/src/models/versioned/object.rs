@@ -8,7 +8,7 @@ use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::Object;
 use crate::linearizability::subhistory::OpSink;
-use crate::models::versioned::mv_precheck::is_covered;
+use crate::models::versioned::mv_precheck::{is_covered, versions};
 use crate::models::versioned::mv_register::VectorClock;
 use crate::models::versioned::spec::{
     LwwEntry, LwwModel, MultiValueEntry, MultiValueModel, VersionedOp,
@@ -89,10 +89,10 @@ impl Object for LwwRegisters {
             (AnomalyKind::FutureRead, [read, write]) => {
                 explain_future_read(explainer, *read, *write)
             }
-            (AnomalyKind::StaleRead, [read, newer, late @ ..]) => {
-                explain_stale_version(explainer, *read, *newer, late)
+            (AnomalyKind::StaleRead, [read, newer, late_write @ ..]) => {
+                explain_stale_version(explainer, *read, *newer, late_write.first().copied())
             }
-            (_, all) => explain_unwritten_version(explainer, all),
+            (_, ops) => explain_unwritten_version(explainer, ops),
         }
     }
 
@@ -103,8 +103,8 @@ impl Object for LwwRegisters {
     ) -> Option<String> {
         Some(match state {
             Some((_, entry)) => {
-                let [value, time] =
-                    [entry.value, entry.timestamp].map(|it| history.values.display(it));
+                let value = history.values.display(entry.value);
+                let time = history.values.display(entry.timestamp);
                 format!("{value} at {time}")
             }
             None => "empty".to_owned(),
@@ -113,7 +113,8 @@ impl Object for LwwRegisters {
 
     fn describe_op(&self, op: &StampedOp, values: &ValueTable) -> String {
         let show = |(_, entry): &LwwEntry<TimestampedValue>| {
-            let [value, timestamp] = [entry.value, entry.timestamp].map(|val| values.display(val));
+            let value = values.display(entry.value);
+            let timestamp = values.display(entry.timestamp);
             format!("{value} with timestamp {timestamp}")
         };
         match op {
@@ -148,21 +149,8 @@ impl Object for MvRegisters {
             }
             "read" if recorded.outcome != EventKind::Ok => {}
             "read" => {
-                let response = recorded.response;
-                let items = match history.values.list_items(response) {
-                    Some(items) => items,
-                    None if response == Val::NULL => &[],
-                    None => {
-                        let formatted = history.values.display(response);
-                        return Err(format!(
-                            "a read must return a list of versions, got {formatted}"
-                        ));
-                    }
-                };
-                let found = items.iter().map(|item| parse_clocked(history, *item));
-                let mut found: Vec<MultiValueEntry<Val>> = found.collect::<Result<_, _>>()?;
-                found.sort_unstable();
-                sink.push(VersionedOp::Read(found));
+                let siblings = parse_siblings(history, recorded.response)?;
+                sink.push(VersionedOp::Read(siblings));
             }
             other => return Err(unknown_function_error(other)),
         }
@@ -170,7 +158,8 @@ impl Object for MvRegisters {
     }
 
     fn precheck(&self, ops: &[TimedOp<ClockedOp>]) -> Option<(&'static str, Witness<ClockedOp>)> {
-        Some(("versions", mv_precheck::find_violation(ops)?))
+        let witness = mv_precheck::find_violation(ops)?;
+        Some(("versions", witness))
     }
 
     fn explain(
@@ -179,10 +168,10 @@ impl Object for MvRegisters {
         witness: &Witness<ClockedOp>,
     ) -> Explanation {
         match (witness.kind, &witness.ops[..]) {
-            (AnomalyKind::StaleRead, [read, before]) => {
-                explain_missed_version(explainer, *read, *before)
+            (AnomalyKind::StaleRead, [read, earlier]) => {
+                explain_missed_version(explainer, *read, *earlier)
             }
-            (_, all) => explain_unwritten_version(explainer, all),
+            (_, ops) => explain_unwritten_version(explainer, ops),
         }
     }
 
@@ -197,10 +186,10 @@ impl Object for MvRegisters {
         let show = |version: &MultiValueEntry<Val>| format_version(version, values);
         match op {
             VersionedOp::Write(version) => format!("wrote {}", show(version)),
-            VersionedOp::Read(found) if found.is_empty() => "read no value".to_owned(),
-            VersionedOp::Read(found) => {
-                let found: Vec<String> = found.iter().map(show).collect();
-                format!("read {}", crate::formatting::format_list(&found))
+            VersionedOp::Read(siblings) if siblings.is_empty() => "read no value".to_owned(),
+            VersionedOp::Read(siblings) => {
+                let texts: Vec<String> = siblings.iter().map(show).collect();
+                format!("read {}", crate::formatting::format_list(&texts))
             }
         }
     }
@@ -212,83 +201,69 @@ fn format_version((clock, value): &MultiValueEntry<Val>, values: &ValueTable) ->
 
 fn explain_unwritten_version<V, R>(
     explainer: &Explainer<'_, VersionedOp<V, R>>,
-    all: &[u32],
+    ops: &[u32],
 ) -> Explanation {
-    let reads = explainer.describe_all(all);
-    (
-        format!("{reads}, which includes a version that was never written."),
-        Vec::new(),
-    )
+    let reads = explainer.describe_all(ops);
+    let summary = format!("{reads}, which includes a version that was never written.");
+    (summary, Vec::new())
 }
 
 fn explain_future_read(explainer: &Explainer<'_, StampedOp>, read: u32, write: u32) -> Explanation {
-    (
-        format!(
-            "{} before {} wrote it.",
-            explainer.describe(read),
-            explainer.op_label(write)
-        ),
-        vec![explainer.describe_order(read, write)],
-    )
+    let summary = format!(
+        "{} before {} wrote it.",
+        explainer.describe(read),
+        explainer.op_label(write)
+    );
+    (summary, vec![explainer.describe_order(read, write)])
 }
 
 /// Explains a stale read: a newer version existed before the read started, or before the write that
-/// it observed. In the second case, `late` holds that write.
+/// it observed. In the second case, `late_write` holds that write.
 fn explain_stale_version(
     explainer: &Explainer<'_, StampedOp>,
     read: u32,
     newer: u32,
-    late: &[u32],
+    late_write: Option<u32>,
 ) -> Explanation {
-    let version = |op: u32| match explainer.op(op).op {
-        VersionedOp::Write(version) => Some(version),
-        VersionedOp::Read(found) => found,
+    let (_, newer_entry) = match explainer.op(newer).op {
+        VersionedOp::Write(version) | VersionedOp::Read(Some(version)) => version,
+        VersionedOp::Read(None) => return (String::new(), Vec::new()),
     };
-    let Some((_, entry)) = version(newer) else {
-        return (String::new(), Vec::new());
+    let clause = explainer.describe(read);
+
+    let Some(write) = late_write else {
+        let timestamp = explainer.format_value(newer_entry.timestamp);
+        let summary = format!("{clause}, expected timestamp {timestamp} or newer.");
+        return (summary, vec![explainer.describe_with_order(newer, read)]);
     };
-    let (found, timestamp) = (
-        explainer.describe(read),
-        explainer.format_value(entry.timestamp),
+
+    let summary = format!("{clause}, a version that was already outdated when it was written.");
+    let order = explainer.describe_with_order(newer, write);
+    let conclusion = format!(
+        "{}, so that write should have been ignored.",
+        explainer.describe_capitalized(write)
     );
-    let summary = match late {
-        [] => format!("{found}, expected timestamp {timestamp} or newer."),
-        _ => format!("{found}, a version that was already outdated when it was written."),
-    };
-    let mut steps =
-        vec![explainer.describe_with_order(newer, late.first().copied().unwrap_or(read))];
-    steps.extend(late.first().map(|write| {
-        format!(
-            "{}, so that write should have been ignored.",
-            explainer.describe_capitalized(*write)
-        )
-        .into()
-    }));
-    (summary, steps)
+    (summary, vec![order, conclusion.into()])
 }
 
 /// Explains a read that returned neither an earlier version nor one that supersedes it.
 fn explain_missed_version(
     explainer: &Explainer<'_, ClockedOp>,
     read: u32,
-    before: u32,
+    earlier: u32,
 ) -> Explanation {
-    let versions = |op: u32| match &explainer.op(op).op {
-        VersionedOp::Write(version) => std::slice::from_ref(version),
-        VersionedOp::Read(found) => &found[..],
-    };
-    let is_missed = |version: &&MultiValueEntry<Val>| !is_covered(version, versions(read));
-    let missed = versions(before).iter().find(is_missed);
-    let missed = missed.map_or_else(String::new, |version| {
-        format_version(version, explainer.values())
-    });
-    (
-        format!(
-            "{}, expected {missed} or a version that supersedes it.",
-            explainer.describe(read)
-        ),
-        vec![explainer.describe_with_order(before, read)],
-    )
+    let siblings = versions(&explainer.op(read).op);
+    let missed_version = versions(&explainer.op(earlier).op)
+        .iter()
+        .find(|version| !is_covered(version, siblings))
+        .map(|version| format_version(version, explainer.values()))
+        .unwrap_or_default();
+
+    let summary = format!(
+        "{}, expected {missed_version} or a version that supersedes it.",
+        explainer.describe(read)
+    );
+    (summary, vec![explainer.describe_with_order(earlier, read)])
 }
 
 fn unknown_function_error(function: &str) -> String {
@@ -304,16 +279,17 @@ pub(crate) fn as_pair(history: &History, value: Val) -> Option<[Val; 2]> {
 /// timestamp multiplied by 10^9.
 pub(crate) fn parse_timestamped(
     history: &History,
-    value: Val,
+    pair: Val,
 ) -> Result<LwwEntry<TimestampedValue>, String> {
-    let parsed = as_pair(history, value).and_then(|[value, timestamp]| {
-        let fixed_point = to_fixed_point(history, timestamp)?;
-        Some((fixed_point, TimestampedValue { value, timestamp }))
-    });
-    parsed.ok_or_else(|| {
-        let formatted = history.values.display(value);
-        format!("a version must be [value, timestamp], got {formatted}")
-    })
+    if let Some([value, timestamp]) = as_pair(history, pair)
+        && let Some(sort_key) = to_fixed_point(history, timestamp)
+    {
+        return Ok((sort_key, TimestampedValue { value, timestamp }));
+    }
+    Err(format!(
+        "a version must be [value, timestamp], got {}",
+        history.values.display(pair)
+    ))
 }
 
 /// Converts a timestamp to fixed point with nine decimal places, since it may be in fractional
@@ -323,22 +299,57 @@ fn to_fixed_point(history: &History, number: Val) -> Option<i128> {
     if let Some(integer) = number.as_integer() {
         return Some(i128::from(integer) * BILLION);
     }
-    let number = Value::Number(serde_json::from_str(&history.values.to_json(number)).ok()?);
-    match json_integer(&number) {
+
+    let text = history.values.to_json(number);
+    let json = Value::Number(serde_json::from_str(&text).ok()?);
+    match json_integer(&json) {
         Some(integer) => integer.checked_mul(BILLION),
-        None => Some((number.as_f64()? * BILLION as f64).round() as i128),
+        None => {
+            let fixed_point = json.as_f64()? * BILLION as f64;
+            Some(fixed_point.round() as i128)
+        }
     }
 }
 
 /// Parses a `[value, vector clock]` pair, or returns an error message.
-pub(crate) fn parse_clocked(history: &History, value: Val) -> Result<MultiValueEntry<Val>, String> {
-    let parsed = as_pair(history, value).and_then(|[value, clock]| {
-        let entries = history.values.list_items(clock)?.iter();
-        let entries = entries.map(|entry| u64::try_from(entry.as_integer()?).ok());
-        Some((VectorClock(entries.collect::<Option<_>>()?), value))
-    });
-    parsed.ok_or_else(|| {
-        let formatted = history.values.display(value);
-        format!("a version must be [value, [number, ...]], got {formatted}")
-    })
+pub(crate) fn parse_clocked(history: &History, pair: Val) -> Result<MultiValueEntry<Val>, String> {
+    if let Some([value, entries]) = as_pair(history, pair)
+        && let Some(clock) = parse_clock(history, entries)
+    {
+        return Ok((clock, value));
+    }
+    Err(format!(
+        "a version must be [value, [number, ...]], got {}",
+        history.values.display(pair)
+    ))
+}
+
+/// Parses a list of non-negative integers.
+fn parse_clock(history: &History, list: Val) -> Option<VectorClock> {
+    let mut entries = Vec::new();
+    for item in history.values.list_items(list)? {
+        let integer = item.as_integer()?;
+        entries.push(u64::try_from(integer).ok()?);
+    }
+    Some(VectorClock(entries))
+}
+
+/// Parses the response to a read of a multi-value register into a sorted list.
+fn parse_siblings(history: &History, response: Val) -> Result<Vec<MultiValueEntry<Val>>, String> {
+    if response == Val::NULL {
+        return Ok(Vec::new());
+    }
+    let Some(items) = history.values.list_items(response) else {
+        return Err(format!(
+            "a read must return a list of versions, got {}",
+            history.values.display(response)
+        ));
+    };
+
+    let mut siblings = Vec::new();
+    for &item in items {
+        siblings.push(parse_clocked(history, item)?);
+    }
+    siblings.sort_unstable();
+    Ok(siblings)
 }

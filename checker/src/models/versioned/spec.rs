@@ -39,14 +39,19 @@ impl<V: Copy + Eq + Hash> Model for LwwModel<V> {
 
     fn step(&self, state: &Self::State, op: &Self::Op) -> Self::Next {
         match *op {
-            VersionedOp::Write(version) => match state {
-                Some((ts, _)) if *ts > version.0 => vec![*state],
-                Some(tied) if tied.0 == version.0 && *tied != version => {
-                    vec![*state, Some(version)]
+            VersionedOp::Write(version) => {
+                let (new_timestamp, new_value) = version;
+                match *state {
+                    Some((timestamp, _)) if timestamp > new_timestamp => vec![*state],
+                    Some((timestamp, value))
+                        if timestamp == new_timestamp && value != new_value =>
+                    {
+                        vec![*state, Some(version)]
+                    }
+                    _ => vec![Some(version)],
                 }
-                _ => vec![Some(version)],
-            },
-            VersionedOp::Read(found) if found == *state => vec![found],
+            }
+            VersionedOp::Read(result) if result == *state => vec![result],
             VersionedOp::Read(_) => Vec::new(),
         }
     }
@@ -88,7 +93,7 @@ impl<V: Copy + Ord + Hash> Model for MultiValueModel<V> {
                 siblings.sort_unstable();
                 Some(siblings)
             }
-            VersionedOp::Read(found) => (found == state).then(|| state.clone()),
+            VersionedOp::Read(result) => (result == state).then(|| state.clone()),
         }
     }
 
@@ -112,7 +117,7 @@ mod tests {
         assert_eq!(write(None, (5, 1)), [first]);
         assert_eq!(write(first, (3, 2)), [first]);
         assert_eq!(write(first, (7, 2)), [Some((7, 2))]);
-        let read = |found| register.step(&first, &VersionedOp::Read(found));
+        let read = |result| register.step(&first, &VersionedOp::Read(result));
         assert_eq!(read(first), [first]);
         assert!(read(Some((3, 2))).is_empty());
     }
@@ -128,13 +133,15 @@ mod tests {
     fn keeps_undominated_siblings() {
         let register = MultiValueModel::<u8>::default();
         let versions = [([1, 0], 1), ([0, 1], 2), ([2, 0], 3)];
-        let held = versions.iter().fold(Vec::new(), |held, (clock, value)| {
-            let write = VersionedOp::Write((VectorClock(clock.to_vec()), *value));
-            register
-                .step(&held, &write)
-                .expect("writes are always legal")
-        });
-        let values: Vec<u8> = held.iter().map(|(_, value)| *value).collect();
+        let mut siblings = Vec::new();
+        for (clock, value) in versions {
+            let write = VersionedOp::Write((VectorClock(clock.to_vec()), value));
+            siblings = register
+                .step(&siblings, &write)
+                .expect("writes are always legal");
+        }
+
+        let values: Vec<u8> = siblings.iter().map(|(_, value)| *value).collect();
         assert_eq!(values, [2, 3]);
     }
 }

@@ -29,15 +29,17 @@ pub(super) struct Blocks {
 
 impl Blocks {
     fn push(&mut self, block: Block) {
-        match block.is_forward() {
-            true => self.forward.push(block),
-            false => self.backward.push(block),
+        if block.is_forward() {
+            self.forward.push(block);
+        } else {
+            self.backward.push(block);
         }
     }
 
-    /// Returns the number of forward zones that start before `time`.
-    pub(super) fn count_started_before(&self, time: u32) -> usize {
-        self.forward.partition_point(|zone| zone.first_ret < time)
+    /// Returns the last forward zone that starts before `time`.
+    pub(super) fn last_started_before(&self, time: u32) -> Option<&Block> {
+        let count = self.forward.partition_point(|zone| zone.first_ret < time);
+        self.forward[..count].last()
     }
 }
 
@@ -72,15 +74,15 @@ impl<V: Copy + Eq + Hash> ValueClusters<'_, V> {
                 blocks.push(self.follow_chain(id, &mut is_visited)?);
             }
         }
-        let is_unreached =
-            |(id, is_visited): &(u32, &bool)| !**is_visited && self.is_definitely_written(*id);
-        match (0..).zip(&is_visited).find(is_unreached) {
-            Some((cluster, _)) => Err(Contradiction::CasCycle { cluster }),
-            None => {
-                blocks.forward.sort_unstable_by_key(|zone| zone.first_ret);
-                Ok(blocks)
+
+        for cluster in 0..is_visited.len() as u32 {
+            if !is_visited[cluster as usize] && self.is_definitely_written(cluster) {
+                return Err(Contradiction::CasCycle { cluster });
             }
         }
+
+        blocks.forward.sort_unstable_by_key(|zone| zone.first_ret);
+        Ok(blocks)
     }
 
     fn follow_chain(&self, head: u32, is_visited: &mut [bool]) -> Result<Block, Contradiction> {
@@ -90,9 +92,11 @@ impl<V: Copy + Eq + Hash> ValueClusters<'_, V> {
             first_ret: first.first_ret,
             last_call: first.last_call,
         };
-        if let Some(is_visited) = is_visited.get_mut(head as usize) {
-            *is_visited = true;
+        // The slice is empty if the history has no compare-and-sets.
+        if let Some(is_head_visited) = is_visited.get_mut(head as usize) {
+            *is_head_visited = true;
         }
+
         let mut id = self.chains.successor(head);
         while id != NONE {
             is_visited[id as usize] = true;
@@ -112,15 +116,15 @@ impl<V: Copy + Eq + Hash> ValueClusters<'_, V> {
 
     /// Checks that no two blocks must each precede the other.
     fn check_overlaps(&self, blocks: &Blocks) -> Result<(), Contradiction> {
-        for pair in blocks.forward.windows(2) {
-            if pair[1].first_ret < pair[0].last_call {
-                let zones = [pair[0], pair[1]];
+        for [zone, next] in blocks.forward.array_windows() {
+            if next.first_ret < zone.last_call {
+                let zones = [*zone, *next];
                 return Err(Contradiction::Overlap { zones });
             }
         }
+
         for block in &blocks.backward {
-            let started = blocks.count_started_before(block.last_call);
-            if let Some(zone) = started.checked_sub(1).map(|at| &blocks.forward[at])
+            if let Some(zone) = blocks.last_started_before(block.last_call)
                 && block.first_ret < zone.last_call
             {
                 let zones = [*zone, *block];

@@ -68,6 +68,9 @@ pub(crate) fn check<V: Copy + Eq + Hash>(
 /// The sentinel for a missing operation or cluster index, such as the writer of the initial value.
 const NONE: u32 = u32::MAX;
 
+/// The cluster of the initial value.
+const INITIAL_CLUSTER: u32 = 0;
+
 /// The reason why a register history is not linearizable.
 enum Contradiction {
     /// An operation read a value that was never written.

@@ -20,7 +20,8 @@ use std::hash::Hash;
 
 use rustc_hash::FxHashMap;
 
-use crate::history::{NEVER, TimedOp};
+use super::reads_and_writes::written_value;
+use crate::history::TimedOp;
 use crate::linearizability::fast_path::Witness;
 use crate::models::register::spec::{Register, RegisterOp};
 use crate::report::AnomalyKind;
@@ -40,23 +41,25 @@ pub(crate) fn find_violation<V: Copy + Eq + Hash>(
     ops: &[TimedOp<RegisterOp<V>>],
 ) -> Option<Witness<RegisterOp<V>>> {
     let writers = Writers::new(model, ops);
-    let mut returns: Vec<u32> = (0..ops.len() as u32)
+    let mut by_completion: Vec<u32> = (0..ops.len() as u32)
         .filter(|op| value_after(&ops[*op as usize]).is_some())
         .collect();
-    returns.sort_unstable_by_key(|op| ops[*op as usize].ret);
-    let mut returns = returns.into_iter().peekable();
-    let mut latest = RecentValues::default();
+    by_completion.sort_unstable_by_key(|op| ops[*op as usize].ret);
+    let mut by_completion = by_completion.into_iter().peekable();
+
+    let mut recent = RecentValues::default();
     for (index, reader) in (0..).zip(ops) {
-        while let Some(op) = returns.next_if(|op| ops[*op as usize].precedes(reader)) {
-            latest.record(ops, op);
+        while let Some(op) = by_completion.next_if(|op| ops[*op as usize].precedes(reader)) {
+            recent.record(ops, op);
         }
+
         let Some(value) = value_before(reader) else {
             continue;
         };
         if value != model.initial && writers.last_ret(value, reader) == 0 {
             return Some(future_read_witness(ops, index, value));
         }
-        let Some(other) = latest.latest_op_with_other_value(value) else {
+        let Some(other) = recent.latest_op_with_other_value(value) else {
             continue;
         };
         if writers.last_ret(value, reader) < ops[other as usize].call + 1 {
@@ -69,23 +72,35 @@ pub(crate) fn find_violation<V: Copy + Eq + Hash>(
 /// The writes of each value, in invocation order. Times are positions plus one, so that the initial
 /// value is written at time 0.
 struct Writers<V> {
-    /// For each write of a value, its invocation time and the latest completion time among the
-    /// writes up to and including it.
-    by_value: FxHashMap<V, Vec<(u32, u32)>>,
+    by_value: FxHashMap<V, Vec<WriteTimes>>,
+}
+
+/// The times of one write of a value.
+struct WriteTimes {
+    call: u32,
+    /// The latest completion time among the writes up to and including this one.
+    last_ret: u32,
 }
 
 impl<V: Copy + Eq + Hash> Writers<V> {
     fn new(model: &Register<V>, ops: &[TimedOp<RegisterOp<V>>]) -> Self {
-        let mut by_value: FxHashMap<V, Vec<(u32, u32)>> = FxHashMap::default();
-        by_value.insert(model.initial, vec![(0, 0)]);
+        let mut by_value = FxHashMap::default();
+        let initial_write = WriteTimes {
+            call: 0,
+            last_ret: 0,
+        };
+        by_value.insert(model.initial, vec![initial_write]);
+
         for timed in ops {
             let Some(value) = written_value(&timed.op) else {
                 continue;
             };
             let writes = by_value.entry(value).or_default();
-            let before = writes.last().map_or(0, |(_, ret)| *ret);
-            let ret = timed.ret.saturating_add(1).max(before);
-            writes.push((timed.call + 1, ret));
+            let previous_ret = writes.last().map_or(0, |write| write.last_ret);
+            writes.push(WriteTimes {
+                call: timed.call + 1,
+                last_ret: timed.ret.saturating_add(1).max(previous_ret),
+            });
         }
         Self { by_value }
     }
@@ -93,18 +108,29 @@ impl<V: Copy + Eq + Hash> Writers<V> {
     /// Returns the latest completion time among the writes of `value` that were invoked before
     /// `reader` completed, or 0 if there are none.
     fn last_ret(&self, value: V, reader: &TimedOp<RegisterOp<V>>) -> u32 {
-        let writes = self.by_value.get(&value).map_or(&[][..], Vec::as_slice);
-        let count = writes.partition_point(|(call, _)| *call < reader.ret + 1);
-        writes[..count].last().map_or(0, |(_, ret)| *ret)
+        let Some(writes) = self.by_value.get(&value) else {
+            return 0;
+        };
+        let count = writes.partition_point(|write| write.call < reader.ret + 1);
+        writes[..count].last().map_or(0, |write| write.last_ret)
     }
 }
 
 /// The completed operation that was invoked last (`first`), and the last-invoked one that left a
-/// different value in the register (`second`). Each entry is `(resulting value, invocation
-/// position, operation index)`.
+/// different value in the register (`second`).
 struct RecentValues<V> {
-    first: Option<(V, u32, u32)>,
-    second: Option<(V, u32, u32)>,
+    first: Option<RecentValue<V>>,
+    second: Option<RecentValue<V>>,
+}
+
+/// The value that an operation left in the register.
+#[derive(Clone, Copy)]
+struct RecentValue<V> {
+    value: V,
+    /// The position at which the operation was invoked.
+    call: u32,
+    /// The index of the operation.
+    op: u32,
 }
 
 impl<V> Default for RecentValues<V> {
@@ -122,68 +148,61 @@ impl<V: Copy + Eq> RecentValues<V> {
         let Some(value) = value_after(timed) else {
             return;
         };
-        let new = (value, timed.call, op);
-        let is_later = |than: Option<(V, u32, u32)>| than.is_none_or(|than| than.1 < timed.call);
-        match self.first {
-            Some(first) if first.0 == value => {
-                self.first = Some(std::cmp::max_by_key(first, new, |latest| latest.1));
+        let call = timed.call;
+        let entry = RecentValue { value, call, op };
+
+        if let Some(first) = self.first
+            && first.value == value
+        {
+            if first.call <= call {
+                self.first = Some(entry);
             }
-            first if is_later(first) => {
-                self.second = first;
-                self.first = Some(new);
-            }
-            _ if is_later(self.second) => self.second = Some(new),
-            _ => {}
+        } else if self.first.is_none_or(|first| first.call < call) {
+            self.second = self.first;
+            self.first = Some(entry);
+        } else if self.second.is_none_or(|second| second.call < call) {
+            self.second = Some(entry);
         }
     }
 
     fn latest_op_with_other_value(&self, value: V) -> Option<u32> {
-        let is_other = |latest: &&(V, u32, u32)| latest.0 != value;
-        let latest = self.first.iter().chain(&self.second).find(is_other);
-        latest.map(|(_, _, op)| *op)
+        match (self.first, self.second) {
+            (Some(first), _) if first.value != value => Some(first.op),
+            (_, Some(second)) if second.value != value => Some(second.op),
+            _ => None,
+        }
     }
 }
 
 /// Returns the value that the register definitely held just before the operation took effect.
 fn value_before<V: Copy>(timed: &TimedOp<RegisterOp<V>>) -> Option<V> {
+    if timed.is_indeterminate() {
+        return None;
+    }
     match timed.op {
-        _ if timed.ret == NEVER => None,
-        RegisterOp::Read(value)
-        | RegisterOp::Cas {
-            from: value,
+        RegisterOp::Read(value) => Some(value),
+        RegisterOp::Cas {
+            from,
             succeeded: Some(true),
             ..
-        } => Some(value),
+        } => Some(from),
         _ => None,
     }
 }
 
 /// Returns the value that the register definitely held just after the operation took effect.
 fn value_after<V: Copy>(timed: &TimedOp<RegisterOp<V>>) -> Option<V> {
+    if timed.is_indeterminate() {
+        return None;
+    }
     match timed.op {
-        _ if timed.ret == NEVER => None,
-        RegisterOp::Read(value)
-        | RegisterOp::Write(value)
-        | RegisterOp::Cas {
-            to: value,
+        RegisterOp::Read(value) | RegisterOp::Write(value) => Some(value),
+        RegisterOp::Cas {
+            to,
             succeeded: Some(true),
             ..
-        } => Some(value),
+        } => Some(to),
         RegisterOp::Cas { .. } => None,
-    }
-}
-
-/// Returns the value that `op` may have written. A compare-and-set that leaves the value unchanged
-/// is not a write.
-fn written_value<V: Copy + Eq>(op: &RegisterOp<V>) -> Option<V> {
-    match *op {
-        RegisterOp::Write(value) => Some(value),
-        RegisterOp::Cas {
-            from,
-            to,
-            succeeded,
-        } if from != to && succeeded != Some(false) => Some(to),
-        _ => None,
     }
 }
 
@@ -194,23 +213,29 @@ fn future_read_witness<V: Copy + Eq>(
     reader: u32,
     value: V,
 ) -> Witness<RegisterOp<V>> {
-    let with_op = |index: u32, op: RegisterOp<V>| TimedOp {
-        op,
-        ..ops[index as usize]
+    let read = TimedOp {
+        op: RegisterOp::Read(value),
+        ..ops[reader as usize]
     };
-    let writer =
-        (0..ops.len() as u32).find(|op| written_value(&ops[*op as usize].op) == Some(value));
-    let write = writer.map(|writer| with_op(writer, RegisterOp::Write(value)));
+    let writer = ops
+        .iter()
+        .position(|timed| written_value(&timed.op) == Some(value));
+    let Some(writer) = writer else {
+        return Witness {
+            kind: AnomalyKind::ThinAirRead,
+            ops: vec![reader],
+            subhistory: vec![read],
+        };
+    };
+
+    let write = TimedOp {
+        op: RegisterOp::Write(value),
+        ..ops[writer]
+    };
     Witness {
-        kind: match writer {
-            Some(_) => AnomalyKind::FutureRead,
-            None => AnomalyKind::ThinAirRead,
-        },
-        ops: [reader].into_iter().chain(writer).collect(),
-        subhistory: [with_op(reader, RegisterOp::Read(value))]
-            .into_iter()
-            .chain(write)
-            .collect(),
+        kind: AnomalyKind::FutureRead,
+        ops: vec![reader, writer as u32],
+        subhistory: vec![read, write],
     }
 }
 
@@ -222,28 +247,28 @@ fn stale_read_witness<V: Copy + Eq>(
     other: u32,
     value: V,
 ) -> Witness<RegisterOp<V>> {
-    let op = |index: u32| &ops[index as usize];
-    let is_writer = |index: &u32| {
-        op(*index).call < op(reader).ret
-            && *index != reader
-            && written_value(&op(*index).op) == Some(value)
-    };
-    let mut writers: Vec<u32> = (0..ops.len() as u32).filter(is_writer).collect();
-    writers.sort_unstable_by_key(|index| std::cmp::Reverse(op(*index).ret));
+    let read_ret = ops[reader as usize].ret;
+    let mut writers = Vec::new();
+    for (index, timed) in (0..).zip(ops) {
+        if timed.call < read_ret && index != reader && written_value(&timed.op) == Some(value) {
+            writers.push(index);
+        }
+    }
+    writers.sort_unstable_by_key(|&writer| std::cmp::Reverse(ops[writer as usize].ret));
     writers.truncate(MAX_WRITERS);
+
     let with_op = |index: u32, op: RegisterOp<V>| TimedOp {
         op,
         ..ops[index as usize]
     };
     let mut subhistory = vec![with_op(reader, RegisterOp::Read(value))];
     // Represent `other` as a plain write, because only the value that it left matters.
-    let overwrite = value_after(op(other)).map(|left| with_op(other, RegisterOp::Write(left)));
-    subhistory.extend(overwrite);
-    subhistory.extend(
-        writers
-            .iter()
-            .map(|writer| with_op(*writer, RegisterOp::Write(value))),
-    );
+    if let Some(other_value) = value_after(&ops[other as usize]) {
+        subhistory.push(with_op(other, RegisterOp::Write(other_value)));
+    }
+    for &writer in &writers {
+        subhistory.push(with_op(writer, RegisterOp::Write(value)));
+    }
     subhistory.sort_unstable_by_key(|timed| timed.call);
     Witness {
         kind: AnomalyKind::StaleRead,
@@ -257,6 +282,7 @@ mod tests {
     use rand::RngExt;
 
     use super::*;
+    use crate::history::NEVER;
     use crate::linearizability::Model;
     use crate::linearizability::fast_path::FastPathResult;
     use crate::linearizability::fast_path::differential::{assert_outcomes, compare_with_oracle};
@@ -269,13 +295,13 @@ mod tests {
         let mut value = 0;
         let mut ops =
             HistoryShape::generate(random).build_history(random, |random, is_known, has_effect| {
-                let any = random.random_range(0..4);
+                let new_value = random.random_range(0..4);
                 let op = match random.random_range(0..4) {
                     0 | 1 => return RegisterOp::Read(value),
-                    2 => RegisterOp::Write(any),
+                    2 => RegisterOp::Write(new_value),
                     _ => RegisterOp::Cas {
                         from: value,
-                        to: any,
+                        to: new_value,
                         succeeded: is_known.then_some(true),
                     },
                 };
@@ -284,11 +310,12 @@ mod tests {
                 }
                 op
             });
+
         if one_in(random, 2) {
-            let at = random.random_range(0..ops.len());
-            match &mut ops[at].op {
-                RegisterOp::Read(found) | RegisterOp::Cas { from: found, .. } => {
-                    *found = random.random_range(0..4);
+            let index = random.random_range(0..ops.len());
+            match &mut ops[index].op {
+                RegisterOp::Read(result) | RegisterOp::Cas { from: result, .. } => {
+                    *result = random.random_range(0..4);
                 }
                 RegisterOp::Write(_) => {}
             }
@@ -314,28 +341,28 @@ mod tests {
 
     /// Evaluates the condition by brute force, as a reference for the optimized implementation.
     fn has_violation_naive(ops: &[TimedOp<RegisterOp<u8>>]) -> bool {
-        ops.iter().any(|reader| {
-            let is_stale = |value: u8| {
-                let may_survive = |other: &TimedOp<RegisterOp<u8>>| {
-                    ops.iter().any(|writer| {
-                        written_value(&writer.op) == Some(value)
-                            && writer.call < reader.ret
-                            && !writer.precedes(other)
-                    })
-                };
-                let others = ops.iter().filter(|other| other.precedes(reader));
-                let mut others =
-                    others.filter(|other| value_after(other).is_some_and(|o| o != value));
-                others.any(|other| !may_survive(other))
+        for reader in ops {
+            let Some(value) = value_before(reader) else {
+                continue;
             };
-            let is_early = |value: u8| {
-                let may_write = |writer: &TimedOp<_>| {
-                    written_value(&writer.op) == Some(value) && writer.call < reader.ret
-                };
-                value != REGISTER.initial && !ops.iter().any(may_write)
-            };
-            value_before(reader).is_some_and(|value| is_early(value) || is_stale(value))
-        })
+            let writers: Vec<_> = ops
+                .iter()
+                .filter(|writer| written_value(&writer.op) == Some(value))
+                .filter(|writer| writer.call < reader.ret)
+                .collect();
+            if value != REGISTER.initial && writers.is_empty() {
+                return true;
+            }
+
+            for other in ops {
+                let leaves_other_value = value_after(other).is_some_and(|after| after != value);
+                let follows_all_writers = writers.iter().all(|writer| writer.precedes(other));
+                if leaves_other_value && follows_all_writers && other.precedes(reader) {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
     #[test]
@@ -346,7 +373,9 @@ mod tests {
             ops.sort_unstable_by_key(|timed| timed.call);
             let is_found = find_violation(&REGISTER, &ops).is_some();
             assert_eq!(is_found, has_violation_naive(&ops), "seed {seed}: {ops:?}");
-            count.set(count.get() + u32::from(is_found));
+            if is_found {
+                count.set(count.get() + 1);
+            }
         });
         assert!(count.get() > 0);
     }
@@ -366,9 +395,11 @@ mod tests {
         ];
         let witness = find_violation(&REGISTER, &ops).expect("1 was overwritten");
         assert_eq!(witness.ops, [3, 2, 0, 1]);
+
         // An indeterminate write may take effect later.
         ops[1].ret = NEVER;
         assert_eq!(find_violation(&REGISTER, &ops), None);
+
         ops[1].ret = 2;
         ops.insert(3, timed(5, 9, Write(1)));
         ops[2].ret = 4;

@@ -23,7 +23,9 @@ impl ReadsAndWrites {
     /// definitely failed.
     pub(super) fn from_ops<V: Copy + Eq>(ops: &[TimedOp<RegisterOp<V>>]) -> Option<Self> {
         let mut indices = vec![0; ops.len()];
-        let (mut writes, mut reads, mut has_cas) = (0, 0, false);
+        let mut write_count = 0;
+        let mut read_count = 0;
+        let mut has_cas = false;
         for (index, timed) in (0..).zip(ops) {
             let mut is_write = matches!(timed.op, RegisterOp::Write(_));
             let mut is_read = matches!(timed.op, RegisterOp::Read(_));
@@ -36,17 +38,18 @@ impl ReadsAndWrites {
                 is_read = read_value(&timed.op).is_some();
             }
             is_read &= !timed.is_indeterminate();
+
             // Store at both ends to avoid a branch. Both slots are free, because no operation is
             // both a read and a write. A slot whose counter does not advance is overwritten later.
-            indices[writes] = index;
-            indices[ops.len() - 1 - reads] = index;
-            writes += usize::from(is_write);
-            reads += usize::from(is_read);
+            indices[write_count] = index;
+            indices[ops.len() - 1 - read_count] = index;
+            write_count += usize::from(is_write);
+            read_count += usize::from(is_read);
         }
         Some(Self {
             indices,
-            write_count: writes,
-            read_count: reads,
+            write_count,
+            read_count,
             has_cas,
         })
     }
@@ -110,7 +113,7 @@ mod tests {
             to,
             succeeded,
         };
-        let timed = |(call, (op, ret)): (u32, (RegisterOp<u8>, u32))| TimedOp { call, ret, op };
+
         let ops = [
             (RegisterOp::Write(1), 10),
             (RegisterOp::Read(1), 11),
@@ -123,15 +126,22 @@ mod tests {
             (cas(1, 2, Some(false)), NEVER),
             (RegisterOp::Read(2), 14),
         ];
-        let ops: Vec<_> = (0..).zip(ops).map(timed).collect();
+        let ops: Vec<TimedOp<RegisterOp<u8>>> = (0..)
+            .zip(ops)
+            .map(|(call, (op, ret))| TimedOp { call, ret, op })
+            .collect();
+
         let reads_and_writes = ReadsAndWrites::from_ops(&ops).expect("none failed");
         assert_eq!(reads_and_writes.writes(), [0, 3, 5, 7]);
         assert_eq!(reads_and_writes.reads().collect::<Vec<_>>(), [1, 4, 9]);
         assert!(reads_and_writes.has_cas);
+
         let reads_and_writes = ReadsAndWrites::from_ops(&ops[..4]).expect("none failed");
         assert!(!reads_and_writes.has_cas);
+
         let reads_and_writes = ReadsAndWrites::from_ops::<u8>(&[]).expect("none failed");
-        assert!(reads_and_writes.writes().is_empty() && reads_and_writes.reads().next().is_none());
+        assert!(reads_and_writes.writes().is_empty());
+        assert!(reads_and_writes.reads().next().is_none());
     }
 
     #[test]

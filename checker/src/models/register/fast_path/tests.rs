@@ -15,27 +15,27 @@ const REGISTER: Register<u8> = Register { initial: 0 };
 
 /// Generates a history in which every value is written at most once. One result may be corrupted.
 fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<RegisterOp<u8>>> {
-    let (mut value, mut written) = (0, 0);
+    let mut value = 0;
+    let mut last_value = 0;
     let mut ops =
         HistoryShape::generate(random).build_history(random, |random, is_known, has_effect| {
             let op = match random.random_range(0..10) {
                 0..4 => return RegisterOp::Read(value),
                 4..7 => {
-                    written += 1;
-                    RegisterOp::Write(written)
+                    last_value += 1;
+                    RegisterOp::Write(last_value)
                 }
                 _ => {
-                    written += 1;
+                    last_value += 1;
                     let from = if is_known || one_in(random, 2) {
                         value
                     } else {
-                        random.random_range(0..=written)
+                        random.random_range(0..=last_value)
                     };
-                    let (to, succeeded) = (written, is_known.then_some(true));
                     RegisterOp::Cas {
                         from,
-                        to,
-                        succeeded,
+                        to: last_value,
+                        succeeded: is_known.then_some(true),
                     }
                 }
             };
@@ -44,11 +44,12 @@ fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<RegisterOp<u8>>> {
             }
             op
         });
+
     if one_in(random, 2) {
-        let at = random.random_range(0..ops.len());
-        match &mut ops[at].op {
-            RegisterOp::Read(found) => *found = random.random_range(0..=written + 1),
-            RegisterOp::Cas { from, .. } => *from = random.random_range(0..=written),
+        let index = random.random_range(0..ops.len());
+        match &mut ops[index].op {
+            RegisterOp::Read(result) => *result = random.random_range(0..=last_value + 1),
+            RegisterOp::Cas { from, .. } => *from = random.random_range(0..=last_value),
             RegisterOp::Write(_) => {}
         }
     }
@@ -63,19 +64,25 @@ fn assert_self_contained(
     subhistory: &[TimedOp<RegisterOp<u8>>],
     seed: u64,
 ) {
-    let writes = |ops: &[TimedOp<_>], value| {
+    let has_write = |ops: &[TimedOp<_>], value| {
         ops.iter()
             .any(|timed| written_value(&timed.op) == Some(value))
     };
     for timed in subhistory {
-        let same = ops.iter().find(|op| op.call == timed.call);
-        let same = same.expect("the witness operation is in the history");
-        let as_write = written_value(&same.op).map(RegisterOp::Write);
-        let is_known = timed.op == same.op || Some(timed.op) == as_write;
-        assert!(is_known && timed.ret == same.ret, "seed {seed}: {timed:?}");
+        let original = ops
+            .iter()
+            .find(|op| op.call == timed.call)
+            .expect("the witness operation is in the history");
+        let as_write = written_value(&original.op).map(RegisterOp::Write);
+        let is_known = timed.op == original.op || Some(timed.op) == as_write;
+        assert!(
+            is_known && timed.ret == original.ret,
+            "seed {seed}: {timed:?}"
+        );
+
         let dependency = read_value(&timed.op).or_else(|| expected_value(&timed.op));
         let has_dependency =
-            dependency.is_none_or(|value| !writes(ops, value) || writes(subhistory, value));
+            dependency.is_none_or(|value| !has_write(ops, value) || has_write(subhistory, value));
         assert!(
             has_dependency,
             "seed {seed}: {timed:?} in {subhistory:#?} of {ops:#?}"
@@ -89,8 +96,7 @@ fn agrees_with_oracle() {
     for_each_case(|seed, random| {
         let ops = generate_history(random);
         let expected = is_linearizable(&REGISTER, &ops);
-        let result = check(&REGISTER, &ops, true);
-        let result = result.expect("the values are distinct");
+        let result = check(&REGISTER, &ops, true).expect("the values are distinct");
         let kind = match &result {
             FastPathResult::Linearizable(order) => {
                 assert!(expected, "seed {seed}: {ops:#?}");
@@ -115,6 +121,7 @@ fn agrees_with_oracle() {
         };
         *counts.borrow_mut().entry(kind).or_insert(0) += 1;
     });
+
     // All six outcomes occurred: linearizable, and five kinds of anomaly.
     assert_eq!(counts.borrow().len(), 6, "{:?}", counts.borrow());
 }
@@ -127,6 +134,7 @@ fn duplicate_writes_fall_back_to_search() {
         op: RegisterOp::Write(1),
     };
     assert_eq!(check(&REGISTER, &[write(0, 1), write(2, 3)], false), None);
+
     let initial = TimedOp {
         call: 0,
         ret: 1,
@@ -152,10 +160,9 @@ fn failed_cas_writes_nothing() {
     let Some(FastPathResult::NotLinearizable(witness)) = check(&REGISTER, &ops, false) else {
         panic!("1 was never written");
     };
-    assert_eq!(
-        (witness.kind, witness.ops),
-        (AnomalyKind::ThinAirRead, vec![1])
-    );
+    assert_eq!(witness.kind, AnomalyKind::ThinAirRead);
+    assert_eq!(witness.ops, [1]);
+
     // A compare-and-set that definitely failed forces a fallback to the search.
     let ops = [timed(0, 2, failed), timed(3, 4, RegisterOp::Write(1))];
     assert_eq!(check(&REGISTER, &ops, false), None);

@@ -27,13 +27,47 @@ impl<V: Copy + Eq + Hash> ValueIndex<V> {
     /// Creates an empty index that is sized for `values`. `max_len` is an upper bound on their
     /// number, and limits the size of the table.
     pub(super) fn for_values(values: impl Iterator<Item = V>, max_len: usize) -> Self {
-        let (table, min_key, shift) = allocate_table(values, max_len).unwrap_or_default();
-        Self {
-            table,
+        match Self::with_table(values, max_len) {
+            Some(index) => index,
+            None => Self {
+                table: Vec::new(),
+                min_key: 0,
+                shift: 0,
+                overflow: FxHashMap::default(),
+            },
+        }
+    }
+
+    /// Creates an empty index with a table for `values`. Returns `None` if there are no values,
+    /// they are too sparse, or one does not hash as a single integer.
+    fn with_table(mut values: impl Iterator<Item = V>, max_len: usize) -> Option<Self> {
+        let first_key = integer_key(&values.next()?)?;
+        let mut min_key = first_key;
+        let mut max_key = first_key;
+        let mut differing_bits = 0_u64;
+        let mut shift = 0;
+        for value in values {
+            let key = integer_key(&value)?;
+            min_key = min_key.min(key);
+            max_key = max_key.max(key);
+            differing_bits |= key ^ first_key;
+            // The remainder makes the shift 0 as long as all keys are equal.
+            shift = differing_bits.trailing_zeros() % u64::BITS;
+
+            // Give up early, because further values can only make the table larger.
+            let last_slot = (max_key - min_key) >> shift;
+            if last_slot > 2 * max_len as u64 {
+                return None;
+            }
+        }
+
+        let slot_count = ((max_key - min_key) >> shift) as usize + 1;
+        Some(Self {
+            table: vec![NONE; slot_count],
             min_key,
             shift,
             overflow: FxHashMap::default(),
-        }
+        })
     }
 
     /// Reserves hash map capacity for the given number of values, unless the table is in use.
@@ -79,32 +113,10 @@ impl<V: Copy + Eq + Hash> ValueIndex<V> {
         }
         let offset = integer_key(&value)?.checked_sub(self.min_key)?;
         let slot = offset >> self.shift;
-        (slot << self.shift == offset && slot < self.table.len() as u64).then_some(slot as usize)
+        let is_aligned = (slot << self.shift) == offset;
+        let is_in_range = slot < self.table.len() as u64;
+        (is_aligned && is_in_range).then_some(slot as usize)
     }
-}
-
-/// Returns an empty table for `values`, their minimum key, and the shift between slots. Returns
-/// `None` if there are no values, they are too sparse, or one does not hash as a single integer.
-fn allocate_table<V: Hash>(
-    values: impl Iterator<Item = V>,
-    max_len: usize,
-) -> Option<(Vec<u32>, u64, u32)> {
-    let (mut min_key, mut max_key) = (u64::MAX, 0);
-    let (mut first, mut differing_bits) = (None, 0_u64);
-    let mut shift = 0;
-    for value in values {
-        let key = integer_key(&value)?;
-        differing_bits |= key ^ *first.get_or_insert(key);
-        (min_key, max_key) = (min_key.min(key), max_key.max(key));
-        shift = differing_bits.trailing_zeros() % u64::BITS;
-        // Give up early, because further values can only make the table larger.
-        if (max_key - min_key) >> shift > 2 * max_len as u64 {
-            return None;
-        }
-    }
-    first?;
-    let slots = ((max_key - min_key) >> shift) as usize + 1;
-    Some((vec![NONE; slots], min_key, shift))
 }
 
 /// Returns the integer that the `Hash` implementation of `value` writes, if it writes exactly one.
@@ -130,6 +142,7 @@ impl KeyExtractor {
 
 impl Hasher for KeyExtractor {
     fn write(&mut self, _: &[u8]) {
+        // Bytes count as several parts, so that they never pass for a single integer.
         self.parts += 2;
     }
 
@@ -166,17 +179,17 @@ mod tests {
     /// `absent` values are.
     fn build_and_verify<V: Copy + Eq + Hash>(values: &[V], absent: &[V]) -> ValueIndex<V> {
         let mut index = ValueIndex::for_values(values.iter().copied(), values.len());
-        for (number, value) in (0..).zip(values) {
-            let is_match = |number: u32| values[number as usize] == *value;
-            assert!(index.insert(*value, number, is_match));
-            assert!(!index.insert(*value, number, is_match), "duplicate value");
+        for (id, value) in (0..).zip(values) {
+            let is_match = |id: u32| values[id as usize] == *value;
+            assert!(index.insert(*value, id, is_match));
+            assert!(!index.insert(*value, id, is_match), "duplicate value");
         }
-        for (number, value) in (0..).zip(values) {
-            let is_match = |number: u32| values[number as usize] == *value;
-            assert_eq!(index.get(*value, is_match), Some(number));
+        for (id, value) in (0..).zip(values) {
+            let is_match = |id: u32| values[id as usize] == *value;
+            assert_eq!(index.get(*value, is_match), Some(id));
         }
         for other in absent {
-            let is_match = |number: u32| values[number as usize] == *other;
+            let is_match = |id: u32| values[id as usize] == *other;
             assert_eq!(index.get(*other, is_match), None);
         }
         index
@@ -186,26 +199,21 @@ mod tests {
     fn dense_integers_use_table() {
         assert_eq!(build_and_verify(&[7_u32, 5, 6], &[4, 8]).table, [1, 2, 0]);
         let sparse = build_and_verify(&[40_u64, 8, 24], &[16, 9, 12, 0, 56]);
-        assert_eq!((sparse.table, sparse.overflow.len()), (vec![1, 2, 0], 0));
+        assert_eq!(sparse.table, [1, 2, 0]);
+        assert_eq!(sparse.overflow.len(), 0);
         assert_eq!(build_and_verify(&[3_u8], &[2, 4]).table, [0]);
     }
 
     #[test]
     fn sparse_and_non_integer_values_use_hash_map() {
-        assert_eq!(
-            build_and_verify(&[1_u64, 1 << 40, 7], &[2, 0])
-                .overflow
-                .len(),
-            3
-        );
-        assert_eq!(build_and_verify(&["a", "b"], &["c"]).overflow.len(), 2);
-        assert_eq!(
-            build_and_verify(&[(1, 2), (1, 3)], &[(2, 2)])
-                .overflow
-                .len(),
-            2
-        );
-        assert_eq!(build_and_verify::<u32>(&[], &[1]).overflow.len(), 0);
+        let sparse = build_and_verify(&[1_u64, 1 << 40, 7], &[2, 0]);
+        assert_eq!(sparse.overflow.len(), 3);
+        let strings = build_and_verify(&["a", "b"], &["c"]);
+        assert_eq!(strings.overflow.len(), 2);
+        let pairs = build_and_verify(&[(1, 2), (1, 3)], &[(2, 2)]);
+        assert_eq!(pairs.overflow.len(), 2);
+        let empty = build_and_verify::<u32>(&[], &[1]);
+        assert_eq!(empty.overflow.len(), 0);
     }
 
     #[test]
@@ -218,8 +226,10 @@ mod tests {
                 state.write_u8(self.0);
             }
         }
+
         let values = [Colour(1, 'a'), Colour(1, 'b'), Colour(2, 'a')];
         let index = build_and_verify(&values, &[Colour(1, 'c'), Colour(2, 'b'), Colour(3, 'a')]);
-        assert_eq!((index.table.len(), index.overflow.len()), (2, 1));
+        assert_eq!(index.table.len(), 2);
+        assert_eq!(index.overflow.len(), 1);
     }
 }

@@ -5,7 +5,7 @@ use std::hash::Hash;
 use super::chains::Chains;
 use super::reads_and_writes::{ReadsAndWrites, expected_value, read_value, written_value};
 use super::value_index::ValueIndex;
-use super::{Contradiction, NONE};
+use super::{Contradiction, INITIAL_CLUSTER, NONE};
 use crate::history::{NEVER, TimedOp};
 use crate::models::register::spec::RegisterOp;
 
@@ -41,13 +41,15 @@ impl<'a, V: Copy + Eq + Hash> ValueClusters<'a, V> {
         let writes = reads_and_writes.writes();
         let mut index = ValueIndex::for_values(written_values(ops, writes), 2 * writes.len());
         index.reserve(writes.len() + 1);
+
         let mut clusters = Vec::with_capacity(writes.len() + 1);
         clusters.push(Cluster {
             writer: NONE,
             first_ret: 0,
             last_call: 0,
         });
-        index.insert(initial, 0, |_| false);
+        index.insert(initial, INITIAL_CLUSTER, |_| false);
+
         for (writer, value) in writes.iter().zip(written_values(ops, writes)) {
             let timed = &ops[*writer as usize];
             let id = clusters.len() as u32;
@@ -59,13 +61,16 @@ impl<'a, V: Copy + Eq + Hash> ValueClusters<'a, V> {
             let is_match = |other_id: u32| {
                 written_value_or_initial(initial, ops, clusters[other_id as usize].writer) == value
             };
-            if !index.insert(value, id, is_match) {
+            let is_new = index.insert(value, id, is_match);
+            if !is_new {
                 return None;
             }
         }
-        let chains = match reads_and_writes.has_cas {
-            true => Chains::new(clusters.len()),
-            false => Chains::default(),
+
+        let chains = if reads_and_writes.has_cas {
+            Chains::new(clusters.len())
+        } else {
+            Chains::default()
         };
         Some(Self {
             initial,
@@ -111,14 +116,15 @@ impl<'a, V: Copy + Eq + Hash> ValueClusters<'a, V> {
             let Some(id) = id else {
                 return Err(Contradiction::ThinAirRead { op });
             };
+
             let cluster = &mut self.clusters[id as usize];
-            if self
-                .ops
-                .get(cluster.writer as usize)
-                .is_some_and(|writer| timed.precedes(writer))
+            if let Some(writer) = self.ops.get(cluster.writer as usize)
+                && timed.precedes(writer)
             {
-                let (read, write) = (op, cluster.writer);
-                return Err(Contradiction::FutureRead { read, write });
+                return Err(Contradiction::FutureRead {
+                    read: op,
+                    write: cluster.writer,
+                });
             }
             cluster.first_ret = cluster.first_ret.min(timed.ret + 1);
             cluster.last_call = cluster.last_call.max(timed.call + 1);
@@ -130,16 +136,21 @@ impl<'a, V: Copy + Eq + Hash> ValueClusters<'a, V> {
     ///
     /// Fails if that value was never written, or if two compare-and-sets overwrote it.
     pub(super) fn link_chains(&mut self) -> Result<(), Contradiction> {
-        let all = 0..self.chains.len() as u32;
-        let mut worklist: Vec<u32> = all.filter(|id| self.is_definitely_written(*id)).collect();
+        let mut worklist: Vec<u32> = (0..self.chains.len() as u32)
+            .filter(|id| self.is_definitely_written(*id))
+            .collect();
         while let Some(id) = worklist.pop() {
-            let Some(value) = self.writer(id).and_then(|w| expected_value(&w.op)) else {
+            let Some(writer) = self.writer(id) else {
+                continue;
+            };
+            let Some(value) = expected_value(&writer.op) else {
                 continue;
             };
             let Some(from) = self.cluster_id(value) else {
                 let op = self.cluster(id).writer;
                 return Err(Contradiction::ThinAirRead { op });
             };
+
             let was_present = self.is_definitely_written(from);
             self.chains.connect(from, id)?;
             if !was_present {
@@ -170,8 +181,7 @@ fn written_value_or_initial<V: Copy + Eq>(
     ops: &[TimedOp<RegisterOp<V>>],
     writer: u32,
 ) -> V {
-    let timed = ops.get(writer as usize);
-    timed
+    ops.get(writer as usize)
         .and_then(|timed| written_value(&timed.op))
         .unwrap_or(initial)
 }

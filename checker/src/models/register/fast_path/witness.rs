@@ -9,9 +9,10 @@ use std::hash::Hash;
 
 use rustc_hash::FxHashSet;
 
+use super::blocks::Block;
 use super::reads_and_writes::{read_value, written_value};
 use super::values::ValueClusters;
-use super::{Contradiction, NONE};
+use super::{Contradiction, INITIAL_CLUSTER, NONE};
 use crate::history::{NEVER, TimedOp};
 use crate::linearizability::fast_path::Witness;
 use crate::models::register::spec::RegisterOp;
@@ -24,16 +25,9 @@ pub(super) fn from_contradiction<V: Copy + Eq + Hash>(
     contradiction: &Contradiction,
 ) -> Witness<RegisterOp<V>> {
     let (kind, ops) = conflicting_ops(values, contradiction);
-    let minimized = Witness::from_candidates(values.ops, related_ops(values, &ops), |subset| {
-        let subhistory = drop_missing_dependencies(values, subset);
-        let mut subset_values = ValueClusters::from_ops(values.initial, &subhistory)?;
-        let contradiction = subset_values.build_blocks().err()?;
-        let (kind, ops) = conflicting_ops(&subset_values, &contradiction);
-        Some(Witness {
-            kind,
-            ops,
-            subhistory,
-        })
+    let candidates = related_ops(values, &ops);
+    let minimized = Witness::from_candidates(values.ops, candidates, |subset| {
+        find_witness(values, subset)
     });
     minimized.unwrap_or_else(|| Witness {
         kind,
@@ -42,28 +36,27 @@ pub(super) fn from_contradiction<V: Copy + Eq + Hash>(
     })
 }
 
+/// Returns a witness if a `subset` of the history has a contradiction of its own.
+fn find_witness<V: Copy + Eq + Hash>(
+    values: &ValueClusters<'_, V>,
+    subset: &[TimedOp<RegisterOp<V>>],
+) -> Option<Witness<RegisterOp<V>>> {
+    let subhistory = drop_missing_dependencies(values, subset);
+    let mut subset_values = ValueClusters::from_ops(values.initial, &subhistory)?;
+    let contradiction = subset_values.build_blocks().err()?;
+    let (kind, ops) = conflicting_ops(&subset_values, &contradiction);
+    Some(Witness {
+        kind,
+        ops,
+        subhistory,
+    })
+}
+
 /// Returns the anomaly kind and the indices of the operations that contradict each other.
 fn conflicting_ops<V: Copy + Eq + Hash>(
     values: &ValueClusters<'_, V>,
     contradiction: &Contradiction,
 ) -> (AnomalyKind, Vec<u32>) {
-    let index_or_none = |op: Option<usize>| op.map_or(NONE, |op| op as u32);
-    let op_completed_at = |time: u32| {
-        index_or_none(
-            values
-                .ops
-                .iter()
-                .position(|timed| timed.ret != NEVER && timed.ret + 1 == time),
-        )
-    };
-    let op_invoked_at =
-        |time: u32| index_or_none(values.ops.iter().position(|timed| timed.call + 1 == time));
-    // A write's value is known at its invocation. The value of any other operation is known at its
-    // completion.
-    let known_at = |op: u32| match values.ops.get(op as usize) {
-        Some(timed) if matches!(timed.op, RegisterOp::Write(_)) => timed.call,
-        timed => timed.map_or(0, |timed| timed.ret),
-    };
     let writer = |cluster: u32| values.cluster(cluster).writer;
     let (kind, mut ops) = match *contradiction {
         Contradiction::ThinAirRead { op } => (AnomalyKind::ThinAirRead, vec![op]),
@@ -72,29 +65,68 @@ fn conflicting_ops<V: Copy + Eq + Hash>(
             (AnomalyKind::DoubleCas, clusters.map(writer).to_vec())
         }
         Contradiction::CasCycle { cluster } => {
-            let next = |id: &u32| Some(values.chains.predecessor(*id)).filter(|n| *n != cluster);
-            let cycle = std::iter::successors(Some(cluster), next);
-            (AnomalyKind::CasCycle, cycle.map(writer).collect())
+            let mut cycle = vec![writer(cluster)];
+            let mut id = values.chains.predecessor(cluster);
+            while id != cluster {
+                cycle.push(writer(id));
+                id = values.chains.predecessor(id);
+            }
+            (AnomalyKind::CasCycle, cycle)
         }
-        Contradiction::OrderViolation { ret, call } => (
-            AnomalyKind::StaleRead,
-            vec![op_completed_at(ret), op_invoked_at(call)],
-        ),
-        Contradiction::Overlap { zones: [a, b] } => {
-            let [a_call, b_call] = [a, b].map(|zone| op_invoked_at(zone.last_call));
-            let [a_ret, b_ret] = [a, b].map(|zone| op_completed_at(zone.first_ret));
-            // The last operation in the list is reported as the stale one. Choose the one whose
-            // value became known last.
-            let ops = match a.first_ret == 0 || known_at(a_call) > known_at(b_call) {
-                true => vec![a_ret, b_call, b_ret, a_call],
-                false => vec![b_ret, a_call, a_ret, b_call],
-            };
-            (AnomalyKind::StaleRead, ops)
+        Contradiction::OrderViolation { ret, call } => {
+            let earlier = op_completed_at(values.ops, ret);
+            let stale = op_invoked_at(values.ops, call);
+            (AnomalyKind::StaleRead, vec![earlier, stale])
+        }
+        Contradiction::Overlap { zones } => {
+            (AnomalyKind::StaleRead, delimiting_ops(values.ops, zones))
         }
     };
+
     // The initial value has no write operation.
     ops.retain(|op| *op != NONE);
     (kind, ops)
+}
+
+/// Returns the four operations that delimit two conflicting zones.
+fn delimiting_ops<V>(ops: &[TimedOp<RegisterOp<V>>], [first, second]: [Block; 2]) -> Vec<u32> {
+    let first_start = op_completed_at(ops, first.first_ret);
+    let first_end = op_invoked_at(ops, first.last_call);
+    let second_start = op_completed_at(ops, second.first_ret);
+    let second_end = op_invoked_at(ops, second.last_call);
+
+    // The last operation in the list is reported as the stale one. Choose the one whose value
+    // became known last.
+    let is_first_initial = first.first_ret == 0;
+    if is_first_initial || value_known_at(ops, first_end) > value_known_at(ops, second_end) {
+        vec![first_start, second_end, second_start, first_end]
+    } else {
+        vec![second_start, first_end, first_start, second_end]
+    }
+}
+
+/// Returns the operation that completed at `time` (its position plus one), or `NONE`.
+fn op_completed_at<O>(ops: &[TimedOp<O>], time: u32) -> u32 {
+    ops.iter()
+        .position(|timed| timed.ret != NEVER && timed.ret + 1 == time)
+        .map_or(NONE, |index| index as u32)
+}
+
+/// Returns the operation that was invoked at `time` (its position plus one), or `NONE`.
+fn op_invoked_at<O>(ops: &[TimedOp<O>], time: u32) -> u32 {
+    ops.iter()
+        .position(|timed| timed.call + 1 == time)
+        .map_or(NONE, |index| index as u32)
+}
+
+/// Returns the position at which the value of `op` became known: the invocation of a write, or the
+/// completion of any other operation.
+fn value_known_at<V>(ops: &[TimedOp<RegisterOp<V>>], op: u32) -> u32 {
+    match ops.get(op as usize) {
+        Some(timed) if matches!(timed.op, RegisterOp::Write(_)) => timed.call,
+        Some(timed) => timed.ret,
+        None => 0,
+    }
 }
 
 /// Returns `ops`, plus every operation on their values and on the values chained to those by
@@ -103,26 +135,39 @@ fn related_ops<V: Copy + Eq + Hash>(
     values: &ValueClusters<'_, V>,
     ops: &[u32],
 ) -> Vec<TimedOp<RegisterOp<V>>> {
-    let cluster =
-        |timed: &TimedOp<_>| values.cluster_id(written_value(&timed.op).or(read_value(&timed.op))?);
-    let seeds = ops.iter().map(|op| &values.ops[*op as usize]);
-    let mut worklist: Vec<u32> = seeds.filter_map(cluster).collect();
-    let mut reached = FxHashSet::default();
+    let cluster_of = |timed: &TimedOp<_>| {
+        let value = written_value(&timed.op).or(read_value(&timed.op))?;
+        values.cluster_id(value)
+    };
+
+    let mut worklist: Vec<u32> = ops
+        .iter()
+        .filter_map(|&op| cluster_of(&values.ops[op as usize]))
+        .collect();
+    let mut clusters = FxHashSet::default();
     while let Some(id) = worklist.pop() {
-        if id != NONE && reached.insert(id) {
+        if id == NONE {
+            continue;
+        }
+        let is_new = clusters.insert(id);
+        if is_new {
             worklist.extend([values.chains.predecessor(id), values.chains.successor(id)]);
         }
     }
-    let is_reached = |timed: &TimedOp<_>| cluster(timed).is_some_and(|n| reached.contains(&n));
-    let all = (0..).zip(values.ops);
-    let connected = all.filter(|(op, timed)| ops.contains(op) || is_reached(timed));
-    connected.map(|(_, timed)| *timed).collect()
+
+    let mut related = Vec::new();
+    for (op, timed) in (0..).zip(values.ops) {
+        if ops.contains(&op) || cluster_of(timed).is_some_and(|id| clusters.contains(&id)) {
+            related.push(*timed);
+        }
+    }
+    related
 }
 
 /// Removes dependencies on writes that are not in `ops`. A read of an omitted value becomes
 /// indeterminate, and a compare-and-set that expects one becomes a plain write.
 fn drop_missing_dependencies<V: Copy + Eq + Hash>(
-    all: &ValueClusters<'_, V>,
+    all_values: &ValueClusters<'_, V>,
     ops: &[TimedOp<RegisterOp<V>>],
 ) -> Vec<TimedOp<RegisterOp<V>>> {
     let kept_values: FxHashSet<V> = ops
@@ -130,19 +175,21 @@ fn drop_missing_dependencies<V: Copy + Eq + Hash>(
         .filter_map(|timed| written_value(&timed.op))
         .collect();
     let is_omitted = |value: V| {
-        let is_written = all.cluster_id(value).is_some_and(|id| id != 0);
+        let is_written = all_values
+            .cluster_id(value)
+            .is_some_and(|id| id != INITIAL_CLUSTER);
         is_written && !kept_values.contains(&value)
     };
-    let restricted = ops.iter().map(|timed| match timed.op {
-        op if read_value(&op).is_some_and(is_omitted) => TimedOp {
-            ret: NEVER,
-            ..*timed
-        },
-        RegisterOp::Cas { from, to, .. } if is_omitted(from) => TimedOp {
-            op: RegisterOp::Write(to),
-            ..*timed
-        },
-        _ => *timed,
-    });
-    restricted.collect()
+
+    let mut subhistory = ops.to_vec();
+    for timed in &mut subhistory {
+        if read_value(&timed.op).is_some_and(is_omitted) {
+            timed.ret = NEVER;
+        } else if let RegisterOp::Cas { from, to, .. } = timed.op
+            && is_omitted(from)
+        {
+            timed.op = RegisterOp::Write(to);
+        }
+    }
+    subhistory
 }

@@ -19,19 +19,26 @@ fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<Op<u8>>> {
         if one_in(random, 2) {
             return VersionedOp::Read(state);
         }
-        let write = VersionedOp::Write((random.random_range(0..4), random.random_range(0..2)));
+        let timestamp = random.random_range(0..4);
+        let value = random.random_range(0..2);
+        let write = VersionedOp::Write((timestamp, value));
         if has_effect {
-            state = choose(random, &register.step(&state, &write))
-                .copied()
-                .flatten();
+            let next_states = register.step(&state, &write);
+            state = *choose(random, &next_states).expect("writes are always legal");
         }
         write
     });
+
     if one_in(random, 2) {
-        let at = random.random_range(0..ops.len());
-        if let VersionedOp::Read(found) = &mut ops[at].op {
-            let any = (random.random_range(0..5), random.random_range(0..2));
-            *found = (!one_in(random, 4)).then_some(any);
+        let index = random.random_range(0..ops.len());
+        if let VersionedOp::Read(result) = &mut ops[index].op {
+            let timestamp = random.random_range(0..5);
+            let value = random.random_range(0..2);
+            *result = if one_in(random, 4) {
+                None
+            } else {
+                Some((timestamp, value))
+            };
         }
     }
     ops
@@ -64,10 +71,8 @@ fn read_of_version_written_after_newer_one_is_stale() {
     let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
         panic!("timestamp 5 was stored before timestamp 3 was written");
     };
-    assert_eq!(
-        (witness.kind, witness.ops),
-        (AnomalyKind::StaleRead, vec![0, 1, 2])
-    );
+    assert_eq!(witness.kind, AnomalyKind::StaleRead);
+    assert_eq!(witness.ops, [0, 1, 2]);
     assert_eq!(witness.subhistory, ops[..3]);
 }
 
@@ -80,18 +85,16 @@ fn witness_includes_write_of_read_version() {
         Read(Some((3, 1))),
         Write((6, 3)),
     ];
-    let timed = |(at, op): (u32, _)| TimedOp {
-        call: 2 * at,
-        ret: 2 * at + 1,
+    let timed = |(index, op): (u32, _)| TimedOp {
+        call: 2 * index,
+        ret: 2 * index + 1,
         op,
     };
     let ops: Vec<TimedOp<_>> = (0..).zip(ops).map(timed).collect();
     let Some(FastPathResult::NotLinearizable(witness)) = check(&ops, false) else {
         panic!("timestamp 5 was stored before the read of timestamp 3");
     };
-    assert_eq!(
-        (witness.kind, witness.ops),
-        (AnomalyKind::StaleRead, vec![2, 1])
-    );
+    assert_eq!(witness.kind, AnomalyKind::StaleRead);
+    assert_eq!(witness.ops, [2, 1]);
     assert_eq!(witness.subhistory, ops[..3]);
 }

@@ -71,122 +71,137 @@ fn replica_may_have_received_any_other_write() {
     let definite = [clock(&[1, 0])];
     let others = [clock(&[0, 2]), clock(&[2, 2])];
     let new = clock(&[0, 1]);
-    let possible = |outcome| is_valid_put_response(&new, &outcome, &definite, &others);
-    assert!(possible(MvResponse::Conflict(2)));
-    assert!(possible(MvResponse::Rejected));
-    assert!(!possible(MvResponse::Written));
-    assert!(!possible(MvResponse::Conflict(3)));
+    let is_valid = |response| is_valid_put_response(&new, &response, &definite, &others);
+    assert!(is_valid(MvResponse::Conflict(2)));
+    assert!(is_valid(MvResponse::Rejected));
+    assert!(!is_valid(MvResponse::Written));
+    assert!(!is_valid(MvResponse::Conflict(3)));
 }
 
 #[test]
 fn causally_ordered_writes_count_as_one_sibling() {
     let new = clock(&[1, 0, 0]);
     let others = [clock(&[0, 1, 0]), clock(&[0, 2, 0])];
-    let possible = |n| is_valid_put_response(&new, &MvResponse::Conflict(n), &[], &others);
-    assert!(possible(2));
-    assert!(!possible(3));
+    let is_valid = |count| is_valid_put_response(&new, &MvResponse::Conflict(count), &[], &others);
+    assert!(is_valid(2));
+    assert!(!is_valid(3));
+
     // Writes that are already stored or dominated do not add a sibling.
     let definite = [clock(&[0, 2, 0])];
     let others = [clock(&[0, 1, 0]), clock(&[0, 2, 0])];
-    let possible = |n| is_valid_put_response(&new, &MvResponse::Conflict(n), &definite, &others);
-    assert!(possible(2));
-    assert!(!possible(3));
+    let is_valid =
+        |count| is_valid_put_response(&new, &MvResponse::Conflict(count), &definite, &others);
+    assert!(is_valid(2));
+    assert!(!is_valid(3));
+
     // A write that would have caused a rejection cannot have reached the replica.
     let others = [clock(&[2, 0, 0]), clock(&[0, 0, 1])];
-    let possible = |n| is_valid_put_response(&new, &MvResponse::Conflict(n), &definite, &others);
-    assert!(possible(3));
-    assert!(!possible(4));
+    let is_valid =
+        |count| is_valid_put_response(&new, &MvResponse::Conflict(count), &definite, &others);
+    assert!(is_valid(3));
+    assert!(!is_valid(4));
 }
 
 #[test]
 fn conflict_excludes_writes_that_dominate_the_put() {
     let new = clock(&[1, 0, 0]);
     let definite = [clock(&[0, 2, 0]), clock(&[0, 0, 2])];
-    let possible = |n, others: &[VectorClock]| {
-        is_valid_put_response(&new, &MvResponse::Conflict(n), &definite, others)
+    let is_valid = |count, others: &[VectorClock]| {
+        is_valid_put_response(&new, &MvResponse::Conflict(count), &definite, others)
     };
-    assert!(possible(3, &[]));
+    assert!(is_valid(3, &[]));
     // This write would replace a stored sibling, but it also dominates the put.
-    assert!(!possible(2, &[clock(&[2, 2, 0])]));
-    assert!(possible(2, &[clock(&[0, 2, 2])]));
+    assert!(!is_valid(2, &[clock(&[2, 2, 0])]));
+    assert!(is_valid(2, &[clock(&[0, 2, 2])]));
 }
 
 #[test]
 fn conflict_requires_two_concurrent_values() {
     let new = clock(&[1, 0]);
-    let possible = |n, definite: &[VectorClock]| {
+    let is_valid = |count, definite: &[VectorClock]| {
         let others = [clock(&[0, 1])];
-        is_valid_put_response(&new, &MvResponse::Conflict(n), definite, &others)
+        is_valid_put_response(&new, &MvResponse::Conflict(count), definite, &others)
     };
-    assert!(possible(2, &[]));
-    assert!(!possible(1, &[]));
-    assert!(!possible(2, &[clock(&[2, 0])]), "the put is rejected");
+    assert!(is_valid(2, &[]));
+    assert!(!is_valid(1, &[]));
+    assert!(!is_valid(2, &[clock(&[2, 0])]), "the put is rejected");
 }
 
 #[test]
 fn long_causal_chain_counts_as_one_sibling() {
     let others: Vec<VectorClock> = (1..=MAX_ENUMERATED_WRITES as u64)
-        .map(|n| clock(&[0, n]))
+        .map(|time| clock(&[0, time]))
         .collect();
-    let possible =
-        |n| is_valid_put_response(&clock(&[1, 0]), &MvResponse::Conflict(n), &[], &others);
-    assert!(possible(2));
-    assert!(!possible(3));
+    let is_valid =
+        |count| is_valid_put_response(&clock(&[1, 0]), &MvResponse::Conflict(count), &[], &others);
+    assert!(is_valid(2));
+    assert!(!is_valid(3));
 }
 
 #[test]
 fn join_takes_element_wise_maximum() {
-    let joined = |one: &[u64], other: &[u64]| {
-        let mut one = clock(one);
-        one.join(&clock(other));
-        one
+    let join = |left: &[u64], right: &[u64]| {
+        let mut result = clock(left);
+        result.join(&clock(right));
+        result
     };
-    assert_eq!(joined(&[1, 5], &[2, 3, 4]), clock(&[2, 5, 4]));
-    assert_eq!(joined(&[2, 3, 4], &[1, 5]), clock(&[2, 5, 4]));
+    assert_eq!(join(&[1, 5], &[2, 3, 4]), clock(&[2, 5, 4]));
+    assert_eq!(join(&[2, 3, 4], &[1, 5]), clock(&[2, 5, 4]));
+}
+
+/// Returns the siblings that a get may return after operation 1 put the clock `[2, 0]`, and
+/// operation 2 resolved with the clock `entries`.
+fn siblings_after_resolve(entries: &[u64], is_indeterminate: bool) -> Vec<Vec<u64>> {
+    let mut register = MvRegister::default();
+    put(&mut register, 1, &[2, 0]);
+    assert_eq!(register.on_ok(1, &MvResponse::Written), Ok(()));
+
+    register.on_invoke(2, MvRequest::Resolve(clock(entries)));
+    if is_indeterminate {
+        register.on_info(2);
+    } else {
+        assert_eq!(register.on_ok(2, &MvResponse::Resolved), Ok(()));
+    }
+
+    register.on_invoke(3, MvRequest::Get);
+    let mut results = vec![vec![1], vec![2], vec![1, 2]];
+    results.retain(|ops| register.clone().on_ok(3, &siblings(ops)).is_ok());
+    results
 }
 
 #[test]
 fn resolve_replaces_only_dominated_siblings() {
-    let after = |entries: &[u64], is_indeterminate: bool| {
-        let mut register = MvRegister::default();
-        put(&mut register, 1, &[2, 0]);
-        assert_eq!(register.on_ok(1, &MvResponse::Written), Ok(()));
-        register.on_invoke(2, MvRequest::Resolve(clock(entries)));
-        if is_indeterminate {
-            register.on_info(2);
-        } else {
-            assert_eq!(register.on_ok(2, &MvResponse::Resolved), Ok(()));
-        }
-        let responses = [siblings(&[1]), siblings(&[2]), siblings(&[1, 2])];
-        responses.map(|response| {
-            let mut register = register.clone();
-            register.on_invoke(3, MvRequest::Get);
-            register.on_ok(3, &response).is_ok()
-        })
-    };
-    assert_eq!(after(&[3, 0], false), [false, true, false]);
-    assert_eq!(after(&[1, 0], false), [true, false, false]);
-    assert_eq!(after(&[0, 1], false), [false, false, true]);
-    assert_eq!(after(&[0, 1], true), [true, false, true]);
+    assert_eq!(siblings_after_resolve(&[3, 0], false), [vec![2]]);
+    assert_eq!(siblings_after_resolve(&[1, 0], false), [vec![1]]);
+    assert_eq!(siblings_after_resolve(&[0, 1], false), [vec![1, 2]]);
+    assert_eq!(siblings_after_resolve(&[0, 1], true), [vec![1], vec![1, 2]]);
     assert_eq!(
-        after(&[1, 0], true),
-        [true, false, false],
+        siblings_after_resolve(&[1, 0], true),
+        [vec![1]],
         "the resolve is dominated"
     );
 }
 
 #[test]
 fn sibling_count_is_bounded_by_concurrent_writes() {
-    let at = |n: usize| {
+    let first_write_by = |writer: usize| {
         let mut entries = vec![0; MAX_ENUMERATED_WRITES + 3];
-        entries[n] = 1;
+        entries[writer] = 1;
         clock(&entries)
     };
-    for count in [MAX_ENUMERATED_WRITES, MAX_ENUMERATED_WRITES + 1] {
-        let others: Vec<VectorClock> = (1..=count).map(at).collect();
-        let possible = |n| is_valid_put_response(&at(0), &MvResponse::Conflict(n), &[], &others);
-        assert!(possible(2) && possible(count as u64 + 1));
-        assert!(!possible(count as u64 + 2));
+    for writer_count in [MAX_ENUMERATED_WRITES, MAX_ENUMERATED_WRITES + 1] {
+        let others: Vec<VectorClock> = (1..=writer_count).map(first_write_by).collect();
+        let is_valid = |count| {
+            is_valid_put_response(
+                &first_write_by(0),
+                &MvResponse::Conflict(count),
+                &[],
+                &others,
+            )
+        };
+        assert!(is_valid(2));
+        assert!(is_valid(writer_count as u64 + 1));
+        assert!(!is_valid(writer_count as u64 + 2));
     }
 }
 
@@ -234,29 +249,10 @@ fn brute_force_accepts(calls: &[Call], done: &mut Vec<usize>, stored: &[usize]) 
         if done.contains(&next) || (0..calls.len()).any(must_wait) {
             continue;
         }
-        let clock_of = |i: usize| match &calls[i].request {
-            MvRequest::Put(clock) => clock.clone(),
-            _ => panic!("only puts are stored"),
-        };
+
         let mut after = stored.to_vec();
-        let outcome = match &calls[next].request {
-            MvRequest::Put(clock) => {
-                let is_rejected = stored
-                    .iter()
-                    .any(|i| clock.compare(&clock_of(*i)).is_some_and(Ordering::is_le));
-                if !is_rejected {
-                    after.retain(|i| !clock.dominates(&clock_of(*i)));
-                    after.push(next);
-                }
-                match (is_rejected, after.len()) {
-                    (true, _) => MvResponse::Rejected,
-                    (false, 1) => MvResponse::Written,
-                    (false, n) => MvResponse::Conflict(n as u64),
-                }
-            }
-            _ => MvResponse::Siblings(stored.iter().map(|i| *i as u64).collect()),
-        };
-        if outcome == calls[next].response {
+        let response = execute(calls, next, &mut after);
+        if response == calls[next].response {
             done.push(next);
             let is_accepted = brute_force_accepts(calls, done, &after);
             done.pop();
@@ -268,14 +264,38 @@ fn brute_force_accepts(calls: &[Call], done: &mut Vec<usize>, stored: &[usize]) 
     false
 }
 
+/// Executes the call with index `op` on a register that holds the puts in `stored`.
+fn execute(calls: &[Call], op: usize, stored: &mut Vec<usize>) -> MvResponse {
+    let MvRequest::Put(clock) = &calls[op].request else {
+        return MvResponse::Siblings(stored.iter().map(|&put| put as u64).collect());
+    };
+    let clock_of = |put: usize| match &calls[put].request {
+        MvRequest::Put(clock) => clock,
+        _ => panic!("only puts are stored"),
+    };
+    if stored.iter().any(|&put| clock_of(put).covers(clock)) {
+        return MvResponse::Rejected;
+    }
+
+    stored.retain(|&put| !clock.dominates(clock_of(put)));
+    stored.push(op);
+    match stored.len() {
+        1 => MvResponse::Written,
+        count => MvResponse::Conflict(count as u64),
+    }
+}
+
 fn checker_accepts(calls: &[Call]) -> bool {
     let mut register = MvRegister::default();
     for time in 0..2 * calls.len() {
         for (op, call) in calls.iter().enumerate() {
             if call.start == time {
                 register.on_invoke(op as u64, call.request.clone());
-            } else if call.end == time && register.on_ok(op as u64, &call.response).is_err() {
-                return false;
+            } else if call.end == time {
+                let result = register.on_ok(op as u64, &call.response);
+                if result.is_err() {
+                    return false;
+                }
             }
         }
     }
@@ -283,22 +303,25 @@ fn checker_accepts(calls: &[Call]) -> bool {
 }
 
 fn any_call() -> impl Strategy<Value = (MvRequest, MvResponse)> {
-    let action = prop_oneof![
-        3 => prop::collection::vec(0u64..3,
-            2).prop_map(|entries| MvRequest::Put(VectorClock(entries))),
-        1 => Just(MvRequest::Get),
-    ];
-    (action, 0u64..8).prop_map(|(action, n)| {
-        let outcome = match (&action, n) {
-            (MvRequest::Get, n) => {
-                MvResponse::Siblings((0..3).filter(|i| n & (1 << i) != 0).collect())
-            }
-            (_, 0..=2) => MvResponse::Written,
-            (_, 3..=4) => MvResponse::Rejected,
-            (_, n) => MvResponse::Conflict(n - 3),
-        };
-        (action, outcome)
+    let any_put =
+        prop::collection::vec(0u64..3, 2).prop_map(|entries| MvRequest::Put(VectorClock(entries)));
+    let any_request = prop_oneof![3 => any_put, 1 => Just(MvRequest::Get)];
+    (any_request, 0u64..8).prop_map(|(request, choice)| {
+        let response = choose_response(&request, choice);
+        (request, response)
     })
+}
+
+/// Maps a number below 8 to a response. For a get, it is a bit mask of the first three operations.
+fn choose_response(request: &MvRequest, choice: u64) -> MvResponse {
+    if *request == MvRequest::Get {
+        return MvResponse::Siblings((0..3).filter(|op| choice & (1 << op) != 0).collect());
+    }
+    match choice {
+        0..=2 => MvResponse::Written,
+        3..=4 => MvResponse::Rejected,
+        _ => MvResponse::Conflict(choice - 3),
+    }
 }
 
 proptest! {
@@ -308,22 +331,23 @@ proptest! {
     /// times.
     #[test]
     fn agrees_with_brute_force(
-        generated in prop::collection::vec(any_call(), 1..=5),
-        times in Just((0..10usize).collect::<Vec<_>>()).prop_shuffle(),
+        exchanges in prop::collection::vec(any_call(), 1..=5),
+        mut times in Just((0..10usize).collect::<Vec<_>>()).prop_shuffle(),
     ) {
-        let n = generated.len();
-        let times: Vec<usize> = times.into_iter().filter(|t| *t < 2 * n).collect();
-        let calls: Vec<Call> = generated
+        times.retain(|&time| time < 2 * exchanges.len());
+        let calls: Vec<Call> = exchanges
             .into_iter()
             .zip(times.chunks(2))
-            .map(|((action, outcome), at)| Call {
-                request: action,
-                start: at[0].min(at[1]),
-                end: at[0].max(at[1]),
-                response: outcome,
+            .map(|((request, response), pair)| Call {
+                request,
+                start: pair[0].min(pair[1]),
+                end: pair[0].max(pair[1]),
+                response,
             })
             .collect();
-        prop_assert_eq!(checker_accepts(&calls), brute_force_accepts(&calls, &mut Vec::new(), &[]));
+
+        let expected = brute_force_accepts(&calls, &mut Vec::new(), &[]);
+        prop_assert_eq!(checker_accepts(&calls), expected);
     }
 
     /// The response of a correct register to a put is valid for a replica that has received the
@@ -332,23 +356,32 @@ proptest! {
     fn correct_put_responses_are_accepted(
         before in prop::collection::vec((prop::collection::vec(0u64..4, 3), any::<bool>()), 0..8),
         entries in prop::collection::vec(0u64..4, 3),
-        reached: u8,
+        delivery_mask: u8,
     ) {
         let new = VectorClock(entries);
         let mut stored = Vec::new();
-        let (mut definite, mut others) = (Vec::new(), Vec::new());
-        for (i, (entries, is_definite)) in before.into_iter().enumerate() {
-            let old = VectorClock(entries);
-            if is_definite || reached & (1 << i) != 0 {
-                insert_sibling(&mut stored, old.clone(), |c| c);
+        let mut definite = Vec::new();
+        let mut others = Vec::new();
+        for (index, (old_entries, is_definite)) in before.into_iter().enumerate() {
+            let old = VectorClock(old_entries);
+            if is_definite || delivery_mask & (1 << index) != 0 {
+                insert_sibling(&mut stored, old.clone(), |clock| clock);
             }
-            if is_definite { definite.push(old) } else { others.push(old) }
+            if is_definite {
+                definite.push(old);
+            } else {
+                others.push(old);
+            }
         }
-        let outcome = match (insert_sibling(&mut stored, new.clone(), |c| c), stored.len()) {
-            (false, _) => MvResponse::Rejected,
-            (true, 1) => MvResponse::Written,
-            (true, n) => MvResponse::Conflict(n as u64),
+
+        let is_stored = insert_sibling(&mut stored, new.clone(), |clock| clock);
+        let response = if !is_stored {
+            MvResponse::Rejected
+        } else if stored.len() == 1 {
+            MvResponse::Written
+        } else {
+            MvResponse::Conflict(stored.len() as u64)
         };
-        prop_assert!(is_valid_put_response(&new, &outcome, &definite, &others));
+        prop_assert!(is_valid_put_response(&new, &response, &definite, &others));
     }
 }
