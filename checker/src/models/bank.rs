@@ -16,6 +16,19 @@ use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedO
 /// The balance of each account, or `None` if it is null.
 type Balances = BTreeMap<String, Option<i128>>;
 
+/// A successful read.
+struct Read {
+    /// The index of the operation in the history.
+    op: u32,
+    balances: Balances,
+}
+
+/// The inclusive range of the balances that an account may have.
+struct BalanceRange {
+    min: i128,
+    max: i128,
+}
+
 struct Transfer<'a> {
     op: &'a Op,
     from: String,
@@ -32,45 +45,24 @@ struct Transfer<'a> {
 ///
 /// Fails if the history contains another function, or a malformed transfer or read.
 pub(crate) fn check(history: &History, settings: &Settings) -> Result<Report, UnsupportedOp> {
-    let (mut reads, mut transfers) = (Vec::new(), Vec::new());
-    for (index, op) in (0..).zip(&history.ops) {
-        match history.function_name(op) {
-            "read" if op.outcome == EventKind::Ok => {
-                let expected = "a bank read must return a map from accounts to integer balances";
-                let balances = parse_balances(history, op.response);
-                reads.push((index, balances.ok_or_else(|| unsupported_op(op, expected))?));
-            }
-            "read" => {}
-            "transfer" => transfers.push(parse_transfer(history, op)?),
-            _ => {
-                return Err(unsupported_op(
-                    op,
-                    "unknown bank function (expected transfer or read)",
-                ));
-            }
-        }
-    }
-    transfers.retain(|transfer| transfer.op.outcome != EventKind::Fail);
-    let bank = Bank {
-        history,
-        initial: parse_balances(history, settings.initial).filter(|it| !it.is_empty()),
-        reads,
-        transfers,
+    let bank = Bank::from_history(history, settings)?;
+    let initial_total = match &bank.initial {
+        Some(balances) => Some(total(balances)),
+        None => settings.initial.as_integer().map(i128::from),
     };
-    let total = bank
-        .initial
-        .as_ref()
-        .map(total)
-        .or(settings.initial.as_integer().map(i128::from));
-    let violations = (bank.find_wrong_totals(total))
-        .chain(bank.find_negative_balances(settings.allows_negative_balances))
-        .chain(bank.find_wrong_balances());
-    let unknown_reason = if total.is_none() && settings.initial != Val::NULL {
+
+    let mut violations = bank.find_wrong_totals(initial_total);
+    if !settings.allows_negative_balances {
+        violations = violations.chain(bank.find_negative_balances());
+    }
+    violations = violations.chain(bank.find_wrong_balances());
+
+    let unknown_reason = if initial_total.is_none() && settings.initial != Val::NULL {
         Some("The total was not checked: the initial value is neither an integer nor balances.")
+    } else if bank.reads.is_empty() {
+        Some("Nothing was checked: no read succeeded.")
     } else {
-        bank.reads
-            .is_empty()
-            .then_some("Nothing was checked: no read succeeded.")
+        None
     };
     Ok(Report {
         noun: "bank",
@@ -94,13 +86,15 @@ fn parse_json(history: &History, value: Val) -> Option<Value> {
 fn parse_balances(history: &History, value: Val) -> Option<Balances> {
     let entries: Vec<(String, Value)> = match parse_json(history, value)? {
         Value::Object(fields) => fields.into_iter().collect(),
-        Value::Array(items) => (0..)
-            .map(|index: u32| index.to_string())
-            .zip(items)
+        Value::Array(items) => items
+            .into_iter()
+            .enumerate()
+            .map(|(index, balance)| (index.to_string(), balance))
             .collect(),
         Value::Null => Vec::new(),
         _ => return None,
     };
+
     let parse = |(account, balance): (String, Value)| match balance {
         Value::Null => Some((account, None)),
         _ => Some((account, Some(parse_amount(&balance)?))),
@@ -114,25 +108,42 @@ fn parse_amount(value: &Value) -> Option<i128> {
 }
 
 fn parse_transfer<'a>(history: &History, op: &'a Op) -> Result<Transfer<'a>, UnsupportedOp> {
-    let value = parse_json(history, op.argument).unwrap_or_default();
-    let field = |name: &str| value.get(name).or_else(|| value.get(format!(":{name}")));
-    let account = |name| field(name).map(|it| it.as_str().map_or(it.to_string(), str::to_owned));
-    match (
-        account("from"),
-        account("to"),
-        field("amount").and_then(parse_amount),
-    ) {
-        (Some(from), Some(to), Some(amount)) => Ok(Transfer {
+    let argument = parse_json(history, op.argument).unwrap_or_default();
+    let field = |name: &str| {
+        argument
+            .get(name)
+            .or_else(|| argument.get(format!(":{name}")))
+    };
+
+    if let Some(from) = field("from")
+        && let Some(to) = field("to")
+        && let Some(amount) = field("amount").and_then(parse_amount)
+    {
+        Ok(Transfer {
             op,
-            from,
-            to,
+            from: account_name(from),
+            to: account_name(to),
             amount,
-        }),
-        _ => Err(unsupported_op(
-            op,
-            "a transfer must have `from`, `to` and an integer `amount`",
-        )),
+        })
+    } else {
+        let message = "a transfer must have `from`, `to` and an integer `amount`";
+        Err(unsupported_op(op, message))
     }
+}
+
+/// Returns an account as it appears in the keys of [`Balances`].
+fn account_name(account: &Value) -> String {
+    match account.as_str() {
+        Some(name) => name.to_owned(),
+        None => account.to_string(),
+    }
+}
+
+/// Returns the accounts whose balance is not null, with their balances.
+fn known_balances(balances: &Balances) -> impl Iterator<Item = (&String, i128)> {
+    balances
+        .iter()
+        .filter_map(|(account, balance)| balance.map(|amount| (account, amount)))
 }
 
 fn total(balances: &Balances) -> i128 {
@@ -142,31 +153,71 @@ fn total(balances: &Balances) -> i128 {
 struct Bank<'a> {
     history: &'a History,
     initial: Option<Balances>,
-    /// The successful reads, each with its index in the history.
-    reads: Vec<(u32, Balances)>,
+    reads: Vec<Read>,
     /// The transfers that may have taken effect.
     transfers: Vec<Transfer<'a>>,
 }
 
-impl Bank<'_> {
+impl<'a> Bank<'a> {
+    /// Parses the reads, the transfers and the initial balances.
+    fn from_history(history: &'a History, settings: &Settings) -> Result<Self, UnsupportedOp> {
+        let mut reads = Vec::new();
+        let mut transfers = Vec::new();
+        for (index, op) in (0..).zip(&history.ops) {
+            match history.function_name(op) {
+                "read" if op.outcome == EventKind::Ok => {
+                    let Some(balances) = parse_balances(history, op.response) else {
+                        let message =
+                            "a bank read must return a map from accounts to integer balances";
+                        return Err(unsupported_op(op, message));
+                    };
+                    reads.push(Read {
+                        op: index,
+                        balances,
+                    });
+                }
+                "read" => {}
+                "transfer" => transfers.push(parse_transfer(history, op)?),
+                _ => {
+                    let message = "unknown bank function (expected transfer or read)";
+                    return Err(unsupported_op(op, message));
+                }
+            }
+        }
+        transfers.retain(|transfer| transfer.op.outcome != EventKind::Fail);
+
+        let initial =
+            parse_balances(history, settings.initial).filter(|balances| !balances.is_empty());
+        Ok(Self {
+            history,
+            initial,
+            reads,
+            transfers,
+        })
+    }
+
     /// Returns the first read with a trustworthy total: one that no transfer can have changed,
     /// or else the first that was seen twice. After a lost update, most totals are wrong.
-    fn typical_read(&self) -> Option<&(u32, Balances)> {
+    fn typical_read(&self) -> Option<&Read> {
         let mut counts = BTreeMap::<i128, usize>::new();
-        for (_, balances) in &self.reads {
-            *counts.entry(total(balances)).or_default() += 1;
+        for read in &self.reads {
+            *counts.entry(total(&read.balances)).or_default() += 1;
         }
-        let is_untouched = |op: u32| {
-            self.transfers
-                .first()
-                .is_some_and(|it| self.history.ops[op as usize].ret < it.op.call)
-        };
-        let mut reads = self.reads.iter();
-        reads
-            .find(|(op, balances)| {
-                counts[&total(balances)] > 1 || is_untouched(*op) && total(balances) != 0
-            })
-            .or(self.reads.first())
+
+        for read in &self.reads {
+            let sum = total(&read.balances);
+            if counts[&sum] > 1 || (self.precedes_first_transfer(read) && sum != 0) {
+                return Some(read);
+            }
+        }
+        self.reads.first()
+    }
+
+    /// Returns whether there is a transfer, and `read` completed before the first one started.
+    fn precedes_first_transfer(&self, read: &Read) -> bool {
+        self.transfers
+            .first()
+            .is_some_and(|transfer| self.history.ops[read.op as usize].ret < transfer.op.call)
     }
 
     fn violation(&self, kind: AnomalyKind, ops: &[u32], problem: &str) -> Anomaly<u32> {
@@ -176,40 +227,40 @@ impl Bank<'_> {
 
     fn find_wrong_totals(&self, initial: Option<i128>) -> AnomalyCollector<Anomaly<u32>> {
         let mut violations = AnomalyCollector::new();
-        let (expected, source, other) = match (initial, self.typical_read()) {
-            (Some(initial), _) => (initial, "the initial balances".to_owned(), None),
-            (None, Some((op, balances))) => (
-                total(balances),
-                format!("those of {}", self.history.op_label(*op)),
-                Some(*op),
-            ),
+        let (expected, reference_read) = match (initial, self.typical_read()) {
+            (Some(initial), _) => (initial, None),
+            (None, Some(read)) => (total(&read.balances), Some(read.op)),
             (None, None) => return violations,
         };
-        for (op, balances) in self.reads.iter().filter(|(_, it)| total(it) != expected) {
+        let source = match reference_read {
+            Some(op) => format!("those of {}", self.history.op_label(op)),
+            None => "the initial balances".to_owned(),
+        };
+
+        for read in &self.reads {
+            let actual = total(&read.balances);
+            if actual == expected {
+                continue;
+            }
             violations.push_with(|| {
-                let actual = total(balances);
                 let problem =
                     format!("read balances that sum to {actual}, but {source} sum to {expected}");
-                self.violation(
-                    AnomalyKind::WrongTotal,
-                    &[*op, other.unwrap_or(*op)],
-                    &problem,
-                )
+                let ops = [read.op, reference_read.unwrap_or(read.op)];
+                self.violation(AnomalyKind::WrongTotal, &ops, &problem)
             });
         }
         violations
     }
 
-    fn find_negative_balances(&self, is_allowed: bool) -> AnomalyCollector<Anomaly<u32>> {
+    fn find_negative_balances(&self) -> AnomalyCollector<Anomaly<u32>> {
         let mut violations = AnomalyCollector::new();
-        for (op, balances) in self.reads.iter().filter(|_| !is_allowed) {
-            let mut known = balances
-                .iter()
-                .filter_map(|(account, it)| Some((account, (*it)?)));
-            if let Some((account, balance)) = known.find(|(_, balance)| *balance < 0) {
+        for read in &self.reads {
+            let overdrawn = known_balances(&read.balances).find(|(_, balance)| *balance < 0);
+            if let Some((account, balance)) = overdrawn {
                 let problem = format!("read a balance of {balance} for account {account}");
-                violations
-                    .push_with(|| self.violation(AnomalyKind::NegativeBalance, &[*op], &problem));
+                violations.push_with(|| {
+                    self.violation(AnomalyKind::NegativeBalance, &[read.op], &problem)
+                });
             }
         }
         violations
@@ -217,65 +268,94 @@ impl Bank<'_> {
 
     /// Finds null balances, unknown accounts, and final balances that the transfers do not explain.
     fn find_wrong_balances(&self) -> AnomalyCollector<Anomaly<u32>> {
-        let reference = self
-            .initial
-            .as_ref()
-            .or(self.typical_read().map(|(_, it)| it));
-        let mut accounts: BTreeSet<&String> =
-            reference.into_iter().flat_map(Balances::keys).collect();
-        accounts.extend(self.transfers.iter().flat_map(|it| [&it.from, &it.to]));
+        let accounts = self.known_accounts();
         let mut violations = AnomalyCollector::new();
-        for (op, balances) in &self.reads {
-            let ranges = self.final_ranges(*op);
-            let problem = balances.iter().find_map(|(account, balance)| {
-                let Some(balance) = balance else {
-                    return Some(format!("read no balance for account {account}"));
-                };
-                if !accounts.contains(account) {
-                    return Some(format!("read the unknown account {account}"));
-                }
-                let range = match *ranges.get(account)? {
-                    (min, max) if (min..=max).contains(balance) => return None,
-                    (min, max) if min == max => min.to_string(),
-                    (min, max) => format!("{min} to {max}"),
-                };
-                Some(format!(
-                    "read a final balance of {balance} for account {account}, expected {range} \
-                     (the initial balance plus the transfers)"
-                ))
-            });
-            if let Some(problem) = problem {
+        for read in &self.reads {
+            if let Some(problem) = self.describe_wrong_balance(read, &accounts) {
                 violations
-                    .push_with(|| self.violation(AnomalyKind::WrongBalance, &[*op], &problem));
+                    .push_with(|| self.violation(AnomalyKind::WrongBalance, &[read.op], &problem));
             }
         }
         violations
     }
 
+    /// Returns the accounts of the transfers, and those of the initial balances or else of a
+    /// typical read.
+    fn known_accounts(&self) -> BTreeSet<&String> {
+        let mut accounts = BTreeSet::new();
+        if let Some(initial) = &self.initial {
+            accounts.extend(initial.keys());
+        } else if let Some(read) = self.typical_read() {
+            accounts.extend(read.balances.keys());
+        }
+        for transfer in &self.transfers {
+            accounts.insert(&transfer.from);
+            accounts.insert(&transfer.to);
+        }
+        accounts
+    }
+
+    /// Describes the first wrong balance of `read`, if there is one.
+    fn describe_wrong_balance(&self, read: &Read, accounts: &BTreeSet<&String>) -> Option<String> {
+        let ranges = self.final_ranges(read.op);
+        for (account, balance) in &read.balances {
+            let Some(balance) = balance else {
+                return Some(format!("read no balance for account {account}"));
+            };
+            if !accounts.contains(account) {
+                return Some(format!("read the unknown account {account}"));
+            }
+
+            if let Some(&BalanceRange { min, max }) = ranges.get(account)
+                && !(min..=max).contains(balance)
+            {
+                let range = if min == max {
+                    min.to_string()
+                } else {
+                    format!("{min} to {max}")
+                };
+                return Some(format!(
+                    "read a final balance of {balance} for account {account}, expected {range} \
+                     (the initial balance plus the transfers)"
+                ));
+            }
+        }
+        None
+    }
+
     /// Returns the range of each balance that `read` may return. Empty unless it is a final read
     /// and the initial balances are known.
-    fn final_ranges(&self, read: u32) -> BTreeMap<&String, (i128, i128)> {
-        let Some(initial) = self
-            .initial
-            .as_ref()
-            .filter(|_| self.history.origin(read).is_final)
-        else {
-            return BTreeMap::new();
+    fn final_ranges(&self, read: u32) -> BTreeMap<&String, BalanceRange> {
+        let mut ranges = BTreeMap::new();
+        let Some(initial) = &self.initial else {
+            return ranges;
         };
-        let initial = initial
-            .iter()
-            .filter_map(|(account, it)| Some((account, ((*it)?, (*it)?))));
-        let (mut ranges, read): (BTreeMap<_, _>, _) =
-            (initial.collect(), &self.history.ops[read as usize]);
-        for transfer in self.transfers.iter().filter(|it| it.op.call < read.ret) {
-            let is_certain = transfer.op.ret < read.call;
-            for (account, change) in [
+        if !self.history.origin(read).is_final {
+            return ranges;
+        }
+
+        for (account, balance) in known_balances(initial) {
+            let range = BalanceRange {
+                min: balance,
+                max: balance,
+            };
+            ranges.insert(account, range);
+        }
+
+        let read_op = &self.history.ops[read as usize];
+        for transfer in &self.transfers {
+            if transfer.op.call >= read_op.ret {
+                continue;
+            }
+            let is_certain = transfer.op.ret < read_op.call;
+            let changes = [
                 (&transfer.from, -transfer.amount),
                 (&transfer.to, transfer.amount),
-            ] {
-                if let Some((min, max)) = ranges.get_mut(account) {
-                    *min += if is_certain { change } else { change.min(0) };
-                    *max += if is_certain { change } else { change.max(0) };
+            ];
+            for (account, change) in changes {
+                if let Some(range) = ranges.get_mut(account) {
+                    range.min += if is_certain { change } else { change.min(0) };
+                    range.max += if is_certain { change } else { change.max(0) };
                 }
             }
         }

@@ -214,7 +214,7 @@ mod tests {
         let with_levels: Vec<ModelKind> = ModelKind::ALL
             .iter()
             .copied()
-            .filter(|n| n.is_plain_register())
+            .filter(|model| model.is_plain_register())
             .collect();
         assert_eq!(
             with_levels,

@@ -55,6 +55,8 @@ pub use versioned::object::{LwwRegisters, MvRegisters};
 pub(super) use versioned::object::{as_pair, parse_clocked, parse_timestamped};
 pub use versioned::spec::{LwwEntry, LwwModel, MultiValueEntry, MultiValueModel, VersionedOp};
 
+use rustc_hash::FxHashSet;
+
 use crate::history::{History, Val};
 use crate::linearizability::explainer::Explainer;
 use crate::linearizability::object::{Object, ObjectOp};
@@ -65,28 +67,30 @@ fn format_unwritten_value<O: Object>(
     explainer: &Explainer<'_, ObjectOp<O>>,
     read: u32,
 ) -> String {
-    let writes = explainer.ops().iter();
-    let written: rustc_hash::FxHashSet<Val> = writes
+    let written_values: FxHashSet<Val> = explainer
+        .ops()
+        .iter()
         .filter_map(|timed| object.written_value(&timed.op))
         .collect();
-    let mut seen = object.read_values(&explainer.op(read).op).iter();
-    let value = seen.find(|value| !written.contains(value));
-    value.map_or_else(
-        || "that value".to_owned(),
-        |value| explainer.format_value(*value),
-    )
+    for value in object.read_values(&explainer.op(read).op) {
+        if !written_values.contains(value) {
+            return explainer.format_value(*value);
+        }
+    }
+    "that value".to_owned()
 }
 
 /// Formats a collection as `[1, 2]`. A long one shows its length and its last values.
 fn format_values<'a>(values: impl ExactSizeIterator<Item = &'a Val>, history: &History) -> String {
     const MAX_SHOWN: usize = 8;
     let skipped = values.len().saturating_sub(MAX_SHOWN);
-    let shown = values
-        .skip(skipped)
-        .map(|value| history.values.display(*value));
-    let more = (skipped > 0).then(|| format!("({skipped} more)"));
-    format!(
-        "[{}]",
-        Vec::from_iter(more.into_iter().chain(shown)).join(", ")
-    )
+
+    let mut items = Vec::new();
+    if skipped > 0 {
+        items.push(format!("({skipped} more)"));
+    }
+    for value in values.skip(skipped) {
+        items.push(history.values.display(*value));
+    }
+    format!("[{}]", items.join(", "))
 }

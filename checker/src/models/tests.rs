@@ -74,7 +74,8 @@ fn rejects_unsupported_operations() {
         ),
     ] {
         let error = check_diagram(model, diagram).expect_err(diagram);
-        assert_eq!((error.line, &*error.message), (1, expected), "{diagram}");
+        assert_eq!(error.line, 1, "{diagram}");
+        assert_eq!(error.message, expected, "{diagram}");
     }
 }
 
@@ -99,11 +100,14 @@ fn indeterminate_updates_are_checked_and_reads_ignored() {
         let report = check_diagram(model, diagram).expect(diagram);
         assert_eq!(report.checked_ops, expected_ops, "{model:?}: {diagram}");
     }
+
     let null_read = "0: |- read null -|";
     assert_eq!(verdict(ModelKind::MvRegister, null_read), Verdict::Valid);
     assert_eq!(verdict(ModelKind::LwwRegister, null_read), Verdict::Valid);
+
     let drained = "0: |- enqueue 1 -|  |- drain -x  |- drain [1] -|";
     assert_eq!(verdict(ModelKind::Queue, drained), Verdict::Valid);
+
     let whole = "0: |- read [] -|  |- contains 1 --...";
     assert_eq!(
         check_diagram(ModelKind::Set, whole).map(|report| report.checked_ops),
@@ -140,6 +144,7 @@ fn priority_queue_requires_integers() {
     };
     assert_eq!(verdict_for("-3", "2", "2"), Ok(Verdict::Valid));
     assert_eq!(verdict_for("-3", "2", "-3"), Ok(Verdict::Invalid));
+
     let error = verdict_for("1.5", "2", "2").expect_err("priorities must be integers");
     insta::assert_snapshot!(
         error.message,
@@ -149,39 +154,39 @@ fn priority_queue_requires_integers() {
 
 #[test]
 fn drain_must_return_all_values() {
-    let verdict = |rest: &str| {
-        let diagram = format!("0: |- enqueue 1 -|  |- enqueue 2 -|  |- drain = {rest} -|");
+    let verdict_for = |result: &str| {
+        let diagram = format!("0: |- enqueue 1 -|  |- enqueue 2 -|  |- drain = {result} -|");
         verdict(ModelKind::Queue, &diagram)
     };
-    assert_eq!(verdict("[2,1]"), Verdict::Valid);
-    assert_eq!(verdict("[2]"), Verdict::Invalid);
+    assert_eq!(verdict_for("[2,1]"), Verdict::Valid);
+    assert_eq!(verdict_for("[2]"), Verdict::Invalid);
 }
 
 #[test]
 fn timestamps_may_have_decimals_and_ties() {
-    let verdict = |first: &str, second: &str, found: &str| {
+    let verdict_for = |first: &str, second: &str, result: &str| {
         let diagram =
-            format!("0: |- write [1,{first}] -|  |- write [2,{second}] -|  |- read {found} -|");
+            format!("0: |- write [1,{first}] -|  |- write [2,{second}] -|  |- read {result} -|");
         verdict(ModelKind::LwwRegister, &diagram)
     };
     assert_eq!(
-        verdict("1700000000.25", "1700000000.5", "[2,1700000000.5]"),
+        verdict_for("1700000000.25", "1700000000.5", "[2,1700000000.5]"),
         Verdict::Valid
     );
     assert_eq!(
-        verdict("1700000000.25", "1700000000.5", "[1,1700000000.25]"),
+        verdict_for("1700000000.25", "1700000000.5", "[1,1700000000.25]"),
         Verdict::Invalid
     );
-    assert_eq!(verdict("1.5", "1", "[1,1.5]"), Verdict::Valid);
+    assert_eq!(verdict_for("1.5", "1", "[1,1.5]"), Verdict::Valid);
     for either in ["[1,7]", "[2,7]"] {
-        assert_eq!(verdict("7", "7", either), Verdict::Valid);
+        assert_eq!(verdict_for("7", "7", either), Verdict::Valid);
     }
 }
 
 #[test]
 fn failed_cas_semantics_are_configurable() {
     let (history, _) = read_diagram("0: |- write 1 -|  |- cas [1,2] -x  |- read 1 -|");
-    let verdict = |failed_cas| {
+    let verdict_for = |failed_cas| {
         let settings = Settings {
             failed_cas,
             ..Settings::default()
@@ -189,40 +194,44 @@ fn failed_cas_semantics_are_configurable() {
         let report = ModelKind::CasRegister.check(&settings, &history, &Budget::DEFAULT);
         report.expect("the operations are supported").verdict()
     };
-    assert_eq!(verdict(FailedCas::NoEffect), Verdict::Valid);
-    assert_eq!(verdict(FailedCas::Mismatch), Verdict::Invalid);
+    assert_eq!(verdict_for(FailedCas::NoEffect), Verdict::Valid);
+    assert_eq!(verdict_for(FailedCas::Mismatch), Verdict::Invalid);
 }
 
 #[test]
 fn set_update_responses_are_checked() {
-    let verdict = |diagram: &str| verdict(ModelKind::Set, diagram);
+    let set_verdict = |diagram: &str| verdict(ModelKind::Set, diagram);
     // Each suffix selects a different checker: per element, grow-only set, and full set.
-    for rest in [
+    for suffix in [
         "",
         "  |- read [5] -|",
         "  |- contains 5 = true -|  |- read [5] -|",
     ] {
-        let set = |adds: &str| verdict(&format!("0: {adds}{rest}"));
-        assert_eq!(set("|- add 5 = true -|"), Verdict::Valid);
-        assert_eq!(set("|- add 5 = false -|"), Verdict::Invalid);
+        let verdict_for = |adds: &str| set_verdict(&format!("0: {adds}{suffix}"));
+        assert_eq!(verdict_for("|- add 5 = true -|"), Verdict::Valid);
+        assert_eq!(verdict_for("|- add 5 = false -|"), Verdict::Invalid);
         assert_eq!(
-            set("|- add 5 = true -|  |- add 5 = false -|"),
+            verdict_for("|- add 5 = true -|  |- add 5 = false -|"),
             Verdict::Valid
         );
         assert_eq!(
-            set("|- add 5 = true -|  |- add 5 = true -|"),
+            verdict_for("|- add 5 = true -|  |- add 5 = true -|"),
             Verdict::Invalid
         );
         // A response that echoes the element does not say whether the element was new.
-        assert_eq!(set("|- add 5 -|  |- add 5 -|"), Verdict::Valid);
+        assert_eq!(verdict_for("|- add 5 -|  |- add 5 -|"), Verdict::Valid);
     }
-    assert_eq!(verdict("0: |- add true -|  |- add true -|"), Verdict::Valid);
+
     assert_eq!(
-        verdict("0: |- add 5 -|  |- remove 5 = false -|"),
+        set_verdict("0: |- add true -|  |- add true -|"),
+        Verdict::Valid
+    );
+    assert_eq!(
+        set_verdict("0: |- add 5 -|  |- remove 5 = false -|"),
         Verdict::Invalid
     );
     let empty = "0: |- add 5 -|  |- remove 5 = false -|  |- read [] -|";
-    assert_eq!(verdict(empty), Verdict::Invalid);
+    assert_eq!(set_verdict(empty), Verdict::Invalid);
 }
 
 #[test]
@@ -232,7 +241,8 @@ fn set_elements_are_checked_independently() {
         1:                |- contains 1 = true -|       |- contains 1 = false -|
     ";
     let report = check_diagram(ModelKind::Set, diagram).expect("the operations are supported");
-    assert_eq!((report.verdict(), report.object_count), (Verdict::Valid, 2));
+    assert_eq!(report.verdict(), Verdict::Valid);
+    assert_eq!(report.object_count, 2);
 }
 
 #[test]
@@ -246,6 +256,7 @@ fn echoed_argument_is_ignored() {
     assert_eq!(verdict(ModelKind::Mutex, echoes), Verdict::Valid);
     let echoes = "0: |- append 1 -|  |- append 2 -|";
     assert_eq!(verdict(ModelKind::Log, echoes), Verdict::Valid);
+
     // Some responses differ from their arguments, so all responses are offsets, not echoes.
     let offsets = "0: |- append 1 = 1 -|  |- append 2 = 1 -|";
     assert_eq!(
@@ -281,6 +292,7 @@ fn detects_aborted_reads() {
             "{diagram}"
         );
     }
+
     // A second add of 1 succeeded, so reading 1 is not an aborted read.
     let twice = "0: |- add 1 -x  |- add 1 -|  |- read [1,2] -|";
     assert_eq!(
@@ -375,7 +387,7 @@ fn explains_log_violations() {
             .expect("an `ops` line follows");
         summary.split("\n- ").next().unwrap_or_default().to_owned()
     };
-    let all = [
+    let diagrams = [
         "0: |- append 1 -|  |- read [1,7] -|",
         "0: |- append 1 = 0 -|  |- append 2 = 0 -|",
         "0: |- append 1 = 0 -|  |- append 2 = null -|  |- poll 1 = 1 -|",
@@ -384,7 +396,7 @@ fn explains_log_violations() {
         "0: |- append 1 -|  |- append 2 -|  |- read [2,1] -|",
         "0: |- append 1 -|  |- read [] -|",
     ];
-    insta::assert_snapshot!(all.map(summary).join("\n"), @r"
+    insta::assert_snapshot!(diagrams.map(summary).join("\n"), @r"
     thin-air-read: Unexpected value: op 1 read [1, 7], but 7 was never appended.
     same-place: Duplicate offset: op 0 appended 1 at offset 0 and op 1 appended 2 at offset 
       0, which puts two values at the same offset.
@@ -404,7 +416,8 @@ fn explains_log_violations() {
 #[test]
 fn describes_states() {
     let mut values = ValueTable::default();
-    let [one, two] = [1, 2].map(|n| values.intern(&n.into()));
+    let one = values.intern(&1.into());
+    let two = values.intern(&2.into());
     let text = |state: Option<String>| state.unwrap_or_default();
     assert_eq!(
         text(Sets::default().describe_state(&true, &values)),
@@ -418,9 +431,11 @@ fn describes_states() {
         text(Counters::default().describe_state(&7, &values)),
         "was 7"
     );
+
     let sets = WholeSets::default();
     let set = sets.describe_state(&vec![one, two], &values);
     assert_eq!(text(set), "held [1, 2]");
+
     let stack = Containers::new(Discipline::Lifo);
     assert_eq!(
         text(stack.describe_state(&vec![two, one], &values)),
@@ -431,15 +446,20 @@ fn describes_states() {
         text(Logs::default().describe_state(&vec![], &values)),
         "was empty"
     );
-    let held = |by| LockState {
-        holders: by,
+
+    let held_by = |holders| LockState {
+        holders,
         token: None,
     };
     assert_eq!(
-        text(Locks::new(1).describe_state(&held(vec![]), &values)),
+        text(Locks::new(1).describe_state(&held_by(vec![]), &values)),
         "was free"
     );
-    assert_eq!(Locks::new(1).describe_state(&held(vec![3]), &values), None);
+    assert_eq!(
+        Locks::new(1).describe_state(&held_by(vec![3]), &values),
+        None
+    );
+
     let register = Registers::new(Val::NULL, FailedCas::NoEffect);
     assert_eq!(
         text(register.describe_state(&Val::NULL, &values)),
@@ -491,7 +511,8 @@ fn report_names_object_and_method() {
     ] {
         let report = check_diagram(model, diagram).expect(diagram);
         let methods: Vec<&str> = report.methods.keys().copied().collect();
-        assert_eq!((report.noun, &methods[..]), (noun, &[method][..]));
+        assert_eq!(report.noun, noun);
+        assert_eq!(methods, [method]);
     }
 }
 
@@ -563,24 +584,23 @@ fn indeterminate_operations_need_no_search() {
 
 #[test]
 fn plausible_echo_is_treated_as_offset() {
-    let both = |rest: &str| {
-        format!(
-            "0: |- append 0 -| {rest}\n1:   |- append 1 -|\n2: {:40}|- read [1,0] -|",
-            ""
-        )
-    };
+    let appends = "0: |- append 0 -|\n1:   |- append 1 -|";
+    // Blank space makes the read start after all appends.
+    let delay = " ".repeat(40);
+    let few = format!("{appends}\n2: {delay}|- read [1,0] -|");
     assert_eq!(
-        violation_kind(ModelKind::Log, &both("")),
+        violation_kind(ModelKind::Log, &few),
         AnomalyKind::ValueAtTwoOffsets
     );
+
     // With more than ten overlapping appends, responses that all equal their arguments are treated
     // as echoes.
-    let many: String = (2..14)
-        .map(|n| format!("\n{n}: |- append {n} -|"))
-        .collect();
-    let all = "[1,0,2,3,4,5,6,7,8,9,10,11,12,13]";
-    let many = both("").replace("[1,0]", all).replacen("2:", "99:", 1) + &many;
+    let mut many = format!("{appends}\n99: {delay}|- read [1,0,2,3,4,5,6,7,8,9,10,11,12,13] -|");
+    for process in 2..14 {
+        many += &format!("\n{process}: |- append {process} -|");
+    }
     assert_eq!(verdict(ModelKind::Log, &many), Verdict::Valid);
+
     let error =
         check_diagram(ModelKind::Log, "0: |- append 1 = -1 -|").expect_err("negative offset");
     insta::assert_snapshot!(error.message, @"an append must return its offset or null, got -1");

@@ -12,7 +12,8 @@ use crate::report::{AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
 ///
 /// Fails if the history contains another function.
 pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
-    let (mut first_ops, mut violations) = (FxHashMap::default(), AnomalyCollector::new());
+    let mut first_ops = FxHashMap::default();
+    let mut violations = AnomalyCollector::new();
     for (index, op) in (0..).zip(&history.ops) {
         if history.function_name(op) != "generate" {
             return Err(unsupported_op(
@@ -23,16 +24,19 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
         if op.outcome != EventKind::Ok {
             continue;
         }
+
         let first = *first_ops.entry(op.response).or_insert(index);
         if first != index {
             violations.push_with(|| {
-                let [one, other] = [first, index].map(|op| history.op_label_with_node(op));
+                let first_label = history.op_label_with_node(first);
+                let second_label = history.op_label_with_node(index);
                 let id = history.values.display(op.response);
-                let summary = format!("{one} and {other} both returned {id}.");
+                let summary = format!("{first_label} and {second_label} both returned {id}.");
                 new_violation(AnomalyKind::DuplicateId, summary, [first, index])
             });
         }
     }
+
     let acknowledged = first_ops.len() + violations.count() as usize;
     Ok(Report {
         noun: "generator",
