@@ -3,6 +3,7 @@
 pub(crate) mod at_least_once;
 pub(super) mod deque;
 mod excess_removals;
+mod explain;
 mod fast_path;
 pub(super) mod object;
 pub(super) mod spec;

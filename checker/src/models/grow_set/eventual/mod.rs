@@ -380,4 +380,6 @@ impl<'a> GrowSetChecker<'a> {
 }
 
 #[cfg(test)]
+mod oracle;
+#[cfg(test)]
 mod tests;
