@@ -44,11 +44,12 @@ impl Version {
 
     /// Returns whether another of `siblings`, which include this version, covers it.
     fn is_superseded(&self, siblings: &[Self]) -> bool {
+        // One match is this version itself.
         siblings
             .iter()
             .filter(|sibling| sibling.covers(self))
-            .count()
-            > 1
+            .nth(1)
+            .is_some()
     }
 }
 

@@ -159,7 +159,7 @@ impl<V: Copy + Eq + Hash> TakeMatcher<'_, V> {
         if chain.contains(&NEVER) {
             let end = self.input.ops[empty_take as usize].ret;
             let takes: Vec<u32> = self.takes_before(end).collect();
-            // These takes cannot have removed one value more than their number.
+            // Include one more lost value than these takes can have removed.
             for &index in lost.iter().take(takes.len() + 1) {
                 involved.push(self.value(index).put);
             }
