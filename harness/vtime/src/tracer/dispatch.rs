@@ -139,7 +139,10 @@ impl World {
                 self.resume_or_yield(id);
             }
             SyscallAction::PassThrough => self.pass_to_kernel(id),
-            SyscallAction::Fork => self.resume_until_syscall_exit(id),
+            SyscallAction::Fork => {
+                self.thread_mut(id).fixups.is_fork = true;
+                self.resume_until_syscall_exit(id);
+            }
             SyscallAction::PassWithFixups(fixups) => {
                 self.thread_mut(id).fixups = fixups;
                 self.pass_to_kernel(id);
@@ -249,8 +252,8 @@ impl World {
         }
     }
 
-    pub(super) fn filter_features(&self) -> syscalls::filter::Features {
-        syscalls::filter::Features {
+    pub(super) fn filter_features(&self) -> syscalls::Features {
+        syscalls::Features {
             has_hosts: !self.network.hosts.is_empty(),
             has_disks: self.settings.simulates_disks,
             explores: self.settings.schedule != SchedulingPolicy::Fair,
@@ -345,9 +348,7 @@ impl World {
         {
             TraceeMemory(thread.tid).write(at, &value.to_le_bytes());
         }
-        if registers.return_value() == -i64::from(libc::EAGAIN)
-            && syscalls::filter::FORKS.contains(&thread.registers.syscall_number())
-        {
+        if fixups.is_fork && registers.return_value() == -i64::from(libc::EAGAIN) {
             self.on_fork_refused();
         }
         if let Some(sender) = fixups.sender
@@ -356,7 +357,7 @@ impl World {
             self.virtualize_stored_siginfo(id, sender, result);
         }
         if fixups.metadata && registers.return_value() == 0 {
-            syscalls::metadata::rewrite_result(self, id);
+            syscalls::rewrite_metadata(self, id);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::World;
 use super::state::{ProcessId, ResumeAction, SiginfoLocation, ThreadId, ThreadState, WaitReason};
-use super::syscalls;
+use super::syscalls::blocked;
 use crate::arch::{self, legacy};
 use crate::memory::TraceeMemory;
 use crate::model::signals::{
@@ -309,12 +309,7 @@ impl World {
                 BlockedCallKind::NonRestartable
             }
             WaitReason::Futex | WaitReason::Child => BlockedCallKind::Restartable,
-            WaitReason::Io if self.is_in_transfer_call(id) => BlockedCallKind::Restartable,
-            WaitReason::Retry
-                if !syscalls::nonblocking::is_never_restarted(
-                    self.thread(id).registers.syscall_number(),
-                ) =>
-            {
+            WaitReason::Io | WaitReason::Retry if blocked::is_restartable(self.thread(id)) => {
                 BlockedCallKind::Restartable
             }
             WaitReason::Sleep | WaitReason::Io | WaitReason::Signal | WaitReason::Retry => {
@@ -365,44 +360,14 @@ impl World {
         }
     }
 
-    /// Returns whether the thread waits in a read, write or accept call, as opposed to a poll.
-    fn is_in_transfer_call(&self, id: ThreadId) -> bool {
-        matches!(
-            self.thread(id).registers.syscall_number(),
-            libc::SYS_read
-                | libc::SYS_readv
-                | libc::SYS_write
-                | libc::SYS_recvfrom
-                | libc::SYS_recvmsg
-                | libc::SYS_accept
-                | libc::SYS_accept4
-        )
-    }
-
     /// Returns the thread's effective signal mask, taking its blocking system call into account.
     fn effective_signal_mask(&self, id: ThreadId) -> u64 {
         let mask = trace::signal_mask(self.thread(id).tid);
         if self.wait_reason(id).is_none() {
             return mask;
         }
-        self.temporary_signal_mask(id)
+        blocked::temporary_signal_mask(self.thread(id))
             .unwrap_or(mask & !self.awaited_signals(id).unwrap_or(0))
-    }
-
-    /// Returns the temporary signal mask passed to the current system call, as in `ppoll`, if any.
-    pub(crate) fn temporary_signal_mask(&self, id: ThreadId) -> Option<u64> {
-        let thread = self.thread(id);
-        let memory = TraceeMemory(thread.tid);
-        let registers = &thread.registers;
-        let at = match registers.syscall_number() {
-            libc::SYS_ppoll => registers.arg(3),
-            libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2 => registers.arg(4),
-            libc::SYS_pselect6 if registers.arg(5) != 0 => memory.read_u64(registers.arg(5))?,
-            libc::SYS_rt_sigsuspend => registers.arg(0),
-            _ => 0,
-        };
-        let mask = (at != 0).then(|| memory.read_u64(at)).flatten()?;
-        Some(mask & !signal_bit(libc::SIGKILL) & !signal_bit(libc::SIGSTOP))
     }
 
     /// Returns the signals that end the thread's wait without running a handler, or `None` if its
@@ -412,7 +377,7 @@ impl World {
         match thread.registers.syscall_number() {
             libc::SYS_rt_sigtimedwait => TraceeMemory(thread.tid).read_u64(thread.registers.arg(0)),
             legacy::SYS_pause => Some(0),
-            _ => self.temporary_signal_mask(id).map(|_| 0),
+            _ => blocked::temporary_signal_mask(self.thread(id)).map(|_| 0),
         }
     }
 

@@ -172,6 +172,8 @@ pub(crate) struct Fixups {
     pub(crate) sender: Option<SiginfoLocation>,
     /// Whether the call returns file metadata that must be virtualized.
     pub(crate) metadata: bool,
+    /// Whether the call creates a thread or process, so that `EAGAIN` may be the machine's fault.
+    pub(crate) is_fork: bool,
 }
 
 /// Address in tracee memory of a structure that identifies a signal's sender.

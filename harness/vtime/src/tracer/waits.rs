@@ -4,8 +4,7 @@ use std::os::fd::AsFd;
 
 use super::World;
 use super::state::{Node, Process, ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
-use super::syscalls;
-use super::syscalls::multiplex::WaitProgress;
+use super::syscalls::blocked::{self, WaitProgress};
 use crate::arch;
 use crate::command::TimeNs;
 use crate::model::clock::RESOLUTION_NS;
@@ -117,20 +116,15 @@ impl World {
                 self.complete_wait(id, -i64::from(libc::ETIMEDOUT));
             }
             WaitReason::Sleep => self.complete_wait(id, 0),
-            WaitReason::Io => {
-                syscalls::multiplex::clear_fd_sets(self, id);
-                syscalls::multiplex::write_remaining_timeout(self, id);
-                self.complete_wait(id, syscalls::multiplex::timeout_result(self, id));
+            WaitReason::Io | WaitReason::Retry => {
+                let result = blocked::time_out(self, id);
+                self.complete_wait(id, result);
             }
             WaitReason::Signal => self.complete_wait(id, -i64::from(libc::EAGAIN)),
             WaitReason::GlobalClock | WaitReason::Disk => {
                 self.make_ready(id, ResumeAction::Continue);
             }
             WaitReason::Kernel => self.retry_blocked_call(id),
-            WaitReason::Retry => {
-                let call = self.thread(id).registers.syscall_number();
-                self.complete_wait(id, -i64::from(syscalls::nonblocking::timeout_errno(call)));
-            }
             WaitReason::Child | WaitReason::BufferSpace | WaitReason::Vfork(_) => {}
         }
     }
@@ -145,16 +139,13 @@ impl World {
         let mut woke_any = false;
         for id in self.find_wakeup_candidates() {
             let progress = match self.wait_reason(id) {
-                Some(WaitReason::Io) => syscalls::multiplex::poll_wait(self, id),
+                Some(WaitReason::Io | WaitReason::Retry) => blocked::recheck(self, id),
                 Some(WaitReason::BufferSpace) => {
                     self.make_ready(id, ResumeAction::Continue);
                     woke_any = true;
                     continue;
                 }
-                Some(WaitReason::Retry) => syscalls::nonblocking::poll_wait(self, id),
-                Some(WaitReason::Child) if syscalls::wait::is_ready(self, id) => {
-                    WaitProgress::Retry
-                }
+                Some(WaitReason::Child) if blocked::is_child_ready(self, id) => WaitProgress::Retry,
                 _ => WaitProgress::Pending,
             };
             match progress {
@@ -164,7 +155,7 @@ impl World {
                     let now_ns = self.now_ns;
                     let process = self.thread_process_mut(id);
                     process.local_ns = process.local_ns.max(now_ns);
-                    syscalls::multiplex::write_remaining_timeout(self, id);
+                    blocked::write_remaining_timeout(self, id);
                     self.complete_wait(id, result);
                 }
             }

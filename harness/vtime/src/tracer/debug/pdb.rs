@@ -1,29 +1,19 @@
 //! Connects pdb to the user's terminal. The other side is `sitecustomize.py`.
-//!
-//! That file calls `preadv` on a descriptor that cannot exist, and the offset selects a request.
-//! The program therefore needs no hole in its sandbox.
+//! `syscalls::pdb` decodes its requests.
 
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 
+use super::DebugState;
 use crate::command::TimeNs;
 use crate::model::signals::SignalAction;
 use crate::tracer::World;
 use crate::tracer::state::ThreadId;
-use crate::tracer::syscalls::Syscall;
 
-const HOOK_FILE: &str = "sitecustomize.py";
-const CONSOLE_FD: i32 = 0x7064_6200;
+/// The name of the module that Python loads at startup.
+pub(crate) const HOOK_FILE: &str = "sitecustomize.py";
 /// The signal that makes a program fetch its stop request.
 const STOP_SIGNAL: i32 = 57;
-const MAX_BYTES: u64 = 1 << 20;
-
-/// The requests.
-const FETCH: u64 = 0;
-const FREEZE: u64 = 1;
-const THAW: u64 = 2;
-const WRITE: u64 = 3;
-const READ: u64 = 4;
 
 pub(super) struct Console {
     /// The node that must stop, and the argument of [`World::start_pdb`].
@@ -103,47 +93,56 @@ impl World {
     }
 }
 
-/// Handles a request and returns its result, or returns `None` for any other system call.
-pub(in crate::tracer) fn handle(world: &mut World, call: &Syscall) -> Option<i64> {
-    world.debug.pdb.as_ref()?;
-    let (node, now_ns) = (
-        world.node_index(call.thread),
-        world.thread_process(call.thread).local_ns,
-    );
-    let console = world.debug.pdb.as_mut()?;
-    let path = String::from_utf8_lossy(call.path.as_deref().unwrap_or_default());
-    // The original run did not load the hook.
-    if path.ends_with(HOOK_FILE) && world.stubs.contains(&path) && call.number == libc::SYS_openat {
-        console.frozen = Some((call.thread, now_ns));
+/// A request of `sitecustomize.py`.
+pub(crate) enum Request {
+    /// Asks where the node must stop.
+    Fetch {
+        node: usize,
+    },
+    /// Keeps the local time constant while the thread runs pdb's own code.
+    Freeze {
+        thread: ThreadId,
+        local_ns: TimeNs,
+    },
+    /// Lets time pass again.
+    Thaw,
+    /// Prints this text.
+    Write(Vec<u8>),
+    /// Asks the user for a command.
+    Read,
+    Quit,
+}
+
+impl DebugState {
+    /// Returns whether pdb is enabled.
+    pub(crate) fn has_pdb(&self) -> bool {
+        self.pdb.is_some()
     }
-    if !matches!(call.number, libc::SYS_preadv | libc::SYS_preadv2) || call.int_arg(0) != CONSOLE_FD
-    {
-        return None;
-    }
-    let address = call.memory.read_u64(call.args[1])?;
-    let length = call.memory.read_u64(call.args[1] + 8)?.min(MAX_BYTES) as usize;
-    let mut reply = String::new();
-    match call.args[3] {
-        FETCH => reply.extend(console.request.take_if(|it| it.0 == node).map(|it| it.1)),
-        FREEZE => console.frozen = Some((call.thread, now_ns)),
-        THAW => console.frozen = None,
-        WRITE if !world.debug.has_quit => {
-            let bytes = world
-                .aliases
-                .real_text(&call.memory.read_vec(address, length)?);
-            world.debug.has_quit = (console.print)(&String::from_utf8_lossy(&bytes)).is_err();
+
+    /// Executes a request and returns the reply. Returns `None` if pdb or stdin is unavailable.
+    pub(crate) fn serve_pdb(&mut self, request: Request) -> Option<String> {
+        let console = self.pdb.as_mut()?;
+        let mut reply = String::new();
+        match request {
+            Request::Fetch { node } => {
+                if let Some((_, body)) = console.request.take_if(|(target, _)| *target == node) {
+                    reply = body;
+                }
+            }
+            Request::Freeze { thread, local_ns } => console.frozen = Some((thread, local_ns)),
+            Request::Thaw => console.frozen = None,
+            Request::Write(text) => {
+                let result = (console.print)(&String::from_utf8_lossy(&text));
+                self.has_quit = result.is_err();
+            }
+            // If gdb is attached, the input of the user belongs to it.
+            Request::Read if self.gdb.is_some() || self.has_quit => {}
+            Request::Read => {
+                console.prompt_count += 1;
+                io::stdin().read_line(&mut reply).ok()?;
+            }
+            Request::Quit => self.has_quit = true,
         }
-        // The input of the user belongs to gdb.
-        READ if world.debug.gdb.is_some() => {}
-        READ if !world.debug.has_quit => {
-            console.prompt_count += 1;
-            io::stdin().read_line(&mut reply).ok()?;
-        }
-        _ => world.debug.has_quit = true,
+        Some(reply)
     }
-    let reply = world.aliases.visible_text(reply.as_bytes());
-    let count = reply.len().min(length);
-    call.memory
-        .write(address, &reply[..count])
-        .then_some(count as i64)
 }

@@ -1,7 +1,6 @@
 //! System calls that read clocks.
 
-use super::{Syscall, SyscallAction, fail_with};
-use crate::arch::legacy;
+use super::{Syscall, SyscallAction, fail_with, succeed_if};
 use crate::model::clock::ClockKind;
 use crate::tracer::World;
 
@@ -12,54 +11,68 @@ const TICK_NS: u64 = 10_000_000;
 const RUSAGE_BYTES: usize = 144;
 const RESIDENT_KIB: u64 = 20_000;
 
-/// Emulates `clock_gettime`, `clock_getres`, `gettimeofday`, `time`, `times` and `getrusage`.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    let (id, memory) = (call.thread, call.memory);
-    let [first, second, ..] = call.args;
-    if let libc::SYS_clock_gettime | libc::SYS_clock_getres = call.number
-        && !ClockKind::is_valid_id(call.int_arg(0))
-    {
+/// Emulates `clock_gettime`.
+pub(super) fn clock_gettime(world: &mut World, call: &Syscall) -> SyscallAction {
+    let clock = call.int_arg(0);
+    if !ClockKind::is_valid_id(clock) {
         return fail_with(libc::EINVAL);
     }
-    let written = match call.number {
-        libc::SYS_clock_gettime => {
-            world.read_clock(id, call.int_arg(0));
-            memory.write_timespec(second, world.clock_reading_ns(id, call.int_arg(0)))
-        }
-        libc::SYS_gettimeofday => {
-            world.read_clock(id, libc::CLOCK_REALTIME);
-            let now_ns = world.clock_reading_ns(id, libc::CLOCK_REALTIME);
-            first == 0 || memory.write_timeval(first, now_ns)
-        }
-        legacy::SYS_time => {
-            world.read_clock(id, libc::CLOCK_REALTIME);
-            let seconds = world.clock_reading_ns(id, libc::CLOCK_REALTIME) / 1_000_000_000;
-            if first == 0 || memory.write(first, &seconds.to_le_bytes()) {
-                return SyscallAction::Return(seconds.cast_signed());
-            }
-            false
-        }
-        libc::SYS_clock_getres => second == 0 || memory.write_timespec(second, 1),
-        libc::SYS_times => {
-            let cpu = world.thread_process(id).cpu_ns / TICK_NS;
-            let mut tms = [0; 32];
-            tms[..8].copy_from_slice(&cpu.to_le_bytes());
-            if first == 0 || memory.write(first, &tms) {
-                let ticks = world.read_clock(id, libc::CLOCK_BOOTTIME) / TICK_NS;
-                return SyscallAction::Return(ticks.cast_signed());
-            }
-            false
-        }
-        _ => {
-            let cpu_ns = world.thread_process(id).cpu_ns;
-            write_rusage(call, second, cpu_ns)
-        }
-    };
-    if written {
-        SyscallAction::Return(0)
-    } else {
-        fail_with(libc::EFAULT)
+
+    let now_ns = read_ns(world, call, clock);
+    succeed_if(call.memory.write_timespec(call.args[1], now_ns))
+}
+
+/// Emulates `clock_getres`.
+pub(super) fn clock_getres(_world: &mut World, call: &Syscall) -> SyscallAction {
+    if !ClockKind::is_valid_id(call.int_arg(0)) {
+        return fail_with(libc::EINVAL);
     }
+
+    let address = call.args[1];
+    succeed_if(address == 0 || call.memory.write_timespec(address, 1))
+}
+
+/// Emulates `gettimeofday`.
+pub(super) fn gettimeofday(world: &mut World, call: &Syscall) -> SyscallAction {
+    let address = call.args[0];
+    let now_ns = read_ns(world, call, libc::CLOCK_REALTIME);
+    succeed_if(address == 0 || call.memory.write_timeval(address, now_ns))
+}
+
+/// Emulates `time`.
+pub(super) fn time(world: &mut World, call: &Syscall) -> SyscallAction {
+    let address = call.args[0];
+    let seconds = read_ns(world, call, libc::CLOCK_REALTIME) / 1_000_000_000;
+    if address != 0 && !call.memory.write(address, &seconds.to_le_bytes()) {
+        return fail_with(libc::EFAULT);
+    }
+    SyscallAction::Return(seconds.cast_signed())
+}
+
+/// Emulates `times`.
+pub(super) fn times(world: &mut World, call: &Syscall) -> SyscallAction {
+    let address = call.args[0];
+    let cpu_ticks = world.thread_process(call.thread).cpu_ns / TICK_NS;
+    let mut tms = [0; 32];
+    tms[..8].copy_from_slice(&cpu_ticks.to_le_bytes());
+    if address != 0 && !call.memory.write(address, &tms) {
+        return fail_with(libc::EFAULT);
+    }
+
+    let ticks = world.read_clock(call.thread, libc::CLOCK_BOOTTIME) / TICK_NS;
+    SyscallAction::Return(ticks.cast_signed())
+}
+
+/// Emulates `getrusage`.
+pub(super) fn getrusage(world: &mut World, call: &Syscall) -> SyscallAction {
+    let cpu_ns = world.thread_process(call.thread).cpu_ns;
+    succeed_if(write_rusage(call, call.args[1], cpu_ns))
+}
+
+/// Charges the caller for reading `clock`, and returns the reading.
+fn read_ns(world: &mut World, call: &Syscall, clock: i32) -> u64 {
+    world.read_clock(call.thread, clock);
+    world.clock_reading_ns(call.thread, clock)
 }
 
 /// Writes a `struct rusage` with `cpu_ns` as the user time and a fixed resident set size. Returns

@@ -24,7 +24,7 @@ const UNLISTED: [&str; 3] = [".git", "__pycache__", "runs"];
 const NAME_OFFSET: usize = 19;
 
 /// Emulates `getdents64`.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+pub(super) fn getdents(world: &mut World, call: &Syscall) -> SyscallAction {
     let fd = call.int_arg(0);
     let target = fd_target(call, fd);
     let (path, ids) = (

@@ -8,7 +8,6 @@ use libc::c_short;
 use nix::unistd::{Whence, lseek};
 
 use super::{Syscall, SyscallAction, injected_io};
-use crate::arch::legacy;
 use crate::sys::{fd, procfs};
 use crate::tracer::World;
 use crate::tracer::state::{WaitReason, WatchedFd};
@@ -165,26 +164,13 @@ impl FdProbe {
 /// Charges virtual time when a thread repeatedly looks up the same path, so that polling for a
 /// file advances the clock.
 pub(super) fn charge_repeated_lookup(world: &mut World, call: &Syscall) {
-    let is_lookup = match call.number {
-        legacy::SYS_open => call.int_arg(1) & libc::O_ACCMODE == libc::O_RDONLY,
-        libc::SYS_openat => call.int_arg(2) & libc::O_ACCMODE == libc::O_RDONLY,
-        legacy::SYS_stat
-        | legacy::SYS_lstat
-        | libc::SYS_newfstatat
-        | libc::SYS_statx
-        | legacy::SYS_access
-        | libc::SYS_faccessat
-        | libc::SYS_faccessat2 => true,
-        _ => false,
-    };
     // With an empty path, the call refers to a descriptor.
-    let path = call
-        .path
-        .as_ref()
-        .filter(|path| is_lookup && !path.is_empty());
-    if let Some(path) = path
-        && world.thread_mut(call.thread).burst.record_lookup(path)
-    {
+    let Some(path) = call.path.as_ref().filter(|path| !path.is_empty()) else {
+        return;
+    };
+
+    let is_repeated = world.thread_mut(call.thread).burst.record_lookup(path);
+    if is_repeated {
         world.charge_empty_poll(call.thread);
     }
 }

@@ -9,18 +9,17 @@ use std::path::Path;
 
 use libc::{O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, POLLHUP, POLLIN};
 
-use super::multiplex::WaitProgress;
 use super::{Syscall, SyscallAction, fd_probe, injected_io};
 use crate::image::page;
 use crate::tracer::World;
-use crate::tracer::state::{ThreadId, WaitReason};
+use crate::tracer::state::WaitReason;
 
 /// Directories that are assumed to contain no FIFOs that could block.
 const SYSTEM_DIRS: &[&str] = &["/proc", "/sys", "/dev", "/usr", "/lib", "/lib64", "/etc"];
 
 /// Returns whether the call is a blocking open of a FIFO at the absolute `path`.
 pub(super) fn is_blocking_open(call: &Syscall, path: &Path) -> bool {
-    let flags = flags(call);
+    let flags = call.open_flags();
     if flags & (O_NONBLOCK | libc::O_PATH) != 0
         || flags & O_ACCMODE == O_RDWR
         || SYSTEM_DIRS.iter().any(|dir| path.starts_with(dir))
@@ -42,17 +41,8 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     }
 }
 
-/// Retries the open for a blocked thread.
-pub(super) fn poll_wait(world: &mut World, id: ThreadId) -> WaitProgress {
-    let call = Syscall::from_thread(world, id, true);
-    match try_open(world, &call) {
-        Some(result) => WaitProgress::Complete(result),
-        None => WaitProgress::Pending,
-    }
-}
-
 /// Tries to open the FIFO. Returns the result of the call, or `None` until the other end is open.
-fn try_open(world: &mut World, call: &Syscall) -> Option<i64> {
+pub(super) fn try_open(world: &mut World, call: &Syscall) -> Option<i64> {
     // The program may have replaced the descriptor with one whose `read` blocks.
     let pending = world.thread_mut(call.thread).pending_fifo_fd.take();
     let is_intact =
@@ -60,9 +50,8 @@ fn try_open(world: &mut World, call: &Syscall) -> Option<i64> {
     let fd = match pending.filter(is_intact) {
         Some(fd) => fd,
         None => {
-            let index = flags_index(call);
             let mut args = call.args;
-            args[index] |= O_NONBLOCK as u64;
+            args[call.path_index() + 1] |= O_NONBLOCK as u64;
             // If the thread has exited, the result does not matter.
             let result = world.inject(call.thread, call.number, args).unwrap_or(0);
             if result == -i64::from(libc::ENXIO) {
@@ -74,11 +63,11 @@ fn try_open(world: &mut World, call: &Syscall) -> Option<i64> {
             }
         }
     };
-    if flags(call) & O_ACCMODE == O_RDONLY && !has_writer(world, call, fd) {
+    if call.open_flags() & O_ACCMODE == O_RDONLY && !has_writer(world, call, fd) {
         world.thread_mut(call.thread).pending_fifo_fd = Some(fd);
         return None;
     }
-    let original_flags = flags(call) as u64;
+    let original_flags = call.open_flags() as u64;
     let fd = fd as u64;
     let args = [fd, libc::F_SETFL as u64, original_flags, 0, 0, 0];
     // Clear `O_NONBLOCK`. A failure means that another thread has closed the descriptor.
@@ -95,16 +84,4 @@ fn has_writer(world: &mut World, call: &Syscall, fd: i32) -> bool {
     let args = [fd as u64, page::SCRATCH, 1, 0, 0, 0];
     let read = world.inject(call.thread, libc::SYS_read, args);
     read == Some(-i64::from(libc::EAGAIN))
-}
-
-fn flags_index(call: &Syscall) -> usize {
-    if call.number == libc::SYS_openat {
-        2
-    } else {
-        1
-    }
-}
-
-fn flags(call: &Syscall) -> i32 {
-    call.int_arg(flags_index(call))
 }

@@ -1,10 +1,11 @@
-//! Handles `open` and `readlink`. Paths that would expose host state are redirected to
+//! Opens, finds and maps files. Paths that would expose host state are redirected to
 //! deterministic stubs.
 
 use std::path::Path;
 
-use super::{Syscall, SyscallAction, fifos, host, paths, procfs};
-use crate::arch::legacy;
+use super::disk::{self, ContentChange, DiskEffect};
+use super::fd_probe::charge_repeated_lookup;
+use super::{Syscall, SyscallAction, fifos, host, metadata, paths, procfs};
 use crate::image::page::PATH_ADDRESSES;
 use crate::model::addresses::resolver_file;
 use crate::model::entropy::Entropy;
@@ -14,40 +15,73 @@ use crate::model::paths::{MachineView, machine_stub};
 use crate::tracer::World;
 use crate::tracer::state::{Fixups, Node};
 
-/// Handles `open`, `openat`, `readlink` and `readlinkat`.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    let index = usize::from(matches!(
-        call.number,
-        libc::SYS_openat | libc::SYS_readlinkat
-    ));
-    let is_link = matches!(call.number, legacy::SYS_readlink | libc::SYS_readlinkat);
-    let has_page = world.thread_process(call.thread).page.is_some();
-    let Some(path) = call.path.as_ref().filter(|_| has_page) else {
-        return SyscallAction::PassThrough;
-    };
-    if is_link && let Some(target) = link_target(world, call, path) {
-        return call.return_bytes(index + 1, target.as_bytes());
+/// Handles `open` and `openat`.
+pub(super) fn open(world: &mut World, call: &Syscall) -> SyscallAction {
+    if call.open_flags() & libc::O_ACCMODE == libc::O_RDONLY {
+        charge_repeated_lookup(world, call);
     }
+    if replaceable_path(world, call).is_none() {
+        return SyscallAction::PassThrough;
+    }
+
     let mut args = call.args;
-    if !is_link && let Some(absolute) = call.absolute_path() {
-        record_open(world, call, &absolute, call.int_arg(index + 1));
+    if let Some(absolute) = call.absolute_path() {
+        record_open(world, call, &absolute, call.open_flags());
         if fifos::is_blocking_open(call, &absolute) {
             return fifos::handle(world, call);
         }
-        let stub = find_stub(world, call, absolute.as_os_str().as_encoded_bytes());
-        if stub.is_some_and(|it| paths::write_path(call, PATH_ADDRESSES[0], &it)) {
-            args[index] = PATH_ADDRESSES[0];
+        if let Some(stub) = find_stub(world, call, absolute.as_os_str().as_encoded_bytes())
+            && paths::write_path(call, PATH_ADDRESSES[0], &stub)
+        {
+            args[call.path_index()] = PATH_ADDRESSES[0];
         }
     }
-    // `realpath` tries every component of a path, and installed links have no aliased targets.
-    match is_link
-        && (args[index] == PATH_ADDRESSES[0]
-            || path.starts_with(b"/proc")
-            || !path.starts_with(b"/"))
-    {
-        true => paths::readlink(world, call, args),
-        false => call.pass_with_args(world, args, Fixups::default()),
+    call.pass_with_args(world, args, Fixups::default())
+}
+
+/// Handles `readlink` and `readlinkat`.
+pub(super) fn readlink(world: &mut World, call: &Syscall) -> SyscallAction {
+    let Some(path) = replaceable_path(world, call) else {
+        return SyscallAction::PassThrough;
+    };
+    if let Some(target) = link_target(world, call, path) {
+        return call.return_bytes(call.path_index() + 1, target.as_bytes());
     }
+
+    // `realpath` tries every component of a path, and installed links have no aliased targets.
+    let is_translated = call.args[call.path_index()] == PATH_ADDRESSES[0];
+    if is_translated || path.starts_with(b"/proc") || !path.starts_with(b"/") {
+        paths::readlink(world, call)
+    } else {
+        call.pass_with_args(world, call.args, Fixups::default())
+    }
+}
+
+/// Handles `access` and its variants.
+pub(super) fn access(world: &mut World, call: &Syscall) -> SyscallAction {
+    charge_repeated_lookup(world, call);
+    SyscallAction::PassThrough
+}
+
+/// Handles an `mmap` call that can change its file.
+pub(super) fn mmap(world: &mut World, call: &Syscall) -> SyscallAction {
+    metadata::record_mapping(world, call);
+
+    // With `Row::on_disk`, every other `mmap` would be trapped too.
+    let effect = DiskEffect::Contents(ContentChange::Map);
+    disk::observe(world, call, effect).unwrap_or(SyscallAction::PassThrough)
+}
+
+/// Handles a call that gives the thread its own descriptor table.
+pub(super) fn unshare_descriptors(world: &mut World, call: &Syscall) -> SyscallAction {
+    world.thread_process_mut(call.thread).needs_injected_polls = true;
+    SyscallAction::PassThrough
+}
+
+/// Returns the call's path, unless the process has no clock page to hold a replacement.
+fn replaceable_path<'a>(world: &World, call: &'a Syscall) -> Option<&'a [u8]> {
+    let has_page = world.thread_process(call.thread).page.is_some();
+    if has_page { call.path.as_deref() } else { None }
 }
 
 /// Returns the path to use instead of one that would expose the state of the host.

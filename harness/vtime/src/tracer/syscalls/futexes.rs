@@ -10,7 +10,7 @@ use crate::tracer::state::WaitReason;
 const COMMAND_MASK: i32 = 127;
 
 /// Emulates `futex`. Unsupported commands fail with `ENOSYS` and mark the run as nondeterministic.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+pub(super) fn futex(world: &mut World, call: &Syscall) -> SyscallAction {
     let [address, _, value, _, address2, _] = call.args;
     let value = value as u32;
     let bits = call.args[5] as u32;

@@ -7,35 +7,29 @@ use crate::tracer::World;
 /// The maximum number of bytes that one `getrandom` call returns.
 const MAX_RANDOM_BYTES: u64 = 1 << 20;
 
-/// Handles `getrandom`, `sysinfo`, `getcpu`, the CPU affinity calls and `uname`.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    match call.number {
-        libc::SYS_getrandom => getrandom(world, call),
-        libc::SYS_sysinfo => sysinfo(world, call),
-        libc::SYS_getcpu => {
-            let zero = 0u32.to_le_bytes();
-            let ok = call.args[..2]
-                .iter()
-                .all(|at| *at == 0 || call.memory.write(*at, &zero));
-            if ok {
-                SyscallAction::Return(0)
-            } else {
-                fail_with(libc::EFAULT)
-            }
+/// Emulates `getcpu`, which always reports CPU 0 in NUMA node 0.
+pub(super) fn getcpu(_world: &mut World, call: &Syscall) -> SyscallAction {
+    for &address in &call.args[..2] {
+        if address != 0 && !call.memory.write(address, &0u32.to_le_bytes()) {
+            return fail_with(libc::EFAULT);
         }
-        libc::SYS_sched_setaffinity | libc::SYS_sched_getaffinity if call.int_arg(0) < 0 => {
-            fail_with(libc::ESRCH)
-        }
-        libc::SYS_sched_setaffinity if call.memory.read_u64(call.args[2]) == Some(0) => {
-            fail_with(libc::EINVAL)
-        }
-        libc::SYS_sched_setaffinity => SyscallAction::Return(0),
-        libc::SYS_sched_getaffinity => sched_getaffinity(world, call),
-        _ => uname(world, call),
+    }
+    SyscallAction::Return(0)
+}
+
+/// Validates the arguments of `sched_setaffinity`, which has no effect.
+pub(super) fn sched_setaffinity(_world: &mut World, call: &Syscall) -> SyscallAction {
+    if call.int_arg(0) < 0 {
+        fail_with(libc::ESRCH)
+    } else if call.memory.read_u64(call.args[2]) == Some(0) {
+        fail_with(libc::EINVAL)
+    } else {
+        SyscallAction::Return(0)
     }
 }
 
-fn getrandom(world: &mut World, call: &Syscall) -> SyscallAction {
+/// Emulates `getrandom`.
+pub(super) fn getrandom(world: &mut World, call: &Syscall) -> SyscallAction {
     let length = call.args[1].min(MAX_RANDOM_BYTES) as usize;
     let mut bytes = vec![0; length];
     world
@@ -49,7 +43,8 @@ fn getrandom(world: &mut World, call: &Syscall) -> SyscallAction {
     }
 }
 
-fn sysinfo(world: &World, call: &Syscall) -> SyscallAction {
+/// Emulates `sysinfo`.
+pub(super) fn sysinfo(world: &mut World, call: &Syscall) -> SyscallAction {
     let mut info = [0; 112];
     let uptime = world.clock_reading_ns(call.thread, libc::CLOCK_MONOTONIC) / 1_000_000_000;
     info[..8].copy_from_slice(&uptime.to_le_bytes());
@@ -65,10 +60,12 @@ fn sysinfo(world: &World, call: &Syscall) -> SyscallAction {
 }
 
 /// Emulates `sched_getaffinity` with a mask of the CPUs that are visible to tracees.
-fn sched_getaffinity(world: &World, call: &Syscall) -> SyscallAction {
+pub(super) fn sched_getaffinity(world: &mut World, call: &Syscall) -> SyscallAction {
     let visible = world.settings.visible_cpus.clamp(1, 64);
     let mask = u64::MAX >> (64 - visible);
-    if call.args[1] < 8 {
+    if call.int_arg(0) < 0 {
+        fail_with(libc::ESRCH)
+    } else if call.args[1] < 8 {
         fail_with(libc::EINVAL)
     } else if call.memory.write(call.args[2], &mask.to_le_bytes()) {
         SyscallAction::Return(8)
@@ -85,7 +82,8 @@ pub(super) fn host_name<'a>(world: &'a World, call: &Syscall) -> &'a str {
         .map_or("localhost", |it| &it.name)
 }
 
-fn uname(world: &World, call: &Syscall) -> SyscallAction {
+/// Emulates `uname`.
+pub(super) fn uname(world: &mut World, call: &Syscall) -> SyscallAction {
     let fields = [
         "Linux",
         host_name(world, call),

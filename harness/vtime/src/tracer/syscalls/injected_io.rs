@@ -2,8 +2,8 @@
 
 use libc::{POLLIN, c_short};
 
-use super::Syscall;
-use crate::arch::legacy;
+use super::poll_calls::{Interface, PollCall, TimeoutArg};
+use super::{MaskArg, Syscall};
 use crate::image::page;
 use crate::memory::TraceeMemory;
 use crate::sys::launch::OPEN_FILES;
@@ -19,24 +19,26 @@ pub(super) const MAX_POLL_FDS: usize = OPEN_FILES as usize;
 
 /// Injects the tracee's `poll`, `select` or `epoll_wait` call with a zero timeout. Returns the
 /// number of ready descriptors, or an errno.
-pub(super) fn poll_nonblocking(world: &mut World, call: &Syscall) -> Result<i64, i32> {
+pub(super) fn poll_nonblocking(
+    world: &mut World,
+    call: &Syscall,
+    poll: PollCall,
+) -> Result<i64, i32> {
     let mut args = call.args;
     call.memory.write(ZERO_TIMEOUT, &[0; 16]);
-    match call.number {
-        legacy::SYS_poll => args[2] = 0,
-        libc::SYS_ppoll => args[2] = ZERO_TIMEOUT,
-        legacy::SYS_select | libc::SYS_pselect6 => args[4] = ZERO_TIMEOUT,
-        libc::SYS_epoll_pwait2 => args[3] = ZERO_TIMEOUT,
-        _ => args[3] = 0,
+    match poll.timeout {
+        TimeoutArg::Milliseconds(index) => args[index] = 0,
+        TimeoutArg::Timeval(index) | TimeoutArg::Timespec(index) => args[index] = ZERO_TIMEOUT,
     }
     // Drop the signal mask argument. Signals are handled separately.
-    match call.number {
-        libc::SYS_ppoll => args[3] = 0,
-        libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2 => args[4] = 0,
-        libc::SYS_pselect6 => args[5] = 0,
-        _ => {}
+    if let Some(MaskArg::Direct(index) | MaskArg::Indirect(index)) = poll.signal_mask {
+        args[index] = 0;
     }
-    let sets = read_fd_sets(call);
+
+    let sets = match poll.interface {
+        Interface::Select => read_fd_sets(call),
+        Interface::Poll | Interface::Epoll => Vec::new(),
+    };
     let result = world.inject(call.thread, call.number, args).unwrap_or(0);
     if result == 0 {
         // The kernel has cleared the `select` sets. Restore them for the next attempt.
@@ -52,9 +54,6 @@ pub(super) fn poll_nonblocking(world: &mut World, call: &Syscall) -> Result<i64,
 
 /// Returns the address and contents of each descriptor set passed to `select` or `pselect6`.
 fn read_fd_sets(call: &Syscall) -> Vec<(u64, Vec<u8>)> {
-    if !matches!(call.number, legacy::SYS_select | libc::SYS_pselect6) {
-        return Vec::new();
-    }
     let bytes = fd_set_size(call);
     let sets = call.args[1..4].iter().filter(|at| **at != 0);
     sets.filter_map(|at| Some((*at, call.memory.read_vec(*at, bytes)?)))

@@ -12,14 +12,25 @@ use crate::tracer::state::IpcObject;
 /// The maximum number of objects of one node. The host allows 4,096 segments by default.
 const MAX_OBJECTS: usize = 512;
 
-/// Handles `shmget`, `semget` and `msgget`.
-pub(super) fn get(world: &mut World, call: &Syscall) -> SyscallAction {
-    let (control_call, flags) = match call.number {
-        libc::SYS_shmget => (SYS_shmctl, call.int_arg(2)),
-        libc::SYS_semget => (SYS_semctl, call.int_arg(2)),
-        _ => (SYS_msgctl, call.int_arg(1)),
-    };
-    let (node, key) = (world.node_index(call.thread), call.int_arg(0));
+/// Handles `shmget`.
+pub(super) fn shmget(world: &mut World, call: &Syscall) -> SyscallAction {
+    get(world, call, SYS_shmctl, call.int_arg(2))
+}
+
+/// Handles `semget`.
+pub(super) fn semget(world: &mut World, call: &Syscall) -> SyscallAction {
+    get(world, call, SYS_semctl, call.int_arg(2))
+}
+
+/// Handles `msgget`.
+pub(super) fn msgget(world: &mut World, call: &Syscall) -> SyscallAction {
+    get(world, call, SYS_msgctl, call.int_arg(1))
+}
+
+/// Finds or creates an object of the kind that `control_call` controls.
+fn get(world: &mut World, call: &Syscall, control_call: i64, flags: i32) -> SyscallAction {
+    let node = world.node_index(call.thread);
+    let key = call.int_arg(0);
     let objects = &world.nodes[node].ipc_objects;
     let known = objects
         .iter()
@@ -49,21 +60,29 @@ pub(super) fn get(world: &mut World, call: &Syscall) -> SyscallAction {
     }
 }
 
+/// Translates the ID of a shared memory segment.
+pub(super) fn translate_segment(world: &World, call: &mut Syscall) {
+    translate_id(world, call, SYS_shmctl);
+}
+
+/// Translates the ID of a semaphore set.
+pub(super) fn translate_semaphores(world: &World, call: &mut Syscall) {
+    translate_id(world, call, SYS_semctl);
+}
+
+/// Translates the ID of a message queue.
+pub(super) fn translate_queue(world: &World, call: &mut Syscall) {
+    translate_id(world, call, SYS_msgctl);
+}
+
 /// Replaces the ID of an object with the kernel's, or with an invalid one.
-pub(super) fn translate_id(world: &World, call: &mut Syscall) {
-    let control_call = match call.number {
-        libc::SYS_shmat | libc::SYS_shmctl => SYS_shmctl,
-        libc::SYS_semop | libc::SYS_semtimedop | libc::SYS_semctl => SYS_semctl,
-        libc::SYS_msgsnd | libc::SYS_msgrcv | libc::SYS_msgctl => SYS_msgctl,
-        _ => return,
+fn translate_id(world: &World, call: &mut Syscall, control_call: i64) {
+    let objects = &world.nodes[world.node_index(call.thread)].ipc_objects;
+    let real_id = match objects.get(call.int_arg(0) as usize) {
+        Some(object) if object.control_call == control_call => object.id,
+        _ => -1,
     };
-    let object = world.nodes[world.node_index(call.thread)]
-        .ipc_objects
-        .get(call.int_arg(0) as usize);
-    call.args[0] = object
-        .filter(|it| it.control_call == control_call)
-        .map_or(-1, |it| it.id)
-        .cast_unsigned();
+    call.args[0] = real_id.cast_unsigned();
 }
 
 /// Handles `shmctl`, `semctl` and `msgctl`. Refuses the commands that list the host's objects.

@@ -10,15 +10,14 @@ use std::path::{Path, PathBuf};
 use nix::sys::stat::{UtimensatFlags, utimensat};
 use nix::sys::time::TimeSpec;
 
-use super::{PathArg, Syscall, SyscallAction};
+use super::{PathArg, Syscall, SyscallAction, fd_probe};
 use crate::aliases::PROGRAM_ROOT;
-use crate::arch::legacy;
 use crate::host_time::to_unix_ns;
 use crate::model::files::{HostMetadata, VirtualMetadata, Volume, inode_number};
 use crate::model::paths::contents::USER_ID;
 use crate::sys::fd;
 use crate::tracer::World;
-use crate::tracer::state::{Fixups, ThreadId};
+use crate::tracer::state::Fixups;
 
 const SECOND_NS: i128 = 1_000_000_000;
 const BLOCK_BYTES: u64 = 4096;
@@ -82,10 +81,46 @@ const STATX: StatLayout = StatLayout {
     btime: Some(80),
 };
 
+/// A relative of `stat`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum StatCall {
+    Stat,
+    Lstat,
+    Fstat,
+    Fstatat,
+    Statx,
+    Statfs,
+}
+
+impl StatCall {
+    /// Returns the `AT_*` flags that the call has or implies.
+    fn flags(self, call: &Syscall) -> i32 {
+        match self {
+            Self::Stat | Self::Statfs => 0,
+            Self::Lstat => libc::AT_SYMLINK_NOFOLLOW,
+            Self::Fstat => libc::AT_EMPTY_PATH,
+            Self::Fstatat => call.int_arg(3),
+            Self::Statx => call.int_arg(2),
+        }
+    }
+
+    /// Returns the address of the call's output.
+    fn output(self, call: &Syscall) -> u64 {
+        match self {
+            Self::Stat | Self::Lstat | Self::Fstat | Self::Statfs => call.args[1],
+            Self::Fstatat => call.args[2],
+            Self::Statx => call.args[4],
+        }
+    }
+}
+
 /// Handles a `stat` or `statfs` call in the tracer if possible. Otherwise, the kernel executes the
 /// call and the result is rewritten on system call exit.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    if let Some(action) = emulate_stat(world, call) {
+pub(super) fn handle(world: &mut World, call: &Syscall, stat: StatCall) -> SyscallAction {
+    if stat != StatCall::Statfs {
+        fd_probe::charge_repeated_lookup(world, call);
+    }
+    if let Some(action) = emulate_stat(world, call, stat) {
         return action;
     }
     SyscallAction::PassWithFixups(Fixups {
@@ -104,9 +139,18 @@ pub(super) fn record_mapping(world: &mut World, call: &Syscall) {
     }
 }
 
+/// Handles `utimensat`.
+pub(super) fn set_times(world: &mut World, call: &Syscall) -> SyscallAction {
+    record_access_time(world, call);
+    SyscallAction::PassThrough
+}
+
 /// Records the access time that a `utimensat` call sets.
-pub(super) fn record_access_time(world: &mut World, call: &Syscall) -> Option<()> {
-    let file = FileLocation::from_call(world, call)?.metadata().ok()?;
+fn record_access_time(world: &mut World, call: &Syscall) -> Option<()> {
+    let flags = call.int_arg(3) | libc::AT_EMPTY_PATH;
+    let file = FileLocation::from_call(world, call, flags)?
+        .metadata()
+        .ok()?;
     let node = world.node_index(call.thread);
     if file.is_dir()
         && call
@@ -125,13 +169,20 @@ pub(super) fn record_access_time(world: &mut World, call: &Syscall) -> Option<()
 }
 
 /// Rewrites the output of a completed `stat` or `statfs` call with virtual values.
-pub(crate) fn rewrite_result(world: &mut World, id: ThreadId) {
-    let call = Syscall::from_thread(world, id, true);
-    match call.number {
-        libc::SYS_statfs | libc::SYS_fstatfs => rewrite_statfs(&call),
-        libc::SYS_statx => rewrite_stat(world, &call, call.args[4], &STATX),
-        libc::SYS_newfstatat => rewrite_stat(world, &call, call.args[2], &STAT),
-        _ => rewrite_stat(world, &call, call.args[1], &STAT),
+pub(super) fn rewrite_result(world: &mut World, call: &Syscall, stat: StatCall) {
+    let layout = match stat {
+        StatCall::Stat | StatCall::Lstat | StatCall::Fstat | StatCall::Fstatat => &STAT,
+        StatCall::Statx => &STATX,
+        StatCall::Statfs => {
+            rewrite_statfs(call);
+            return;
+        }
+    };
+
+    let address = stat.output(call);
+    if let Some(mut buffer) = call.memory.read_vec(address, layout.bytes) {
+        virtualize(world, call, stat.flags(call), &mut buffer, layout, None);
+        call.memory.write(address, &buffer);
     }
 }
 
@@ -166,13 +217,13 @@ fn rewrite_statfs(call: &Syscall) {
 
 /// Emulates a `stat` call with metadata that the tracer reads itself. Returns `None` if the kernel
 /// must handle it, as in `/proc`, where the tracer might see a different file than the tracee.
-fn emulate_stat(world: &mut World, call: &Syscall) -> Option<SyscallAction> {
-    let address = match call.number {
-        libc::SYS_fstat | legacy::SYS_stat | legacy::SYS_lstat => call.args[1],
-        libc::SYS_newfstatat => call.args[2],
-        _ => return None,
-    };
-    let metadata = match FileLocation::from_call(world, call)?.metadata() {
+fn emulate_stat(world: &mut World, call: &Syscall, stat: StatCall) -> Option<SyscallAction> {
+    if matches!(stat, StatCall::Statx | StatCall::Statfs) {
+        return None;
+    }
+
+    let flags = stat.flags(call);
+    let metadata = match FileLocation::from_call(world, call, flags)?.metadata() {
         Ok(metadata) => metadata,
         Err(error) => {
             let is_missing = error.raw_os_error() == Some(libc::ENOENT) && has_path(call);
@@ -184,8 +235,8 @@ fn emulate_stat(world: &mut World, call: &Syscall) -> Option<SyscallAction> {
         return None;
     }
     let mut buffer = encode_stat(&metadata);
-    virtualize(world, call, &mut buffer, &STAT, Some(metadata));
-    let written = call.memory.write(address, &buffer);
+    virtualize(world, call, flags, &mut buffer, &STAT, Some(metadata));
+    let written = call.memory.write(stat.output(call), &buffer);
     written.then_some(SyscallAction::Return(0))
 }
 
@@ -203,17 +254,11 @@ struct FileLocation {
 }
 
 impl FileLocation {
-    /// Locates the file that a call refers to. Returns `None` for paths that may resolve
-    /// differently in the tracer.
-    fn from_call(world: &World, call: &Syscall) -> Option<Self> {
-        let (arg, flags) = match call.number {
-            legacy::SYS_stat => (PathArg::Cwd(0), 0),
-            legacy::SYS_lstat => (PathArg::Cwd(0), libc::AT_SYMLINK_NOFOLLOW),
-            libc::SYS_fstat => (PathArg::At(0), libc::AT_EMPTY_PATH),
-            libc::SYS_newfstatat => (PathArg::At(0), call.int_arg(3)),
-            libc::SYS_utimensat => (PathArg::At(0), call.int_arg(3) | libc::AT_EMPTY_PATH),
-            _ => (PathArg::At(0), call.int_arg(2)),
-        };
+    /// Locates the file that a call with these `AT_*` flags refers to. Returns `None` for paths
+    /// that may resolve differently in the tracer.
+    fn from_call(world: &World, call: &Syscall, flags: i32) -> Option<Self> {
+        // A call without a path has only the descriptor.
+        let arg = call.path_args.first().unwrap_or(&PathArg::At(0));
         let tid = call.memory.0;
         let (base, name) = arg.split(call, call.path.as_deref().unwrap_or_default());
         if !has_path(call) {
@@ -297,18 +342,12 @@ fn encode_stat(metadata: &fs::Metadata) -> [u8; STAT.bytes] {
     buffer
 }
 
-fn rewrite_stat(world: &mut World, call: &Syscall, address: u64, layout: &StatLayout) {
-    if let Some(mut buffer) = call.memory.read_vec(address, layout.bytes) {
-        virtualize(world, call, &mut buffer, layout, None);
-        call.memory.write(address, &buffer);
-    }
-}
-
 /// Replaces the real metadata in `buffer` with the virtual values that the tracee sees. `metadata`
 /// is that of the same file, if the tracer has already read it.
 fn virtualize(
     world: &mut World,
     call: &Syscall,
+    flags: i32,
     buffer: &mut [u8],
     layout: &StatLayout,
     metadata: Option<fs::Metadata>,
@@ -327,7 +366,7 @@ fn virtualize(
         write_u64(buffer, layout.size, BLOCK_BYTES);
     }
     let read_metadata =
-        || metadata.or_else(|| FileLocation::from_call(world, call)?.metadata().ok());
+        || metadata.or_else(|| FileLocation::from_call(world, call, flags)?.metadata().ok());
     let new_file = (read_time_ns(buffer, layout.ctime) >= start_ns)
         .then(read_metadata)
         .flatten();
@@ -351,7 +390,7 @@ fn virtualize(
         modified_ns,
         is_recent: modified_ns >= start_ns,
     };
-    let seen = observe(world, call, real);
+    let seen = observe(world, call, flags, real);
     write_u64(
         buffer,
         layout.device,
@@ -387,7 +426,12 @@ fn virtualize(
 }
 
 /// Looks up the file of a call in the table of observed files.
-fn observe(world: &mut World, call: &Syscall, mut real: HostMetadata) -> VirtualMetadata {
+fn observe(
+    world: &mut World,
+    call: &Syscall,
+    flags: i32,
+    mut real: HostMetadata,
+) -> VirtualMetadata {
     let now_ns = world.clock_reading_ns(call.thread, libc::CLOCK_REALTIME);
     let given = String::from_utf8_lossy(&call.given_path);
     let real_path = || match has_path(call) {
@@ -416,7 +460,8 @@ fn observe(world: &mut World, call: &Syscall, mut real: HostMetadata) -> Virtual
     // virtual time is years ago, so the next write is certain to change it.
     if real.is_recent && seen.volume == Volume::Nodes && real.kind != libc::S_IFLNK {
         let dir = &world.nodes[world.node_index(call.thread)].directory;
-        FileLocation::from_call(world, call).and_then(|it| it.set_modified(dir, seen.modified_ns));
+        FileLocation::from_call(world, call, flags)
+            .and_then(|it| it.set_modified(dir, seen.modified_ns));
     }
     seen
 }

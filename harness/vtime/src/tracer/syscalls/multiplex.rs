@@ -4,28 +4,29 @@ use libc::{POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
 
 use super::fd_probe::FdProbe;
 use super::injected_io::{MAX_POLL_FDS, fd_set_size};
-use super::{Syscall, SyscallAction, fail_with, injected_io, reads};
-use crate::arch::legacy;
+use super::poll_calls::{Interface, PollCall, TimeoutArg};
+use super::{Syscall, SyscallAction, fail_with, injected_io};
 use crate::command::TimeNs;
 use crate::sys::fd;
 use crate::sys::trace::{may_have_pending_signal, pending_signals};
 use crate::tracer::World;
-use crate::tracer::state::{ThreadId, WaitReason, WatchedFd};
+use crate::tracer::state::{WaitReason, WatchedFd};
 
 const POLLFD_BYTES: usize = 8;
 const MAX_EPOLL_EVENTS: usize = 4096;
 
 /// Handles `poll`, `select`, `epoll_wait` and their variants. Blocks the thread if no descriptor is
 /// ready and the timeout is not zero.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    if let Some(blocked) = world.temporary_signal_mask(call.thread)
+pub(super) fn handle(world: &mut World, call: &Syscall, poll: PollCall) -> SyscallAction {
+    if let Some(mask) = poll.signal_mask
+        && let Some(blocked) = mask.read(world.thread(call.thread))
         && pending_signals(call.memory.0) & !blocked != 0
     {
         // An unblocked signal is pending, so the kernel runs its handler and returns at once.
         return SyscallAction::PassThrough;
     }
     let mut watched = Vec::new();
-    match poll_nonblocking(world, call, &mut watched) {
+    match poll_nonblocking(world, call, poll, &mut watched) {
         Err(errno) => fail_with(errno),
         Ok(0) => {
             // If any descriptor could not be duplicated, watch none. Only retrying the call can
@@ -34,7 +35,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
                 .into_iter()
                 .collect::<Option<_>>()
                 .unwrap_or_default();
-            wait(world, call)
+            wait(world, call, poll)
         }
         Ok(count) => {
             world.thread_process_mut(call.thread).poll_backoff.reset();
@@ -43,83 +44,47 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
     }
 }
 
-/// The outcome of rechecking a blocked system call.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum WaitProgress {
-    /// The call is still blocked.
-    Pending,
-    /// The call completes with this return value.
-    Complete(i64),
-    /// Handle the call again once the thread is scheduled. Another thread may take the data first.
-    Retry,
-}
-
-/// Checks whether a thread's wait for I/O can complete, and writes any ready events to the tracee.
-pub(crate) fn poll_wait(world: &mut World, id: ThreadId) -> WaitProgress {
-    let call = Syscall::from_thread(world, id, true);
-    let result = match call.number {
-        legacy::SYS_poll
-        | libc::SYS_ppoll
-        | legacy::SYS_select
-        | libc::SYS_pselect6
-        | legacy::SYS_epoll_wait
-        | libc::SYS_epoll_pwait
-        | libc::SYS_epoll_pwait2 => poll_nonblocking(world, &call, &mut Vec::new()),
-        _ if reads::is_ready(world, &call) => return WaitProgress::Retry,
-        _ => Ok(0),
-    };
-    match result {
-        Ok(0) => WaitProgress::Pending,
-        Ok(count) => WaitProgress::Complete(count),
-        Err(errno) => WaitProgress::Complete(-i64::from(errno)),
-    }
-}
-
-/// Returns the result of a wait for I/O whose timeout has expired.
-pub(crate) fn timeout_result(world: &World, id: ThreadId) -> i64 {
-    let thread = world.thread(id);
-    match thread.registers.syscall_number() {
-        legacy::SYS_poll
-        | libc::SYS_ppoll
-        | legacy::SYS_select
-        | libc::SYS_pselect6
-        | legacy::SYS_epoll_wait
-        | libc::SYS_epoll_pwait
-        | libc::SYS_epoll_pwait2 => 0,
-        libc::SYS_connect => -i64::from(libc::EINPROGRESS),
-        _ if thread.bytes_written > 0 => thread.bytes_written.cast_signed(),
-        _ => -i64::from(libc::EAGAIN),
+/// Repeats the poll of a blocked thread. Returns its result, or `None` if nothing is ready.
+pub(super) fn retry(world: &mut World, call: &Syscall, poll: PollCall) -> Option<i64> {
+    match poll_nonblocking(world, call, poll, &mut Vec::new()) {
+        Ok(0) => None,
+        Ok(count) => Some(count),
+        Err(errno) => Some(-i64::from(errno)),
     }
 }
 
 /// Clears the `select` descriptor sets after a timeout, to report that nothing is ready.
-pub(crate) fn clear_fd_sets(world: &World, id: ThreadId) {
-    let call = Syscall::from_thread(world, id, true);
-    match call.number {
-        legacy::SYS_select | libc::SYS_pselect6 => {
-            let bytes = fd_set_size(&call);
-            for at in call.args[1..4].iter().filter(|at| **at != 0) {
-                call.memory.write(*at, &vec![0; bytes]);
-            }
+pub(super) fn clear_fd_sets(call: &Syscall, poll: PollCall) {
+    if poll.interface != Interface::Select {
+        return;
+    }
+    for &address in &call.args[1..4] {
+        if address != 0 {
+            call.memory.write(address, &vec![0; fd_set_size(call)]);
         }
-        _ => {}
     }
 }
 
 /// Writes the remaining time to the timeout argument of `select`, `pselect6` or `ppoll`, as the
 /// kernel does.
-pub(crate) fn write_remaining_timeout(world: &World, id: ThreadId) {
-    let call = Syscall::from_thread(world, id, true);
-    let Some(deadline_ns) = world.thread(id).deadline_ns else {
+pub(super) fn write_remaining_timeout(world: &World, call: &Syscall, poll: PollCall) {
+    if poll.interface == Interface::Epoll {
+        return;
+    }
+    let Some(deadline_ns) = world.thread(call.thread).deadline_ns else {
         return;
     };
-    let remaining_ns = world.remaining_ns(id, deadline_ns);
-    match call.number {
-        legacy::SYS_select => call.memory.write_timeval(call.args[4], remaining_ns),
-        libc::SYS_pselect6 => call.memory.write_timespec(call.args[4], remaining_ns),
-        libc::SYS_ppoll => call.memory.write_timespec(call.args[2], remaining_ns),
-        _ => true,
-    };
+
+    let remaining_ns = world.remaining_ns(call.thread, deadline_ns);
+    match poll.timeout {
+        TimeoutArg::Timeval(index) => {
+            call.memory.write_timeval(call.args[index], remaining_ns);
+        }
+        TimeoutArg::Timespec(index) => {
+            call.memory.write_timespec(call.args[index], remaining_ns);
+        }
+        TimeoutArg::Milliseconds(_) => {}
+    }
 }
 
 /// Polls without blocking and writes the results to the tracee. Returns the number of ready
@@ -127,18 +92,20 @@ pub(crate) fn write_remaining_timeout(world: &World, id: ThreadId) {
 fn poll_nonblocking(
     world: &mut World,
     call: &Syscall,
+    poll_call: PollCall,
     watched: &mut WatchList,
 ) -> Result<i64, i32> {
     if !world.can_poll_directly(call.thread) {
-        return match is_idle_epoll(world, call) {
-            true => Ok(0),
-            false => injected_io::poll_nonblocking(world, call),
-        };
+        if poll_call.interface == Interface::Epoll && is_idle_epoll(world, call) {
+            return Ok(0);
+        }
+        return injected_io::poll_nonblocking(world, call, poll_call);
     }
-    match call.number {
-        legacy::SYS_poll | libc::SYS_ppoll => poll(world, call, watched),
-        legacy::SYS_select | libc::SYS_pselect6 => select(world, call, watched),
-        _ => epoll(world, call, watched),
+
+    match poll_call.interface {
+        Interface::Poll => poll(world, call, watched),
+        Interface::Select => select(world, call, watched),
+        Interface::Epoll => epoll(world, call, watched),
     }
 }
 
@@ -148,11 +115,7 @@ fn poll_nonblocking(
 /// Signals are checked first. If the tracer polled a signalfd that is ready for the tracee, the
 /// kernel would remove it from the epoll's ready list, and the event would be lost.
 fn is_idle_epoll(world: &World, call: &Syscall) -> bool {
-    let is_epoll = matches!(
-        call.number,
-        legacy::SYS_epoll_wait | libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2
-    );
-    let can_check = call.is_retry && is_epoll && world.capabilities.has_pidfd_getfd;
+    let can_check = call.is_retry && world.capabilities.has_pidfd_getfd;
     let pidfd = world.thread_process(call.thread).pidfd.as_ref();
     pidfd
         .filter(|_| can_check && !may_have_pending_signal(call.memory.0))
@@ -253,18 +216,16 @@ fn epoll(world: &World, call: &Syscall, watched: &mut WatchList) -> Result<i64, 
 }
 
 /// Handles a call with no ready descriptors: blocks the thread unless the timeout is zero.
-fn wait(world: &mut World, call: &Syscall) -> SyscallAction {
+fn wait(world: &mut World, call: &Syscall, poll: PollCall) -> SyscallAction {
     let id = call.thread;
     if call.is_retry {
         let deadline_ns = world.thread(id).deadline_ns;
         return SyscallAction::Block(WaitReason::Io, deadline_ns);
     }
-    match timeout(call) {
+    match timeout(call, poll.timeout) {
         Err(()) => fail_with(libc::EINVAL),
         Ok(Some(0)) => {
-            if let legacy::SYS_select | libc::SYS_pselect6 = call.number {
-                clear_fd_sets(world, id);
-            }
+            clear_fd_sets(call, poll);
             world.charge_empty_poll(id);
             SyscallAction::Return(0)
         }
@@ -277,21 +238,17 @@ fn wait(world: &mut World, call: &Syscall) -> SyscallAction {
 }
 
 /// Returns the call's timeout in nanoseconds, or `None` if it waits indefinitely.
-fn timeout(call: &Syscall) -> Result<Option<TimeNs>, ()> {
-    let timespec = |at: u64| match at {
-        0 => Ok(None),
-        at => call.memory.read_timespec_ns(at).map(Some).ok_or(()),
+fn timeout(call: &Syscall, arg: TimeoutArg) -> Result<Option<TimeNs>, ()> {
+    let timeout_ns = match arg {
+        TimeoutArg::Milliseconds(index) => {
+            let timeout_ms = u64::try_from(call.int_arg(index)).ok();
+            return Ok(timeout_ms.map(|ms| ms * 1_000_000));
+        }
+        TimeoutArg::Timeval(index) | TimeoutArg::Timespec(index) if call.args[index] == 0 => {
+            return Ok(None);
+        }
+        TimeoutArg::Timeval(index) => call.memory.read_timeval_ns(call.args[index]),
+        TimeoutArg::Timespec(index) => call.memory.read_timespec_ns(call.args[index]),
     };
-    let milliseconds = |ms: i32| Ok(u64::try_from(ms).ok().map(|ms| ms * 1_000_000));
-    match call.number {
-        legacy::SYS_poll => milliseconds(call.int_arg(2)),
-        libc::SYS_ppoll => timespec(call.args[2]),
-        legacy::SYS_select => match call.args[4] {
-            0 => Ok(None),
-            at => call.memory.read_timeval_ns(at).map(Some).ok_or(()),
-        },
-        libc::SYS_pselect6 => timespec(call.args[4]),
-        libc::SYS_epoll_pwait2 => timespec(call.args[3]),
-        _ => milliseconds(call.int_arg(3)),
-    }
+    timeout_ns.map(Some).ok_or(())
 }

@@ -3,13 +3,11 @@
 //! Each has a non-blocking variant. The tracee executes that variant instead, and retries it after
 //! other threads have run, until it no longer would block.
 
-use super::multiplex::WaitProgress;
-use super::{Syscall, SyscallAction, fifos};
-use crate::arch::legacy;
+use super::{Syscall, SyscallAction};
 use crate::command::TimeNs;
 use crate::image::page;
 use crate::tracer::World;
-use crate::tracer::state::{ThreadId, WaitReason};
+use crate::tracer::state::WaitReason;
 
 /// The size of `struct sembuf`: `sem_num`, `sem_op` and `sem_flg`, 2 bytes each.
 const SEMBUF_BYTES: usize = 6;
@@ -24,89 +22,117 @@ struct NonBlockingCall {
     would_block_errno: i32,
 }
 
+/// A blocking call that has a non-blocking variant.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RetriedCall {
+    Flock,
+    Fcntl,
+    Msgrcv,
+    Msgsnd,
+    /// `mq_timedsend` or `mq_timedreceive`.
+    PosixQueue,
+    Semop,
+    Semtimedop,
+}
+
+impl RetriedCall {
+    /// Returns the errno with which the call fails on timeout.
+    pub(super) fn timeout_errno(self) -> i32 {
+        if self == Self::Semtimedop {
+            libc::EAGAIN
+        } else {
+            libc::ETIMEDOUT
+        }
+    }
+
+    /// Returns the address of the call's timeout, or 0 if it has none.
+    fn timeout_address(self, call: &Syscall) -> u64 {
+        match self {
+            Self::Semtimedop => call.args[3],
+            Self::PosixQueue => call.args[4],
+            Self::Flock | Self::Fcntl | Self::Msgrcv | Self::Msgsnd | Self::Semop => 0,
+        }
+    }
+
+    /// Returns whether the call may block with these arguments, and can be made non-blocking.
+    fn needs_variant(self, world: &World, call: &Syscall) -> bool {
+        match self {
+            Self::Flock => call.int_arg(1) & libc::LOCK_NB == 0,
+            Self::Fcntl => matches!(call.int_arg(1), libc::F_SETLKW | libc::F_OFD_SETLKW),
+            Self::Msgrcv => call.int_arg(4) & libc::IPC_NOWAIT == 0,
+            Self::Msgsnd => call.int_arg(3) & libc::IPC_NOWAIT == 0,
+            Self::PosixQueue | Self::Semop | Self::Semtimedop => {
+                world.thread_process(call.thread).page.is_some()
+            }
+        }
+    }
+}
+
 /// Tries the non-blocking variant of the call, and blocks the thread if it would block.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    let Some(attempt) = NonBlockingCall::from_syscall(world, call) else {
+pub(super) fn handle(world: &mut World, call: &Syscall, retried: RetriedCall) -> SyscallAction {
+    let Some(attempt) = NonBlockingCall::from_syscall(world, call, retried) else {
         return SyscallAction::PassThrough;
     };
-    match attempt.try_execute(world, call) {
-        Some(result) => SyscallAction::Return(result),
-        None => match deadline(world, call) {
-            Ok(until_ns) => SyscallAction::Block(WaitReason::Retry, until_ns),
-            Err(errno) => super::fail_with(errno),
-        },
+    if let Some(result) = attempt.try_execute(world, call) {
+        return SyscallAction::Return(result);
+    }
+
+    match deadline(world, call, retried) {
+        Ok(until_ns) => SyscallAction::Block(WaitReason::Retry, until_ns),
+        Err(errno) => super::fail_with(errno),
     }
 }
 
-/// Retries the system call of a blocked thread.
-pub(crate) fn poll_wait(world: &mut World, id: ThreadId) -> WaitProgress {
-    let call = Syscall::from_thread(world, id, true);
-    if matches!(call.number, legacy::SYS_open | libc::SYS_openat) {
-        return fifos::poll_wait(world, id);
-    }
-    let attempt = NonBlockingCall::from_syscall(world, &call);
-    match attempt.and_then(|attempt| attempt.try_execute(world, &call)) {
-        Some(result) => WaitProgress::Complete(result),
-        None => WaitProgress::Pending,
-    }
-}
-
-/// Returns the errno with which the system call fails on timeout.
-pub(crate) fn timeout_errno(call: i64) -> i32 {
-    if call == libc::SYS_semtimedop {
-        libc::EAGAIN
-    } else {
-        libc::ETIMEDOUT
-    }
-}
-
-/// Returns whether a signal handler interrupts the system call even with `SA_RESTART`.
-pub(crate) fn is_never_restarted(call: i64) -> bool {
-    matches!(
-        call,
-        libc::SYS_semop | libc::SYS_semtimedop | libc::SYS_msgrcv | libc::SYS_msgsnd
-    )
+/// Retries the call of a blocked thread. Returns its result, or `None` if it would still block.
+pub(super) fn retry(world: &mut World, call: &Syscall, retried: RetriedCall) -> Option<i64> {
+    NonBlockingCall::from_syscall(world, call, retried)?.try_execute(world, call)
 }
 
 impl NonBlockingCall {
     /// Returns `None` if the call is already non-blocking or cannot be made non-blocking.
-    fn from_syscall(world: &World, call: &Syscall) -> Option<Self> {
-        let has_page = world.thread_process(call.thread).page.is_some();
-        let (mut args, mut number) = (call.args, call.number);
-        let would_block_errno = match call.number {
-            libc::SYS_flock if call.int_arg(1) & libc::LOCK_NB == 0 => {
+    fn from_syscall(world: &World, call: &Syscall, retried: RetriedCall) -> Option<Self> {
+        if !retried.needs_variant(world, call) {
+            return None;
+        }
+
+        let mut args = call.args;
+        let mut number = call.number;
+        let would_block_errno = match retried {
+            RetriedCall::Flock => {
                 args[1] |= libc::LOCK_NB as u64;
                 libc::EWOULDBLOCK
             }
-            libc::SYS_fcntl if matches!(call.int_arg(1), libc::F_SETLKW | libc::F_OFD_SETLKW) => {
-                let is_ofd_lock = call.int_arg(1) == libc::F_OFD_SETLKW;
-                args[1] = if is_ofd_lock {
+            RetriedCall::Fcntl => {
+                let command = if call.int_arg(1) == libc::F_OFD_SETLKW {
                     libc::F_OFD_SETLK
                 } else {
                     libc::F_SETLK
-                } as u64;
+                };
+                args[1] = command as u64;
                 libc::EAGAIN
             }
-            libc::SYS_msgrcv if call.int_arg(4) & libc::IPC_NOWAIT == 0 => {
+            RetriedCall::Msgrcv => {
                 args[4] |= libc::IPC_NOWAIT as u64;
                 libc::ENOMSG
             }
-            libc::SYS_msgsnd if call.int_arg(3) & libc::IPC_NOWAIT == 0 => {
+            RetriedCall::Msgsnd => {
                 args[3] |= libc::IPC_NOWAIT as u64;
                 libc::EAGAIN
             }
-            libc::SYS_mq_timedsend | libc::SYS_mq_timedreceive if has_page => {
+            RetriedCall::PosixQueue => {
                 // An absolute timeout of zero has already expired.
-                call.memory.write(page::SCRATCH, &[0; 16]).then_some(())?;
+                if !call.memory.write(page::SCRATCH, &[0; 16]) {
+                    return None;
+                }
                 args[4] = page::SCRATCH;
                 libc::ETIMEDOUT
             }
-            libc::SYS_semop | libc::SYS_semtimedop if has_page => {
+            RetriedCall::Semop | RetriedCall::Semtimedop => {
                 write_nowait_sembufs(call)?;
-                (args[1], number) = (page::SCRATCH, libc::SYS_semop);
+                args[1] = page::SCRATCH;
+                number = libc::SYS_semop;
                 libc::EAGAIN
             }
-            _ => return None,
         };
         Some(Self {
             args,
@@ -143,25 +169,24 @@ fn write_nowait_sembufs(call: &Syscall) -> Option<()> {
 }
 
 /// Returns the deadline of the call, if any, or an errno if the timeout is invalid or has expired.
-fn deadline(world: &mut World, call: &Syscall) -> Result<Option<TimeNs>, i32> {
-    let timeout_ptr = match call.number {
-        libc::SYS_semtimedop => call.args[3],
-        libc::SYS_mq_timedsend | libc::SYS_mq_timedreceive => call.args[4],
-        _ => 0,
-    };
-    if timeout_ptr == 0 {
+fn deadline(
+    world: &mut World,
+    call: &Syscall,
+    retried: RetriedCall,
+) -> Result<Option<TimeNs>, i32> {
+    let address = retried.timeout_address(call);
+    if address == 0 {
         return Ok(None);
     }
-    let ns = call
-        .memory
-        .read_timespec_ns(timeout_ptr)
-        .ok_or(libc::EINVAL)?;
-    let until_ns = match call.number {
-        libc::SYS_semtimedop => world.relative_deadline_ns(call.thread, ns),
-        _ => world.absolute_deadline_ns(call.thread, libc::CLOCK_REALTIME, ns),
+
+    let ns = call.memory.read_timespec_ns(address).ok_or(libc::EINVAL)?;
+    let until_ns = if retried == RetriedCall::PosixQueue {
+        world.absolute_deadline_ns(call.thread, libc::CLOCK_REALTIME, ns)
+    } else {
+        world.relative_deadline_ns(call.thread, ns)
     };
     if until_ns <= world.thread_process(call.thread).local_ns {
-        return Err(timeout_errno(call.number));
+        return Err(retried.timeout_errno());
     }
     Ok(Some(until_ns))
 }

@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 
 use super::fd_probe::socket_inode;
 use super::{Syscall, SyscallAction, fail_with, procfs};
-use crate::arch::legacy;
 use crate::image::page::PATH_ADDRESSES;
 use crate::model::files::NODE_SHM_DIR;
 use crate::tracer::World;
@@ -20,7 +19,6 @@ use PathArg::{At, Cwd, Target};
 
 /// The capacity for a translated path.
 const MAX_PATH_BYTES: usize = libc::PATH_MAX as usize;
-const SYS_FCHMODAT2: i64 = 452;
 
 /// The position of a path among the arguments of a system call.
 #[derive(Clone, Copy)]
@@ -34,60 +32,6 @@ pub(super) enum PathArg {
 }
 
 impl PathArg {
-    /// Returns the paths of the system call `number`. The filter traps every call that has one.
-    pub(super) fn of_syscall(number: i64) -> &'static [Self] {
-        match number {
-            legacy::SYS_open
-            | legacy::SYS_creat
-            | legacy::SYS_stat
-            | legacy::SYS_lstat
-            | legacy::SYS_access
-            | legacy::SYS_readlink
-            | legacy::SYS_unlink
-            | legacy::SYS_mkdir
-            | legacy::SYS_rmdir
-            | legacy::SYS_mknod
-            | legacy::SYS_chmod
-            | legacy::SYS_chown
-            | legacy::SYS_lchown
-            | legacy::SYS_utime
-            | legacy::SYS_utimes
-            | libc::SYS_chdir
-            | libc::SYS_execve
-            | libc::SYS_statfs
-            | libc::SYS_truncate
-            | libc::SYS_getxattr
-            | libc::SYS_lgetxattr
-            | libc::SYS_setxattr
-            | libc::SYS_lsetxattr
-            | libc::SYS_listxattr
-            | libc::SYS_llistxattr
-            | libc::SYS_removexattr
-            | libc::SYS_lremovexattr => &[Cwd(0)],
-            libc::SYS_openat
-            | libc::SYS_openat2
-            | libc::SYS_newfstatat
-            | libc::SYS_statx
-            | libc::SYS_faccessat
-            | libc::SYS_faccessat2
-            | libc::SYS_readlinkat
-            | libc::SYS_unlinkat
-            | libc::SYS_mkdirat
-            | libc::SYS_mknodat
-            | libc::SYS_fchownat
-            | libc::SYS_fchmodat
-            | SYS_FCHMODAT2
-            | libc::SYS_utimensat
-            | libc::SYS_execveat => &[At(0)],
-            libc::SYS_inotify_add_watch => &[Cwd(1)],
-            legacy::SYS_link | legacy::SYS_rename => &[Cwd(0), Cwd(1)],
-            libc::SYS_linkat | libc::SYS_renameat | libc::SYS_renameat2 => &[At(0), At(2)],
-            legacy::SYS_symlink => &[Cwd(1), Target],
-            libc::SYS_symlinkat => &[At(1), Target],
-            _ => &[],
-        }
-    }
-
     /// Returns the index of the path itself.
     pub(super) fn index(self) -> usize {
         match self {
@@ -117,7 +61,7 @@ impl PathArg {
 
 /// Reads the paths of a call, and points its arguments to the real ones.
 pub(super) fn translate(world: &World, call: &mut Syscall) {
-    for (arg, address) in PathArg::of_syscall(call.number).iter().zip(PATH_ADDRESSES) {
+    for (arg, address) in call.path_args.iter().zip(PATH_ADDRESSES) {
         let pointer = call.args[arg.index()];
         let Some(given) = call.memory.read_c_string(pointer) else {
             if call.memory.read_vec(pointer, MAX_PATH_BYTES).is_some() {
@@ -135,16 +79,24 @@ pub(super) fn translate(world: &World, call: &mut Syscall) {
             (call.path, call.given_path) = (real.or_else(|| Some(given.clone())), given);
         }
     }
-    match call.number {
-        libc::SYS_bind | libc::SYS_connect => translate_socket_address(world, call, 1),
+}
+
+/// Translates the path in the address of a `bind` or `connect` call.
+pub(super) fn translate_address(world: &World, call: &mut Syscall) {
+    translate_socket_address(world, call, 1);
+}
+
+/// Translates the destination of a `sendto` call.
+pub(super) fn translate_destination(world: &World, call: &mut Syscall) {
+    if call.args[4] == 0 {
+        return;
+    }
+    if is_tcp(world, call) {
         // TCP ignores a destination, which the Unix socket behind it would refuse.
-        libc::SYS_sendto if call.args[4] != 0 && is_tcp(world, call) => {
-            call.args[4..].fill(0);
-            None
-        }
-        libc::SYS_sendto if call.args[4] != 0 => translate_socket_address(world, call, 4),
-        _ => None,
-    };
+        call.args[4..].fill(0);
+    } else {
+        translate_socket_address(world, call, 4);
+    }
 }
 
 fn is_tcp(world: &World, call: &Syscall) -> bool {
@@ -235,7 +187,7 @@ fn private_path(world: &World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Emulates `getcwd`.
-pub(super) fn getcwd(world: &World, call: &Syscall) -> SyscallAction {
+pub(super) fn getcwd(world: &mut World, call: &Syscall) -> SyscallAction {
     let real = fs::read_link(call.fd_link(libc::AT_FDCWD)).unwrap_or_default();
     let visible = world
         .aliases
@@ -247,10 +199,12 @@ pub(super) fn getcwd(world: &World, call: &Syscall) -> SyscallAction {
     }
 }
 
-/// Runs `readlink` or `readlinkat` with these arguments, and translates the target.
-pub(super) fn readlink(world: &mut World, call: &Syscall, mut args: [u64; 6]) -> SyscallAction {
-    let buffer = 1 + usize::from(call.number == libc::SYS_readlinkat);
-    (args[buffer], args[buffer + 1]) = (PATH_ADDRESSES[1], MAX_PATH_BYTES as u64);
+/// Runs `readlink` or `readlinkat`, and translates the target.
+pub(super) fn readlink(world: &mut World, call: &Syscall) -> SyscallAction {
+    let buffer = call.path_index() + 1;
+    let mut args = call.args;
+    args[buffer] = PATH_ADDRESSES[1];
+    args[buffer + 1] = MAX_PATH_BYTES as u64;
     let result = world.inject(call.thread, call.number, args).unwrap_or(0);
     match usize::try_from(result)
         .ok()

@@ -7,25 +7,45 @@ use crate::tracer::state::{Fixups, Process};
 /// The parent PID reported for a process that has no traced parent.
 const INIT_PID: i32 = 1;
 
-/// Handles system calls that return or take a process or thread ID.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    let to_virtual = |real| i64::from(world.ids.to_virtual(real).unwrap_or(real));
+/// Emulates `getpid`.
+pub(super) fn getpid(world: &mut World, call: &Syscall) -> SyscallAction {
+    let process = world.thread(call.thread).process;
+    SyscallAction::Return(world.virtual_pid(process).into())
+}
+
+/// Emulates `getppid`.
+pub(super) fn getppid(world: &mut World, call: &Syscall) -> SyscallAction {
     let process = world.thread_process(call.thread);
-    match call.number {
-        libc::SYS_getpid => SyscallAction::Return(to_virtual(process.tid)),
-        libc::SYS_gettid => SyscallAction::Return(to_virtual(call.memory.0)),
-        libc::SYS_getppid => SyscallAction::Return(i64::from(parent_pid(world, process))),
-        libc::SYS_set_tid_address => {
-            let result = Some(to_virtual(call.memory.0));
-            world.thread_mut(call.thread).clear_child_tid = call.args[0];
-            SyscallAction::PassWithFixups(Fixups {
-                result,
-                ..Fixups::default()
-            })
-        }
-        libc::SYS_getpriority | libc::SYS_setpriority => translate_pid_arg(world, call, 1),
-        _ => translate_pid_arg(world, call, 0),
-    }
+    SyscallAction::Return(parent_pid(world, process).into())
+}
+
+/// Emulates `gettid`.
+pub(super) fn gettid(world: &mut World, call: &Syscall) -> SyscallAction {
+    SyscallAction::Return(virtual_tid(world, call))
+}
+
+/// Handles `set_tid_address`, which returns the thread's ID.
+pub(super) fn set_tid_address(world: &mut World, call: &Syscall) -> SyscallAction {
+    world.thread_mut(call.thread).clear_child_tid = call.args[0];
+    SyscallAction::PassWithFixups(Fixups {
+        result: Some(virtual_tid(world, call)),
+        ..Fixups::default()
+    })
+}
+
+/// Handles a call whose first argument is a process or thread ID.
+pub(super) fn translate_first_arg(world: &mut World, call: &Syscall) -> SyscallAction {
+    translate_pid_arg(world, call, 0)
+}
+
+/// Handles a call whose second argument is a process or thread ID.
+pub(super) fn translate_second_arg(world: &mut World, call: &Syscall) -> SyscallAction {
+    translate_pid_arg(world, call, 1)
+}
+
+fn virtual_tid(world: &World, call: &Syscall) -> i64 {
+    let real = call.memory.0;
+    world.ids.to_virtual(real).unwrap_or(real).into()
 }
 
 /// Returns the virtual PID of the process's parent.

@@ -1,33 +1,47 @@
 //! Emulates process groups and sessions (setpgid(2), setsid(2)). The kernel never sees these calls.
 
 use super::{Syscall, SyscallAction, fail_with};
-use crate::arch::legacy;
 use crate::tracer::World;
-use crate::tracer::state::ProcessId;
+use crate::tracer::state::{Process, ProcessId};
 
-/// Emulates `getpgrp`, `getpgid`, `setpgid`, `getsid` and `setsid`.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+/// Emulates `getpgrp`.
+pub(super) fn getpgrp(world: &mut World, call: &Syscall) -> SyscallAction {
+    SyscallAction::Return(world.thread_process(call.thread).group.into())
+}
+
+/// Emulates `getpgid`.
+pub(super) fn getpgid(world: &mut World, call: &Syscall) -> SyscallAction {
+    match find_target(world, call) {
+        Some(target) => SyscallAction::Return(world.processes[&target].group.into()),
+        None => fail_with(libc::ESRCH),
+    }
+}
+
+/// Emulates `getsid`.
+pub(super) fn getsid(world: &mut World, call: &Syscall) -> SyscallAction {
+    match find_target(world, call) {
+        Some(target) => SyscallAction::Return(world.processes[&target].session.into()),
+        None => fail_with(libc::ESRCH),
+    }
+}
+
+/// Emulates `setsid`.
+pub(super) fn setsid(world: &mut World, call: &Syscall) -> SyscallAction {
     let caller = world.thread(call.thread).process;
-    let pid = match call.number {
-        legacy::SYS_getpgrp | libc::SYS_setsid => 0,
-        _ => call.int_arg(0),
-    };
-    let Some(target) = (pid == 0)
-        .then_some(caller)
-        .or_else(|| find_process(world, call, pid))
-    else {
-        return fail_with(libc::ESRCH);
-    };
-    let (process, pid) = (&world.processes[&target], world.virtual_pid(target));
-    match call.number {
-        libc::SYS_getsid => SyscallAction::Return(process.session.into()),
-        libc::SYS_setpgid => setpgid(world, caller, target, call.int_arg(1)),
-        libc::SYS_setsid if process.group == pid => fail_with(libc::EPERM),
-        libc::SYS_setsid => {
-            world.start_session(caller);
-            SyscallAction::Return(pid.into())
-        }
-        _ => SyscallAction::Return(process.group.into()),
+    let pid = world.virtual_pid(caller);
+    if world.processes[&caller].group == pid {
+        return fail_with(libc::EPERM);
+    }
+
+    world.start_session(caller);
+    SyscallAction::Return(pid.into())
+}
+
+/// Finds the process in the first argument, where 0 stands for the caller.
+fn find_target(world: &World, call: &Syscall) -> Option<ProcessId> {
+    match call.int_arg(0) {
+        0 => Some(world.thread(call.thread).process),
+        pid => find_process(world, call, pid),
     }
 }
 
@@ -40,12 +54,22 @@ pub(super) fn find_process(world: &World, call: &Syscall, pid: i32) -> Option<Pr
     found.map(|(id, _)| *id)
 }
 
-fn setpgid(world: &mut World, caller: ProcessId, target: ProcessId, group: i32) -> SyscallAction {
-    let (process, pid) = (&world.processes[&target], world.virtual_pid(target));
-    let group = if group == 0 { pid } else { group };
+/// Emulates `setpgid`.
+pub(super) fn setpgid(world: &mut World, call: &Syscall) -> SyscallAction {
+    let Some(target) = find_target(world, call) else {
+        return fail_with(libc::ESRCH);
+    };
+    let caller = world.thread(call.thread).process;
+    let process = &world.processes[&target];
+    let pid = world.virtual_pid(target);
+    let group = match call.int_arg(1) {
+        0 => pid,
+        group => group,
+    };
+
     let session = world.processes[&caller].session;
-    let mut all = world.processes.values();
-    let is_joinable = group == pid || all.any(|p| (p.group, p.session) == (group, session));
+    let is_member = |other: &Process| other.group == group && other.session == session;
+    let is_joinable = group == pid || world.processes.values().any(is_member);
     if group < 0 {
         fail_with(libc::EINVAL)
     } else if target != caller && process.parent != Some(caller) {

@@ -1,9 +1,9 @@
 //! Read and receive calls, which are passed to the kernel once they would not block.
 
-use libc::{POLLIN, POLLOUT};
+use libc::POLLIN;
 
 use super::fd_probe::FdProbe;
-use super::{Syscall, SyscallAction, fail_with, fd_probe, net};
+use super::{Syscall, SyscallAction, Transfer, fail_with, fd_probe, net};
 use crate::tracer::World;
 use crate::tracer::state::{Fixups, SiginfoLocation};
 
@@ -15,15 +15,15 @@ const MAX_RANDOM_BYTES: usize = 1 << 16;
 
 /// Handles a read or receive call. Blocks the thread until the descriptor is readable,
 /// unless the call is non-blocking.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> SyscallAction {
     let fd = call.int_arg(0);
     if fd != STDIN || !call.is_retry && world.nodes[world.node_index(call.thread)].has_random_device
     {
         let target = fd_probe::fd_target(call, fd);
-        if is_random_device(&target) && matches!(call.number, libc::SYS_read | libc::SYS_readv) {
-            return read_random(world, call);
+        if is_random_device(&target) && matches!(transfer, Transfer::Buffer | Transfer::Vector) {
+            return read_random(world, call, transfer);
         }
-        if let Some(action) = net::receive(world, call, &target) {
+        if let Some(action) = net::receive(world, call, transfer, &target) {
             return action;
         }
         // Regular files never block for long, but FIFOs do.
@@ -38,27 +38,38 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
             libc::POLLHUP => world.charge_empty_poll(call.thread),
             _ => world.thread_process_mut(call.thread).poll_backoff.reset(),
         }
-        if waits_for_all(call)
+        if waits_for_all(call, transfer)
             && !probe.is_nonblocking(world, call)
             && probe.socket_type(world, call) == libc::SOCK_STREAM
         {
             return receive_all(world, call, probe);
         }
-        return pass_to_kernel(world, call);
+        return pass_to_kernel(world, call, transfer);
     }
-    if call.message_flags() & libc::MSG_DONTWAIT != 0 || probe.is_nonblocking(world, call) {
+    if transfer.flags(call) & libc::MSG_DONTWAIT != 0 || probe.is_nonblocking(world, call) {
         world.charge_empty_poll(call.thread);
         return SyscallAction::PassThrough;
     }
     probe.block(world, call, POLLIN)
 }
 
-/// Handles `pread` and its variants, which never block.
+/// Handles `pread`.
 pub(super) fn pread(world: &mut World, call: &Syscall) -> SyscallAction {
+    read_at_offset(world, call, Transfer::Buffer)
+}
+
+/// Handles `preadv` and `preadv2`.
+pub(super) fn preadv(world: &mut World, call: &Syscall) -> SyscallAction {
+    read_at_offset(world, call, Transfer::Vector)
+}
+
+/// Handles a read at an offset, which never blocks.
+fn read_at_offset(world: &mut World, call: &Syscall, transfer: Transfer) -> SyscallAction {
     let may_be_random = world.nodes[world.node_index(call.thread)].has_random_device;
-    match may_be_random && is_random_device(&fd_probe::fd_target(call, call.int_arg(0))) {
-        true => read_random(world, call),
-        false => SyscallAction::PassThrough,
+    if may_be_random && is_random_device(&fd_probe::fd_target(call, call.int_arg(0))) {
+        read_random(world, call, transfer)
+    } else {
+        SyscallAction::PassThrough
     }
 }
 
@@ -66,9 +77,9 @@ fn is_random_device(path: &[u8]) -> bool {
     matches!(path, b"/dev/urandom" | b"/dev/random")
 }
 
-fn waits_for_all(call: &Syscall) -> bool {
+fn waits_for_all(call: &Syscall, transfer: Transfer) -> bool {
     const FLAGS: i32 = libc::MSG_WAITALL | libc::MSG_DONTWAIT | libc::MSG_PEEK;
-    call.number == libc::SYS_recvfrom && call.int_arg(3) & FLAGS == libc::MSG_WAITALL
+    transfer == Transfer::Addressed && call.int_arg(3) & FLAGS == libc::MSG_WAITALL
 }
 
 /// Continues a `recv` with `MSG_WAITALL`, which would block in the kernel for the missing bytes.
@@ -95,9 +106,9 @@ fn receive_all(world: &mut World, call: &Syscall, probe: FdProbe) -> SyscallActi
 
 /// Passes a call on a ready descriptor to the kernel. For a signalfd read, the sender's PID in the
 /// result is virtualized afterwards.
-fn pass_to_kernel(world: &World, call: &Syscall) -> SyscallAction {
+fn pass_to_kernel(world: &World, call: &Syscall, transfer: Transfer) -> SyscallAction {
     // TCP reports no source address, whereas the Unix socket behind it would report the hub's path.
-    if let Some(at) = source_length_pointer(call)
+    if let Some(at) = source_length_pointer(call, transfer)
         && let Some(inode) = fd_probe::socket_inode(&fd_probe::fd_target(call, call.int_arg(0)))
         && world.network.sockets.contains_key(&inode)
     {
@@ -108,7 +119,7 @@ fn pass_to_kernel(world: &World, call: &Syscall) -> SyscallAction {
         });
     }
     let process = world.thread_process(call.thread);
-    if call.number == libc::SYS_read
+    if transfer == Transfer::Buffer
         && process.needs_injected_polls
         && fd_probe::fd_target(call, call.int_arg(0)) == b"anon_inode:[signalfd]"
     {
@@ -121,37 +132,28 @@ fn pass_to_kernel(world: &World, call: &Syscall) -> SyscallAction {
 }
 
 /// Returns the location of the address length, if the call asks for the source address.
-fn source_length_pointer(call: &Syscall) -> Option<u64> {
-    match call.number {
-        libc::SYS_recvfrom => (call.args[4] != 0).then_some(call.args[5]),
-        libc::SYS_recvmsg => (call.memory.read_u64(call.args[1])? != 0).then(|| call.args[1] + 8),
-        _ => None,
+fn source_length_pointer(call: &Syscall, transfer: Transfer) -> Option<u64> {
+    match transfer {
+        Transfer::Addressed => (call.args[4] != 0).then_some(call.args[5]),
+        Transfer::Message => {
+            let header = call.args[1];
+            let name = call.memory.read_u64(header)?;
+            (name != 0).then(|| header + 8)
+        }
+        Transfer::Buffer | Transfer::Vector | Transfer::Batch | Transfer::File => None,
     }
 }
 
-/// Returns whether the descriptor of a blocked call is ready for it.
-pub(super) fn is_ready(world: &mut World, call: &Syscall) -> bool {
-    let wanted = match call.number {
-        libc::SYS_write
-        | libc::SYS_writev
-        | libc::SYS_sendto
-        | libc::SYS_sendmsg
-        | libc::SYS_sendfile
-        | libc::SYS_connect => POLLOUT,
-        _ => POLLIN,
-    };
-    FdProbe::new(world, call, call.int_arg(0)).poll(world, call, wanted) != 0
-}
-
 /// Emulates a read from a random device with the process's seeded byte stream.
-fn read_random(world: &mut World, call: &Syscall) -> SyscallAction {
+fn read_random(world: &mut World, call: &Syscall, transfer: Transfer) -> SyscallAction {
     let [_, address, count, ..] = call.args;
-    let buffers = match call.number {
-        libc::SYS_read | libc::SYS_pread64 => vec![(address, count)],
-        _ => match call.read_iovecs(address, count) {
+    let buffers = if transfer == Transfer::Vector {
+        match call.read_iovecs(address, count) {
             Ok(buffers) => buffers,
             Err(errno) => return fail_with(errno),
-        },
+        }
+    } else {
+        vec![(address, count)]
     };
     let entropy = &mut world.thread_process_mut(call.thread).entropy;
     let mut total = 0;

@@ -2,48 +2,68 @@
 
 use std::mem::offset_of;
 
-use syscalls::Sysno;
-
-use super::Syscall;
+use super::nonblocking::{self, RetriedCall};
+use super::{Syscall, SyscallAction, pids};
 use crate::tracer::World;
 
 /// The `fcntl` command that chooses the signal for I/O events.
 pub(super) const F_SETSIG: i32 = 10;
 
-/// The `libc` crate lacks this number on AArch64.
-pub(super) const SYS_SETRLIMIT: i64 = Sysno::setrlimit as i64;
-
-/// Records the failures that the call may cause, so that they are not blamed on the machine.
-pub(super) fn observe(world: &mut World, call: &Syscall) {
-    let resource = changed_limit(call);
-    let limits_time = matches!(resource, Some(libc::RLIMIT_CPU | libc::RLIMIT_RTTIME));
-
-    let requested = &mut world.requested_failures;
-    requested.sigkill |= limits_time || chosen_signal(call) == Some(libc::SIGKILL);
-    requested.fork |= resource == Some(libc::RLIMIT_NPROC);
+/// Handles `clone`, which chooses the signal for the child's exit.
+pub(super) fn clone(world: &mut World, call: &Syscall) -> SyscallAction {
+    record_signal(world, call.int_arg(0) & libc::CSIGNAL);
+    SyscallAction::Fork
 }
 
-/// Returns the resource whose limit the call sets.
-fn changed_limit(call: &Syscall) -> Option<u32> {
-    match call.number {
-        SYS_SETRLIMIT => Some(call.args[0] as u32),
-        libc::SYS_prlimit64 if call.args[2] != 0 => Some(call.args[1] as u32),
-        _ => None,
+/// Handles `prctl` with `PR_SET_PDEATHSIG`.
+pub(super) fn set_death_signal(world: &mut World, call: &Syscall) -> SyscallAction {
+    record_signal(world, call.int_arg(1));
+    SyscallAction::PassThrough
+}
+
+/// Handles an `fcntl` call that chooses a signal or waits for a lock.
+pub(super) fn fcntl(world: &mut World, call: &Syscall) -> SyscallAction {
+    if call.int_arg(1) == F_SETSIG {
+        record_signal(world, call.int_arg(2));
     }
+    nonblocking::handle(world, call, RetriedCall::Fcntl)
 }
 
-/// Returns the signal that the call makes the kernel send at a later event.
-fn chosen_signal(call: &Syscall) -> Option<i32> {
-    match call.number {
-        libc::SYS_clone => Some(call.int_arg(0) & libc::CSIGNAL),
-        libc::SYS_prctl if call.int_arg(0) == libc::PR_SET_PDEATHSIG => Some(call.int_arg(1)),
-        libc::SYS_fcntl if call.int_arg(1) == F_SETSIG => Some(call.int_arg(2)),
-        libc::SYS_mq_notify if call.args[1] != 0 => {
-            let offset = offset_of!(libc::sigevent, sigev_signo) as u64;
-            let signal = call.memory.read_u32(call.args[1].wrapping_add(offset));
+/// Handles `mq_notify`, which chooses the signal for the next message.
+pub(super) fn mq_notify(world: &mut World, call: &Syscall) -> SyscallAction {
+    let event = call.args[1];
+    if event != 0 {
+        let offset = offset_of!(libc::sigevent, sigev_signo) as u64;
+        let signal = match call.memory.read_u32(event.wrapping_add(offset)) {
+            Some(signal) => signal.cast_signed(),
             // The kernel can read write-only memory, but the tracer cannot.
-            Some(signal.map_or(libc::SIGKILL, u32::cast_signed))
-        }
-        _ => None,
+            None => libc::SIGKILL,
+        };
+        record_signal(world, signal);
     }
+    SyscallAction::PassThrough
+}
+
+/// Handles `setrlimit`.
+pub(super) fn setrlimit(world: &mut World, call: &Syscall) -> SyscallAction {
+    record_limit(world, call.args[0] as u32);
+    SyscallAction::PassThrough
+}
+
+/// Handles `prlimit64`.
+pub(super) fn prlimit(world: &mut World, call: &Syscall) -> SyscallAction {
+    let has_new_limit = call.args[2] != 0;
+    if has_new_limit {
+        record_limit(world, call.args[1] as u32);
+    }
+    pids::translate_first_arg(world, call)
+}
+
+fn record_signal(world: &mut World, signal: i32) {
+    world.requested_failures.sigkill |= signal == libc::SIGKILL;
+}
+
+fn record_limit(world: &mut World, resource: u32) {
+    world.requested_failures.sigkill |= matches!(resource, libc::RLIMIT_CPU | libc::RLIMIT_RTTIME);
+    world.requested_failures.fork |= resource == libc::RLIMIT_NPROC;
 }

@@ -1,7 +1,6 @@
 //! System calls that send signals, wait for signals and set signal dispositions.
 
-use super::{Syscall, SyscallAction, fail_with, process_groups, procfs, wait};
-use crate::arch::legacy;
+use super::{Syscall, SyscallAction, blocked, fail_with, process_groups, procfs, wait};
 use crate::model::signals::SignalAction;
 use crate::sys::trace::{pending_signals, signal_mask};
 use crate::tracer::World;
@@ -10,34 +9,40 @@ use crate::tracer::state::{Fixups, ProcessId, SiginfoLocation, WaitReason};
 const DEFAULT: u64 = libc::SIG_DFL as u64;
 const IGNORE: u64 = libc::SIG_IGN as u64;
 
-/// Handles a signal-related system call.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    match call.number {
-        libc::SYS_kill => kill(world, call),
-        libc::SYS_tkill => signal_thread(world, call, 0),
-        libc::SYS_tgkill | libc::SYS_rt_tgsigqueueinfo => signal_thread(world, call, 1),
-        libc::SYS_rt_sigqueueinfo => match find_live_process(world, call, call.int_arg(0)) {
-            Some(to) => signal_process(world, call, to),
-            None => fail_with(libc::ESRCH),
-        },
-        libc::SYS_pidfd_send_signal => pidfd_send_signal(world, call),
-        libc::SYS_rt_sigaction => {
-            record_sigaction(world, call);
-            SyscallAction::PassThrough
-        }
-        libc::SYS_rt_sigtimedwait => sigtimedwait(world, call),
-        legacy::SYS_signalfd | libc::SYS_signalfd4 => {
-            // Polling a signalfd reports the signals of the polling process, so a duplicate in the
-            // tracer would never be ready. Probe through injected calls instead.
-            world.thread_process_mut(call.thread).needs_injected_polls = true;
-            SyscallAction::PassThrough
-        }
-        // `pause` and `rt_sigsuspend`. The kernel returns at once if a signal is deliverable.
-        _ => suspend(world, call),
+/// Handles `tkill`.
+pub(super) fn tkill(world: &mut World, call: &Syscall) -> SyscallAction {
+    signal_thread(world, call, 0)
+}
+
+/// Handles `tgkill` and `rt_tgsigqueueinfo`.
+pub(super) fn tgkill(world: &mut World, call: &Syscall) -> SyscallAction {
+    signal_thread(world, call, 1)
+}
+
+/// Handles `rt_sigqueueinfo`.
+pub(super) fn sigqueueinfo(world: &mut World, call: &Syscall) -> SyscallAction {
+    match find_live_process(world, call, call.int_arg(0)) {
+        Some(to) => signal_process(world, call, to),
+        None => fail_with(libc::ESRCH),
     }
 }
 
-fn kill(world: &mut World, call: &Syscall) -> SyscallAction {
+/// Handles an `rt_sigaction` call that sets an action.
+pub(super) fn sigaction(world: &mut World, call: &Syscall) -> SyscallAction {
+    record_sigaction(world, call);
+    SyscallAction::PassThrough
+}
+
+/// Handles `signalfd` and `signalfd4`.
+pub(super) fn signalfd(world: &mut World, call: &Syscall) -> SyscallAction {
+    // Polling a signalfd reports the signals of the polling process, so a duplicate in the tracer
+    // would never be ready. Probe through injected calls instead.
+    world.thread_process_mut(call.thread).needs_injected_polls = true;
+    SyscallAction::PassThrough
+}
+
+/// Handles `kill`.
+pub(super) fn kill(world: &mut World, call: &Syscall) -> SyscallAction {
     let (pid, caller_id) = (call.int_arg(0), world.thread(call.thread).process);
     let caller = &world.processes[&caller_id];
     let is_target = |id: &ProcessId| {
@@ -125,7 +130,7 @@ fn signal_thread(world: &mut World, call: &Syscall, index: usize) -> SyscallActi
 }
 
 /// Handles `pidfd_send_signal`, resolving the pidfd so that the tracer can track the signal.
-fn pidfd_send_signal(world: &mut World, call: &Syscall) -> SyscallAction {
+pub(super) fn pidfd_send_signal(world: &mut World, call: &Syscall) -> SyscallAction {
     let fd = call.int_arg(0);
     let real = wait::pidfd_to_pid(call, fd).or_else(|| procfs::directory_to_pid(world, call, fd));
     let virtual_pid = real.and_then(|real| world.ids.to_virtual(real));
@@ -177,7 +182,8 @@ fn record_sigaction(world: &mut World, call: &Syscall) {
     }
 }
 
-fn sigtimedwait(world: &World, call: &Syscall) -> SyscallAction {
+/// Handles `sigtimedwait`.
+pub(super) fn sigtimedwait(world: &mut World, call: &Syscall) -> SyscallAction {
     let wanted = call.memory.read_u64(call.args[0]).unwrap_or(0);
     let blocked = signal_mask(call.memory.0);
     if pending_signals(call.memory.0) & (wanted | !blocked) != 0 {
@@ -203,9 +209,9 @@ fn sigtimedwait(world: &World, call: &Syscall) -> SyscallAction {
     }
 }
 
-fn suspend(world: &World, call: &Syscall) -> SyscallAction {
-    let mask = world
-        .temporary_signal_mask(call.thread)
+/// Handles `pause` and `rt_sigsuspend`. The kernel returns at once if a signal is deliverable.
+pub(super) fn suspend(world: &mut World, call: &Syscall) -> SyscallAction {
+    let mask = blocked::temporary_signal_mask(world.thread(call.thread))
         .unwrap_or_else(|| signal_mask(call.memory.0));
     if pending_signals(call.memory.0) & !mask != 0 {
         SyscallAction::PassThrough

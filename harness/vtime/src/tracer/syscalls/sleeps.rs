@@ -5,31 +5,34 @@ use crate::command::TimeNs;
 use crate::tracer::World;
 use crate::tracer::state::{ThreadId, WaitReason};
 
-/// Blocks the thread until its virtual deadline, or yields.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    let id = call.thread;
-    match call.number {
-        libc::SYS_nanosleep => match call.memory.read_timespec_ns(call.args[0]) {
-            Some(ns) => {
-                let deadline_ns = world.nanosleep_deadline_ns(id, ns);
-                sleep_until(world, id, deadline_ns)
-            }
-            None => fail_with(libc::EINVAL),
-        },
-        libc::SYS_clock_nanosleep => {
-            let Some(ns) = call.memory.read_timespec_ns(call.args[2]) else {
-                return fail_with(libc::EINVAL);
-            };
-            let is_absolute = call.int_arg(1) & libc::TIMER_ABSTIME != 0;
-            let deadline_ns = if is_absolute {
-                world.absolute_deadline_ns(id, call.int_arg(0), ns)
-            } else {
-                world.relative_deadline_ns(id, ns)
-            };
-            sleep_until(world, id, deadline_ns)
-        }
-        _ => yield_now(world, id),
-    }
+/// Emulates `nanosleep`.
+pub(super) fn nanosleep(world: &mut World, call: &Syscall) -> SyscallAction {
+    let Some(duration_ns) = call.memory.read_timespec_ns(call.args[0]) else {
+        return fail_with(libc::EINVAL);
+    };
+
+    let deadline_ns = world.nanosleep_deadline_ns(call.thread, duration_ns);
+    sleep_until(world, call.thread, deadline_ns)
+}
+
+/// Emulates `clock_nanosleep`.
+pub(super) fn clock_nanosleep(world: &mut World, call: &Syscall) -> SyscallAction {
+    let Some(ns) = call.memory.read_timespec_ns(call.args[2]) else {
+        return fail_with(libc::EINVAL);
+    };
+
+    let is_absolute = call.int_arg(1) & libc::TIMER_ABSTIME != 0;
+    let deadline_ns = if is_absolute {
+        world.absolute_deadline_ns(call.thread, call.int_arg(0), ns)
+    } else {
+        world.relative_deadline_ns(call.thread, ns)
+    };
+    sleep_until(world, call.thread, deadline_ns)
+}
+
+/// Emulates `sched_yield`.
+pub(super) fn sched_yield(world: &mut World, call: &Syscall) -> SyscallAction {
+    yield_now(world, call.thread)
 }
 
 /// Sleeps until `deadline_ns`, or just yields if the deadline has already been reached.

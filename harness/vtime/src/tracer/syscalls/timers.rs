@@ -2,7 +2,7 @@
 
 use super::fd_probe::FdProbe;
 use super::{Syscall, SyscallAction, fail_with, fd_probe, injected_io};
-use crate::arch::{legacy, set_registers};
+use crate::arch::set_registers;
 use crate::command::TimeNs;
 use crate::model::timers::Timer;
 use crate::sys::fd::eventfd_add;
@@ -19,25 +19,6 @@ const MIN_INTERVAL_NS: u64 = 50_000;
 /// Limit on the POSIX timers of a node, like `RLIMIT_SIGPENDING`.
 const MAX_POSIX_TIMERS: usize = 4096;
 
-/// Emulates timerfds, POSIX timers, `setitimer`, `getitimer` and `alarm`.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    match call.number {
-        libc::SYS_timerfd_create => timerfd_create(world, call),
-        libc::SYS_timerfd_settime => timerfd_settime(world, call),
-        libc::SYS_timerfd_gettime => {
-            if fd_probe::eventfd_info(call.memory.0, call.int_arg(0)).is_none() {
-                return refuse_descriptor(call);
-            }
-            let key = TimerKey::TimerFd(world.thread(call.thread).process, call.int_arg(0));
-            write_timer(world, call, key, call.args[1], TimeFormat::Timespec)
-        }
-        libc::SYS_setitimer | libc::SYS_getitimer => handle_itimer(world, call),
-        legacy::SYS_alarm => alarm(world, call),
-        libc::SYS_timer_create => timer_create(world, call),
-        _ => handle_posix_timer(world, call),
-    }
-}
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum TimeFormat {
     Timespec,
@@ -45,7 +26,7 @@ enum TimeFormat {
 }
 
 /// Creates an eventfd in place of a timerfd. Both are counters that are readable when nonzero.
-fn timerfd_create(world: &World, call: &Syscall) -> SyscallAction {
+pub(super) fn timerfd_create(world: &mut World, call: &Syscall) -> SyscallAction {
     let mut registers = world.thread(call.thread).registers;
     registers.set_syscall_number(libc::SYS_eventfd2);
     registers.set_arg(0, 0);
@@ -55,13 +36,25 @@ fn timerfd_create(world: &World, call: &Syscall) -> SyscallAction {
     SyscallAction::PassWithFixups(fixups)
 }
 
+/// Emulates `timerfd_gettime`.
+pub(super) fn timerfd_gettime(world: &mut World, call: &Syscall) -> SyscallAction {
+    let fd = call.int_arg(0);
+    if fd_probe::eventfd_info(call.memory.0, fd).is_none() {
+        return refuse_descriptor(call);
+    }
+
+    let key = TimerKey::TimerFd(world.thread(call.thread).process, fd);
+    write_timer(world, call, key, call.args[1], TimeFormat::Timespec)
+}
+
 /// Fails a call whose first argument is not a timerfd.
 fn refuse_descriptor(call: &Syscall) -> SyscallAction {
     let is_open = call.fd_link(call.int_arg(0)).is_symlink();
     fail_with(if is_open { libc::EINVAL } else { libc::EBADF })
 }
 
-fn timerfd_settime(world: &mut World, call: &Syscall) -> SyscallAction {
+/// Emulates `timerfd_settime`.
+pub(super) fn timerfd_settime(world: &mut World, call: &Syscall) -> SyscallAction {
     const TFD_TIMER_ABSTIME: i32 = 1;
     let (fd, id) = (call.int_arg(0), call.thread);
     let process = world.thread(id).process;
@@ -184,7 +177,8 @@ fn write_timer(
     }
 }
 
-fn handle_itimer(world: &mut World, call: &Syscall) -> SyscallAction {
+/// Emulates `getitimer` and `setitimer`.
+pub(super) fn itimer(world: &mut World, call: &Syscall) -> SyscallAction {
     match call.int_arg(0) {
         libc::ITIMER_REAL => {}
         libc::ITIMER_VIRTUAL => return handle_cpu_timer(world, call, libc::SIGVTALRM),
@@ -256,7 +250,8 @@ fn handle_cpu_timer(world: &mut World, call: &Syscall, signal: i32) -> SyscallAc
     SyscallAction::Return(0)
 }
 
-fn alarm(world: &mut World, call: &Syscall) -> SyscallAction {
+/// Emulates `alarm`.
+pub(super) fn alarm(world: &mut World, call: &Syscall) -> SyscallAction {
     const SECOND_NS: u64 = 1_000_000_000;
     let key = TimerKey::Alarm(world.thread(call.thread).process);
     let remaining_ns = world
@@ -277,7 +272,8 @@ fn alarm(world: &mut World, call: &Syscall) -> SyscallAction {
     SyscallAction::Return(remaining_ns.div_ceil(SECOND_NS) as i64)
 }
 
-fn timer_create(world: &mut World, call: &Syscall) -> SyscallAction {
+/// Emulates `timer_create`.
+pub(super) fn timer_create(world: &mut World, call: &Syscall) -> SyscallAction {
     let node = world.node_index(call.thread);
     let processes = world
         .processes
@@ -318,46 +314,64 @@ fn timer_create(world: &mut World, call: &Syscall) -> SyscallAction {
     }
 }
 
-fn handle_posix_timer(world: &mut World, call: &Syscall) -> SyscallAction {
+/// Looks up the POSIX timer in the call's first argument.
+fn find_posix_timer(world: &World, call: &Syscall) -> Option<(TimerKey, PosixTimer)> {
     let timer = call.int_arg(0);
     let process = world.thread(call.thread).process;
-    let Some(config) = world.processes[&process].posix_timers.get(&timer).copied() else {
+    let config = world.processes[&process].posix_timers.get(&timer)?;
+    Some((TimerKey::Posix(process, timer), *config))
+}
+
+/// Emulates `timer_gettime`.
+pub(super) fn timer_gettime(world: &mut World, call: &Syscall) -> SyscallAction {
+    match find_posix_timer(world, call) {
+        Some((key, _)) => write_timer(world, call, key, call.args[1], TimeFormat::Timespec),
+        None => fail_with(libc::EINVAL),
+    }
+}
+
+/// Emulates `timer_getoverrun`.
+pub(super) fn timer_getoverrun(world: &mut World, call: &Syscall) -> SyscallAction {
+    match find_posix_timer(world, call) {
+        Some((_, config)) => SyscallAction::Return(config.overruns.into()),
+        None => fail_with(libc::EINVAL),
+    }
+}
+
+/// Emulates `timer_delete`.
+pub(super) fn timer_delete(world: &mut World, call: &Syscall) -> SyscallAction {
+    let Some((key, _)) = find_posix_timer(world, call) else {
         return fail_with(libc::EINVAL);
     };
-    let key = TimerKey::Posix(process, timer);
-    match call.number {
-        libc::SYS_timer_gettime => {
-            write_timer(world, call, key, call.args[1], TimeFormat::Timespec)
-        }
-        libc::SYS_timer_getoverrun => SyscallAction::Return(i64::from(config.overruns)),
-        libc::SYS_timer_delete => {
-            world.timers.clear(key);
-            world.process_mut(process).posix_timers.remove(&timer);
-            SyscallAction::Return(0)
-        }
-        _ => {
-            if call.args[3] != 0 {
-                write_timer(world, call, key, call.args[3], TimeFormat::Timespec);
-            }
-            let (Some(interval_ns), Some(value_ns)) = (
-                call.memory.read_timespec_ns(call.args[2]),
-                call.memory.read_timespec_ns(call.args[2].wrapping_add(16)),
-            ) else {
-                return fail_with(libc::EINVAL);
-            };
-            let is_absolute = call.int_arg(1) & libc::TIMER_ABSTIME != 0;
-            let absolute = is_absolute.then_some(config.clock);
-            set_timer(
-                world,
-                call,
-                key,
-                TimerSpec {
-                    value_ns,
-                    interval_ns,
-                    absolute,
-                },
-            );
-            SyscallAction::Return(0)
-        }
+
+    world.timers.clear(key);
+    let process = world.thread_process_mut(call.thread);
+    process.posix_timers.remove(&call.int_arg(0));
+    SyscallAction::Return(0)
+}
+
+/// Emulates `timer_settime`.
+pub(super) fn timer_settime(world: &mut World, call: &Syscall) -> SyscallAction {
+    let Some((key, config)) = find_posix_timer(world, call) else {
+        return fail_with(libc::EINVAL);
+    };
+    if call.args[3] != 0 {
+        write_timer(world, call, key, call.args[3], TimeFormat::Timespec);
     }
+
+    let Some(interval_ns) = call.memory.read_timespec_ns(call.args[2]) else {
+        return fail_with(libc::EINVAL);
+    };
+    let Some(value_ns) = call.memory.read_timespec_ns(call.args[2].wrapping_add(16)) else {
+        return fail_with(libc::EINVAL);
+    };
+
+    let is_absolute = call.int_arg(1) & libc::TIMER_ABSTIME != 0;
+    let spec = TimerSpec {
+        value_ns,
+        interval_ns,
+        absolute: is_absolute.then_some(config.clock),
+    };
+    set_timer(world, call, key, spec);
+    SyscallAction::Return(0)
 }

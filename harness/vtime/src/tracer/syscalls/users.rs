@@ -1,63 +1,73 @@
 //! User and group IDs. Every program sees itself as `nobody`, whoever runs it.
 
 use super::{Syscall, SyscallAction, fail_with};
-use crate::arch::legacy;
 use crate::model::paths::contents::USER_ID;
 use crate::tracer::World;
 use crate::tracer::state::Fixups;
 
-/// The system calls that [`handle`] emulates.
-pub(super) const SYSCALLS: &[i64] = &[
-    libc::SYS_getuid,
-    libc::SYS_geteuid,
-    libc::SYS_getgid,
-    libc::SYS_getegid,
-    libc::SYS_getresuid,
-    libc::SYS_getresgid,
-    libc::SYS_getgroups,
-    libc::SYS_setuid,
-    libc::SYS_setgid,
-    libc::SYS_setreuid,
-    libc::SYS_setregid,
-    libc::SYS_setresuid,
-    libc::SYS_setresgid,
-    legacy::SYS_chown,
-    legacy::SYS_lchown,
-    libc::SYS_fchown,
-    libc::SYS_fchownat,
-];
+/// Emulates `getuid` and the other calls that return one ID.
+pub(super) fn getuid(_world: &mut World, _call: &Syscall) -> SyscallAction {
+    SyscallAction::Return(USER_ID.into())
+}
 
-/// Reports the fixed ID, and permits only changes that keep it.
-pub(super) fn handle(world: &World, call: &Syscall) -> SyscallAction {
-    let ids = match call.number {
-        libc::SYS_getgroups => return SyscallAction::Return(0),
-        libc::SYS_getresuid | libc::SYS_getresgid => {
-            return match call.args[..3]
-                .iter()
-                .all(|at| call.memory.write(*at, &USER_ID.to_le_bytes()))
-            {
-                true => SyscallAction::Return(0),
-                false => fail_with(libc::EFAULT),
-            };
+/// Emulates `getresuid` and `getresgid`.
+pub(super) fn getresuid(_world: &mut World, call: &Syscall) -> SyscallAction {
+    for &address in &call.args[..3] {
+        if !call.memory.write(address, &USER_ID.to_le_bytes()) {
+            return fail_with(libc::EFAULT);
         }
-        libc::SYS_setuid | libc::SYS_setgid => 0..1,
-        libc::SYS_setreuid | libc::SYS_setregid => 0..2,
-        libc::SYS_setresuid | libc::SYS_setresgid => 0..3,
-        legacy::SYS_chown | legacy::SYS_lchown | libc::SYS_fchown => 1..3,
-        libc::SYS_fchownat => 2..4,
-        _ => return SyscallAction::Return(USER_ID.into()),
-    };
-    match ids
-        .clone()
-        .all(|index| [USER_ID, u32::MAX].contains(&(call.args[index] as u32)))
-    {
-        // The kernel checks that the file exists, and keeps its owner.
-        true if ids.start > 0 => {
-            let mut args = call.args;
-            args[ids].fill(u64::MAX);
-            call.pass_with_args(world, args, Fixups::default())
-        }
-        true => SyscallAction::Return(0),
-        false => fail_with(libc::EPERM),
     }
+    SyscallAction::Return(0)
+}
+
+/// Emulates `setuid` and `setgid`.
+pub(super) fn setuid(_world: &mut World, call: &Syscall) -> SyscallAction {
+    set_ids(&call.args[..1])
+}
+
+/// Emulates `setreuid` and `setregid`.
+pub(super) fn setreuid(_world: &mut World, call: &Syscall) -> SyscallAction {
+    set_ids(&call.args[..2])
+}
+
+/// Emulates `setresuid` and `setresgid`.
+pub(super) fn setresuid(_world: &mut World, call: &Syscall) -> SyscallAction {
+    set_ids(&call.args[..3])
+}
+
+/// Handles `chown`, `lchown` and `fchown`.
+pub(super) fn chown(world: &mut World, call: &Syscall) -> SyscallAction {
+    set_owner(world, call, 1)
+}
+
+/// Handles `fchownat`.
+pub(super) fn fchownat(world: &mut World, call: &Syscall) -> SyscallAction {
+    set_owner(world, call, 2)
+}
+
+fn set_ids(ids: &[u64]) -> SyscallAction {
+    if are_unchanged(ids) {
+        SyscallAction::Return(0)
+    } else {
+        fail_with(libc::EPERM)
+    }
+}
+
+/// Handles a call that has a user ID in argument `index`, followed by a group ID.
+fn set_owner(world: &World, call: &Syscall, index: usize) -> SyscallAction {
+    let mut args = call.args;
+    let ids = &mut args[index..index + 2];
+    if !are_unchanged(ids) {
+        return fail_with(libc::EPERM);
+    }
+
+    // The kernel checks that the file exists, and keeps its owner.
+    ids.fill(u64::MAX);
+    call.pass_with_args(world, args, Fixups::default())
+}
+
+/// Returns whether each ID is the fixed one, or -1 for no change.
+fn are_unchanged(ids: &[u64]) -> bool {
+    ids.iter()
+        .all(|&id| matches!(id as u32, USER_ID | u32::MAX))
 }

@@ -2,7 +2,7 @@
 
 use super::{Syscall, SyscallAction, clocks, fail_with};
 use crate::tracer::World;
-use crate::tracer::state::{Fixups, ProcessId, ThreadId, WaitReason};
+use crate::tracer::state::{Fixups, ProcessId, WaitReason};
 
 /// The offset of `si_pid` in `siginfo_t`.
 const SI_PID_OFFSET: u64 = 16;
@@ -80,10 +80,9 @@ pub(super) fn pidfd_to_pid(call: &Syscall, fd: i32) -> Option<i32> {
 }
 
 /// Returns whether the thread's wait for a child can complete.
-pub(crate) fn is_ready(world: &World, id: ThreadId) -> bool {
-    let call = Syscall::from_thread(world, id, true);
-    let parent = world.thread(id).process;
-    ChildSelector::from_syscall(world, &call).is_none_or(|selector| {
+pub(super) fn is_ready(world: &World, call: &Syscall) -> bool {
+    let parent = world.thread(call.thread).process;
+    ChildSelector::from_syscall(world, call).is_none_or(|selector| {
         matching_children(world, parent, selector).next().is_none()
             || find_exited_child(world, parent, selector).is_some()
     })

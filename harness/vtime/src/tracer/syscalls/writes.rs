@@ -7,7 +7,7 @@ use libc::{POLLOUT, SOCK_STREAM};
 
 use super::fd_probe::FdProbe;
 
-use super::{Syscall, SyscallAction, fail_with, fd_probe, injected_io, net};
+use super::{Syscall, SyscallAction, Transfer, fail_with, fd_probe, injected_io, net};
 use crate::image::page;
 use crate::tracer::World;
 
@@ -21,33 +21,33 @@ const SENDFILE_CHUNK_BYTES: u64 = 32 << 10;
 const IOVEC_ADDRESS: u64 = page::SCRATCH + 128;
 
 /// Handles a write or send call. Blocks the thread whenever the pipe or socket is full.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> SyscallAction {
     let fd = call.int_arg(0);
     let target = fd_probe::fd_target(call, fd);
-    if let Some(action) = net::send(world, call, &target) {
+    if let Some(action) = net::send(world, call, transfer, &target) {
         return action;
     }
-    let is_pipe = target.starts_with(b"pipe:") && call.number == libc::SYS_write;
+    let is_pipe = target.starts_with(b"pipe:") && transfer == Transfer::Buffer;
     // Files never block for long, and the tracer drains a node's stdout during the write.
     if !is_pipe && !target.starts_with(b"socket:") || world.is_output_pipe(call.thread, &target) {
         return SyscallAction::PassThrough;
     }
     let probe = FdProbe::new(world, call, fd);
-    if let Some(refusal) = net::check_destination(world, call, &probe) {
+    if let Some(refusal) = net::check_destination(world, call, transfer, &probe) {
         return refusal;
     }
-    if call.message_flags() & libc::MSG_DONTWAIT != 0 || probe.is_nonblocking(world, call) {
+    if transfer.flags(call) & libc::MSG_DONTWAIT != 0 || probe.is_nonblocking(world, call) {
         if probe.poll(world, call, POLLOUT) == 0 {
             world.charge_empty_poll(call.thread);
         }
         return SyscallAction::PassThrough;
     }
-    if call.number == libc::SYS_sendfile {
+    if transfer == Transfer::File {
         return send_file(world, call, probe);
     }
     let is_stream = is_pipe || probe.socket_type(world, call) == SOCK_STREAM;
-    match buffers(call).filter(|_| is_stream) {
-        Some(parts) => write_in_chunks(world, call, probe, &parts, is_pipe),
+    match buffers(call, transfer).filter(|_| is_stream) {
+        Some(parts) => write_in_chunks(world, call, transfer, probe, &parts, is_pipe),
         None if probe.poll(world, call, POLLOUT) == 0 => probe.block(world, call, POLLOUT),
         None => SyscallAction::PassThrough,
     }
@@ -56,6 +56,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
 fn write_in_chunks(
     world: &mut World,
     call: &Syscall,
+    transfer: Transfer,
     probe: FdProbe,
     parts: &[(u64, u64)],
     is_pipe: bool,
@@ -66,7 +67,7 @@ fn write_in_chunks(
         let result = match rest.first() {
             None => return SyscallAction::Return(written.cast_signed()),
             Some(_) if !is_pipe => {
-                injected_io::send_parts(world, call, call.int_arg(0), &rest, call.message_flags())
+                injected_io::send_parts(world, call, call.int_arg(0), &rest, transfer.flags(call))
             }
             Some(_) if probe.poll(world, call, POLLOUT) == 0 => -i64::from(libc::EAGAIN),
             Some((address, length)) => {
@@ -104,13 +105,13 @@ fn send_file(world: &mut World, call: &Syscall, probe: FdProbe) -> SyscallAction
 
 /// Returns the call's buffers as (address, length). Returns `None` if they are invalid or come with
 /// control messages, in which case the kernel must handle the call.
-fn buffers(call: &Syscall) -> Option<Vec<(u64, u64)>> {
+fn buffers(call: &Syscall, transfer: Transfer) -> Option<Vec<(u64, u64)>> {
     let field = |offset| call.memory.read_u64(call.args[1].checked_add(offset)?);
-    let (array, count) = match call.number {
-        libc::SYS_writev => (call.args[1], call.args[2]),
-        libc::SYS_sendmsg if field(40)? == 0 => (field(16)?, field(24)?),
-        libc::SYS_sendmsg => return None,
-        _ => return Some(vec![(call.args[1], call.args[2])]),
+    let (array, count) = match transfer {
+        Transfer::Buffer | Transfer::Addressed => return Some(vec![(call.args[1], call.args[2])]),
+        Transfer::Vector => (call.args[1], call.args[2]),
+        Transfer::Message if field(40)? == 0 => (field(16)?, field(24)?),
+        Transfer::Message | Transfer::Batch | Transfer::File => return None,
     };
     call.read_iovecs(array, count).ok()
 }

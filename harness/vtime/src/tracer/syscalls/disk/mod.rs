@@ -20,32 +20,59 @@ use crate::sys::procfs;
 use crate::tracer::World;
 use crate::tracer::disk::{BlindSpot, WHOLE_FILE};
 use crate::tracer::state::WaitReason;
+pub(super) use contents::ContentChange;
+pub(super) use names::NameChange;
 
 /// An `msync` of more mappings than this syncs the whole disk, which reads each file only once.
 const MAX_MSYNC_TARGETS: usize = 16;
 
-/// Records the call's effect on the node's disk. Returns `None` if another handler must decide on
-/// the action.
-pub(super) fn observe(world: &mut World, call: &Syscall) -> Option<SyscallAction> {
+/// The effect of a system call on a simulated disk.
+#[derive(Clone, Copy)]
+pub(super) enum DiskEffect {
+    /// Changes a file or directory by its path.
+    Name(NameChange),
+    /// Changes a file through a descriptor.
+    Contents(ContentChange),
+    /// Syncs the descriptor in the first argument.
+    SyncFile,
+    /// Syncs the files that are mapped in a range of memory.
+    SyncMappings,
+    /// Syncs the whole disk.
+    SyncAll,
+    /// Starts writes that the tracer cannot see.
+    AsyncIo,
+}
+
+/// Records the call's effect on the node's disk. Returns `None` if the call's handler must decide
+/// on the action.
+pub(super) fn observe(
+    world: &mut World,
+    call: &Syscall,
+    effect: DiskEffect,
+) -> Option<SyscallAction> {
     if !world.settings.simulates_disks || call.is_retry {
         return None;
     }
-    let targets = match call.number {
-        libc::SYS_fsync | libc::SYS_fdatasync => Vec::from_iter(
-            OpenFile::find(world, call, call.int_arg(0)).map(OpenFile::into_sync_target),
-        ),
-        libc::SYS_msync => msync_targets(world, call).unwrap_or_default(),
-        libc::SYS_io_submit => {
+
+    let targets = match effect {
+        DiskEffect::Name(change) => {
+            names::observe(world, call, change);
+            return None;
+        }
+        DiskEffect::Contents(change) => return contents::observe(world, call, change),
+        DiskEffect::AsyncIo => {
             let node = world.node_index(call.thread);
             world.disk(node).blind_spots.insert(BlindSpot::AsyncIo);
             return Some(SyscallAction::PassThrough);
         }
-        libc::SYS_sync | libc::SYS_syncfs => vec![SyncTarget::whole_disk()],
-        _ => {
-            names::observe(world, call);
-            return contents::observe(world, call);
-        }
+        DiskEffect::SyncFile => match OpenFile::find(world, call, call.int_arg(0)) {
+            Some(file) => vec![file.into_sync_target()],
+            None => Vec::new(),
+        },
+        DiskEffect::SyncMappings => msync_targets(world, call).unwrap_or_default(),
+        DiskEffect::SyncAll => vec![SyncTarget::whole_disk()],
     };
+
     let action = sync(world, call, targets);
     if let SyscallAction::Block(..) = action {
         world.set_result(call.thread, 0);

@@ -9,36 +9,48 @@ use std::path::{Path, PathBuf};
 use cap_std::fs::Dir;
 
 use super::path_on_disk;
-use crate::arch::legacy;
 use crate::sys::fd::open_in_root;
 use crate::tracer::World;
 use crate::tracer::disk::entries::{EntryChange, RemovedEntry, exists, open_file, open_root};
 use crate::tracer::syscalls::{PathArg, Syscall};
 
+/// The change that a call makes to its first path.
+#[derive(Clone, Copy)]
+pub(crate) enum NameChange {
+    /// Creates or empties it, depending on the flags of `open`.
+    Open,
+    /// Like `Open`, with the flags in a `struct open_how`.
+    OpenHow,
+    CreateOrEmpty,
+    /// Sets its length to the second argument.
+    Truncate,
+    Create,
+    Remove,
+    /// Links the second path to it.
+    Link,
+    /// Moves it to the second path.
+    Rename,
+    /// Like `Rename`, with the flags of `renameat2`.
+    RenameWithFlags,
+}
+
 /// Records the change that the call requests, if it affects the node's disk.
-pub(super) fn observe(world: &mut World, call: &Syscall) {
-    use PathArg::{At, Cwd};
+pub(super) fn observe(world: &mut World, call: &Syscall, change: NameChange) {
+    let paths = call.path_args;
     let mut request = Request { world, call };
-    match call.number {
-        legacy::SYS_open => request.open(Cwd(0), call.int_arg(1)),
-        libc::SYS_openat => request.open(At(0), call.int_arg(2)),
-        libc::SYS_openat2 => {
+    match change {
+        NameChange::Open => request.open(paths[0], call.open_flags()),
+        NameChange::OpenHow => {
             let flags = call.memory.read_u32(call.args[2]).unwrap_or(0);
-            request.open(At(0), flags.cast_signed())
+            request.open(paths[0], flags.cast_signed())
         }
-        legacy::SYS_creat => request.open(Cwd(0), libc::O_CREAT | libc::O_TRUNC),
-        libc::SYS_truncate => request.truncate(Cwd(0), call.args[1]),
-        legacy::SYS_mkdir => request.create(Cwd(0)),
-        libc::SYS_mkdirat => request.create(At(0)),
-        legacy::SYS_link | legacy::SYS_symlink => request.create(Cwd(1)),
-        libc::SYS_linkat => request.create(At(2)),
-        libc::SYS_symlinkat => request.create(At(1)),
-        legacy::SYS_unlink | legacy::SYS_rmdir => request.remove(Cwd(0)),
-        libc::SYS_unlinkat => request.remove(At(0)),
-        legacy::SYS_rename => request.rename(Cwd(0), Cwd(1), 0),
-        libc::SYS_renameat => request.rename(At(0), At(2), 0),
-        libc::SYS_renameat2 => request.rename(At(0), At(2), call.args[4] as u32),
-        _ => None,
+        NameChange::CreateOrEmpty => request.open(paths[0], libc::O_CREAT | libc::O_TRUNC),
+        NameChange::Truncate => request.truncate(paths[0], call.args[1]),
+        NameChange::Create => request.create(paths[0]),
+        NameChange::Remove => request.remove(paths[0]),
+        NameChange::Link => request.create(paths[1]),
+        NameChange::Rename => request.rename(paths[0], paths[1], 0),
+        NameChange::RenameWithFlags => request.rename(paths[0], paths[1], call.args[4] as u32),
     };
 }
 

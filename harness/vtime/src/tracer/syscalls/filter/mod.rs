@@ -1,230 +1,192 @@
-//! Selects the system calls to trap. All other calls run at full speed.
+//! Compiles the table of system calls to a seccomp filter, which is a classic BPF program. It is a
+//! linear scan: 40 entries cost 20 ns.
 
-mod bpf;
+#[cfg(test)]
+mod tests;
 
-pub(crate) use bpf::build_program;
+use libc::sock_filter;
 
-use super::{PathArg, fsync, requests, users};
-use crate::arch::legacy;
+use super::condition::{Condition, Features};
+use super::table::{self, ROWS, Row};
+use crate::arch::AUDIT_ARCH;
+use crate::arch::page::UNTRAPPED_SYSCALLS;
+use crate::image::page::UNTRAPPED_SYSCALL_IP;
 
-/// Writes of at least this many bytes are trapped, because they may block on a pipe. Smaller writes
-/// rarely fill a pipe, and buffered I/O libraries flush at this size.
-const LARGE_WRITE_BYTES: u32 = 4096;
+// Classic BPF opcodes.
+const BPF_LOAD: u16 = 0x20;
+const BPF_JA: u16 = 0x05;
+const BPF_JEQ: u16 = 0x15;
+const BPF_JGE: u16 = 0x35;
+const BPF_JSET: u16 = 0x45;
+const BPF_RET: u16 = 0x06;
 
-/// System calls that fail with `ENOSYS`. Programs have a fallback for each of them.
-const UNSUPPORTED: &[i64] = &[
-    // Takes its arguments in memory, where they can change. Programs fall back to `clone`, which
-    // takes them in registers.
-    libc::SYS_clone3,
-    // io_uring runs work on kernel threads that the tracer cannot schedule.
-    libc::SYS_io_uring_setup,
-    libc::SYS_io_uring_enter,
-    libc::SYS_io_uring_register,
-    // Exposes the real CPU number in user memory.
-    libc::SYS_rseq,
-    libc::SYS_futex_waitv,
-    libc::SYS_perf_event_open,
-    libc::SYS_userfaultfd,
-    // A program's own filter would outrank the tracer's, and could forge the results of injected
-    // calls.
-    libc::SYS_seccomp,
-];
+// Field offsets in `struct seccomp_data`.
+const NR_OFFSET: u32 = 0;
+const ARCH_OFFSET: u32 = 4;
+const IP_LOW_OFFSET: u32 = 8;
+const IP_HIGH_OFFSET: u32 = 12;
+const ARGS_OFFSET: u32 = 16;
 
-/// System calls that stop the tracee on entry, most frequent first. So do those with a path or a
-/// user ID. `bpf` adds the calls that are trapped only with certain arguments.
-const TRAPPED: &[i64] = &[
-    libc::SYS_futex,
-    libc::SYS_read,
-    legacy::SYS_epoll_wait,
-    libc::SYS_epoll_pwait,
-    legacy::SYS_poll,
-    libc::SYS_clock_gettime,
-    libc::SYS_nanosleep,
-    libc::SYS_clock_nanosleep,
-    libc::SYS_sched_yield,
-    libc::SYS_ppoll,
-    legacy::SYS_select,
-    libc::SYS_pselect6,
-    libc::SYS_epoll_pwait2,
-    libc::SYS_readv,
-    libc::SYS_recvfrom,
-    libc::SYS_recvmsg,
-    libc::SYS_accept,
-    libc::SYS_accept4,
-    libc::SYS_gettimeofday,
-    legacy::SYS_time,
-    libc::SYS_clock_getres,
-    libc::SYS_getrandom,
-    libc::SYS_getpid,
-    libc::SYS_getppid,
-    libc::SYS_gettid,
-    libc::SYS_set_tid_address,
-    libc::SYS_kill,
-    libc::SYS_tkill,
-    libc::SYS_tgkill,
-    libc::SYS_rt_sigqueueinfo,
-    libc::SYS_rt_tgsigqueueinfo,
-    libc::SYS_pidfd_send_signal,
-    legacy::SYS_signalfd,
-    libc::SYS_signalfd4,
-    libc::SYS_rt_sigsuspend,
-    libc::SYS_rt_sigtimedwait,
-    legacy::SYS_pause,
-    libc::SYS_exit,
-    libc::SYS_exit_group,
-    libc::SYS_wait4,
-    libc::SYS_waitid,
-    libc::SYS_timerfd_create,
-    libc::SYS_timerfd_settime,
-    libc::SYS_timerfd_gettime,
-    libc::SYS_timer_create,
-    libc::SYS_timer_settime,
-    libc::SYS_timer_gettime,
-    libc::SYS_timer_getoverrun,
-    libc::SYS_timer_delete,
-    libc::SYS_setitimer,
-    libc::SYS_getitimer,
-    legacy::SYS_alarm,
-    libc::SYS_getrusage,
-    libc::SYS_times,
-    libc::SYS_sysinfo,
-    libc::SYS_getcpu,
-    libc::SYS_sched_getaffinity,
-    libc::SYS_sched_setaffinity,
-    libc::SYS_sched_getscheduler,
-    libc::SYS_sched_setscheduler,
-    libc::SYS_sched_getparam,
-    libc::SYS_sched_setparam,
-    libc::SYS_sched_getattr,
-    libc::SYS_sched_setattr,
-    libc::SYS_sched_rr_get_interval,
-    libc::SYS_prlimit64,
-    libc::SYS_getpriority,
-    libc::SYS_setpriority,
-    libc::SYS_getpgid,
-    legacy::SYS_getpgrp,
-    libc::SYS_getsid,
-    libc::SYS_setpgid,
-    libc::SYS_setsid,
-    libc::SYS_pidfd_open,
-    libc::SYS_socket,
-    libc::SYS_bind,
-    libc::SYS_listen,
-    libc::SYS_connect,
-    libc::SYS_getsockname,
-    libc::SYS_getpeername,
-    libc::SYS_getsockopt,
-    libc::SYS_fstat,
-    libc::SYS_fstatfs,
-    libc::SYS_flock,
-    libc::SYS_msgrcv,
-    libc::SYS_msgsnd,
-    libc::SYS_mq_timedsend,
-    libc::SYS_mq_timedreceive,
-    libc::SYS_semop,
-    libc::SYS_semtimedop,
-    libc::SYS_msgget,
-    libc::SYS_msgctl,
-    libc::SYS_semget,
-    libc::SYS_semctl,
-    libc::SYS_shmget,
-    libc::SYS_shmctl,
-    libc::SYS_shmat,
-    libc::SYS_pread64,
-    libc::SYS_preadv,
-    libc::SYS_preadv2,
-    libc::SYS_getdents64,
-    libc::SYS_getcwd,
-    libc::SYS_uname,
-    requests::SYS_SETRLIMIT,
-    libc::SYS_mq_notify,
-];
+/// System call numbers at or above this value are invalid or belong to the x32 ABI.
+const X32_SYSCALL_BIT: u32 = 0x4000_0000;
 
-/// System calls that create a thread or process. They are trapped so that a failure is noticed.
-pub(crate) const FORKS: &[i64] = &[libc::SYS_clone, legacy::SYS_fork, legacy::SYS_vfork];
+const ALLOW: u32 = libc::SECCOMP_RET_ALLOW;
+const TRAP: u32 = libc::SECCOMP_RET_TRACE;
+const KILL: u32 = libc::SECCOMP_RET_KILL_PROCESS;
 
-/// System calls that are trapped only on a network of hosts, to spare other runs their cost.
-const TRAPPED_ON_NETWORK: &[i64] = &[
-    libc::SYS_writev,
-    libc::SYS_sendmsg,
-    libc::SYS_sendfile,
-    libc::SYS_sendmmsg,
-    libc::SYS_recvmmsg,
-];
-
-/// System calls that are trapped only if disks are simulated. `sync_file_range` is absent, because
-/// it guarantees nothing.
-const TRAPPED_ON_DISKS: &[i64] = &[
-    libc::SYS_write,
-    libc::SYS_pwrite64,
-    libc::SYS_writev,
-    libc::SYS_pwritev,
-    libc::SYS_pwritev2,
-    libc::SYS_fsync,
-    libc::SYS_fdatasync,
-    libc::SYS_msync,
-    libc::SYS_io_submit,
-    libc::SYS_sync,
-    libc::SYS_syncfs,
-    libc::SYS_ftruncate,
-    libc::SYS_fallocate,
-    libc::SYS_sendfile,
-    libc::SYS_splice,
-    libc::SYS_copy_file_range,
-];
-
-/// The calls with an effect outside the process that need no handler. Exploration traps them in
-/// order to switch threads. It leaves out the calls for memory and signal masks, which a log
-/// statement may also make.
-const SWITCH_POINTS: &[i64] = &[
-    libc::SYS_writev,
-    libc::SYS_pwrite64,
-    libc::SYS_pwritev,
-    libc::SYS_pwritev2,
-    libc::SYS_sendto,
-    libc::SYS_sendmsg,
-    libc::SYS_sendmmsg,
-    libc::SYS_sendfile,
-    libc::SYS_splice,
-    libc::SYS_copy_file_range,
-    libc::SYS_ftruncate,
-    libc::SYS_fallocate,
-    libc::SYS_lseek,
-    libc::SYS_close,
-    libc::SYS_shutdown,
-    libc::SYS_epoll_ctl,
-    libc::SYS_pipe2,
-    libc::SYS_socketpair,
-    libc::SYS_dup,
-    libc::SYS_dup3,
-];
-
-/// The features of a run for which further calls are trapped.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Features {
-    pub(crate) has_hosts: bool,
-    pub(crate) has_disks: bool,
-    pub(crate) explores: bool,
+/// Returns the action that skips a system call and sets its errno, which is 0 for success.
+fn skip_with(errno: i32) -> u32 {
+    libc::SECCOMP_RET_ERRNO | errno as u32
 }
 
 /// Returns whether a system call is trapped regardless of its arguments.
-pub(crate) fn is_trapped(call: i64, features: Features) -> bool {
-    TRAPPED.contains(&call)
-        || !PathArg::of_syscall(call).is_empty()
-        || users::SYSCALLS.contains(&call)
-        || FORKS.contains(&call)
-        || features.has_hosts && TRAPPED_ON_NETWORK.contains(&call)
-        || features.has_disks && TRAPPED_ON_DISKS.contains(&call)
-        || features.explores && (SWITCH_POINTS.contains(&call) || fsync::SYSCALLS.contains(&call))
+pub(crate) fn is_trapped(number: i64, features: Features) -> bool {
+    let conditions = table::row(number).trap_conditions(features);
+    conditions
+        .iter()
+        .any(|condition| condition.constant_value(features) == Some(true))
 }
 
-/// Returns whether a call is trapped only for the sake of simulated disks or of exploration.
-pub(super) fn is_only_observed(call: i64, args: &[u64; 6], has_hosts: bool) -> bool {
-    let is_small = (args[2] as u32) < LARGE_WRITE_BYTES;
-    match call {
-        libc::SYS_write => is_small,
-        libc::SYS_sendto => is_small && args[5] as u32 == 0,
-        _ if has_hosts && TRAPPED_ON_NETWORK.contains(&call) => false,
-        _ => TRAPPED_ON_DISKS.contains(&call) || SWITCH_POINTS.contains(&call),
+/// Builds the BPF program that all nodes use.
+pub(crate) fn build_program(features: Features) -> Vec<sock_filter> {
+    let mut code = vec![
+        stmt(BPF_LOAD, ARCH_OFFSET),
+        jump(BPF_JEQ, AUDIT_ARCH, 1, 0),
+        stmt(BPF_RET, KILL),
+        stmt(BPF_LOAD, NR_OFFSET),
+        jump(BPF_JGE, X32_SYSCALL_BIT, 0, 1),
+        stmt(BPF_RET, skip_with(libc::ENOSYS)),
+    ];
+    code.extend(allow_page_syscalls());
+
+    // Legacy system calls that this architecture lacks have negative numbers.
+    for row in ROWS.iter().filter(|row| row.number >= 0) {
+        let body = compile_row(row, features);
+        if !body.is_empty() {
+            code.push(jump(BPF_JEQ, row.number as u32, 0, body.len()));
+            code.extend(body);
+        }
+    }
+
+    code.push(stmt(BPF_RET, ALLOW));
+    code
+}
+
+/// Returns the BPF instructions that allow the system calls made by the clock page's code. A
+/// program can jump there with any system call number, so they check the number as well as the
+/// instruction pointer.
+fn allow_page_syscalls() -> Vec<sock_filter> {
+    let length = 2 * UNTRAPPED_SYSCALLS.len();
+    let mut code = vec![
+        stmt(BPF_LOAD, IP_LOW_OFFSET),
+        jump(BPF_JEQ, UNTRAPPED_SYSCALL_IP as u32, 0, length + 3),
+        stmt(BPF_LOAD, IP_HIGH_OFFSET),
+        jump(BPF_JEQ, (UNTRAPPED_SYSCALL_IP >> 32) as u32, 0, length + 1),
+        stmt(BPF_LOAD, NR_OFFSET),
+    ];
+    for &call in UNTRAPPED_SYSCALLS {
+        code.extend([jump(BPF_JEQ, call as u32, 0, 1), stmt(BPF_RET, ALLOW)]);
+    }
+    code.push(stmt(BPF_LOAD, NR_OFFSET));
+    code
+}
+
+/// Returns the instructions that choose the action for a call, or none if it is always allowed.
+fn compile_row(row: &Row, features: Features) -> Vec<sock_filter> {
+    let traps = row
+        .trap_conditions(features)
+        .map(|condition| (condition, TRAP));
+    let shortcuts = row
+        .shortcuts
+        .iter()
+        .map(|shortcut| (shortcut.condition, skip_with(shortcut.errno)));
+
+    let mut code = Vec::new();
+    for (condition, action) in traps.into_iter().chain(shortcuts) {
+        match condition.constant_value(features) {
+            Some(false) => {}
+            Some(true) => {
+                code.push(stmt(BPF_RET, action));
+                return code;
+            }
+            None => {
+                code.extend(compile_condition(condition, features, 0, 1));
+                code.push(stmt(BPF_RET, action));
+            }
+        }
+    }
+
+    if !code.is_empty() {
+        code.push(stmt(BPF_RET, ALLOW));
+    }
+    code
+}
+
+/// Returns instructions that test `condition`, and then skip `if_true` or `if_false` of the
+/// instructions that follow them.
+fn compile_condition(
+    condition: Condition,
+    features: Features,
+    if_true: usize,
+    if_false: usize,
+) -> Vec<sock_filter> {
+    let compare = |index, opcode, value| {
+        vec![
+            stmt(BPF_LOAD, arg_offset(index)),
+            jump(opcode, value, if_true, if_false),
+        ]
+    };
+
+    match condition {
+        Condition::Always
+        | Condition::Never
+        | Condition::OnNetwork
+        | Condition::WithDisks
+        | Condition::Exploring => {
+            let is_true = condition.constant_value(features) == Some(true);
+            let distance = if is_true { if_true } else { if_false };
+            vec![stmt(BPF_JA, distance as u32)]
+        }
+        Condition::Equals(index, value) => compare(index, BPF_JEQ, value as u32),
+        Condition::AtLeast(index, min) => compare(index, BPF_JGE, min),
+        Condition::HasFlag(index, flag) => compare(index, BPF_JSET, flag as u32),
+        Condition::IsNull(index) => vec![
+            stmt(BPF_LOAD, arg_offset(index)),
+            jump(BPF_JEQ, 0, 0, if_false + 2),
+            stmt(BPF_LOAD, arg_offset(index) + 4),
+            jump(BPF_JEQ, 0, if_true, if_false),
+        ],
+        Condition::Not(inner) => compile_condition(*inner, features, if_false, if_true),
+        Condition::All([]) => vec![stmt(BPF_JA, if_true as u32)],
+        Condition::All([first, rest @ ..]) => {
+            let tail = compile_condition(Condition::All(rest), features, if_true, if_false);
+            let head = compile_condition(*first, features, 0, tail.len() + if_false);
+            [head, tail].concat()
+        }
+        Condition::Any([]) => vec![stmt(BPF_JA, if_false as u32)],
+        Condition::Any([first, rest @ ..]) => {
+            let tail = compile_condition(Condition::Any(rest), features, if_true, if_false);
+            let head = compile_condition(*first, features, tail.len() + if_true, 0);
+            [head, tail].concat()
+        }
+    }
+}
+
+/// Returns the offset of the low half of an argument in `struct seccomp_data`.
+fn arg_offset(index: usize) -> u32 {
+    ARGS_OFFSET + 8 * index as u32
+}
+
+fn stmt(code: u16, k: u32) -> sock_filter {
+    jump(code, k, 0, 0)
+}
+
+fn jump(code: u16, k: u32, if_true: usize, if_false: usize) -> sock_filter {
+    let encode = |distance| u8::try_from(distance).expect("the code of a row is short");
+    sock_filter {
+        code,
+        jt: encode(if_true),
+        jf: encode(if_false),
+        k,
     }
 }

@@ -11,7 +11,7 @@ use crate::socket::Datagram;
 use crate::tracer::World;
 use crate::tracer::network::{Protocol, Socket, SocketState};
 use crate::tracer::syscalls::fd_probe::FdProbe;
-use crate::tracer::syscalls::{Syscall, SyscallAction};
+use crate::tracer::syscalls::{Syscall, SyscallAction, Transfer};
 
 /// The largest payload of an IPv4 packet.
 const MAX_PAYLOAD_BYTES: u64 = 65_507;
@@ -31,18 +31,18 @@ struct Message {
 
 impl Message {
     /// Reads the message with this index, which is 0 unless the call is a batch.
-    fn read(call: &Syscall, index: u64) -> Result<Self, i32> {
+    fn read(call: &Syscall, transfer: Transfer, index: u64) -> Result<Self, i32> {
         let [_, buffer, length, _, name, name_length] = call.args;
         let mut message = Self::default();
-        message.parts = match call.number {
-            libc::SYS_read | libc::SYS_write => vec![(buffer, length)],
-            libc::SYS_readv | libc::SYS_writev => call.read_iovecs(buffer, length)?,
-            libc::SYS_recvfrom | libc::SYS_sendto => {
+        message.parts = match transfer {
+            Transfer::Buffer => vec![(buffer, length)],
+            Transfer::Vector => call.read_iovecs(buffer, length)?,
+            Transfer::Addressed => {
                 message.name = (name, name_length);
                 vec![(buffer, length)]
             }
-            libc::SYS_sendfile => return Err(libc::EINVAL),
-            _ => {
+            Transfer::File => return Err(libc::EINVAL),
+            Transfer::Message | Transfer::Batch => {
                 // A `struct msghdr` starts with three pairs of a pointer and a length.
                 let header = buffer + index * size_of::<mmsghdr>() as u64;
                 let pairs = call.read_iovecs(header, 3)?;
@@ -163,9 +163,14 @@ pub(super) fn connect(world: &mut World, call: &Syscall, mut target: Target) -> 
 }
 
 /// Handles `write` and its variants, which never block.
-pub(super) fn send(world: &mut World, call: &Syscall, target: &Target) -> NetResult {
+pub(super) fn send(
+    world: &mut World,
+    call: &Syscall,
+    transfer: Transfer,
+    target: &Target,
+) -> NetResult {
     let mailbox = find_mailbox(world, target).ok_or(libc::EPIPE)?;
-    for_each_message(call, |message| {
+    for_each_message(call, transfer, |message| {
         let mut bytes = Vec::new();
         for &(pointer, length) in &message.parts {
             if length > MAX_PAYLOAD_BYTES - bytes.len() as u64 {
@@ -193,9 +198,14 @@ pub(super) fn send(world: &mut World, call: &Syscall, target: &Target) -> NetRes
 
 /// Handles `read` and its variants. `recvmmsg` returns after the first datagram, as with
 /// `MSG_WAITFORONE`.
-pub(super) fn receive(world: &mut World, call: &Syscall, target: &Target) -> NetResult {
+pub(super) fn receive(
+    world: &mut World,
+    call: &Syscall,
+    transfer: Transfer,
+    target: &Target,
+) -> NetResult {
     let (flags, probe) = (
-        call.message_flags(),
+        transfer.flags(call),
         FdProbe::new(world, call, target.owner.fd),
     );
     if flags & libc::MSG_ERRQUEUE != 0 {
@@ -215,7 +225,7 @@ pub(super) fn receive(world: &mut World, call: &Syscall, target: &Target) -> Net
         });
     };
     world.thread_process_mut(call.thread).poll_backoff.reset();
-    for_each_message(call, |message| {
+    for_each_message(call, transfer, |message| {
         let delivery = world.network.mailboxes[mailbox]
             .front()
             .ok_or(libc::EAGAIN)?
@@ -244,19 +254,21 @@ fn find_mailbox(world: &mut World, target: &Target) -> Option<usize> {
         .position(|it| it.inode == target.owner.inode)
 }
 
-/// Calls `transfer`, which returns a number of bytes, for the messages of a call until one fails.
+/// Calls `move_bytes`, which returns a number of bytes, for the messages of a call until one fails.
 fn for_each_message(
     call: &Syscall,
-    mut transfer: impl FnMut(&Message) -> Result<usize, i32>,
+    transfer: Transfer,
+    mut move_bytes: impl FnMut(&Message) -> Result<usize, i32>,
 ) -> NetResult {
-    if !matches!(call.number, libc::SYS_sendmmsg | libc::SYS_recvmmsg) {
+    if transfer != Transfer::Batch {
         return Ok(SyscallAction::Return(
-            transfer(&Message::read(call, 0)?)? as i64
+            move_bytes(&Message::read(call, transfer, 0)?)? as i64,
         ));
     }
     let count = call.int_arg(2).clamp(0, libc::UIO_MAXIOV) as usize;
     for index in 0..count {
-        let bytes = match Message::read(call, index as u64).and_then(|it| transfer(&it)) {
+        let bytes = match Message::read(call, transfer, index as u64).and_then(|it| move_bytes(&it))
+        {
             Err(_) if index > 0 => return Ok(SyscallAction::Return(index as i64)),
             result => result? as u32,
         };

@@ -23,7 +23,7 @@ use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, UnixAddr, recv};
 
 use super::fd_probe::{FdProbe, fd_target, socket_inode};
-use super::{Syscall, SyscallAction, fail_with};
+use super::{Syscall, SyscallAction, Transfer, fail_with};
 use crate::image::page;
 use crate::model::addresses;
 
@@ -96,16 +96,33 @@ impl Target {
     }
 }
 
-/// Handles a system call that creates, names or configures a socket.
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
-    if call.number == libc::SYS_socket {
-        return socket(world, call).unwrap_or_else(fail_with);
-    }
-    if call.number == libc::SYS_ioctl {
-        return interfaces::ioctl(world, call).unwrap_or_else(fail_with);
-    }
+/// A call that connects, names or configures the socket in its first argument.
+#[derive(Clone, Copy)]
+pub(super) enum SocketCall {
+    Bind,
+    Listen,
+    Accept,
+    Connect,
+    GetName,
+    GetPeerName,
+    GetOption,
+    SetOption,
+}
+
+/// Handles `socket`.
+pub(super) fn socket(world: &mut World, call: &Syscall) -> SyscallAction {
+    open_socket(world, call).unwrap_or_else(fail_with)
+}
+
+/// Handles an `ioctl` request about network interfaces.
+pub(super) fn ioctl(world: &mut World, call: &Syscall) -> SyscallAction {
+    interfaces::ioctl(world, call).unwrap_or_else(fail_with)
+}
+
+/// Handles a call on a simulated socket, or on one of the program's own Unix sockets.
+pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall) -> SyscallAction {
     let Some(target) = Target::find(world, call, &fd_target(call, call.int_arg(0))) else {
-        return unix::handle(world, call);
+        return unix::handle(world, call, socket_call);
     };
     let (socket, out) = (&target.socket, (call.args[1], call.args[2]));
     let is_tcp = socket.protocol == Protocol::Tcp;
@@ -113,31 +130,36 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
         socket.state,
         SocketState::JustConnected | SocketState::Connected
     );
-    let result = match call.number {
-        libc::SYS_bind => server::bind(world, call, target),
-        libc::SYS_listen | libc::SYS_accept | libc::SYS_accept4 if !is_tcp => Err(libc::EOPNOTSUPP),
-        libc::SYS_connect if !is_tcp => datagrams::connect(world, call, target),
-        libc::SYS_listen => server::listen(world, call, target),
-        libc::SYS_accept | libc::SYS_accept4 => server::accept(world, call, &target),
-        libc::SYS_connect => client::connect(world, call, target),
-        libc::SYS_getsockname => {
+    let result = match socket_call {
+        SocketCall::Bind => server::bind(world, call, target),
+        SocketCall::Listen | SocketCall::Accept if !is_tcp => Err(libc::EOPNOTSUPP),
+        SocketCall::Connect if !is_tcp => datagrams::connect(world, call, target),
+        SocketCall::Listen => server::listen(world, call, target),
+        SocketCall::Accept => server::accept(world, call, &target),
+        SocketCall::Connect => client::connect(world, call, target),
+        SocketCall::GetName => {
             let local = socket
                 .local
                 .unwrap_or(addresses::unspecified(socket.family));
             write_address(call, out, local, socket.family)
         }
-        libc::SYS_getpeername => match socket.peer.filter(|_| is_connected) {
+        SocketCall::GetPeerName => match socket.peer.filter(|_| is_connected) {
             Some(peer) => write_address(call, out, peer, socket.family),
             None => Err(libc::ENOTCONN),
         },
-        libc::SYS_setsockopt => options::set(world, call, target),
-        _ => options::get(world, call, target),
+        SocketCall::SetOption => options::set(world, call, target),
+        SocketCall::GetOption => options::get(world, call, target),
     };
     result.unwrap_or_else(fail_with)
 }
 
 /// Handles a read whose result the kernel does not know. `link` is the descriptor's target.
-pub(super) fn receive(world: &mut World, call: &Syscall, link: &[u8]) -> Option<SyscallAction> {
+pub(super) fn receive(
+    world: &mut World,
+    call: &Syscall,
+    transfer: Transfer,
+    link: &[u8],
+) -> Option<SyscallAction> {
     let mut target = Target::find(world, call, link)?;
     let result = match (target.socket.protocol, target.socket.state) {
         (Protocol::Tcp, SocketState::Fresh | SocketState::Listening) => Err(libc::ENOTCONN),
@@ -152,17 +174,24 @@ pub(super) fn receive(world: &mut World, call: &Syscall, link: &[u8]) -> Option<
             }
         }
         (Protocol::Tcp, _) => return None,
-        _ => datagrams::receive(world, call, &target),
+        _ => datagrams::receive(world, call, transfer, &target),
     };
     Some(result.unwrap_or_else(fail_with))
 }
 
 /// Handles a write to a UDP or netlink socket. `link` is the descriptor's target.
-pub(super) fn send(world: &mut World, call: &Syscall, link: &[u8]) -> Option<SyscallAction> {
+pub(super) fn send(
+    world: &mut World,
+    call: &Syscall,
+    transfer: Transfer,
+    link: &[u8],
+) -> Option<SyscallAction> {
     match Target::find(world, call, link).filter(|it| it.socket.protocol != Protocol::Tcp) {
-        Some(target) => Some(datagrams::send(world, call, &target).unwrap_or_else(fail_with)),
+        Some(target) => {
+            Some(datagrams::send(world, call, transfer, &target).unwrap_or_else(fail_with))
+        }
         // On a Unix socket, its destinations could bypass the network.
-        None => (call.number == libc::SYS_sendmmsg).then(|| fail_with(libc::ENOSYS)),
+        None => (transfer == Transfer::Batch).then(|| fail_with(libc::ENOSYS)),
     }
 }
 
@@ -171,12 +200,16 @@ pub(super) fn send(world: &mut World, call: &Syscall, link: &[u8]) -> Option<Sys
 pub(super) fn check_destination(
     world: &mut World,
     call: &Syscall,
+    transfer: Transfer,
     probe: &FdProbe,
 ) -> Option<SyscallAction> {
-    let (name, address, length) = match call.number {
-        _ if world.network.hosts.is_empty() => return None,
-        libc::SYS_sendto => ("sendto", call.args[4], call.args[5] as u32),
-        libc::SYS_sendmsg => {
+    if world.network.hosts.is_empty() {
+        return None;
+    }
+
+    let (name, address, length) = match transfer {
+        Transfer::Addressed => ("sendto", call.args[4], call.args[5] as u32),
+        Transfer::Message => {
             // A `struct msghdr` starts with a pointer and a length, like an `iovec`.
             let (address, length) = match call.read_iovecs(call.args[1], 1) {
                 Ok(pairs) => pairs[0],
@@ -184,7 +217,7 @@ pub(super) fn check_destination(
             };
             ("sendmsg", address, length as u32)
         }
-        _ => return None,
+        Transfer::Buffer | Transfer::Vector | Transfer::Batch | Transfer::File => return None,
     };
     if address == 0
         || length == 0
@@ -200,7 +233,7 @@ pub(super) fn check_destination(
         .map(fail_with)
 }
 
-fn socket(world: &mut World, call: &Syscall) -> NetResult {
+fn open_socket(world: &mut World, call: &Syscall) -> NetResult {
     use libc::{AF_INET, AF_INET6, SOCK_DGRAM, SOCK_STREAM};
     let (family, kind, node) = (
         call.int_arg(0),

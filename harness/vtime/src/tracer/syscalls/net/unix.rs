@@ -6,7 +6,9 @@
 
 use std::os::unix::fs::MetadataExt;
 
-use super::{ARGUMENT, NetResult, inject, report_unsupported, write_memory, write_name};
+use super::{
+    ARGUMENT, NetResult, SocketCall, inject, report_unsupported, write_memory, write_name,
+};
 use crate::model::paths::contents::USER_ID;
 use crate::sys::fd::open_in_root;
 use crate::tracer::World;
@@ -16,12 +18,12 @@ use crate::tracer::syscalls::{PathArg, Syscall, SyscallAction, fail_with};
 /// Size of `struct sockaddr_un`.
 const SOCKADDR_UN_BYTES: usize = 110;
 
-pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall) -> SyscallAction {
     let host = world.network.host_index(world.node_index(call.thread));
     let shares_names = world.nodes[world.node_index(call.thread)].forbids_unix_sockets;
     let address = (call.args[1], call.args[2] as u32);
-    match call.number {
-        libc::SYS_accept | libc::SYS_accept4 => {
+    match socket_call {
+        SocketCall::Accept => {
             let probe = FdProbe::new(world, call, call.int_arg(0));
             match probe.poll(world, call, libc::POLLIN) {
                 0 if !probe.is_nonblocking(world, call) => {
@@ -33,21 +35,21 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
             SyscallAction::PassThrough
         }
         // Kernels differ in whether a Unix socket accepts this option.
-        libc::SYS_setsockopt
+        SocketCall::SetOption
             if (call.int_arg(1), call.int_arg(2)) == (libc::SOL_SOCKET, libc::SO_REUSEPORT) =>
         {
             SyscallAction::Return(0)
         }
-        libc::SYS_getsockopt
+        SocketCall::GetOption
             if (call.int_arg(1), call.int_arg(2)) == (libc::SOL_SOCKET, libc::SO_PEERCRED) =>
         {
             peer_credentials(world, call).unwrap_or_else(fail_with)
         }
-        libc::SYS_getsockname | libc::SYS_getpeername => {
+        SocketCall::GetName | SocketCall::GetPeerName => {
             socket_name(world, call).unwrap_or_else(fail_with)
         }
         _ if world.network.hosts.is_empty() && !shares_names => SyscallAction::PassThrough,
-        libc::SYS_bind => {
+        SocketCall::Bind => {
             let address = if address.1 == 2 {
                 autobind_address(world, call)
             } else {
@@ -70,9 +72,11 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
                 .extend(name.map(|name| (host, name)));
             result.map_or_else(fail_with, SyscallAction::Return)
         }
-        libc::SYS_connect => check_access(world, call, "connect", address)
+        SocketCall::Connect => check_access(world, call, "connect", address)
             .map_or_else(fail_with, |()| SyscallAction::PassThrough),
-        _ => SyscallAction::PassThrough,
+        SocketCall::Listen | SocketCall::GetOption | SocketCall::SetOption => {
+            SyscallAction::PassThrough
+        }
     }
 }
 
