@@ -34,12 +34,13 @@ pub(crate) fn probe_with_program(path: &str) -> Result<HostCapabilities, Error> 
     };
     world.start(0, &command)?;
     let pidfd = world
-        .processes
+        .tasks
+        .processes()
         .values()
         .find_map(|process| process.pidfd.as_ref());
     Ok(HostCapabilities {
         has_pidfd_getfd: pidfd.is_some_and(|h| fd::pidfd_getfd(h, 0).is_ok()),
-        ..world.capabilities
+        ..world.machine.capabilities
     })
 }
 
@@ -52,8 +53,8 @@ impl World {
         let capabilities = probe()?;
         let force_injected_polls = settings.force_injected_polls;
         let mut world = Self::new_unprobed(settings, nodes)?;
-        world.capabilities = capabilities;
-        world.capabilities.has_pidfd_getfd &= !force_injected_polls;
+        world.machine.capabilities = capabilities;
+        world.machine.capabilities.has_pidfd_getfd &= !force_injected_polls;
         Ok(world)
     }
 }

@@ -22,6 +22,8 @@ pub(crate) struct Scheduler<T> {
     policy: Policy,
     /// For each node, the number of its inputs, and the count of each event since the last one.
     events: BTreeMap<usize, (u64, BTreeMap<u64, u64>)>,
+    /// Set after a long time slice, during which a waiting thread may have become runnable.
+    needs_wakeup_check: bool,
 }
 
 impl<T: Copy + PartialEq> Scheduler<T> {
@@ -32,7 +34,18 @@ impl<T: Copy + PartialEq> Scheduler<T> {
             current_rank: 0,
             policy,
             events: BTreeMap::new(),
+            needs_wakeup_check: false,
         }
+    }
+
+    /// Asks for the blocked threads to be checked before the next thread is picked.
+    pub(crate) fn request_wakeup_check(&mut self) {
+        self.needs_wakeup_check = true;
+    }
+
+    /// Returns whether such a check was requested, and clears the request.
+    pub(crate) fn take_wakeup_check(&mut self) -> bool {
+        std::mem::take(&mut self.needs_wakeup_check)
     }
 
     /// Records that a node has received a message.

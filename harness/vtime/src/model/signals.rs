@@ -141,6 +141,54 @@ fn is_ignored_by_default(signal: i32) -> bool {
     )
 }
 
+/// The signals that are on their way from the tracer to one thread.
+#[derive(Default)]
+pub(crate) struct ThreadSignals {
+    /// Signal to deliver when the thread resumes, or 0 for none.
+    pending: i32,
+    /// Mask of process-directed signals that this thread was chosen to receive.
+    redirected: u64,
+    /// Number of `SIGSTOP` signals sent by the tracer that are still pending.
+    interrupts: u32,
+}
+
+impl ThreadSignals {
+    /// Sets the signal to deliver when the thread resumes.
+    pub(crate) fn set_pending(&mut self, signal: i32) {
+        self.pending = signal;
+    }
+
+    /// Returns and clears that signal, which is 0 if there is none.
+    pub(crate) fn take_pending(&mut self) -> i32 {
+        std::mem::take(&mut self.pending)
+    }
+
+    /// Records that a signal for the whole process was sent to this thread.
+    pub(crate) fn mark_redirected(&mut self, signal: i32) {
+        self.redirected |= signal_bit(signal);
+    }
+
+    /// Returns whether `signal` was meant for the whole process, and clears that mark.
+    pub(crate) fn take_redirected(&mut self, signal: i32) -> bool {
+        let is_redirected = self.redirected & signal_bit(signal) != 0;
+        self.redirected &= !signal_bit(signal);
+        is_redirected
+    }
+
+    /// Returns whether the next `SIGSTOP` is the tracer's own.
+    pub(crate) fn expects_interrupt(&self) -> bool {
+        self.interrupts > 0
+    }
+
+    pub(crate) fn on_interrupt_sent(&mut self) {
+        self.interrupts += 1;
+    }
+
+    pub(crate) fn on_interrupt_received(&mut self) {
+        self.interrupts -= 1;
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -1,9 +1,10 @@
 //! Runs a thread for one time slice and handles its ptrace stops.
 
-use super::stalls::StallSamples;
+use super::signals::siginfo;
 use super::state::{Fixups, MAX_WAKE_YIELDS, ResumeAction, ThreadId, ThreadState, WaitReason};
 use super::syscalls::SyscallAction;
-use super::{World, syscalls};
+use super::watchdog::StallSamples;
+use super::{World, sites, syscalls};
 use crate::arch::{self, tracer_traps};
 use crate::command::{SchedulingPolicy, TimeNs};
 use crate::memory::TraceeMemory;
@@ -11,7 +12,6 @@ use crate::model::burst::Burst;
 use crate::model::clock::add_timer_slack;
 use crate::sys::trace;
 use crate::sys::trace::{Stop, WaitResult};
-use crate::sys::watchdog::current_tick;
 
 /// The number of futile retries of a call at one instant after which its thread is suspended.
 const MAX_FUTILE_RETRIES: u32 = 1000;
@@ -22,7 +22,11 @@ const RETRY_PAUSE_NS: TimeNs = 10_000_000;
 impl World {
     /// Runs a thread until it blocks, yields or exits.
     pub(super) fn run_thread(&mut self, id: ThreadId) {
-        debug_assert_eq!(self.interrupted, None, "only one thread runs at a time");
+        debug_assert_eq!(
+            self.watchdog.interrupted(),
+            None,
+            "only one thread runs at a time"
+        );
         debug_assert_eq!(self.thread(id).state, ThreadState::Ready);
         self.stats.time_slices += 1;
         self.thread_mut(id).last_slice = self.stats.time_slices;
@@ -39,14 +43,12 @@ impl World {
             ResumeAction::RetrySyscall => self.handle_syscall(id, true),
             ResumeAction::Continue => self.resume_thread(id),
         }
-        self.stall_samples = StallSamples::default();
-        self.handle_stops(id);
+        self.handle_stops(id, StallSamples::default());
     }
 
-    /// Handles stops until the thread is no longer running or `return_at_tick` is reached.
-    pub(super) fn handle_stops(&mut self, id: ThreadId) {
-        let mut samples = std::mem::take(&mut self.stall_samples);
-        while self.is_running(id) && self.debug.crash.is_none() {
+    /// Handles stops until the thread is no longer running or [`World::run`] must return.
+    pub(super) fn handle_stops(&mut self, id: ThreadId, mut samples: StallSamples) {
+        while self.tasks.is_running(id) && self.debugger.crash().is_none() {
             tracer_traps::enable();
             match trace::wait(self.thread(id).tid) {
                 WaitResult::Stop(stop) => {
@@ -58,10 +60,9 @@ impl World {
             }
 
             // A thread whose calls keep the tracer busy may never let a tick interrupt the wait.
-            let is_due = current_tick() >= self.return_at_tick;
-            if is_due && self.is_running(id) && self.debug.crash.is_none() {
-                self.interrupted = Some(id);
-                self.stall_samples = samples;
+            let is_due = self.watchdog.is_run_expired();
+            if is_due && self.tasks.is_running(id) && self.debugger.crash().is_none() {
+                self.watchdog.set_interrupted(id, samples);
                 return;
             }
         }
@@ -69,12 +70,13 @@ impl World {
 
     /// Dispatches a ptrace stop of the running thread.
     pub(super) fn on_stop(&mut self, id: ThreadId, stop: Stop) {
-        if stop == Stop::Signal(libc::SIGTRAP) && self.on_debugger_trap(id).is_some() {
+        if stop == Stop::Signal(libc::SIGTRAP) && self.debugger.on_trap(&self.tasks, id).is_some() {
+            self.resume_thread(id);
             return;
         }
         if !matches!(stop, Stop::Exited(_)) {
             self.read_clock_page(id);
-            self.hold_time_for_pdb(id);
+            self.debugger.hold_time_for_pdb(&mut self.tasks, id);
         }
         match stop {
             Stop::Seccomp => self.on_syscall_entry(id),
@@ -104,7 +106,7 @@ impl World {
         if std::mem::take(&mut thread.pass_next_syscall) {
             self.pass_to_kernel(id);
         } else {
-            self.maybe_patch_call_site(id);
+            sites::maybe_patch_call_site(self, id);
             self.handle_syscall(id, false);
         }
     }
@@ -114,7 +116,7 @@ impl World {
     fn handle_syscall(&mut self, id: ThreadId, is_retry: bool) {
         let action = syscalls::dispatch(self, id, is_retry);
         // The call may have killed the thread by signaling it or its node's main process.
-        if !self.is_running(id) {
+        if !self.tasks.is_running(id) {
             return;
         }
         if is_retry && !matches!(action, SyscallAction::Block(..)) {
@@ -229,7 +231,7 @@ impl World {
 
     /// Counts the thread's current system call, and decides whether its time slice ends with it.
     pub(super) fn count_syscall(&mut self, id: ThreadId, path: &[u8]) {
-        if self.hold_time_for_pdb(id) {
+        if self.debugger.hold_time_for_pdb(&mut self.tasks, id) {
             return;
         }
         let thread = self.thread_mut(id);
@@ -241,20 +243,20 @@ impl World {
             self.charge_time(id, cost_ns);
             // The thread may have unblocked another one. Blocked threads are normally checked when
             // the run queue is empty, but a busy thread can prevent that indefinitely.
-            self.needs_wakeup_check = true;
+            self.scheduler.request_wakeup_check();
         } else if self.settings.schedule != SchedulingPolicy::Fair
             && self.has_contender(id)
             && !self.is_logging(id)
         {
             self.thread_mut(id).must_yield =
                 self.scheduler
-                    .draw_yield(self.thread_name(id), number, path);
+                    .draw_yield(self.tasks.thread_name(id), number, path);
         }
     }
 
     pub(super) fn filter_features(&self) -> syscalls::Features {
         syscalls::Features {
-            has_hosts: !self.network.hosts.is_empty(),
+            has_hosts: self.network.has_hosts(),
             has_disks: self.settings.simulates_disks,
             explores: self.settings.schedule != SchedulingPolicy::Fair,
         }
@@ -274,8 +276,7 @@ impl World {
         matches!(
             registers.syscall_number(),
             libc::SYS_write | libc::SYS_writev
-        ) && (fd == libc::STDERR_FILENO
-            || fd == libc::STDOUT_FILENO && !self.network.hosts.is_empty())
+        ) && (fd == libc::STDERR_FILENO || fd == libc::STDOUT_FILENO && self.network.has_hosts())
     }
 
     fn resume_or_yield(&mut self, id: ThreadId) {
@@ -302,14 +303,14 @@ impl World {
     /// Updates the clock page and resumes the thread, delivering its pending signal, if any.
     pub(super) fn resume_thread(&mut self, id: ThreadId) {
         self.write_clock_page(id);
-        let resume = if self.is_stepping(id) {
+        let resume = if self.debugger.is_stepping(&self.tasks, id) {
             trace::single_step
         } else {
             trace::cont
         };
         let thread = self.thread_mut(id);
         debug_assert_eq!(thread.state, ThreadState::Running);
-        let signal = std::mem::take(&mut thread.pending_signal);
+        let signal = thread.signals.take_pending();
         resume(thread.tid, signal);
     }
 
@@ -349,12 +350,12 @@ impl World {
             TraceeMemory(thread.tid).write(at, &value.to_le_bytes());
         }
         if fixups.is_fork && registers.return_value() == -i64::from(libc::EAGAIN) {
-            self.on_fork_refused();
+            self.failures.on_fork_refused(self.stats.threads);
         }
         if let Some(sender) = fixups.sender
             && let Ok(result @ 1..) = u64::try_from(registers.return_value())
         {
-            self.virtualize_stored_siginfo(id, sender, result);
+            siginfo::virtualize_stored(&mut self.tasks, id, sender, result);
         }
         if fixups.metadata && registers.return_value() == 0 {
             syscalls::rewrite_metadata(self, id);

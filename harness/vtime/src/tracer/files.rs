@@ -3,27 +3,51 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::World;
 use crate::aliases::PathAliases;
+use crate::host_time::host_time_ns;
+use crate::model::files::FileTable;
+use crate::model::footprint::{Footprint, total_bytes};
+use crate::stubs::StubDir;
 
-/// The maximum number of paths in [`World::opened_files`].
+/// The maximum number of paths in [`FileView::opened_files`].
 const MAX_OPENED_FILES: usize = 20_000;
 
-impl World {
-    /// Sets the names of directories. Call this before starting a node.
-    pub fn set_aliases(&mut self, aliases: PathAliases) {
+/// The file system as programs see it.
+pub(crate) struct FileView {
+    /// The replacements for files that would expose the host.
+    pub(super) stubs: StubDir,
+    /// The virtual metadata of the files that programs have examined.
+    pub(super) table: FileTable,
+    aliases: PathAliases,
+    opened_files: BTreeSet<PathBuf>,
+    created_at_ns: i128,
+}
+
+impl FileView {
+    pub(super) fn new() -> Self {
+        Self {
+            stubs: StubDir::default(),
+            table: FileTable::default(),
+            aliases: PathAliases::default(),
+            opened_files: BTreeSet::new(),
+            created_at_ns: host_time_ns(),
+        }
+    }
+
+    /// Returns the real time at which the world was created, in nanoseconds since the Unix epoch.
+    pub(super) fn created_at_ns(&self) -> i128 {
+        self.created_at_ns
+    }
+
+    pub(super) fn set_aliases(&mut self, aliases: PathAliases) {
         self.aliases = aliases;
     }
 
-    /// Returns the names of directories.
-    #[must_use]
-    pub fn aliases(&self) -> &PathAliases {
+    pub(super) fn aliases(&self) -> &PathAliases {
         &self.aliases
     }
 
-    /// Returns the real, absolute paths that programs have tried to read or execute.
-    #[must_use]
-    pub fn opened_files(&self) -> &BTreeSet<PathBuf> {
+    pub(super) fn opened_files(&self) -> &BTreeSet<PathBuf> {
         &self.opened_files
     }
 
@@ -40,9 +64,12 @@ impl World {
         match &*String::from_utf8_lossy(name.as_deref().unwrap_or(real)) {
             path if path.starts_with("/proc/") || self.stubs.contains(path) => "proc".to_owned(),
             path if let Some((_, rest)) = path.split_once("/.shm/tmp-") => self.visible_name(
-                ["/tmp", rest.trim_start_matches(|it| it != '/')]
-                    .concat()
-                    .as_bytes(),
+                [
+                    "/tmp",
+                    rest.trim_start_matches(|character| character != '/'),
+                ]
+                .concat()
+                .as_bytes(),
             ),
             // The name of an `O_TMPFILE` is its inode number.
             path if let Some((dir, _)) = path.split_once("/#") => format!("{dir}/#"),
@@ -50,25 +77,10 @@ impl World {
             _ => "anonymous".to_owned(),
         }
     }
+}
 
-    /// Records a source of nondeterminism if a node left files outside its working directory, which
-    /// is possible unless a sandbox confines its files.
-    pub(super) fn record_leftover_files(&mut self, node: usize) {
-        let written = std::mem::take(&mut self.nodes[node].external_files);
-        if let Some(leftover) = written
-            .iter()
-            .find(|path| !self.nodes[node].is_confined && path.exists())
-        {
-            let reason = format!(
-                "left files outside its working directory, such as {}, which can affect the next \
-                 run",
-                leftover.display()
-            );
-            self.diagnostics.record_nondeterminism(Some(node), reason);
-            if self.settings.simulates_disks {
-                let reason = "a power loss cannot undo writes outside the working directory";
-                self.diagnostics.record_blind_spot(node, reason);
-            }
-        }
+impl Footprint for FileView {
+    fn footprint_bytes(&self) -> usize {
+        total_bytes(&self.opened_files) + self.table.footprint_bytes()
     }
 }

@@ -97,7 +97,7 @@ impl World {
             match self.next_stop(process, tid)? {
                 stop if stop == wanted => return Some(()),
                 Stop::Signal(signal) => {
-                    self.thread_mut(id).pending_signal = signal;
+                    self.thread_mut(id).signals.set_pending(signal);
                     resume(tid, 0);
                 }
                 // The filter has trapped the injected call because of its arguments.

@@ -32,10 +32,11 @@ impl World {
         let parent_process = self.thread(parent).process;
         let process = if flags & CLONE_THREAD != 0 {
             // A pidfd leads only to the descriptors of the leader.
-            self.process_mut(parent_process).needs_injected_polls |= flags & CLONE_FILES == 0;
+            self.tasks.process_mut(parent_process).needs_injected_polls |= flags & CLONE_FILES == 0;
             parent_process
         } else {
-            self.process_mut(parent_process).sites.is_shared |= flags & CLONE_VM != 0 && !is_vfork;
+            self.tasks.process_mut(parent_process).sites.is_shared |=
+                flags & CLONE_VM != 0 && !is_vfork;
             let node = self.node_index(parent);
             self.add_process(node, child, Some(parent_process))
         };
@@ -47,7 +48,7 @@ impl World {
                     self.thread_mut(id).clear_child_tid = registers.arg(CHILD_TID_ARG);
                 }
                 self.make_ready(id, ResumeAction::Continue);
-                self.ids.to_virtual(child).unwrap_or(child)
+                self.tasks.ids().to_virtual(child).unwrap_or(child)
             }
             None => child,
         };
@@ -82,7 +83,8 @@ impl World {
         let parked =
             |t: &super::state::Thread| t.state == ThreadState::Parked(WaitReason::Vfork(child));
         let Some(id) = self
-            .threads
+            .tasks
+            .threads()
             .iter()
             .find(|(_, t)| parked(t))
             .map(|(id, _)| *id)
@@ -110,7 +112,7 @@ impl World {
     /// are reaped. Skips the thread group leader, whose exit the kernel does not report.
     pub(super) fn reap_threads_killed_by_exec(&mut self, id: ThreadId) {
         let leader = self.thread_process(id).tid;
-        for other in self.siblings(id) {
+        for other in self.tasks.siblings(id) {
             let tid = self.thread(other).tid;
             if tid != leader && thread_stat(tid).is_some_and(|d| d.state == 'Z') {
                 self.wait_for_exit(self.thread(id).process, tid);
@@ -127,7 +129,7 @@ impl World {
             tid = self.thread(id).tid,
             "exec"
         );
-        let others: Vec<ThreadId> = self.siblings(id);
+        let others: Vec<ThreadId> = self.tasks.siblings(id);
         for other in others {
             self.wait_for_exit(process, self.thread(other).tid);
             self.remove_thread(other);
@@ -135,7 +137,7 @@ impl World {
         self.futexes.remove_process(process);
         self.timers
             .retain(|key| !matches!(key, TimerKey::Posix(p, _) if *p == process));
-        let process_state = self.process_mut(process);
+        let process_state = self.tasks.process_mut(process);
         process_state.signal_actions.on_exec();
         process_state.posix_timers.clear();
         let thread = self.thread_mut(id);
@@ -155,6 +157,7 @@ impl World {
             return self.reap(process);
         }
         let old: Vec<ThreadId> = self
+            .tasks
             .siblings(id)
             .into_iter()
             .filter(|o| self.thread(*o).tid == leader)
@@ -162,8 +165,7 @@ impl World {
         for old in old {
             self.remove_thread(old);
         }
-        self.ids.release(tid);
-        self.thread_mut(id).tid = leader;
+        self.tasks.promote_to_leader(id);
         self.on_exec(id);
     }
 
@@ -171,6 +173,7 @@ impl World {
     pub(super) fn exit_thread(&mut self, id: ThreadId) {
         let is_leader = self.thread(id).tid == self.thread_process(id).tid;
         let is_last_thread = self
+            .tasks
             .siblings(id)
             .into_iter()
             .all(|other| self.thread(other).state == ThreadState::Zombie);
@@ -199,7 +202,7 @@ impl World {
     /// signal. A negative `signal` means that the process has already been killed.
     pub(super) fn exit_process(&mut self, id: ThreadId, signal: i32) {
         if signal >= 0 {
-            self.thread_mut(id).pending_signal = signal;
+            self.thread_mut(id).signals.set_pending(signal);
             self.resume_thread(id);
         }
         let process = self.thread(id).process;
@@ -212,7 +215,7 @@ impl World {
         let is_leader = self.thread(id).tid == self.thread_process(id).tid;
         self.remove_thread(id);
         if is_leader {
-            self.process_mut(process).reaped_status = Some(exit);
+            self.tasks.process_mut(process).reaped_status = Some(exit);
         }
         self.reap(process);
     }
@@ -234,56 +237,57 @@ impl World {
 
     /// Reaps all threads of an exiting process, the thread group leader last.
     pub(super) fn reap(&mut self, process: ProcessId) {
-        let leader = self.processes[&process].tid;
-        let (last, rest): (Vec<ThreadId>, Vec<ThreadId>) = self.processes[&process]
+        let leader = self.tasks.process(process).tid;
+        let (last, rest): (Vec<ThreadId>, Vec<ThreadId>) = self
+            .tasks
+            .process(process)
             .threads
             .iter()
-            .partition(|id| self.threads[id].tid == leader);
+            .partition(|id| self.tasks.thread(**id).tid == leader);
         for id in rest {
             self.wait_for_exit(process, self.thread(id).tid);
             self.remove_thread(id);
         }
         self.wait_for_exit(process, leader);
 
-        let status = self.processes[&process].reaped_status;
+        let status = self.tasks.process(process).reaped_status;
         let exit = status.unwrap_or(ExitStatus::Signal(libc::SIGKILL));
-        self.check_exit(process, exit);
+        self.failures.check_exit(self.tasks.process(process), exit);
         last.into_iter().for_each(|id| self.remove_thread(id));
         self.on_process_exit(process, exit);
     }
 
     fn on_process_exit(&mut self, id: ProcessId, exit: ExitStatus) {
-        self.report_exit(id, exit);
+        self.debugger.report_exit(id, exit);
         self.resume_vfork_parent(id);
         self.futexes.remove_process(id);
         self.timers.retain(|key| match key {
             TimerKey::TimerFd(p, _) | TimerKey::Alarm(p) | TimerKey::Posix(p, _) => *p != id,
             TimerKey::Thread(_) => true,
         });
-        let process = self.process_mut(id);
+        let process = self.tasks.process_mut(id);
         tracing::debug!(node = process.node, pid = process.tid, %exit, "process exited");
         process.exit_status = Some(exit);
         (process.pidfd, process.page) = (None, None);
         process.timer_fds.clear();
         let (node, parent) = (process.node, process.parent);
-        for orphan in self.processes.values_mut().filter(|p| p.parent == Some(id)) {
-            orphan.parent = None;
-        }
+        self.tasks.orphan_children(id);
         self.nodes[node].may_wake = true;
         self.nodes[node].may_have_events = true;
         match parent {
             // The kernel notified the parent when the tracer reaped the process.
-            Some(parent) if self.is_alive(parent) => {
+            Some(parent) if self.tasks.is_alive(parent) => {
                 self.on_process_signaled(parent, libc::SIGCHLD);
-                if self.processes[&parent].signal_actions.get(libc::SIGCHLD) == SignalAction::Ignore
+                if self.tasks.process(parent).signal_actions.get(libc::SIGCHLD)
+                    == SignalAction::Ignore
                 {
-                    self.remove_process(id);
+                    self.tasks.remove_process(id);
                 }
             }
-            _ => self.remove_process(id),
+            _ => self.tasks.remove_process(id),
         }
         if self.nodes[node].main == Some(id) {
-            self.drain_output(node);
+            self.nodes.drain_output(node);
             self.kill_process_tree(node);
             self.nodes[node].exit_status = Some(exit);
             self.nodes[node].main = None;
@@ -295,22 +299,25 @@ impl World {
         self.nodes[node].main = None;
         loop {
             let alive = |p: &&ProcessId| {
-                let process = &self.processes[*p];
+                let process = self.tasks.process(**p);
                 process.node == node && process.exit_status.is_none()
             };
-            let Some(id) = self.processes.keys().find(alive).copied() else {
+            let Some(id) = self.tasks.processes().keys().find(alive).copied() else {
                 break;
             };
-            self.send_sigkill(id);
+            self.tasks.send_sigkill(id);
             self.reap(id);
         }
         let remaining: Vec<ProcessId> = self
-            .processes
+            .tasks
+            .processes()
             .iter()
             .filter(|(_, p)| p.node == node)
             .map(|(id, _)| *id)
             .collect();
-        remaining.into_iter().for_each(|id| self.remove_process(id));
+        remaining
+            .into_iter()
+            .for_each(|id| self.tasks.remove_process(id));
         // The objects of an IPC namespace vanish with it, and their IDs mean something else here.
         let has_namespace = self.nodes[node].init.take().is_some();
         for object in self.nodes[node]
@@ -322,41 +329,10 @@ impl World {
         }
     }
 
-    /// Returns whether the process exists and has not exited.
-    pub(crate) fn is_alive(&self, id: ProcessId) -> bool {
-        self.processes
-            .get(&id)
-            .is_some_and(|p| p.exit_status.is_none())
-    }
-
-    /// Removes a process that will no longer be waited for, and releases its ID.
-    pub(crate) fn remove_process(&mut self, id: ProcessId) {
-        if let Some(process) = self.processes.remove(&id) {
-            self.ids.release(process.tid);
-        }
-    }
-
     fn remove_thread(&mut self, id: ThreadId) {
-        let Some(thread) = self.threads.remove(&id) else {
-            return;
-        };
         self.timers.clear(TimerKey::Thread(id));
         self.futexes.cancel(id);
         self.scheduler.remove(id);
-        let process = self.process_mut(thread.process);
-        process.threads.remove(&id);
-        // The leader's ID stays in use until the parent has waited for the process.
-        if thread.tid != process.tid {
-            self.ids.release(thread.tid);
-        }
-    }
-
-    pub(super) fn siblings(&self, id: ThreadId) -> Vec<ThreadId> {
-        self.thread_process(id)
-            .threads
-            .iter()
-            .copied()
-            .filter(|other| *other != id)
-            .collect()
+        self.tasks.remove_thread(id);
     }
 }

@@ -28,75 +28,73 @@ const MAX_TOTAL_DELAY_NS: TimeNs = 1_000_000_000;
 /// Limit on the writable mappings that are compared. Sanitizers reserve terabytes.
 const MAX_MAPPING_BYTES: u64 = 64 << 30;
 
-impl World {
-    /// Steps through an interrupted thread, and returns whether its registers repeat periodically.
-    /// Returns `None` if it was suspended, or if another event came first and has been handled.
-    pub(super) fn examine_loop(&mut self, id: ThreadId) -> Option<bool> {
-        let (tid, mut states) = (self.thread(id).tid, Vec::new());
-        while states.len() < TRACE_STEPS {
-            let registers = arch::get_registers(tid)?;
-            // A system call might block.
-            if TraceeMemory(tid).read_array(registers.instruction_pointer())
-                == Some(arch::SYSCALL_INSTRUCTION)
-                || states.is_empty() && registers.was_interrupted(TraceeMemory(tid))
-            {
-                return Some(false);
-            }
-            states.push((registers.instruction_pointer(), registers.values()));
-            self.step(id, 1)?;
-        }
-        let Some(period) = (1..TRACE_STEPS / 2).find(|it| states.starts_with(&states[*it..]))
-        else {
+/// Steps through an interrupted thread, and returns whether its registers repeat periodically.
+/// Returns `None` if it was suspended, or if another event came first and has been handled.
+pub(super) fn examine_loop(world: &mut World, id: ThreadId) -> Option<bool> {
+    let (tid, mut states) = (world.thread(id).tid, Vec::new());
+    while states.len() < TRACE_STEPS {
+        let registers = arch::get_registers(tid)?;
+        // A system call might block.
+        if TraceeMemory(tid).read_array(registers.instruction_pointer())
+            == Some(arch::SYSCALL_INSTRUCTION)
+            || states.is_empty() && registers.was_interrupted(TraceeMemory(tid))
+        {
             return Some(false);
-        };
-        let start = (0..period).min_by_key(|it| &states[*it..*it + period])?;
-        let (node, total_ns) = (self.node_index(id), self.thread(id).burst.suspended_ns);
-        tracing::debug!(node, tid, period, total_ns, "found a spin loop");
-        let mut delay_ns = total_ns + INITIAL_DELAY_NS;
-        if total_ns >= MAX_TOTAL_DELAY_NS {
-            return Some(true);
-        } else if !self.changes_nothing(id, states[start].0, period)? {
-            let reason = "ran in a loop that counts in memory, and the count varies between runs";
-            self.diagnostics.record_nondeterminism(Some(node), reason);
-            delay_ns = delay_ns.min(MAX_COUNTING_DELAY_NS);
         }
-        // The point varies, because the thread may hold a lock at some of them.
-        let offset = stable_hash(&[total_ns], b"") as usize % period;
-        self.step(
-            id,
-            (start + offset + period - TRACE_STEPS % period) % period,
-        )?;
-        self.read_clock_page(id);
-        let thread = self.thread_mut(id);
-        (thread.burst.suspended_ns, thread.burst.compute_ticks) = (total_ns + delay_ns, 0);
-        (thread.wake_yields, thread.last_attempt_slice) = (MAX_WAKE_YIELDS, None);
-        thread.preempted_at_ticks.get_or_insert(0);
-        self.park(
-            id,
-            WaitReason::Kernel,
-            Some(self.thread_process(id).local_ns + delay_ns),
-        );
-        None
+        states.push((registers.instruction_pointer(), registers.values()));
+        step(world, id, 1)?;
     }
+    let Some(period) = (1..TRACE_STEPS / 2).find(|it| states.starts_with(&states[*it..])) else {
+        return Some(false);
+    };
+    let start = (0..period).min_by_key(|it| &states[*it..*it + period])?;
+    let (node, total_ns) = (world.node_index(id), world.thread(id).burst.suspended_ns);
+    tracing::debug!(node, tid, period, total_ns, "found a spin loop");
+    let mut delay_ns = total_ns + INITIAL_DELAY_NS;
+    if total_ns >= MAX_TOTAL_DELAY_NS {
+        return Some(true);
+    } else if !changes_nothing(world, id, states[start].0, period)? {
+        let reason = "ran in a loop that counts in memory, and the count varies between runs";
+        world.diagnostics.record_nondeterminism(Some(node), reason);
+        delay_ns = delay_ns.min(MAX_COUNTING_DELAY_NS);
+    }
+    // The point varies, because the thread may hold a lock at some of them.
+    let offset = stable_hash(&[total_ns], b"") as usize % period;
+    step(
+        world,
+        id,
+        (start + offset + period - TRACE_STEPS % period) % period,
+    )?;
+    world.read_clock_page(id);
+    let thread = world.thread_mut(id);
+    (thread.burst.suspended_ns, thread.burst.compute_ticks) = (total_ns + delay_ns, 0);
+    (thread.wake_yields, thread.last_attempt_slice) = (MAX_WAKE_YIELDS, None);
+    thread.preempted_at_ticks.get_or_insert(0);
+    world.park(
+        id,
+        WaitReason::Kernel,
+        Some(world.thread_process(id).local_ns + delay_ns),
+    );
+    None
+}
 
-    /// Returns whether an iteration of the loop at `address` leaves the memory as it was.
-    fn changes_nothing(&mut self, id: ThreadId, address: u64, period: usize) -> Option<bool> {
-        if let Some(known) = self.thread(id).spin_loops.get(&address) {
-            return Some(*known);
-        }
-        let before = hash_memory(self.thread(id).tid);
-        self.step(id, period)?;
-        let is_same = before.is_some() && before == hash_memory(self.thread(id).tid);
-        self.thread_mut(id).spin_loops.insert(address, is_same);
-        Some(is_same)
+/// Returns whether an iteration of the loop at `address` leaves the memory as it was.
+fn changes_nothing(world: &mut World, id: ThreadId, address: u64, period: usize) -> Option<bool> {
+    if let Some(known) = world.thread(id).spin_loops.get(&address) {
+        return Some(*known);
     }
+    let before = hash_memory(world.thread(id).tid);
+    step(world, id, period)?;
+    let is_same = before.is_some() && before == hash_memory(world.thread(id).tid);
+    world.thread_mut(id).spin_loops.insert(address, is_same);
+    Some(is_same)
+}
 
-    fn step(&mut self, id: ThreadId, count: usize) -> Option<()> {
-        (0..count).try_for_each(|_| {
-            trace::single_step(self.thread(id).tid, 0);
-            self.wait_for_signal(id, libc::SIGTRAP).then_some(())
-        })
-    }
+fn step(world: &mut World, id: ThreadId, count: usize) -> Option<()> {
+    (0..count).try_for_each(|_| {
+        trace::single_step(world.thread(id).tid, 0);
+        world.wait_for_signal(id, libc::SIGTRAP).then_some(())
+    })
 }
 
 /// Hashes a thread's floating-point registers, and the writable pages that are in use. See

@@ -11,7 +11,8 @@ use syscalls::Sysno;
 
 use super::state::{ResumeAction, ThreadId, WaitReason};
 use super::syscalls::fd_probe::socket_inode;
-use super::{World, state};
+use super::watchdog::StallSamples;
+use super::{World, spins, state};
 use crate::arch;
 use crate::command::TimeNs;
 use crate::image::page::LOCAL_TIME;
@@ -19,7 +20,7 @@ use crate::memory::TraceeMemory;
 use crate::sys::fd::pidfd_getfd;
 use crate::sys::trace;
 use crate::sys::trace::Stop;
-use crate::sys::watchdog::{TICK_MS, ThreadStat, thread_stat};
+use crate::sys::watchdog::{TICK_MS, thread_stat};
 
 /// Interval, in ticks, between checks on a thread that runs without stopping.
 const CHECK_INTERVAL_TICKS: u32 = 5;
@@ -41,21 +42,13 @@ const MAX_RETRY_DELAY_NS: TimeNs = 1_000_000_000;
 /// The results from `-ERESTART_RESTARTBLOCK` to `-ERESTARTSYS`, which only a tracer sees.
 const RESTART_RESULTS: RangeInclusive<i64> = -516..=-512;
 
-/// Samples of the running thread's state, taken since its last stop.
-#[derive(Debug, Default)]
-pub(super) struct StallSamples {
-    ticks: u32,
-    first: Option<ThreadStat>,
-    last: Option<ThreadStat>,
-}
-
 impl World {
     /// Handles a watchdog tick that arrived while waiting for the running thread to stop.
     pub(super) fn on_tick(&mut self, id: ThreadId, samples: &mut StallSamples) {
         samples.ticks += 1;
         // The thread may be blocked on a full stdout or stderr pipe.
         let node = self.node_index(id);
-        self.drain_output(node);
+        self.nodes.drain_output(node);
         self.reap_threads_killed_by_exec(id);
         let Some(sample) = thread_stat(self.thread(id).tid) else {
             return;
@@ -128,7 +121,7 @@ impl World {
         }
         match self.may_end_by_itself(id, ticks) {
             Some(true) => return self.resume_thread(id),
-            Some(false) => self.compute_allowance_ticks = None,
+            Some(false) => self.watchdog.revoke_compute_allowance(),
             None => return,
         }
         self.nodes[node].compute_ticks += silent_ticks;
@@ -152,9 +145,14 @@ impl World {
         let before = self.thread(id).burst.compute_ticks;
         let total = before + ticks;
         self.thread_mut(id).burst.compute_ticks = total;
+        if !self.watchdog.allows_computation(total) {
+            return Some(false);
+        }
+
         // Stepping is slow, so it is repeated only when the time has doubled.
         let is_due = total.checked_ilog2() > before.checked_ilog2();
-        Some(Some(total) < self.compute_allowance_ticks && !(is_due && self.examine_loop(id)?))
+        let is_spinning = is_due && spins::examine_loop(self, id)?;
+        Some(!is_spinning)
     }
 
     /// Parks a thread that is blocked writing to a full pipe or socket. Whether such a write blocks
@@ -182,7 +180,7 @@ impl World {
             return true;
         }
         let pidfd = self.thread_process(id).pidfd.as_ref();
-        let pidfd = pidfd.filter(|_| self.capabilities.has_pidfd_getfd);
+        let pidfd = pidfd.filter(|_| self.machine.capabilities.has_pidfd_getfd);
         match pidfd.and_then(|pidfd| pidfd_getfd(pidfd, blocked.fd).ok()) {
             Some(descriptor) => {
                 self.park(id, WaitReason::BufferSpace, None);
@@ -194,27 +192,12 @@ impl World {
             }
             None => {
                 self.back_off(id);
-                let inode = blocked.file.and_then(|it| socket_inode(it.as_bytes()));
-                self.network
-                    .blocked_writers
-                    .extend(inode.map(|inode| (inode, id)));
+                if let Some(inode) = blocked.file.and_then(|file| socket_inode(file.as_bytes())) {
+                    self.network.add_blocked_writer(inode, id);
+                }
             }
         }
         true
-    }
-
-    /// Ends the backoff of the threads that blocked in a write to the socket with this inode
-    /// number, after the tracer has made room in it.
-    pub(super) fn retry_blocked_writers(&mut self, inode: u64) {
-        let writers = &mut self.network.blocked_writers;
-        let retried: Vec<_> = writers.iter().filter(|it| it.0 == inode).copied().collect();
-        writers.retain(|it| it.0 != inode);
-        for (_, id) in retried {
-            if self.wait_reason(id) == Some(WaitReason::Kernel) {
-                self.thread_mut(id).blocked_attempts = 0;
-                self.make_ready(id, ResumeAction::Continue);
-            }
-        }
     }
 
     fn on_blocked_in_kernel(&mut self, id: ThreadId) {
@@ -258,12 +241,12 @@ impl World {
         let tid = self.thread(id).tid;
         let process = self.thread_process(id).tid;
         let thread = self.thread_mut(id);
-        thread.pending_sigstops += 1;
+        thread.signals.on_interrupt_sent();
         trace::tgkill(process, tid, libc::SIGSTOP);
         let is_stopped = self.wait_for_signal(id, libc::SIGSTOP);
         if is_stopped {
             let thread = self.thread_mut(id);
-            thread.pending_sigstops -= 1;
+            thread.signals.on_interrupt_received();
             thread.resume = ResumeAction::Continue;
         }
         is_stopped

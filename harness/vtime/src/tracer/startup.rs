@@ -23,8 +23,7 @@ use crate::model::entropy::Entropy;
 use crate::model::paths::contents::USER_ID;
 use crate::model::poll_backoff::PollBackoff;
 use crate::model::runtimes;
-use crate::model::signals::SignalActions;
-use crate::model::stagger::{START_GAP_NS, start_jitter_ns};
+use crate::model::signals::{SignalActions, ThreadSignals};
 use crate::model::timers::TimerQueue;
 use crate::sys::fd::{into_nonblocking_file, pidfd_open, pipe};
 use crate::sys::launch::{LaunchConfig, LaunchError, LaunchStep, launch};
@@ -58,6 +57,7 @@ impl World {
         })
         .map_err(|error| start_error(error, command))?;
         tracing::debug!(node, pid = tracee.tid, program = ?command.program, "spawned a node");
+        self.machine.on_launch(&tracee, &mut self.diagnostics);
         self.nodes[node].init = tracee.init;
         self.nodes[node].is_confined = command
             .sandbox
@@ -69,21 +69,6 @@ impl World {
         self.nodes[node].shm_parent.clone_from(&command.shm_parent);
         let canonical = command.directory.canonicalize();
         self.nodes[node].directory = canonical.unwrap_or_else(|_| command.directory.clone());
-        self.capabilities.can_disable_aslr &= tracee.aslr_disabled;
-        self.capabilities.can_trap_tsc &= tracee.traps_tsc;
-        if !tracee.aslr_disabled {
-            self.diagnostics.record_nondeterminism(
-                None,
-                "memory addresses vary between runs because ASLR cannot be disabled (a \
-                 container's seccomp profile may block the personality system call)",
-            );
-        }
-        if !tracee.traps_tsc {
-            self.diagnostics.record_nondeterminism(
-                None,
-                "reads of the CPU's timestamp counter cannot be intercepted",
-            );
-        }
         let pipes = (in_write, out_read, err_read);
         self.register_main_process(node, tracee.tid, pipes)
             .map_err(pipe_error)
@@ -99,6 +84,7 @@ impl World {
             std::os::fd::OwnedFd,
         ),
     ) -> std::io::Result<()> {
+        self.disks.on_node_start(node);
         let node_state = &mut self.nodes[node];
         node_state.start_count += 1;
         node_state.process_count = 0;
@@ -111,7 +97,7 @@ impl World {
         let process = self.add_process(node, tid, None);
         self.nodes[node].main = Some(process);
         if let Some(thread) = self.add_thread(tid, process) {
-            self.start_session(process);
+            self.tasks.start_session(process);
             self.prepare_after_exec(thread);
             self.schedule_start(node, thread);
         }
@@ -123,9 +109,9 @@ impl World {
         if !self.settings.stagger_nodes {
             return self.make_ready(thread, ResumeAction::Continue);
         }
-        let jitter_ns = start_jitter_ns(self.settings.seed, node, self.nodes[node].start_count);
-        let at_ns = self.now_ns.max(self.next_start_ns) + jitter_ns;
-        self.next_start_ns = at_ns + START_GAP_NS;
+        let at_ns = self
+            .nodes
+            .stagger_start(node, self.settings.seed, self.now_ns);
         self.park(thread, WaitReason::GlobalClock, Some(at_ns));
     }
 
@@ -145,8 +131,8 @@ impl World {
             node_state.process_count,
         );
         node_state.process_count += 1;
-        let id = self.allocate_id();
-        let parent_process = parent.and_then(|p| self.processes.get(&p));
+
+        let parent_process = parent.and_then(|p| self.tasks.processes().get(&p));
         let process = Process {
             node,
             tid,
@@ -155,7 +141,7 @@ impl World {
             // For a node's first process, `register_main_process` sets the group and session.
             group: parent_process.map_or(0, |p| p.group),
             session: parent_process.map_or(0, |p| p.session),
-            pidfd: self.check_resources(pidfd_open(tid)),
+            pidfd: self.failures.check_resources(pidfd_open(tid)),
             needs_injected_polls: parent_process.is_some_and(|p| p.needs_injected_polls),
             local_ns: parent_process.map_or(self.now_ns, |p| p.local_ns),
             cpu_ns: 0,
@@ -179,58 +165,47 @@ impl World {
             cpu_timers: TimerQueue::default(),
             exit_status: None,
         };
-        self.processes.insert(id, process);
-        id
+        self.tasks.insert_process(process)
     }
 
     /// Registers a new, stopped thread. Returns `None` if its registers cannot be read.
     pub(super) fn add_thread(&mut self, tid: Tid, process: ProcessId) -> Option<ThreadId> {
         let registers: Registers = arch::get_registers(tid)?;
-        let node = self.processes[&process].node;
-        let virtual_id = self.ids.allocate(node);
-        self.ids.bind(virtual_id, tid);
-        let namespace_id = self.nodes[node]
-            .init
-            .as_ref()
-            .and_then(|_| trace::namespace_tid(tid));
-        self.ids
-            .set_namespace_id(tid, node, namespace_id.unwrap_or(tid));
+        let node = self.tasks.process(process).node;
+        let namespace_id = match self.nodes[node].init {
+            Some(_) => trace::namespace_tid(tid).unwrap_or(tid),
+            None => tid,
+        };
         self.stats.threads += 1;
-        let id = self.allocate_id();
-        self.threads.insert(
-            id,
-            Thread {
-                tid,
-                process,
-                state: ThreadState::Running,
-                resume: ResumeAction::Continue,
-                registers,
-                at_syscall_entry: false,
-                pass_next_syscall: false,
-                bytes_written: 0,
-                deadline_ns: None,
-                watched_fds: Vec::new(),
-                pending_fifo_fd: None,
-                fixups: super::state::Fixups::default(),
-                clear_child_tid: 0,
-                pending_signal: 0,
-                process_directed_signals: 0,
-                pending_sigstops: 0,
-                blocked_attempts: 0,
-                preempted_at_ticks: None,
-                slices_with_clock_reads: 0,
-                sampled_ns: 0,
-                spin_loops: BTreeMap::new(),
-                wake_yields: 0,
-                burst: Burst::default(),
-                last_slice: 0,
-                blocked_at_ns: None,
-                must_yield: false,
-                last_attempt_slice: None,
-            },
-        );
-        self.process_mut(process).threads.insert(id);
-        Some(id)
+
+        let thread = Thread {
+            tid,
+            process,
+            state: ThreadState::Running,
+            resume: ResumeAction::Continue,
+            registers,
+            at_syscall_entry: false,
+            pass_next_syscall: false,
+            bytes_written: 0,
+            deadline_ns: None,
+            watched_fds: Vec::new(),
+            pending_fifo_fd: None,
+            fixups: super::state::Fixups::default(),
+            clear_child_tid: 0,
+            signals: ThreadSignals::default(),
+            blocked_attempts: 0,
+            preempted_at_ticks: None,
+            slices_with_clock_reads: 0,
+            sampled_ns: 0,
+            spin_loops: BTreeMap::new(),
+            wake_yields: 0,
+            burst: Burst::default(),
+            last_slice: 0,
+            blocked_at_ns: None,
+            must_yield: false,
+            last_attempt_slice: None,
+        };
+        Some(self.tasks.insert_thread(thread, namespace_id))
     }
 
     /// Prepares a tracee that is in its exec stop: replaces its initial stack, hides
@@ -297,12 +272,12 @@ impl World {
     /// Replaces the host's paths, IDs and random bytes, and adds the arguments for a runtime.
     fn virtualize_stack(&mut self, id: ThreadId, stack: &mut InitialStack) {
         for text in stack.args.iter_mut().chain(&mut stack.env) {
-            *text = self.aliases.visible_text(text);
+            *text = self.aliases().visible_text(text);
         }
         for (kind, bytes) in &mut stack.strings {
             match *kind {
                 libc::AT_RANDOM => self.thread_process_mut(id).entropy.fill(bytes),
-                _ => *bytes = self.aliases.visible_text(bytes),
+                _ => *bytes = self.aliases().visible_text(bytes),
             }
         }
         for (kind, value) in &mut stack.values {
@@ -321,16 +296,16 @@ impl World {
         let second = stack.args.len().min(1);
         stack.args.splice(second..second, added);
         if runtimes::from_name(&program) == Runtime::Python {
-            self.add_pdb_hook(&mut stack.env);
+            self.debugger
+                .add_pdb_hook(&mut self.files.stubs, &mut stack.env);
         }
-        self.record_opened_file(program);
+        self.files.record_opened_file(program);
     }
 
     fn hide_cpu_features(&mut self, id: ThreadId, injector: &SyscallInjector, entry: u64) {
         if !arch::hide_cpu_entropy(|number, args| injector.syscall(number, args)) {
-            self.capabilities.can_hide_hardware_rng = false;
             let tid = self.thread(id).tid;
-            if !self.executables.replace_random_device(tid, entry) {
+            if !self.machine.avoid_hardware_rng(tid, entry) {
                 let node = self.node_index(id);
                 let reason = "uses std::random_device, which relies on RDRAND, and RDRAND cannot be \
                      disabled on this CPU";

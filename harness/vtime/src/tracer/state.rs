@@ -7,7 +7,6 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use bytes::BytesMut;
-use hardware::{DiskFault, DiskHit};
 
 use crate::arch::Registers;
 use crate::command::{ExitStatus, TimeNs};
@@ -17,7 +16,7 @@ use crate::model::clock::{NodeClock, RESOLUTION_NS};
 use crate::model::entropy::Entropy;
 use crate::model::go_monitor::GoMonitor;
 use crate::model::poll_backoff::PollBackoff;
-use crate::model::signals::SignalActions;
+use crate::model::signals::{SignalActions, ThreadSignals};
 use crate::model::timers::TimerQueue;
 use crate::sys::trace::Tid;
 
@@ -68,12 +67,7 @@ pub(crate) struct Thread {
     pub(crate) fixups: Fixups,
     /// The `clear_child_tid` address, which is zeroed and woken as a futex on thread exit.
     pub(crate) clear_child_tid: u64,
-    /// Signal to deliver when the thread resumes, or 0 for none.
-    pub(crate) pending_signal: i32,
-    /// Mask of process-directed signals that this thread was chosen to receive.
-    pub(crate) process_directed_signals: u64,
-    /// Number of `SIGSTOP` signals sent by the tracer that are still pending.
-    pub(crate) pending_sigstops: u32,
+    pub(crate) signals: ThreadSignals,
     /// Number of attempts at the current call that blocked in the kernel. Determines the backoff.
     pub(crate) blocked_attempts: u32,
     /// CPU time of the thread's process when the thread was last preempted, in ticks of 10 ms.
@@ -347,12 +341,6 @@ pub(crate) struct Node {
     pub(crate) is_awaited: bool,
     /// Files that the node wrote outside its directory. Some may have been deleted since.
     pub(crate) external_files: BTreeSet<PathBuf>,
-    /// The completion times of the syncs that have not been reported yet.
-    pub(crate) started_syncs: Vec<TimeNs>,
-    /// The active disk faults by ID, each with the `start_count` at which it last took effect.
-    pub(crate) disk_faults: BTreeMap<usize, (DiskFault, u32)>,
-    /// The effects of disk faults that have not been reported yet.
-    pub(crate) disk_hits: Vec<DiskHit>,
     /// Whether something has happened that may unblock one of the node's threads.
     pub(crate) may_wake: bool,
     /// Whether the node may have events to report.

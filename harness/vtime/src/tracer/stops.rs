@@ -5,6 +5,7 @@
 
 use super::World;
 use super::state::ProcessId;
+use crate::failure::ProgramFault;
 use crate::sys::procfs;
 use crate::sys::trace::{self, Stop, Tid, WaitResult};
 use crate::sys::watchdog::{TICK_MS, thread_stat};
@@ -17,14 +18,14 @@ impl World {
     /// Returns the next stop of the thread `tid` of `process`, or `None` if the thread is gone.
     /// Abandons the process if the stop does not come, and then returns its exit.
     pub(super) fn next_stop(&mut self, process: ProcessId, tid: Tid) -> Option<Stop> {
-        let was_enabled = self.ticker.set_enabled(true);
+        let was_enabled = self.watchdog.set_ticking(true);
         let stop = self.wait_with_limit(process, tid);
-        self.ticker.set_enabled(was_enabled);
+        self.watchdog.set_ticking(was_enabled);
 
         if let Some(Stop::Exited(exit)) = stop
-            && tid == self.processes[&process].tid
+            && tid == self.tasks.process(process).tid
         {
-            self.process_mut(process).reaped_status = Some(exit);
+            self.tasks.process_mut(process).reaped_status = Some(exit);
         }
         stop
     }
@@ -38,7 +39,7 @@ impl World {
                 WaitResult::Gone => return None,
                 WaitResult::Interrupted => {}
             }
-            reap_dead_siblings(self.processes[&process].tid, tid);
+            reap_dead_siblings(self.tasks.process(process).tid, tid);
 
             let mut cpu_ticks = 0;
             match thread_stat(tid) {
@@ -59,8 +60,21 @@ impl World {
     /// because its system calls would go unchecked.
     pub(super) fn wait_for_exit(&mut self, process: ProcessId, tid: Tid) {
         while !matches!(self.next_stop(process, tid), None | Some(Stop::Exited(_))) {
-            self.send_sigkill(process);
+            self.tasks.send_sigkill(process);
         }
+    }
+
+    /// Kills a process that the tracer can no longer control, and ends the run.
+    pub(super) fn abandon(&mut self, id: ProcessId, reason: &str) {
+        if !self.tasks.is_dying(id) {
+            tracing::debug!(
+                pid = self.tasks.process(id).tid,
+                reason,
+                "abandoning a process"
+            );
+            self.failures.record(ProgramFault::Uncontrollable);
+        }
+        self.tasks.send_sigkill(id);
     }
 }
 

@@ -1,8 +1,8 @@
 //! The global virtual clock, per-process local time, and timer expiration.
 
-use super::World;
-use super::state::{ProcessId, ThreadId, TimerKey, WaitReason};
+use super::state::{ProcessId, ThreadId, TimerKey};
 use super::syscalls::{fd_probe, injected_io};
+use super::{World, go_runtime};
 use crate::command::TimeNs;
 use crate::image::page::{self, PageState, WAKE_SLOT_OPEN};
 use crate::memory::TraceeMemory;
@@ -25,7 +25,7 @@ impl World {
                 "advancing the clock"
             );
             self.now_ns = time_ns;
-            self.write_back_disks();
+            self.disks.write_back(time_ns);
         }
         for ExpiredTimer {
             key,
@@ -47,7 +47,7 @@ impl World {
     }
 
     fn on_timer_fd_expired(&mut self, id: ProcessId, fd: i32, expirations: u64) {
-        let Some(process) = self.processes.get(&id) else {
+        let Some(process) = self.tasks.processes().get(&id) else {
             return;
         };
         let node = process.node;
@@ -58,43 +58,24 @@ impl World {
         let Some(info) = info.filter(|info| info.id == timer.eventfd_id) else {
             // The timerfd was closed. Its number is now unused or refers to another file.
             self.timers.clear(TimerKey::TimerFd(id, fd));
-            self.process_mut(id).timer_fds.remove(&fd);
+            self.tasks.process_mut(id).timer_fds.remove(&fd);
             return;
         };
 
         let expirations = expirations.min(info.room);
         if let Some(descriptor) = &timer.descriptor {
             eventfd_add(descriptor, expirations, false);
-        } else if let Some(thread) = self.find_injectable_thread(id) {
+        } else if let Some(thread) = self.tasks.find_injectable_thread(id) {
             injected_io::add_to_eventfd(self, thread, fd, expirations);
         }
         self.nodes[node].may_wake = true;
     }
 
-    /// Finds a thread of `process` that is parked in a system call and can run an injected call.
-    pub(super) fn find_injectable_thread(&self, process: ProcessId) -> Option<ThreadId> {
-        let is_injectable = |id: &&ThreadId| {
-            let wait = self.wait_reason(**id);
-            !matches!(
-                wait,
-                None | Some(
-                    WaitReason::GlobalClock
-                        | WaitReason::Kernel
-                        | WaitReason::BufferSpace
-                        | WaitReason::Vfork(_)
-                )
-            )
-        };
-        self.processes[&process]
-            .threads
-            .iter()
-            .find(is_injectable)
-            .copied()
-    }
-
     /// Returns the timestamp for output that the node has just written.
     pub(super) fn node_time_ns(&self, node: usize) -> TimeNs {
-        let main = self.nodes[node].main.and_then(|id| self.processes.get(&id));
+        let main = self.nodes[node]
+            .main
+            .and_then(|id| self.tasks.processes().get(&id));
         let latest = self.now_ns + self.settings.lookahead_ns;
         main.map_or(self.now_ns, |p| {
             p.event_time_ns().clamp(self.now_ns, latest)
@@ -201,7 +182,7 @@ impl World {
             process.local_ns += clock.to_world_duration_ns(elapsed_ns);
             self.thread_mut(id).burst.calls += u64::from(calls);
             if was_open && wake_slot != WAKE_SLOT_OPEN {
-                self.perform_deferred_wake(id, wake_slot);
+                go_runtime::perform_deferred_wake(self, id, wake_slot);
             }
         }
     }
@@ -228,7 +209,7 @@ impl World {
     /// Returns the state that the clock page must hold while this thread runs.
     pub(super) fn page_state(&self, id: ThreadId) -> PageState {
         let (thread, process) = (self.thread(id), self.thread_process(id));
-        let to_virtual = |real| self.ids.to_virtual(real).unwrap_or(real);
+        let to_virtual = |real| self.tasks.ids().to_virtual(real).unwrap_or(real);
         // Only the trampolines of patched call sites use the IDs and the wake slot.
         let has_trampolines = !process.sites.next_slots.is_empty();
         PageState {
@@ -237,7 +218,7 @@ impl World {
             empty_polls: process.poll_backoff.empty_polls,
             calls: process.page_calls,
             has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),
-            wake_slot: if has_trampolines && self.is_go_monitor(id) {
+            wake_slot: if has_trampolines && go_runtime::is_go_monitor(&self.tasks, id) {
                 WAKE_SLOT_OPEN
             } else {
                 0

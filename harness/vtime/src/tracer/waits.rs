@@ -2,13 +2,12 @@
 
 use std::os::fd::AsFd;
 
-use super::World;
 use super::state::{Node, Process, ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
 use super::syscalls::blocked::{self, WaitProgress};
+use super::{World, go_runtime};
 use crate::arch;
 use crate::command::TimeNs;
 use crate::model::clock::RESOLUTION_NS;
-use crate::model::scheduler::ThreadName;
 use crate::model::timers::Timer;
 use crate::sys::fd::poll_all;
 
@@ -41,7 +40,7 @@ impl World {
                 self.timers.clear(key);
             }
         }
-        self.alert_go_monitor(id);
+        go_runtime::alert_go_monitor(self, id);
     }
 
     /// Cancels the thread's deadline and adds the thread to the run queue.
@@ -57,20 +56,12 @@ impl World {
         if resume == ResumeAction::Continue {
             thread.watched_fds.clear();
         }
-        self.scheduler.enqueue(id, self.thread_name(id));
-    }
-
-    /// Returns the identity of a thread, which does not depend on what other nodes do.
-    pub(super) fn thread_name(&self, id: ThreadId) -> ThreadName {
-        (
-            self.node_index(id),
-            self.ids.to_virtual(self.thread(id).tid).unwrap_or(0),
-        )
+        self.scheduler.enqueue(id, self.tasks.thread_name(id));
     }
 
     /// Completes the system call that a thread is parked in with `result`, and makes it runnable.
     pub(crate) fn complete_wait(&mut self, id: ThreadId, result: i64) {
-        debug_assert!(self.wait_reason(id).is_some(), "the thread is parked");
+        debug_assert!(self.tasks.wait_reason(id).is_some(), "the thread is parked");
         self.set_result(id, result);
         self.make_ready(id, ResumeAction::Continue);
     }
@@ -90,17 +81,9 @@ impl World {
         arch::set_registers(thread.tid, &registers);
     }
 
-    /// Returns the reason that a thread is parked, or `None` if it is not parked.
-    pub(crate) fn wait_reason(&self, id: ThreadId) -> Option<WaitReason> {
-        match self.threads.get(&id)?.state {
-            ThreadState::Parked(wait) => Some(wait),
-            ThreadState::Running | ThreadState::Ready | ThreadState::Zombie => None,
-        }
-    }
-
     /// Handles the expiration of a parked thread's deadline.
     pub(super) fn on_wait_timeout(&mut self, id: ThreadId) {
-        let Some(wait) = self.wait_reason(id) else {
+        let Some(wait) = self.tasks.wait_reason(id) else {
             return;
         };
         let deadline_ns = self.thread(id).deadline_ns;
@@ -133,12 +116,12 @@ impl World {
     /// recent activity. Returns whether any thread was woken.
     pub(super) fn wake_unblocked_threads(&mut self) -> bool {
         for node in 0..self.nodes.len() {
-            self.flush_stdin(node);
+            self.nodes.flush_stdin(node);
         }
         self.flush_sockets();
         let mut woke_any = false;
         for id in self.find_wakeup_candidates() {
-            let progress = match self.wait_reason(id) {
+            let progress = match self.tasks.wait_reason(id) {
                 Some(WaitReason::Io | WaitReason::Retry) => blocked::recheck(self, id),
                 Some(WaitReason::BufferSpace) => {
                     self.make_ready(id, ResumeAction::Continue);
@@ -184,7 +167,7 @@ impl World {
         let may_wake = |p: &&Process| self.nodes[p.node].may_wake && !self.nodes[p.node].paused;
         let is_pollable_wait = |id: &ThreadId| {
             matches!(
-                self.wait_reason(*id),
+                self.tasks.wait_reason(*id),
                 Some(
                     WaitReason::Io
                         | WaitReason::BufferSpace
@@ -193,12 +176,12 @@ impl World {
                 )
             )
         };
-        let processes = self.processes.values().filter(may_wake);
+        let processes = self.tasks.processes().values().filter(may_wake);
         let threads = processes.flat_map(|process| &process.threads).copied();
         let mut waiting: Vec<ThreadId> = threads.filter(is_pollable_wait).collect();
         waiting.sort_unstable();
         for id in &waiting {
-            let watched = &self.threads[id].watched_fds;
+            let watched = &self.tasks.thread(*id).watched_fds;
             poll_fds.extend(
                 watched
                     .iter()
@@ -216,7 +199,7 @@ impl World {
             self.nodes[index].output_readable = [next_any_ready(1), next_any_ready(1)];
         }
         let ready = |id: &ThreadId| {
-            let count = self.threads[id].watched_fds.len();
+            let count = self.tasks.thread(*id).watched_fds.len();
             count == 0 || next_any_ready(count)
         };
         waiting.into_iter().filter(ready).collect()

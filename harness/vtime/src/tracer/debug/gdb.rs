@@ -10,12 +10,13 @@ use gdbstub::conn::Connection;
 use gdbstub::stub::state_machine::GdbStubStateMachine as Machine;
 use gdbstub::stub::{GdbStub, MultiThreadStopReason as Reason};
 
+use super::Debugger;
 use super::target::{Inferior, open_memory};
 use crate::arch::{self, BREAKPOINT_CODE, BREAKPOINT_PC_OFFSET};
 use crate::command::ExitStatus;
 use crate::sys::{fd, trace};
-use crate::tracer::World;
 use crate::tracer::state::{ProcessId, ThreadId, ThreadState};
+use crate::tracer::tasks::Tasks;
 
 /// A connection that writes whole packets.
 struct Socket(BufWriter<UnixStream>);
@@ -71,100 +72,102 @@ impl Session {
     }
 }
 
-impl World {
-    /// Serves gdb on `socket`, for the process that [`World::focus`] has just selected. Blocks
-    /// until gdb resumes or leaves. After it resumes, [`World::run`] blocks at each breakpoint.
-    pub fn attach_gdb(&mut self, socket: UnixStream) {
-        let (process, mut inferior) = (self.thread(self.debug.focus).process, Inferior::default());
+impl Debugger {
+    /// Starts a session for the selected process.
+    pub(crate) fn attach_gdb(&mut self, tasks: &Tasks, socket: UnixStream) {
+        let process = tasks.thread(self.focus).process;
+        let mut inferior = Inferior::default();
         let machine = GdbStub::new(Socket(BufWriter::new(socket)))
             .run_state_machine(&mut inferior)
             .ok();
-        self.debug.gdb = Some(Session {
+        self.gdb = Some(Session {
             process,
             inferior,
             machine,
             is_interrupted: false,
         });
-        self.break_into_gdb();
     }
 
-    /// Stops the process to which gdb is attached, if any, as Ctrl-C does.
-    pub fn break_into_gdb(&mut self) {
-        let halted = self.halt();
-        let mut ids = halted
+    /// Reports a stop by Ctrl-C, preferably in the thread that was `halted` for it.
+    pub(crate) fn report_interrupt(&mut self, tasks: &Tasks, halted: Option<ThreadId>) {
+        let stopped = halted
             .into_iter()
-            .chain([self.debug.focus])
-            .chain(self.threads.keys().copied());
-        if let Some(id) = ids.find(|it| self.is_debugged(*it)) {
-            self.report_signal(id, libc::SIGINT);
+            .chain([self.focus])
+            .chain(tasks.threads().keys().copied())
+            .find(|&id| self.is_debugged(tasks, id));
+        if let Some(id) = stopped {
+            self.report_signal(tasks, id, libc::SIGINT);
         }
-        self.debug
-            .gdb
-            .iter_mut()
-            .for_each(|it| it.is_interrupted = false);
-        halted.into_iter().for_each(|id| self.resume_thread(id));
-    }
 
-    /// While the process runs, gdb can only interrupt it or disappear.
-    pub(super) fn poll_gdb(&mut self) {
-        if let Some(Session {
-            machine: Some(Machine::Running(it)),
-            is_interrupted,
-            ..
-        }) = &mut self.debug.gdb
-            && (*is_interrupted
-                || fd::poll_all(&[(Some(it.borrow_conn().0.get_ref().as_fd()), libc::POLLIN)])[0])
-        {
-            self.break_into_gdb();
+        if let Some(session) = &mut self.gdb {
+            session.is_interrupted = false;
         }
     }
 
-    fn is_debugged(&self, id: ThreadId) -> bool {
-        let both = self.debug.gdb.as_ref().zip(self.threads.get(&id));
+    /// Returns whether gdb needs the process to stop. While the process runs, gdb can only
+    /// interrupt it or disappear.
+    pub(crate) fn poll_gdb(&mut self) -> bool {
+        let Some(session) = &mut self.gdb else {
+            return false;
+        };
+        let Some(Machine::Running(machine)) = &mut session.machine else {
+            return false;
+        };
+
+        let Socket(socket) = machine.borrow_conn();
+        session.is_interrupted || fd::poll_all(&[(Some(socket.get_ref().as_fd()), libc::POLLIN)])[0]
+    }
+
+    fn is_debugged(&self, tasks: &Tasks, id: ThreadId) -> bool {
+        let both = self.gdb.as_ref().zip(tasks.threads().get(&id));
         both.is_some_and(|(gdb, it)| {
             gdb.machine.is_some() && gdb.process == it.process && it.state != ThreadState::Zombie
         })
     }
 
     /// Returns whether gdb wants the thread to stop after one instruction.
-    pub(in crate::tracer) fn is_stepping(&self, id: ThreadId) -> bool {
-        self.debug
-            .gdb
+    pub(crate) fn is_stepping(&self, tasks: &Tasks, id: ThreadId) -> bool {
+        self.gdb
             .as_ref()
-            .is_some_and(|it| it.inferior.stepping == Some(self.thread(id).tid))
-            && self.is_debugged(id)
+            .is_some_and(|it| it.inferior.stepping == Some(tasks.thread(id).tid))
+            && self.is_debugged(tasks, id)
     }
 
     /// Reports that a thread has stopped with a signal. Returns `false` if it is not debugged.
-    pub(super) fn report_signal(&mut self, id: ThreadId, signal: i32) -> bool {
-        self.report_stop(id, |tid| Reason::SignalWithThread {
+    pub(super) fn report_signal(&mut self, tasks: &Tasks, id: ThreadId, signal: i32) -> bool {
+        self.report_stop(tasks, id, |tid| Reason::SignalWithThread {
             tid,
             signal: to_gdb_signal(signal),
         })
     }
 
-    fn report_stop(&mut self, id: ThreadId, reason: impl Fn(GdbTid) -> Reason<u64>) -> bool {
+    fn report_stop(
+        &mut self,
+        tasks: &Tasks,
+        id: ThreadId,
+        reason: impl Fn(GdbTid) -> Reason<u64>,
+    ) -> bool {
         let ids = [id]
             .into_iter()
-            .chain(self.siblings(id))
-            .filter(|it| self.is_debugged(*it));
+            .chain(tasks.siblings(id))
+            .filter(|it| self.is_debugged(tasks, *it));
         let threads = Vec::from_iter(ids.filter_map(|it| {
             Some((
-                GdbTid::new(self.thread_name(it).1 as usize)?,
-                self.thread(it).tid,
+                GdbTid::new(tasks.thread_name(it).1 as usize)?,
+                tasks.thread(it).tid,
             ))
         }));
-        let (Some(gdb), Some(&(stopped, _))) = (&mut self.debug.gdb, threads.first()) else {
+        let (Some(gdb), Some(&(stopped, _))) = (&mut self.gdb, threads.first()) else {
             return false;
         };
         gdb.inferior.threads = threads;
-        self.debug.has_quit = gdb.serve(reason(stopped)).is_none();
+        self.has_quit = gdb.serve(reason(stopped)).is_none();
         true
     }
 
     /// Handles a `SIGTRAP` of the running thread. Returns `None` if gdb has not caused it.
-    pub(in crate::tracer) fn on_debugger_trap(&mut self, id: ThreadId) -> Option<()> {
-        let (gdb, tid) = (self.debug.gdb.as_ref()?, self.thread(id).tid);
+    pub(crate) fn on_trap(&mut self, tasks: &Tasks, id: ThreadId) -> Option<()> {
+        let (gdb, tid) = (self.gdb.as_ref()?, tasks.thread(id).tid);
         let code = i32::from_le_bytes(trace::signal_info(tid)?.as_chunks().0[2]);
         if code == BREAKPOINT_CODE {
             let mut registers = arch::get_registers(tid)?;
@@ -172,21 +175,20 @@ impl World {
             let original = *gdb.inferior.originals.get(&at)?;
             registers.set_instruction_pointer(at);
             arch::set_registers(tid, &registers);
-            if !self.report_stop(id, Reason::SwBreak) {
+            if !self.report_stop(tasks, id, Reason::SwBreak) {
                 open_memory(tid).ok()?.write_all_at(&original, at).ok()?;
             }
-        } else if self.is_stepping(id) {
-            self.report_signal(id, libc::SIGTRAP);
+        } else if self.is_stepping(tasks, id) {
+            self.report_signal(tasks, id, libc::SIGTRAP);
         } else if code <= libc::SI_USER {
             return None;
         }
-        self.resume_thread(id);
         Some(())
     }
 
     /// Tells gdb if its process has ended.
-    pub(in crate::tracer) fn report_exit(&mut self, process: ProcessId, exit: ExitStatus) {
-        if let Some(gdb) = self.debug.gdb.as_mut().filter(|it| it.process == process) {
+    pub(crate) fn report_exit(&mut self, process: ProcessId, exit: ExitStatus) {
+        if let Some(gdb) = self.gdb.as_mut().filter(|it| it.process == process) {
             gdb.serve(match exit {
                 ExitStatus::Code(code) => Reason::Exited(code as u8),
                 ExitStatus::Signal(signal) => Reason::Terminated(to_gdb_signal(signal)),

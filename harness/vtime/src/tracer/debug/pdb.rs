@@ -4,93 +4,24 @@
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 
-use super::DebugState;
+use super::Debugger;
 use crate::command::TimeNs;
-use crate::model::signals::SignalAction;
-use crate::tracer::World;
+use crate::stubs::StubDir;
 use crate::tracer::state::ThreadId;
+use crate::tracer::tasks::Tasks;
 
 /// The name of the module that Python loads at startup.
 pub(crate) const HOOK_FILE: &str = "sitecustomize.py";
 /// The signal that makes a program fetch its stop request.
-const STOP_SIGNAL: i32 = 57;
+pub(crate) const STOP_SIGNAL: i32 = 57;
 
 pub(super) struct Console {
-    /// The node that must stop, and the argument of [`World::start_pdb`].
+    /// The node that must stop, and the argument of `World::start_pdb`.
     request: Option<(usize, String)>,
     /// The thread that runs pdb's own code, and the local time at which it stays.
     frozen: Option<(ThreadId, TimeNs)>,
     prompt_count: u64,
     print: fn(&str) -> io::Result<()>,
-}
-
-impl World {
-    /// Lets Python programs that start from now on use pdb. It reads lines from this process's
-    /// stdin. Its output goes to `print`, which must escape it.
-    ///
-    /// # Errors
-    /// Fails if a temporary file cannot be written.
-    pub fn enable_pdb(&mut self, print: fn(&str) -> io::Result<()>) -> io::Result<()> {
-        self.debug.pdb = Some(Console {
-            request: None,
-            frozen: None,
-            prompt_count: 0,
-            print,
-        });
-        let dir = self
-            .stubs
-            .ensure_directory()
-            .ok_or(io::ErrorKind::NotFound)?;
-        std::fs::write(dir.join(HOOK_FILE), include_str!("sitecustomize.py"))
-    }
-
-    /// Makes the process that [`World::focus`] has just selected stop in the code that handles the
-    /// message with this JSON `body`. With `null`, it stops at the next line of its own code.
-    pub fn start_pdb(&mut self, body: &str) {
-        let (id, node) = (self.debug.focus, self.node_index(self.debug.focus));
-        let Some(console) = &mut self.debug.pdb else {
-            return;
-        };
-        console.request = Some((node, body.to_owned()));
-        // An interpreter that is not running yet fetches the request at startup.
-        if self.thread_process(id).signal_actions.get(STOP_SIGNAL) != SignalAction::Default {
-            self.signal_process(self.thread(id).process, STOP_SIGNAL);
-        }
-    }
-
-    /// Returns how often pdb has asked for a command.
-    #[must_use]
-    pub fn pdb_prompt_count(&self) -> u64 {
-        self.debug.pdb.as_ref().map_or(0, |it| it.prompt_count)
-    }
-
-    /// Makes a starting interpreter load `sitecustomize.py`, if pdb is enabled.
-    pub(in crate::tracer) fn add_pdb_hook(&mut self, env: &mut Vec<Vec<u8>>) {
-        const NAME: &[u8] = b"PYTHONPATH=";
-        if let Some(dir) = self
-            .debug
-            .pdb
-            .as_ref()
-            .and_then(|_| self.stubs.ensure_directory())
-        {
-            let old = env.extract_if(.., |it| it.starts_with(NAME)).next();
-            let rest = old.map_or_else(Vec::new, |it| [b":", &it[NAME.len()..]].concat());
-            env.push([NAME, dir.as_os_str().as_bytes(), &rest].concat());
-        }
-    }
-
-    /// If the thread runs pdb's own code, takes back the time that it has used, and returns `true`.
-    pub(in crate::tracer) fn hold_time_for_pdb(&mut self, id: ThreadId) -> bool {
-        let frozen = self
-            .debug
-            .pdb
-            .as_ref()
-            .and_then(|it| it.frozen)
-            .filter(|it| it.0 == id);
-        frozen
-            .inspect(|it| self.thread_process_mut(id).local_ns = it.1)
-            .is_some()
-    }
 }
 
 /// A request of `sitecustomize.py`.
@@ -113,7 +44,66 @@ pub(crate) enum Request {
     Quit,
 }
 
-impl DebugState {
+impl Debugger {
+    /// Enables pdb, and writes its hook to the directory of the stubs.
+    pub(crate) fn enable_pdb(
+        &mut self,
+        stubs: &mut StubDir,
+        print: fn(&str) -> io::Result<()>,
+    ) -> io::Result<()> {
+        self.pdb = Some(Console {
+            request: None,
+            frozen: None,
+            prompt_count: 0,
+            print,
+        });
+
+        let dir = stubs.ensure_directory().ok_or(io::ErrorKind::NotFound)?;
+        std::fs::write(dir.join(HOOK_FILE), include_str!("sitecustomize.py"))
+    }
+
+    /// Sets the reply to the next [`Request::Fetch`] of `node`.
+    pub(crate) fn request_pdb_stop(&mut self, node: usize, body: &str) {
+        if let Some(console) = &mut self.pdb {
+            console.request = Some((node, body.to_owned()));
+        }
+    }
+
+    pub(crate) fn pdb_prompt_count(&self) -> u64 {
+        self.pdb.as_ref().map_or(0, |console| console.prompt_count)
+    }
+
+    /// Makes a starting interpreter load `sitecustomize.py`, if pdb is enabled.
+    pub(crate) fn add_pdb_hook(&self, stubs: &mut StubDir, env: &mut Vec<Vec<u8>>) {
+        const NAME: &[u8] = b"PYTHONPATH=";
+        if !self.has_pdb() {
+            return;
+        }
+        let Some(dir) = stubs.ensure_directory() else {
+            return;
+        };
+
+        let mut variable = [NAME, dir.as_os_str().as_bytes()].concat();
+        if let Some(index) = env.iter().position(|entry| entry.starts_with(NAME)) {
+            let old = env.remove(index);
+            variable.push(b':');
+            variable.extend(&old[NAME.len()..]);
+        }
+        env.push(variable);
+    }
+
+    /// If the thread runs pdb's own code, takes back the time that it has used, and returns `true`.
+    pub(crate) fn hold_time_for_pdb(&self, tasks: &mut Tasks, id: ThreadId) -> bool {
+        if let Some(console) = &self.pdb
+            && let Some((thread, local_ns)) = console.frozen
+            && thread == id
+        {
+            tasks.thread_process_mut(id).local_ns = local_ns;
+            return true;
+        }
+        false
+    }
+
     /// Returns whether pdb is enabled.
     pub(crate) fn has_pdb(&self) -> bool {
         self.pdb.is_some()

@@ -1,77 +1,21 @@
-//! Disk faults: corrupted files, failing calls and slow syncs.
+//! Selects and corrupts the files of a disk fault.
 
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use hardware::{DiskFault, DiskHit, DiskMode};
+use hardware::{DiskFault, DiskMode};
 
 use super::blocks::for_each_block;
 use super::entries::{open_for_edit, open_root};
 use super::{TrackedDisk, WHOLE_FILE};
 use crate::model::entropy::Entropy;
-use crate::tracer::World;
-
-impl World {
-    /// Starts the fault `id` on a node's disk, or ends it if `fault` is `None`. A corruption
-    /// happens at once, and the node must not be running. Requires `Settings::simulates_disks`.
-    pub fn set_disk_fault(&mut self, node: usize, id: usize, fault: Option<DiskFault>) {
-        match fault {
-            None => drop(self.nodes[node].disk_faults.remove(&id)),
-            Some(fault) if fault.mode.is_corruption() => {
-                let result = self.disk(node).corrupt(node, &fault);
-                if let Some((path, offset)) = self.check_resources(result) {
-                    self.nodes[node].disk_hits.push(DiskHit {
-                        fault: id,
-                        mode: fault.mode,
-                        path: path.to_string_lossy().into_owned(),
-                        offset,
-                    });
-                    self.nodes[node].may_have_events = true;
-                }
-            }
-            Some(fault) => drop(self.nodes[node].disk_faults.insert(id, (fault, 0))),
-        }
-    }
-
-    /// Finds an active fault on the file `path` for which `effect` has a result, and records that
-    /// it took effect.
-    pub(crate) fn hit_disk_fault<T>(
-        &mut self,
-        node: usize,
-        path: &Path,
-        effect: impl Fn(DiskMode) -> Option<T>,
-    ) -> Option<T> {
-        let node = &mut self.nodes[node];
-        node.disk_faults
-            .iter_mut()
-            .find_map(|(id, (fault, last_start))| {
-                let result = effect(fault.mode).filter(|_| fault.selects(path))?;
-                if std::mem::replace(last_start, node.start_count) != node.start_count {
-                    // The name of an `O_TMPFILE` is its inode number, which varies between runs.
-                    let is_deleted = path.to_string_lossy().ends_with(" (deleted)");
-                    let path = if is_deleted {
-                        path.with_file_name("(deleted)")
-                    } else {
-                        path.to_owned()
-                    };
-                    node.disk_hits.push(DiskHit {
-                        fault: *id,
-                        mode: fault.mode,
-                        path: path.to_string_lossy().into_owned(),
-                        offset: 0,
-                    });
-                }
-                Some(result)
-            })
-    }
-}
 
 impl TrackedDisk {
     /// Damages a random file that `node` has written, and returns its path and the offset. Fails
     /// with `NotFound` if no such file has data.
-    fn corrupt(&mut self, node: usize, fault: &DiskFault) -> io::Result<(PathBuf, u64)> {
+    pub(super) fn corrupt(&mut self, node: usize, fault: &DiskFault) -> io::Result<(PathBuf, u64)> {
         let random = &mut Entropy::new(fault.seed.into(), node, 0, 0);
         let root = open_root(&self.root)?;
         let is_file = |path| {

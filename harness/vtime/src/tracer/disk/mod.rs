@@ -6,6 +6,7 @@
 
 mod blind_spot;
 mod blocks;
+mod disks;
 pub(crate) mod entries;
 mod faults;
 mod mapped;
@@ -21,8 +22,10 @@ use std::path::{Path, PathBuf};
 use cap_std::fs::MetadataExt as _;
 use hardware::LostChange;
 
-use super::World;
+use super::failures::Failures;
+use super::state::Node;
 use crate::command::TimeNs;
+use crate::model::determinism::Diagnostics;
 use crate::model::disk::{Disk, FileId, MIN_SYNC_NS, SyncScope, sample_sync_ns};
 use crate::model::entropy::Entropy;
 use crate::model::files::NODE_SHM_DIR;
@@ -32,6 +35,7 @@ use entries::EntryChange;
 pub(crate) use blind_spot::BlindSpot;
 use blind_spot::MAX_MAPPED_FILES;
 use blocks::{deleted_bytes, read_block};
+pub(super) use disks::Disks;
 use mapped::MappedFile;
 
 /// The range of bytes that covers any file.
@@ -50,109 +54,82 @@ pub(crate) struct TrackedDisk {
     /// Files that have a writable shared mapping.
     mapped: BTreeMap<FileId, MappedFile>,
     /// The files that nodes have written, with those nodes. Only they can be corrupted.
-    pub(crate) written: BTreeSet<(PathBuf, usize)>,
+    written: BTreeSet<(PathBuf, usize)>,
     /// The changes since the last power loss that the next one cannot undo.
-    pub(crate) blind_spots: BTreeSet<BlindSpot>,
+    blind_spots: BTreeSet<BlindSpot>,
     random: Entropy,
 }
 
-impl World {
-    /// Returns the disk of a node that has been started, with all completed changes and syncs
-    /// applied.
-    pub(crate) fn disk(&mut self, node: usize) -> &mut TrackedDisk {
-        let (root, seed) = (&self.nodes[node].directory, self.settings.seed);
-        let disk = self
-            .disks
-            .entry(root.into())
-            .or_insert_with(|| TrackedDisk {
-                root: root.clone(),
-                model: Disk::new(),
-                unconfirmed: None,
-                write_through: BTreeSet::new(),
-                mapped: BTreeMap::new(),
-                written: BTreeSet::new(),
-                blind_spots: BTreeSet::new(),
-                // No process has this stream, because starts are numbered from 1.
-                random: Entropy::new(seed, node, 0, u32::MAX),
-            });
-        disk.advance_to(self.now_ns);
-        disk
-    }
-
-    /// Starts the background writeback on time. A later look at a mapped file could not tell which
-    /// stores came before it.
-    pub(super) fn write_back_disks(&mut self) {
-        for disk in self
-            .disks
-            .values_mut()
-            .filter(|it| it.model.is_writeback_due(self.now_ns))
-        {
-            disk.record_stores(SyncScope::AllFiles, WHOLE_FILE);
-            disk.advance_to(self.now_ns);
+impl TrackedDisk {
+    fn new(root: PathBuf, random: Entropy) -> Self {
+        Self {
+            root,
+            model: Disk::new(),
+            unconfirmed: None,
+            write_through: BTreeSet::new(),
+            mapped: BTreeMap::new(),
+            written: BTreeSet::new(),
+            blind_spots: BTreeSet::new(),
+            random,
         }
     }
 
-    /// Makes all changes so far durable on every disk, at once.
-    pub fn sync_disks(&mut self) {
-        for disk in self.disks.values_mut() {
-            disk.confirm_entry_change();
-            disk.record_stores(SyncScope::AllFiles, WHOLE_FILE);
-            disk.model.has_overflowed = false;
-            disk.model.begin_sync(SyncScope::AllFiles, self.now_ns);
-        }
-    }
-
-    /// Undoes a seeded part of the unsynced changes in a node's working directory, and returns that
-    /// part. The rest becomes durable, so a second call changes nothing.
-    ///
-    /// Kill all nodes that lose power first. The changes of running nodes that share the directory
-    /// are kept. Does nothing unless `Settings::simulates_disks` is set. A failure to undo a change
-    /// is recorded in the diagnostics.
-    pub fn lose_power(&mut self, node: usize) -> Vec<LostChange> {
-        let root = self.nodes[node].directory.clone();
-        if !self.settings.simulates_disks || self.nodes[node].start_count == 0 {
-            return Vec::new();
-        }
-        let running: BTreeSet<usize> = (0..self.nodes.len())
-            .filter(|it| self.nodes[*it].main.is_some() && self.nodes[*it].directory == root)
+    /// Cuts the power of `node`, and returns the changes that were undone. See `World::lose_power`.
+    pub(super) fn lose_power(
+        &mut self,
+        nodes: &[Node],
+        node: usize,
+        diagnostics: &mut Diagnostics,
+        failures: &Failures,
+    ) -> Vec<LostChange> {
+        let running: BTreeSet<usize> = (0..nodes.len())
+            .filter(|&index| nodes[index].main.is_some() && nodes[index].directory == self.root)
             .collect();
-        let (disk, mut lost) = (self.disk(node), Vec::new());
         let is_running = |node| running.contains(&node);
-        disk.record_stores(SyncScope::AllFiles, WHOLE_FILE);
-        let blind_spots = disk.take_blind_spots();
-        disk.mapped.retain(|_, it| is_running(it.node));
-        let loss = disk.model.lose_power(is_running, &mut disk.random);
-        let result = rollback::apply(&root, &loss, &mut disk.random, &mut lost);
+        self.record_stores(SyncScope::AllFiles, WHOLE_FILE);
+        let blind_spots = self.take_blind_spots();
+        self.mapped.retain(|_, file| is_running(file.node));
+
+        let mut lost = Vec::new();
+        let loss = self.model.lose_power(is_running, &mut self.random);
+        let result = rollback::apply(&self.root, &loss, &mut self.random, &mut lost);
         for change in &loss.undone {
             if let EntryChange::Rename { from, to, .. } = change {
-                disk.rename_written(to, from);
+                self.rename_written(to, from);
             }
         }
+
         for blind_spot in blind_spots {
-            self.diagnostics
-                .record_blind_spot(node, blind_spot.to_string());
+            diagnostics.record_blind_spot(node, blind_spot.to_string());
         }
         if running.is_empty() {
             // `/dev/shm` is in memory. The directory is missing unless the node has used it.
-            let parent = self.nodes[node].shm_parent.as_ref().unwrap_or(&root);
+            let parent = nodes[node].shm_parent.as_ref().unwrap_or(&self.root);
             let _missing = entries::open_root(parent)
                 .and_then(|root| entries::remove(&root, NODE_SHM_DIR.as_ref()));
         } else {
             let note = "lost power, but kept the changes of other processes in its directory";
-            self.diagnostics.record_note(Some(node), note);
+            diagnostics.record_note(Some(node), note);
         }
         if let Err(error) = result {
             let reason = format!("the power loss could not undo all of its changes: {error}");
-            self.diagnostics.record_nondeterminism(Some(node), reason);
-            self.diagnostics
-                .record_blind_spot(node, "a power loss failed to undo some changes");
-            self.check_resources::<()>(Err(error));
+            diagnostics.record_nondeterminism(Some(node), reason);
+            diagnostics.record_blind_spot(node, "a power loss failed to undo some changes");
+            failures.check_resources::<()>(Err(error));
         }
         lost
     }
-}
 
-impl TrackedDisk {
+    /// Records that `node` has written the file at `path`, so that a fault may corrupt it.
+    pub(crate) fn record_writer(&mut self, path: &Path, node: usize) {
+        self.written.insert((path.to_owned(), node));
+    }
+
+    /// Records a change that the next power loss cannot undo.
+    pub(crate) fn record_blind_spot(&mut self, blind_spot: BlindSpot) {
+        self.blind_spots.insert(blind_spot);
+    }
+
     fn advance_to(&mut self, now_ns: TimeNs) {
         self.confirm_entry_change();
         let committed = self.model.advance_to(now_ns);
@@ -250,7 +227,7 @@ impl TrackedDisk {
 
     /// Records that `node` is about to request a directory change.
     pub(crate) fn before_entry_change(&mut self, node: usize, change: EntryChange) {
-        debug_assert!(self.unconfirmed.is_none(), "`World::disk` confirms changes");
+        debug_assert!(self.unconfirmed.is_none(), "`Disks::get` confirms changes");
         self.unconfirmed = Some((node, change));
     }
 

@@ -2,19 +2,15 @@
 
 use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd};
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::UnixStream;
 
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, recv};
 
-use super::{SocketOwner, SocketState, TracerEnd};
-use crate::image::page;
+use super::{Action, Network, SocketOwner, SocketState, TracerEnd};
 use crate::model::addresses::{Binding, choose_socket};
 use crate::socket::{ConnectError, ConnectionId, End, SocketCommand, SocketEvent};
-use crate::sys::fd::{pidfd_getfd, send_nonblocking};
-use crate::tracer::World;
-use crate::tracer::syscalls::fd_probe::socket_inode;
+use crate::sys::fd::send_nonblocking;
 
 /// Size of an end's outbox above which it counts as congested.
 const MAX_OUTBOX_BYTES: usize = 64 << 10;
@@ -22,11 +18,10 @@ const MAX_OUTBOX_BYTES: usize = 64 << 10;
 /// Maximum number of connections that wait for one listener, as `net.core.somaxconn`.
 const MAX_BACKLOG: usize = 4096;
 
-impl World {
-    /// Executes a command on a program's socket. Its results are reported by the next
-    /// [`World::run`].
-    pub fn execute(&mut self, command: SocketCommand) {
-        self.network.has_pending_work = true;
+impl Network {
+    /// Executes a command on a program's socket.
+    pub(crate) fn execute(&mut self, command: SocketCommand) {
+        self.has_pending_work = true;
         match command {
             SocketCommand::Open {
                 connection,
@@ -54,9 +49,8 @@ impl World {
             }
             SocketCommand::Reset(end) => self.reset(end),
             SocketCommand::TimeOut(end) => {
-                self.network
-                    .timed_out_nodes
-                    .extend(self.network.ends.get(&end).map(|it| it.node));
+                self.timed_out_nodes
+                    .extend(self.ends.get(&end).map(|it| it.node));
                 self.set_socket_state(end, SocketState::Failed(libc::ETIMEDOUT));
                 self.reset(end);
             }
@@ -65,27 +59,21 @@ impl World {
     }
 
     fn update_end(&mut self, end: End, change: impl FnOnce(&mut TracerEnd)) {
-        if let Some(state) = self.network.ends.get_mut(&end) {
+        if let Some(state) = self.ends.get_mut(&end) {
             change(state);
             self.flush_end(end);
         }
     }
 
     fn close_end(&mut self, end: End) {
-        if let Some(state) = self.network.remove_end(end) {
-            self.nodes[state.node].may_wake = true;
+        if let Some(state) = self.remove_end(end) {
+            self.actions.push_back(Action::Wake(state.node));
         }
     }
 
     fn set_socket_state(&mut self, end: End, state: SocketState) {
-        let socket = self
-            .network
-            .ends
-            .get(&end)
-            .and_then(|it| it.socket.as_ref());
-        if let Some(socket) =
-            socket.and_then(|(_, owner)| self.network.sockets.get_mut(&owner.inode))
-        {
+        let socket = self.ends.get(&end).and_then(|it| it.socket.as_ref());
+        if let Some(socket) = socket.and_then(|(_, owner)| self.sockets.get_mut(&owner.inode)) {
             socket.state = state;
         }
     }
@@ -93,23 +81,21 @@ impl World {
     /// Adds a connection to the backlog of the listener at `to`, or reports that there is none.
     fn offer(&mut self, connection: ConnectionId, node: usize, from: SocketAddr, to: SocketAddr) {
         self.remove_closed_listeners();
-        let network = &self.network;
-        let is_forwarded = network
+        let is_forwarded = self
             .host(node)
             .is_some_and(|host| host.forwarded_ports.contains(&to.port()));
         let choose = |accepts: &dyn Fn(Binding) -> bool| {
-            let matching = network
+            let matching = self
                 .listeners_near(node)
                 .filter(|(_, it)| accepts(it.binding));
             choose_socket(&Vec::from_iter(matching.map(|it| it.0)), from)
         };
         let found = choose(&|it| it.accepts(to))
             .or_else(|| choose(&|it| is_forwarded && it.address.port() == to.port()));
-        let Some(index) = found.filter(|it| network.listeners[*it].backlog.len() < MAX_BACKLOG)
-        else {
-            return self.report_socket_event(node, SocketEvent::Refused(connection));
+        let Some(index) = found.filter(|it| self.listeners[*it].backlog.len() < MAX_BACKLOG) else {
+            return self.report(node, SocketEvent::Refused(connection));
         };
-        let listener = &mut self.network.listeners[index];
+        let listener = &mut self.listeners[index];
         listener.backlog.push_back((connection, from, to));
         // One byte keeps the socket readable. If the buffer is full, `accept` sends it again.
         let _ = send_nonblocking(listener.stream.as_fd(), &[0]);
@@ -118,11 +104,11 @@ impl World {
             node,
             ..TracerEnd::default()
         };
-        self.network.ends.insert(End::server(connection), state);
-        self.nodes[node].may_wake = true;
-        self.report_socket_event(node, SocketEvent::Accepted(connection));
+        self.ends.insert(End::server(connection), state);
+        self.actions.push_back(Action::Wake(node));
+        self.report(node, SocketEvent::Accepted(connection));
         // Within a host, the client is connected by the time that the server can accept it.
-        if self.network.is_local(node, from.ip()) {
+        if self.is_local(node, from.ip()) {
             self.establish(End::client(connection));
         }
     }
@@ -135,12 +121,7 @@ impl World {
 
     /// Drains the plug, which makes the client's socket writable.
     fn establish(&mut self, end: End) {
-        let Some(state) = self
-            .network
-            .ends
-            .get_mut(&end)
-            .filter(|it| it.plug_bytes.is_some())
-        else {
+        let Some(state) = self.ends.get_mut(&end).filter(|it| it.plug_bytes.is_some()) else {
             return;
         };
         let mut left = state.plug_bytes.take().unwrap_or(0);
@@ -155,14 +136,14 @@ impl World {
                 _ => break,
             }
         }
-        self.nodes[state.node].may_wake = true;
-        self.network.readable.insert(end);
+        self.actions.push_back(Action::Wake(state.node));
+        self.readable.insert(end);
         self.set_socket_state(end, SocketState::JustConnected);
     }
 
     /// Writes an end's outbox to the program's socket, as far as it fits.
     pub(super) fn flush_end(&mut self, end: End) {
-        let Some(state) = self.network.ends.get_mut(&end) else {
+        let Some(state) = self.ends.get_mut(&end) else {
             return;
         };
         let node = state.node;
@@ -173,24 +154,24 @@ impl World {
                     Err(Errno::EAGAIN) => break,
                     Err(_) => return self.on_end_broken(end),
                 }
-                self.nodes[node].may_wake = true;
+                self.actions.push_back(Action::Wake(node));
             }
             if state.outbox.is_empty() && std::mem::take(&mut state.is_shut_down) {
                 // This fails only if the program has closed its socket.
                 let _ = stream.shutdown(std::net::Shutdown::Write);
-                self.nodes[node].may_wake = true;
+                self.actions.push_back(Action::Wake(node));
             }
             if state.outbox.is_empty() && state.is_released {
                 return self.close_end(end);
             }
         }
         match state.outbox.is_empty() {
-            true => self.network.backlogged.remove(&end),
-            false => self.network.backlogged.insert(end),
+            true => self.backlogged.remove(&end),
+            false => self.backlogged.insert(end),
         };
         let is_congested = state.outbox.len() > MAX_OUTBOX_BYTES;
         if std::mem::replace(&mut state.is_congested, is_congested) != is_congested {
-            self.report_socket_event(node, SocketEvent::Congested(end, is_congested));
+            self.report(node, SocketEvent::Congested(end, is_congested));
         }
     }
 
@@ -198,8 +179,8 @@ impl World {
     /// first.
     fn on_end_broken(&mut self, end: End) {
         while self.read_end(end) {}
-        if let Some(state) = self.network.remove_end(end) {
-            self.report_socket_event(state.node, SocketEvent::Reset(end));
+        if let Some(state) = self.remove_end(end) {
+            self.report(state.node, SocketEvent::Reset(end));
         }
     }
 
@@ -207,34 +188,19 @@ impl World {
     /// the tracer leaves data unread, so one byte is first sent from the program's socket. If the
     /// socket cannot be found, the program reads EOF instead.
     fn reset(&mut self, end: End) {
-        let state = self.network.ends.get(&end);
-        if state.is_some_and(|it| it.plug_bytes.is_some()) {
+        let Some(state) = self.ends.get_mut(&end) else {
+            return;
+        };
+
+        if state.plug_bytes.is_some() {
             self.set_socket_state(end, SocketState::Failed(libc::ECONNRESET));
-        } else if let Some(&TracerEnd {
-            node,
-            socket: Some((_, owner)),
-            ..
-        }) = state
-        {
-            self.send_from_program(node, owner);
+        } else if let Some((stream, owner)) = state.socket.take() {
+            self.actions.push_back(Action::Reset {
+                node: state.node,
+                owner,
+                stream,
+            });
         }
         self.close_end(end);
-    }
-
-    /// Sends one byte from a program's socket, which a forked child may have inherited.
-    fn send_from_program(&mut self, node: usize, owner: SocketOwner) -> Option<()> {
-        let (&id, process) = self.processes.iter().find(|(_, process)| {
-            let link = || std::fs::read_link(format!("/proc/{}/fd/{}", process.tid, owner.fd));
-            let inode = || socket_inode(link().ok()?.as_os_str().as_bytes());
-            process.node == node && inode() == Some(owner.inode)
-        })?;
-        if self.capabilities.has_pidfd_getfd {
-            let socket = pidfd_getfd(process.pidfd.as_ref()?, owner.fd).ok()?;
-            return send_nonblocking(socket.as_fd(), &[0]).ok().map(drop);
-        }
-        let thread = self.find_injectable_thread(id)?;
-        let flags = (libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL) as u64;
-        let args = [owner.fd as u64, page::LOCAL_TIME, 1, flags, 0, 0];
-        self.inject(thread, libc::SYS_sendto, args).map(drop)
     }
 }

@@ -12,12 +12,11 @@ use bytes::Bytes;
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, recv};
 
-use super::Protocol;
+use super::{Action, Network, Protocol};
 use crate::model::footprint::Footprint;
 use crate::model::{addresses, interfaces};
 use crate::socket::{Datagram, SocketEvent};
 use crate::sys::fd::{poll, poll_all, send_nonblocking};
-use crate::tracer::World;
 
 /// The capacity of a mailbox. Further datagrams are dropped, as by a full receive buffer.
 const MAX_MAILBOX_BYTES: usize = 2 << 20;
@@ -72,21 +71,20 @@ impl Mailbox {
     }
 }
 
-impl World {
+impl Network {
     /// Sends the datagrams of untrapped writes, and removes the mailboxes of closed sockets.
     pub(crate) fn collect_datagrams(&mut self) {
         let ends = self
-            .network
             .mailboxes
             .iter()
             .map(|it| (Some(it.tracer_end.as_fd()), libc::POLLIN));
         let ready = poll_all(&Vec::from_iter(ends));
         for index in (0..ready.len()).rev().filter(|it| ready[*it]) {
             loop {
-                let end = &self.network.mailboxes[index].tracer_end;
+                let end = &self.mailboxes[index].tracer_end;
                 match recv(end.as_raw_fd(), &mut self.buffer, MsgFlags::MSG_DONTWAIT) {
                     Ok(0) if poll(end, libc::POLLRDHUP) != 0 => {
-                        self.network.mailboxes.remove(index);
+                        self.mailboxes.remove(index);
                         break;
                     }
                     // The write has already returned, so it cannot fail.
@@ -111,29 +109,29 @@ impl World {
         to: Option<SocketAddr>,
         bytes: Bytes,
     ) -> Result<(), i32> {
-        let Mailbox { node, inode, .. } = self.network.mailboxes[index];
-        let mut socket = self.network.sockets[&inode].clone();
+        let Mailbox { node, inode, .. } = self.mailboxes[index];
+        let mut socket = self.sockets[&inode].clone();
         if let (Protocol::Netlink(family), Some(local)) = (socket.protocol, socket.local) {
             self.answer_netlink(index, family, local, &bytes);
             return Ok(());
         }
         let (to, peer) = (to.or(socket.peer).ok_or(libc::EDESTADDRREQ)?, socket.peer);
-        if !self.network.has_route(to.ip()) {
+        if !self.has_route(to.ip()) {
             let note = format!(
                 "sent a datagram to {}, which is not a host of the simulated network",
                 to.ip()
             );
-            self.diagnostics.record_note(Some(node), note);
+            self.actions.push_back(Action::Note(node, note));
             return Err(libc::ENETUNREACH);
         }
-        let from = self.network.choose_source(node, &mut socket, to.ip());
-        self.network.sockets.insert(inode, socket);
+        let from = self.choose_source(node, &mut socket, to.ip());
+        self.sockets.insert(inode, socket);
         let datagram = Datagram { from, to, bytes };
-        if !self.network.is_local(node, to.ip()) {
-            self.report_socket_event(node, SocketEvent::Datagram(datagram));
+        if !self.is_local(node, to.ip()) {
+            self.report(node, SocketEvent::Datagram(datagram));
         } else if !self.deliver_datagram(node, datagram)
             && peer == Some(to)
-            && self.network.mailboxes[index].front().is_none()
+            && self.mailboxes[index].front().is_none()
         {
             self.push_to_mailbox(index, Err(libc::ECONNREFUSED));
         }
@@ -141,15 +139,14 @@ impl World {
     }
 
     fn answer_netlink(&mut self, index: usize, family: i32, to: SocketAddr, request: &[u8]) {
-        let node = self.network.mailboxes[index].node;
+        let node = self.mailboxes[index].node;
         // `ss` reads `/proc/net` if its `NETLINK_SOCK_DIAG` request fails.
-        let all =
-            (family == libc::NETLINK_ROUTE).then(|| interfaces::of_host(self.network.host(node)));
+        let all = (family == libc::NETLINK_ROUTE).then(|| interfaces::of_host(self.host(node)));
         let answer =
             interfaces::answer_netlink(all.as_deref().unwrap_or_default(), request, to.port());
         if answer.is_err() && all.is_some() {
             let note = "made a netlink request other than listing links, addresses or routes";
-            self.diagnostics.record_note(Some(node), note);
+            self.actions.push_back(Action::Note(node, note.to_owned()));
         }
         let from = SocketAddr::new(to.ip(), 0);
         let datagrams = answer
@@ -162,15 +159,12 @@ impl World {
 
     /// Gives a datagram to a socket on the host of `node`. Returns `false` if none accepts it.
     pub(super) fn deliver_datagram(&mut self, node: usize, datagram: Datagram) -> bool {
-        let network = &self.network;
-        let mut bound = network.bindings_near(node, Protocol::Udp);
-        let is_open =
-            |index: usize| poll(&network.mailboxes[index].tracer_end, libc::POLLRDHUP) == 0;
+        let mut bound = self.bindings_near(node, Protocol::Udp);
+        let is_open = |index: usize| poll(&self.mailboxes[index].tracer_end, libc::POLLRDHUP) == 0;
         bound.retain(|(index, it)| it.accepts(datagram.to) && is_open(*index));
         let choose = |peer| {
             let accepting = bound.iter().map(|it| it.0);
-            let has_peer =
-                |index: &usize| network.sockets[&network.mailboxes[*index].inode].peer == peer;
+            let has_peer = |index: &usize| self.sockets[&self.mailboxes[*index].inode].peer == peer;
             addresses::choose_socket(&Vec::from_iter(accepting.filter(has_peer)), datagram.from)
         };
         let index = choose(Some(datagram.from)).or_else(|| choose(None));
@@ -180,7 +174,7 @@ impl World {
     }
 
     fn push_to_mailbox(&mut self, index: usize, delivery: Delivery) {
-        let mailbox = &mut self.network.mailboxes[index];
+        let mailbox = &mut self.mailboxes[index];
         if mailbox.queued_bytes < MAX_MAILBOX_BYTES {
             mailbox.queued_bytes += payload(&delivery).len() + OVERHEAD_BYTES;
             mailbox.queue.push_back(delivery);
@@ -188,8 +182,8 @@ impl World {
         if mailbox.queue.len() == 1 {
             mailbox.announce();
         }
-        self.nodes[mailbox.node].may_wake = true;
-        self.network.has_pending_work = true;
+        self.actions.push_back(Action::Wake(mailbox.node));
+        self.has_pending_work = true;
     }
 }
 

@@ -7,29 +7,27 @@ use nix::errno::Errno;
 use nix::sys::epoll::{EpollEvent, EpollTimeout};
 use nix::sys::socket::{MsgFlags, recv};
 
-use super::{LISTENER_KEY, MAILBOX_KEY, key_to_end};
-use crate::command::Event;
+use super::{Action, LISTENER_KEY, MAILBOX_KEY, Network, key_to_end};
 use crate::socket::{End, SocketEvent};
 use crate::sys::fd::poll_all;
-use crate::tracer::World;
 
 /// Maximum number of reads from one end before the caller gets a chance to throttle it.
 const MAX_READS: usize = 4;
 
-impl World {
-    /// Appends the socket events that have not been reported yet. Call it when no thread is
+impl Network {
+    /// Reads from all sockets that are ready, and reports the results. Call it when no thread is
     /// runnable, so that the boundaries between chunks are the same in every run.
-    pub(in crate::tracer) fn emit_socket_events(&mut self, events: &mut Vec<Event>) {
-        self.network.has_pending_work = false;
+    pub(crate) fn poll_sockets(&mut self) {
+        self.has_pending_work = false;
         let (mut has_closed_listener, mut has_datagrams) = (false, false);
         let mut ready = [EpollEvent::empty(); 64];
-        while let Some(hub) = &self.network.hub {
+        while let Some(hub) = &self.hub {
             let count = hub.epoll.wait(&mut ready, EpollTimeout::ZERO).unwrap_or(0);
             for key in ready[..count].iter().map(EpollEvent::data) {
                 match key {
                     LISTENER_KEY => has_closed_listener = true,
                     MAILBOX_KEY => has_datagrams = true,
-                    _ => drop(self.network.readable.insert(key_to_end(key))),
+                    _ => drop(self.readable.insert(key_to_end(key))),
                 }
             }
             if count < ready.len() {
@@ -42,41 +40,34 @@ impl World {
         if has_datagrams {
             self.collect_datagrams();
         }
-        for end in std::mem::take(&mut self.network.readable) {
+        for end in std::mem::take(&mut self.readable) {
             self.report_timeouts(end);
-            let is_throttled = self
-                .network
-                .ends
-                .get(&end)
-                .is_some_and(|it| it.is_throttled);
+            let is_throttled = self.ends.get(&end).is_some_and(|it| it.is_throttled);
             if is_throttled || (0..MAX_READS).all(|_| self.read_end(end)) {
-                self.network.readable.insert(end);
+                self.readable.insert(end);
             }
         }
-        events.append(&mut self.network.events);
     }
 
     /// Reports the timeouts of an established end, if they have changed.
     fn report_timeouts(&mut self, end: End) -> Option<()> {
         let state = self
-            .network
             .ends
             .get_mut(&end)
             .filter(|it| it.plug_bytes.is_none())?;
         let (node, timeouts) = (
             state.node,
-            self.network
-                .sockets
+            self.sockets
                 .get(&state.socket.as_ref()?.1.inode)?
                 .timeouts(),
         );
         let has_changed = std::mem::replace(&mut state.timeouts, timeouts) != timeouts;
-        has_changed.then(|| self.report_socket_event(node, SocketEvent::Timeouts(end, timeouts)))
+        has_changed.then(|| self.report(node, SocketEvent::Timeouts(end, timeouts)))
     }
 
     /// Reads once from an end and reports the result. Returns whether there may be more.
     pub(super) fn read_end(&mut self, end: End) -> bool {
-        let state = self.network.ends.get_mut(&end);
+        let state = self.ends.get_mut(&end);
         let Some(state) = state.filter(|it| it.plug_bytes.is_none() && !it.has_seen_eof) else {
             return false;
         };
@@ -86,7 +77,7 @@ impl World {
         let (node, inode) = (state.node, owner.inode);
         // A `close` hangs up, but a `shutdown` of the writing side does not.
         let is_aborted = || {
-            self.network.sockets[&inode].has_option(libc::SOL_SOCKET, libc::SO_LINGER)
+            self.sockets[&inode].has_option(libc::SOL_SOCKET, libc::SO_LINGER)
                 && poll_all(&[(Some(stream.as_fd()), 0)]) == [true]
         };
         let event = match recv(stream.as_raw_fd(), &mut self.buffer, MsgFlags::MSG_DONTWAIT) {
@@ -99,24 +90,24 @@ impl World {
                 SocketEvent::Data(end, Bytes::copy_from_slice(&self.buffer[..count]))
             }
             _ => {
-                self.network.remove_end(end);
+                self.remove_end(end);
                 SocketEvent::Reset(end)
             }
         };
         // Reading makes room in the program's send buffer.
         let has_data = matches!(event, SocketEvent::Data(..));
         if has_data {
-            self.nodes[node].may_wake = true;
-            self.network.has_pending_work = true;
+            self.actions.push_back(Action::Wake(node));
+            self.has_pending_work = true;
             self.retry_blocked_writers(inode);
         }
-        self.report_socket_event(node, event);
+        self.report(node, event);
         has_data
     }
 
     /// Removes the listeners that their programs have closed, and resets their backlogs.
     pub(crate) fn remove_closed_listeners(&mut self) {
-        let listeners = &mut self.network.listeners;
+        let listeners = &mut self.listeners;
         let streams = listeners
             .iter()
             .map(|it| (Some(it.stream.as_fd()), libc::POLLRDHUP));
@@ -127,24 +118,32 @@ impl World {
         for listener in closed {
             for (connection, ..) in listener.backlog {
                 let end = End::server(connection);
-                if self.network.remove_end(end).is_some() {
-                    self.report_socket_event(listener.node, SocketEvent::Reset(end));
+                if self.remove_end(end).is_some() {
+                    self.report(listener.node, SocketEvent::Reset(end));
                 }
             }
         }
     }
 
-    /// Writes the outboxes whose programs may have made room.
-    pub(in crate::tracer) fn flush_sockets(&mut self) {
-        for end in self.network.backlogged.clone() {
-            if self
-                .network
-                .ends
-                .get(&end)
-                .is_some_and(|it| self.nodes[it.node].may_wake)
+    /// Writes the outboxes of the nodes that are active, and therefore may have made room.
+    pub(crate) fn flush(&mut self, is_active: impl Fn(usize) -> bool) {
+        for end in self.backlogged.clone() {
+            if let Some(state) = self.ends.get(&end)
+                && is_active(state.node)
             {
                 self.flush_end(end);
             }
+        }
+    }
+
+    /// Ends the backoff of the threads that blocked in a write to the socket with this inode
+    /// number, after the tracer has made room in it.
+    fn retry_blocked_writers(&mut self, inode: u64) {
+        let writers = self
+            .blocked_writers
+            .extract_if(.., |(socket, _)| *socket == inode);
+        for (_, thread) in writers {
+            self.actions.push_back(Action::RetryWrite(thread));
         }
     }
 }

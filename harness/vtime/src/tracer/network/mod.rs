@@ -14,12 +14,14 @@
 //!   the tracer drains them.
 //!
 //! `commands` executes the caller's commands, and `events` collects what programs have sent.
-//! `datagrams` has the sockets without connections. The system calls are in `syscalls::net`.
+//! `datagrams` has the sockets without connections. `tables` looks up and registers sockets for the
+//! system calls, which are in `syscalls::net`.
 
 mod commands;
 mod datagrams;
 mod events;
 mod socket;
+mod tables;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -32,7 +34,6 @@ use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::socket::{AddressFamily, Backlog, SockFlag, SockType, UnixAddr, bind, listen};
 
-use super::World;
 use super::state::ThreadId;
 use crate::command::{Event, EventKind};
 use crate::model::addresses::{Binding, loopback_like, unspecified};
@@ -52,37 +53,62 @@ const LISTENER_KEY: u64 = u64::MAX;
 /// The epoll key of all mailboxes.
 const MAILBOX_KEY: u64 = LISTENER_KEY - 1;
 
-/// The state of all sockets of a world.
+/// The most bytes that one read from a socket returns.
+const BUFFER_BYTES: usize = 1 << 16;
+
+/// The state of all sockets of a world. The methods that move data queue [`Action`]s, so call them
+/// through `World::update_network`.
 #[derive(Default)]
 pub(crate) struct Network {
     /// Empty if nodes only have loopback addresses.
-    pub(crate) hosts: Vec<Host>,
+    hosts: Vec<Host>,
     /// The sockets of programs, by inode number. The tracer does not see `close`, so entries are
     /// never removed.
-    pub(crate) sockets: BTreeMap<u64, Socket>,
+    sockets: BTreeMap<u64, Socket>,
     /// The open UDP and netlink sockets, in the order of their creation.
-    pub(crate) mailboxes: Vec<Mailbox>,
+    mailboxes: Vec<Mailbox>,
     /// The nodes that have had a connection time out. Only a trapped read can report that error.
     timed_out_nodes: BTreeSet<usize>,
-    pub(crate) listeners: Vec<Listener>,
-    pub(crate) ends: BTreeMap<End, TracerEnd>,
+    listeners: Vec<Listener>,
+    ends: BTreeMap<End, TracerEnd>,
     /// The hosts of programs' own named Unix sockets.
-    pub(crate) unix_names: BTreeSet<(usize, Vec<u8>)>,
+    unix_names: BTreeSet<(usize, Vec<u8>)>,
     /// Whether bytes were moved after the last check for threads to wake, so that time must not
-    /// advance before the next [`World::run`].
-    pub(crate) has_pending_work: bool,
+    /// advance before the next `World::run`.
+    has_pending_work: bool,
     /// Threads that blocked in a small write to a socket that the tracer cannot poll, each with the
     /// socket's inode number.
-    pub(crate) blocked_writers: BTreeSet<(u64, ThreadId)>,
+    blocked_writers: BTreeSet<(u64, ThreadId)>,
     hub: Option<Hub>,
     /// The ends that may have something to read, or new timeouts.
-    pub(crate) readable: BTreeSet<End>,
+    readable: BTreeSet<End>,
     /// The ends whose outbox is not empty.
     backlogged: BTreeSet<End>,
     /// Events that have not been reported yet.
     events: Vec<Event>,
     connection_count: u64,
     next_ports: BTreeMap<usize, u16>,
+    actions: VecDeque<Action>,
+    /// Scratch buffer for reading sockets.
+    buffer: Box<[u8]>,
+}
+
+/// An effect of the network on the rest of the world. Nodes are given by their indices.
+pub(crate) enum Action {
+    /// Check whether the node's blocked threads can go on.
+    Wake(usize),
+    /// Report an event to the caller, with the node's current time.
+    Report(usize, SocketEvent),
+    /// Record a difference from Linux.
+    Note(usize, String),
+    /// End the backoff of a thread that blocked in a write.
+    RetryWrite(ThreadId),
+    /// Send one byte from a program's socket, and then close the tracer's end.
+    Reset {
+        node: usize,
+        owner: SocketOwner,
+        stream: UnixStream,
+    },
 }
 
 struct Hub {
@@ -163,6 +189,63 @@ pub(crate) struct TracerEnd {
 }
 
 impl Network {
+    pub(crate) fn new() -> Self {
+        Self {
+            buffer: vec![0; BUFFER_BYTES].into_boxed_slice(),
+            ..Self::default()
+        }
+    }
+
+    /// Returns whether a thread may have been unblocked, so that time must not advance yet.
+    pub(crate) fn has_pending_work(&self) -> bool {
+        self.has_pending_work
+    }
+
+    pub(crate) fn has_actions(&self) -> bool {
+        !self.actions.is_empty()
+    }
+
+    /// Removes and returns the oldest action.
+    pub(crate) fn next_action(&mut self) -> Option<Action> {
+        self.actions.pop_front()
+    }
+
+    fn report(&mut self, node: usize, event: SocketEvent) {
+        self.actions.push_back(Action::Report(node, event));
+    }
+
+    /// Keeps an event until [`Self::drain_events`] is called.
+    pub(crate) fn queue_event(&mut self, event: Event) {
+        self.events.push(event);
+    }
+
+    /// Appends the events that have not been reported yet.
+    pub(crate) fn drain_events(&mut self, events: &mut Vec<Event>) {
+        events.append(&mut self.events);
+    }
+
+    /// Sets the hosts, and raises the descriptor limit of this process for their connections.
+    pub(crate) fn set_hosts(&mut self, hosts: Vec<Host>) {
+        if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+            // With the old limit, the run ends with a resource error if it needs more.
+            let _ = setrlimit(
+                Resource::RLIMIT_NOFILE,
+                soft.max(hard.min(MAX_OPEN_FILES)),
+                hard,
+            );
+        }
+        self.hosts = hosts;
+    }
+
+    pub(crate) fn hosts(&self) -> &[Host] {
+        &self.hosts
+    }
+
+    /// Returns whether nodes have more than loopback addresses.
+    pub(crate) fn has_hosts(&self) -> bool {
+        !self.hosts.is_empty()
+    }
+
     /// Returns the index of a node's host. Without hosts, each node is alone.
     pub(crate) fn host_index(&self, node: usize) -> usize {
         let own = self
@@ -325,47 +408,6 @@ fn key_to_end(key: u64) -> End {
     match key % 2 == Side::Client as u64 {
         true => End::client(key / 2),
         false => End::server(key / 2),
-    }
-}
-
-impl World {
-    /// Puts the nodes on a network, on which each host has a name and addresses. Call it before any
-    /// node starts. Without it, nodes only have loopback addresses.
-    ///
-    /// Raises the descriptor limit of this process, which the programs inherit.
-    pub fn set_hosts(&mut self, hosts: Vec<Host>) {
-        if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
-            // With the old limit, the run ends with a resource error if it needs more.
-            let _ = setrlimit(
-                Resource::RLIMIT_NOFILE,
-                soft.max(hard.min(MAX_OPEN_FILES)),
-                hard,
-            );
-        }
-        self.network.hosts = hosts;
-    }
-
-    /// Returns the paths of the Unix sockets through which sockets are paired with the tracer, or
-    /// nothing if they cannot be created.
-    ///
-    /// A sandbox must grant [`sandbox::Access::Device`] on them. Where `pidfd_getfd` is forbidden,
-    /// the program's own thread connects to them, which Landlock restricts since ABI version 9.
-    pub fn socket_hubs(&mut self) -> Vec<PathBuf> {
-        let directory = self.stub_directory();
-        let roles = [SocketRole::Listener, SocketRole::Mailbox].into_iter();
-        roles
-            .filter_map(|it| self.network.prepare_hub(directory.as_ref()?, it).ok())
-            .collect()
-    }
-
-    /// Queues a socket event of a node, with the node's current time.
-    pub(crate) fn report_socket_event(&mut self, node: usize, event: SocketEvent) {
-        let event = Event {
-            time_ns: self.node_time_ns(node),
-            node,
-            kind: EventKind::Socket(event),
-        };
-        self.network.events.push(event);
     }
 }
 

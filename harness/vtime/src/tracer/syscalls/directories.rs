@@ -28,7 +28,7 @@ pub(super) fn getdents(world: &mut World, call: &Syscall) -> SyscallAction {
     let fd = call.int_arg(0);
     let target = fd_target(call, fd);
     let (path, ids) = (
-        world.visible_name(&target),
+        world.files.visible_name(&target),
         procfs::list_ids(world, call, &target),
     );
     if ids.is_none() && Volume::of_path(&path) == Volume::Kernel {

@@ -65,7 +65,7 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
     );
 
     // The call may have killed the thread.
-    if !world.is_running(id) {
+    if !world.tasks.is_running(id) {
         return action;
     }
     world.count_syscall(id, &call.given_path);

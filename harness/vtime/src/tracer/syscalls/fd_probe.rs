@@ -46,6 +46,7 @@ impl FdProbe {
         }
         let pidfd = world.thread_process(call.thread).pidfd.as_ref()?;
         world
+            .failures
             .check_resources(fd::pidfd_getfd(pidfd, fd))
             .map(Rc::new)
     }

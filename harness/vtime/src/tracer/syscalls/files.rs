@@ -87,7 +87,7 @@ fn replaceable_path<'a>(world: &World, call: &'a Syscall) -> Option<&'a [u8]> {
 /// Returns the path to use instead of one that would expose the state of the host.
 fn find_stub(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
     let content = match path {
-        _ if let Some(content) = resolver_file(path, &world.network.hosts) => content.into(),
+        _ if let Some(content) = resolver_file(path, world.network.hosts()) => content.into(),
         b"/etc/hostname" | b"/proc/sys/kernel/hostname" => {
             format!("{}\n", host::host_name(world, call)).into()
         }
@@ -109,21 +109,21 @@ fn find_stub(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> 
     };
     // A program that could write to a shared file would reach the other nodes through it.
     let stub = if world.nodes[world.node_index(call.thread)].is_confined {
-        world.stubs.shared_file(&content)
+        world.files.stubs.shared_file(&content)
     } else {
-        world.stubs.create_file(&content)
+        world.files.stubs.create_file(&content)
     };
-    world.check_resources(stub)
+    world.failures.check_resources(stub)
 }
 
 /// Returns the virtualized target of a symlink that contains a process or thread ID.
 fn link_target(world: &World, call: &Syscall, path: &[u8]) -> Option<String> {
-    let process = world.virtual_pid(world.thread(call.thread).process);
+    let process = world.tasks.virtual_pid(world.thread(call.thread).process);
     match path {
         b"/proc/self" => Some(process.to_string()),
         b"/proc/thread-self" => Some(format!(
             "{process}/task/{}",
-            world.ids.to_virtual(call.memory.0)?
+            world.tasks.ids().to_virtual(call.memory.0)?
         )),
         _ => None,
     }
@@ -136,9 +136,9 @@ fn record_open(world: &mut World, call: &Syscall, path: &Path, flags: i32) {
     if flags & (libc::O_WRONLY | libc::O_RDWR) != 0 {
         record_external_write(&mut world.nodes[node], path);
     } else if flags & libc::O_DIRECTORY == 0
-        && resolver_file(&call.given_path, &world.network.hosts).is_none()
+        && resolver_file(&call.given_path, world.network.hosts()).is_none()
     {
-        world.record_opened_file(path.to_owned());
+        world.files.record_opened_file(path.to_owned());
     }
 }
 

@@ -3,8 +3,8 @@
 use super::{Syscall, SyscallAction, fail_with};
 use crate::model::futex::{FutexKey, WakeOp};
 use crate::sys::procfs;
-use crate::tracer::World;
 use crate::tracer::state::WaitReason;
+use crate::tracer::{World, go_runtime};
 
 /// Selects the command bits of a futex operation, without the private and clock flags.
 const COMMAND_MASK: i32 = 127;
@@ -106,7 +106,7 @@ fn wake(world: &mut World, call: &Syscall, bits: u32) -> SyscallAction {
     let key = key(world, call, call.args[0]);
     let woken = wake_key(world, key, call.args[2] as u32, bits);
     if woken > 0 {
-        world.record_go_handoff(call.thread);
+        go_runtime::record_go_handoff(world, call.thread);
     }
     SyscallAction::Return(woken)
 }
@@ -160,7 +160,8 @@ fn key(world: &World, call: &Syscall, address: u64) -> FutexKey {
 fn node_has_other_processes(world: &World, call: &Syscall) -> bool {
     let node = world.node_index(call.thread);
     world
-        .processes
+        .tasks
+        .processes()
         .values()
         .filter(|p| p.node == node && p.exit_status.is_none())
         .count()
@@ -169,7 +170,9 @@ fn node_has_other_processes(world: &World, call: &Syscall) -> bool {
 
 /// Returns the device, inode and offset that back `address`, if it is in a shared mapping.
 fn shared_key(world: &World, call: &Syscall, address: u64) -> Option<FutexKey> {
-    let maps = world.check_resources(procfs::read_text(call.memory.0, "maps"))?;
+    let maps = world
+        .failures
+        .check_resources(procfs::read_text(call.memory.0, "maps"))?;
     maps.lines().find_map(|line| {
         let mut fields = line.split_ascii_whitespace();
         let (from, to) = fields.next()?.split_once('-')?;

@@ -134,6 +134,7 @@ pub(super) fn record_mapping(world: &mut World, call: &Syscall) {
     if let Ok(file) = call.fd_link(call.int_arg(4)).metadata() {
         world
             .files
+            .table
             .mapped
             .insert((file.dev(), file.ino(), creation_time_ns(&file)));
     }
@@ -162,8 +163,8 @@ fn record_access_time(world: &mut World, call: &Syscall) -> Option<()> {
     }
     let key = (file.dev(), file.ino(), creation_time_ns(&file));
     match call.memory.read_timespec_ns(call.args[2]) {
-        Some(ns) => world.files.accessed_ns.insert(key, ns.into()),
-        None => world.files.accessed_ns.remove(&key),
+        Some(ns) => world.files.table.accessed_ns.insert(key, ns.into()),
+        None => world.files.table.accessed_ns.remove(&key),
     }
     .map(drop)
 }
@@ -353,7 +354,7 @@ fn virtualize(
     metadata: Option<fs::Metadata>,
 ) {
     let (start_ns, is_statx) = (
-        world.created_at_ns - START_MARGIN_NS,
+        world.files.created_at_ns() - START_MARGIN_NS,
         layout.btime.is_some(),
     );
     let (mode, device) = (
@@ -409,7 +410,7 @@ fn virtualize(
         // These bits depend on the umask of the checkout.
         write_u32(buffer, layout.mode, mode & !0o022);
     }
-    let accessed_ns = world.files.accessed_ns.get(&real.key).copied();
+    let accessed_ns = world.files.table.accessed_ns.get(&real.key).copied();
     write_time_ns(
         buffer,
         layout.atime,
@@ -444,18 +445,20 @@ fn observe(
         && call
             .path
             .as_ref()
-            .is_some_and(|it| world.aliases.visible_path(it).is_none());
+            .is_some_and(|it| world.aliases().visible_path(it).is_none());
     if is_ancestor {
         real.key = (u64::MAX, inode_number(&given, 0), 0);
     }
-    if !world.files.contains(real.key) {
+    if !world.files.table.contains(real.key) {
         let name = match given.starts_with(PROGRAM_ROOT) {
             true => given.into_owned(),
-            false => world.visible_name(real_path().unwrap_or_default().as_os_str().as_bytes()),
+            false => world
+                .files
+                .visible_name(real_path().unwrap_or_default().as_os_str().as_bytes()),
         };
-        world.files.insert(real, &name, now_ns);
+        world.files.table.insert(real, &name, now_ns);
     }
-    let seen = world.files.observe(real, now_ns);
+    let seen = world.files.table.observe(real, now_ns);
     // Before Linux 6.13, two writes within a few milliseconds can get the same timestamp. The
     // virtual time is years ago, so the next write is certain to change it.
     if real.is_recent && seen.volume == Volume::Nodes && real.kind != libc::S_IFLNK {

@@ -9,8 +9,8 @@ use super::{Syscall, SyscallAction, fail_with, injected_io};
 use crate::command::TimeNs;
 use crate::sys::fd;
 use crate::sys::trace::{may_have_pending_signal, pending_signals};
-use crate::tracer::World;
 use crate::tracer::state::{WaitReason, WatchedFd};
+use crate::tracer::{World, go_runtime};
 
 const POLLFD_BYTES: usize = 8;
 const MAX_EPOLL_EVENTS: usize = 4096;
@@ -115,7 +115,7 @@ fn poll_nonblocking(
 /// Signals are checked first. If the tracer polled a signalfd that is ready for the tracee, the
 /// kernel would remove it from the epoll's ready list, and the event would be lost.
 fn is_idle_epoll(world: &World, call: &Syscall) -> bool {
-    let can_check = call.is_retry && world.capabilities.has_pidfd_getfd;
+    let can_check = call.is_retry && world.machine.capabilities.has_pidfd_getfd;
     let pidfd = world.thread_process(call.thread).pidfd.as_ref();
     pidfd
         .filter(|_| can_check && !may_have_pending_signal(call.memory.0))
@@ -231,7 +231,7 @@ fn wait(world: &mut World, call: &Syscall, poll: PollCall) -> SyscallAction {
         }
         Ok(timeout_ns) => {
             world.thread_process_mut(id).poll_backoff.reset();
-            let deadline_ns = timeout_ns.map(|ns| world.poll_deadline_ns(id, ns));
+            let deadline_ns = timeout_ns.map(|ns| go_runtime::poll_deadline_ns(world, id, ns));
             SyscallAction::Block(WaitReason::Io, deadline_ns)
         }
     }

@@ -102,7 +102,7 @@ pub(super) fn translate_destination(world: &World, call: &mut Syscall) {
 fn is_tcp(world: &World, call: &Syscall) -> bool {
     let target = fs::read_link(call.fd_link(call.int_arg(0))).unwrap_or_default();
     socket_inode(target.as_os_str().as_bytes())
-        .and_then(|it| world.network.sockets.get(&it))
+        .and_then(|it| world.network.socket(it))
         .is_some_and(|it| it.protocol == Protocol::Tcp)
 }
 
@@ -135,7 +135,7 @@ fn real_path(world: &World, call: &Syscall, arg: PathArg, path: &[u8]) -> Option
             .filter(|_| !matches!(arg, Target))
     };
     if let Some(real) = world
-        .aliases
+        .aliases()
         .real_descendant(OsStr::from_bytes(path).as_ref(), base)
     {
         return Some(real);
@@ -153,13 +153,14 @@ fn real_path(world: &World, call: &Syscall, arg: PathArg, path: &[u8]) -> Option
     if path.starts_with(b"../") {
         let start = base()?;
         let depth = world
+            .files
             .visible_name(start.as_os_str().as_bytes())
             .matches('/')
             .count();
         let path = [b"/", path.strip_prefix(&b"../".repeat(depth)[..])?].concat();
-        return world.aliases.real_path(&path).or(Some(path));
+        return world.aliases().real_path(&path).or(Some(path));
     }
-    world.aliases.real_path(path)
+    world.aliases().real_path(path)
 }
 
 /// Returns the real path of a file in `/dev/shm` or in an emulated `/tmp`.
@@ -190,7 +191,7 @@ fn private_path(world: &World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
 pub(super) fn getcwd(world: &mut World, call: &Syscall) -> SyscallAction {
     let real = fs::read_link(call.fd_link(libc::AT_FDCWD)).unwrap_or_default();
     let visible = world
-        .aliases
+        .aliases()
         .visible_path(&real.into_os_string().into_vec());
     match visible.filter(|it| !it.ends_with(b" (deleted)")) {
         None => SyscallAction::PassThrough,
@@ -213,7 +214,7 @@ pub(super) fn readlink(world: &mut World, call: &Syscall) -> SyscallAction {
         Some(target) => call.return_bytes(
             buffer,
             &world
-                .aliases
+                .aliases()
                 .visible_path(&target)
                 .or_else(|| procfs::visible_link(world, &target))
                 .unwrap_or(target),

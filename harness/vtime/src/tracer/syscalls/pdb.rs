@@ -19,7 +19,7 @@ const READ: u64 = 4;
 
 /// Handles a request and returns its result, or returns `None` for any other system call.
 pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<i64> {
-    if !world.debug.has_pdb() {
+    if !world.debugger.has_pdb() {
         return None;
     }
 
@@ -29,7 +29,7 @@ pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<i64> {
     };
     // The original run did not load the hook.
     if opens_hook(world, call) {
-        world.debug.serve_pdb(freeze);
+        world.debugger.serve_pdb(freeze);
         return None;
     }
     let is_preadv = matches!(call.number, libc::SYS_preadv | libc::SYS_preadv2);
@@ -47,14 +47,14 @@ pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<i64> {
         THAW => Request::Thaw,
         WRITE if !world.has_user_quit() => {
             let text = call.memory.read_vec(address, length)?;
-            Request::Write(world.aliases.real_text(&text))
+            Request::Write(world.aliases().real_text(&text))
         }
         READ => Request::Read,
         _ => Request::Quit,
     };
 
-    let reply = world.debug.serve_pdb(request)?;
-    let bytes = world.aliases.visible_text(reply.as_bytes());
+    let reply = world.debugger.serve_pdb(request)?;
+    let bytes = world.aliases().visible_text(reply.as_bytes());
     let count = bytes.len().min(length);
     let is_written = call.memory.write(address, &bytes[..count]);
     is_written.then_some(count as i64)
@@ -62,5 +62,7 @@ pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<i64> {
 
 fn opens_hook(world: &World, call: &Syscall) -> bool {
     let path = String::from_utf8_lossy(call.path.as_deref().unwrap_or_default());
-    call.number == libc::SYS_openat && path.ends_with(HOOK_FILE) && world.stubs.contains(&path)
+    call.number == libc::SYS_openat
+        && path.ends_with(HOOK_FILE)
+        && world.files.stubs.contains(&path)
 }

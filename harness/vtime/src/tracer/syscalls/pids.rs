@@ -10,7 +10,7 @@ const INIT_PID: i32 = 1;
 /// Emulates `getpid`.
 pub(super) fn getpid(world: &mut World, call: &Syscall) -> SyscallAction {
     let process = world.thread(call.thread).process;
-    SyscallAction::Return(world.virtual_pid(process).into())
+    SyscallAction::Return(world.tasks.virtual_pid(process).into())
 }
 
 /// Emulates `getppid`.
@@ -45,13 +45,17 @@ pub(super) fn translate_second_arg(world: &mut World, call: &Syscall) -> Syscall
 
 fn virtual_tid(world: &World, call: &Syscall) -> i64 {
     let real = call.memory.0;
-    world.ids.to_virtual(real).unwrap_or(real).into()
+    world.tasks.ids().to_virtual(real).unwrap_or(real).into()
 }
 
 /// Returns the virtual PID of the process's parent.
 pub(super) fn parent_pid(world: &World, process: &Process) -> i32 {
-    let parent = process.parent.and_then(|id| world.processes.get(&id));
-    parent.map_or(INIT_PID, |p| world.ids.to_virtual(p.tid).unwrap_or(p.tid))
+    let parent = process
+        .parent
+        .and_then(|id| world.tasks.processes().get(&id));
+    parent.map_or(INIT_PID, |p| {
+        world.tasks.ids().to_virtual(p.tid).unwrap_or(p.tid)
+    })
 }
 
 /// Translates the virtual ID in argument `index` to the kernel's ID in the tracee's PID namespace,
@@ -62,12 +66,13 @@ fn translate_pid_arg(world: &World, call: &Syscall, index: usize) -> SyscallActi
         return SyscallAction::PassThrough;
     }
     let Some(real) = world
-        .ids
+        .tasks
+        .ids()
         .resolve_in_node(world.node_index(call.thread), virtual_id)
     else {
         return fail_with(libc::ESRCH);
     };
     let mut args = call.args;
-    args[index] = world.ids.to_namespace_id(real) as u64;
+    args[index] = world.tasks.ids().to_namespace_id(real) as u64;
     call.pass_with_args(world, args, Fixups::default())
 }

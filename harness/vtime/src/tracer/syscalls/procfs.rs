@@ -34,8 +34,11 @@ pub(super) fn real_path(
         let is_id = matches!(&parts[..], [root] | [root, _, _] if root == "proc")
             && parts.get(2).is_none_or(|it| it == "task");
         let id = part.parse().ok().filter(|_| is_id).map(|id| {
-            let real = world.ids.resolve_in_node(world.node_index(call.thread), id);
-            real.map_or(0, |it| world.ids.to_namespace_id(it))
+            let real = world
+                .tasks
+                .ids()
+                .resolve_in_node(world.node_index(call.thread), id);
+            real.map_or(0, |it| world.tasks.ids().to_namespace_id(it))
         });
         is_changed |= id.is_some();
         parts.push(id.map_or_else(|| part.to_owned(), |it| it.to_string()));
@@ -56,15 +59,16 @@ fn find_task<'w>(world: &'w World, call: &Syscall, name: &str) -> Option<(&'w Pr
     let tid = match name {
         "self" => world.thread_process(call.thread).tid,
         "thread-self" => call.memory.0,
-        _ => world.ids.to_real(
+        _ => world.tasks.ids().to_real(
             world
-                .ids
+                .tasks
+                .ids()
                 .namespace_to_virtual(world.node_index(call.thread), name.parse().ok()?)?,
         )?,
     };
-    let leader = world.processes.values().find(|it| it.tid == tid);
+    let leader = world.tasks.processes().values().find(|it| it.tid == tid);
     Some((
-        leader.or_else(|| Some(world.thread_process(world.find_thread_by_tid(tid)?)))?,
+        leader.or_else(|| Some(world.thread_process(world.tasks.find_thread_by_tid(tid)?)))?,
         tid,
     ))
 }
@@ -82,7 +86,7 @@ pub(super) fn list_ids(world: &World, call: &Syscall, path: &[u8]) -> Option<Vec
         _ => return None,
     };
     real.into_iter()
-        .map(|it| world.ids.to_virtual(it))
+        .map(|it| world.tasks.ids().to_virtual(it))
         .collect()
 }
 
@@ -98,8 +102,8 @@ pub(super) fn read(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec
     };
     let (process, tid) = find_task(world, call, task)?;
     let read = |name| {
-        let bytes = world.check_resources(procfs::read(tid, name))?;
-        Some(world.aliases.visible_text(&bytes))
+        let bytes = world.failures.check_resources(procfs::read(tid, name))?;
+        Some(world.aliases().visible_text(&bytes))
     };
     let text = match name {
         // The ID of a process that has exited may already belong to one of the host.
@@ -109,8 +113,8 @@ pub(super) fn read(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec
         _ => contents::process_stub(
             name,
             &ProcessView {
-                id: world.ids.to_virtual(tid)?,
-                process: world.ids.to_virtual(process.tid)?,
+                id: world.tasks.ids().to_virtual(tid)?,
+                process: world.tasks.ids().to_virtual(process.tid)?,
                 parent: pids::parent_pid(world, process),
                 group: process.group,
                 session: process.session,
@@ -142,7 +146,7 @@ pub(super) fn visible_link(world: &mut World, target: &[u8]) -> Option<Vec<u8>> 
     Some(
         format!(
             "{kind}:[{}]",
-            world.files.anonymous_inode(inode.parse().ok()?)
+            world.files.table.anonymous_inode(inode.parse().ok()?)
         )
         .into(),
     )
@@ -172,7 +176,7 @@ fn read_net_file(world: &mut World, call: &Syscall, name: &str) -> String {
             .to_owned(),
     ];
     for inode in open_sockets(world, node) {
-        if let Some(socket) = world.network.sockets.get(&inode)
+        if let Some(socket) = world.network.socket(inode)
             && (socket.protocol, socket.family) == (protocol, family)
             && socket.local.is_some()
         {
@@ -181,7 +185,7 @@ fn read_net_file(world: &mut World, call: &Syscall, name: &str) -> String {
             let (slot, state, inode) = (
                 lines.len() - 1,
                 socket.state.kernel_number(),
-                world.files.anonymous_inode(inode),
+                world.files.table.anonymous_inode(inode),
             );
             lines.push(format!(
                 "{slot:4}: {local} {peer} {state:02X} 00000000:00000000 00:00000000 00000000 \
@@ -196,7 +200,8 @@ fn read_net_file(world: &mut World, call: &Syscall, name: &str) -> String {
 fn open_sockets(world: &World, node: usize) -> Vec<u64> {
     let (network, mut seen) = (&world.network, BTreeSet::new());
     let near = world
-        .processes
+        .tasks
+        .processes()
         .values()
         .filter(|it| network.host_index(it.node) == network.host_index(node));
     let entries = near

@@ -110,7 +110,7 @@ fn pass_to_kernel(world: &World, call: &Syscall, transfer: Transfer) -> SyscallA
     // TCP reports no source address, whereas the Unix socket behind it would report the hub's path.
     if let Some(at) = source_length_pointer(call, transfer)
         && let Some(inode) = fd_probe::socket_inode(&fd_probe::fd_target(call, call.int_arg(0)))
-        && world.network.sockets.contains_key(&inode)
+        && world.network.socket(inode).is_some()
     {
         call.memory.write(at, &0u32.to_le_bytes());
         return SyscallAction::PassWithFixups(Fixups {

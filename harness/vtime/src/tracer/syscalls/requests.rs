@@ -11,20 +11,22 @@ pub(super) const F_SETSIG: i32 = 10;
 
 /// Handles `clone`, which chooses the signal for the child's exit.
 pub(super) fn clone(world: &mut World, call: &Syscall) -> SyscallAction {
-    record_signal(world, call.int_arg(0) & libc::CSIGNAL);
+    world
+        .failures
+        .on_signal_requested(call.int_arg(0) & libc::CSIGNAL);
     SyscallAction::Fork
 }
 
 /// Handles `prctl` with `PR_SET_PDEATHSIG`.
 pub(super) fn set_death_signal(world: &mut World, call: &Syscall) -> SyscallAction {
-    record_signal(world, call.int_arg(1));
+    world.failures.on_signal_requested(call.int_arg(1));
     SyscallAction::PassThrough
 }
 
 /// Handles an `fcntl` call that chooses a signal or waits for a lock.
 pub(super) fn fcntl(world: &mut World, call: &Syscall) -> SyscallAction {
     if call.int_arg(1) == F_SETSIG {
-        record_signal(world, call.int_arg(2));
+        world.failures.on_signal_requested(call.int_arg(2));
     }
     nonblocking::handle(world, call, RetriedCall::Fcntl)
 }
@@ -39,14 +41,14 @@ pub(super) fn mq_notify(world: &mut World, call: &Syscall) -> SyscallAction {
             // The kernel can read write-only memory, but the tracer cannot.
             None => libc::SIGKILL,
         };
-        record_signal(world, signal);
+        world.failures.on_signal_requested(signal);
     }
     SyscallAction::PassThrough
 }
 
 /// Handles `setrlimit`.
 pub(super) fn setrlimit(world: &mut World, call: &Syscall) -> SyscallAction {
-    record_limit(world, call.args[0] as u32);
+    world.failures.on_limit_set(call.args[0] as u32);
     SyscallAction::PassThrough
 }
 
@@ -54,16 +56,7 @@ pub(super) fn setrlimit(world: &mut World, call: &Syscall) -> SyscallAction {
 pub(super) fn prlimit(world: &mut World, call: &Syscall) -> SyscallAction {
     let has_new_limit = call.args[2] != 0;
     if has_new_limit {
-        record_limit(world, call.args[1] as u32);
+        world.failures.on_limit_set(call.args[1] as u32);
     }
     pids::translate_first_arg(world, call)
-}
-
-fn record_signal(world: &mut World, signal: i32) {
-    world.requested_failures.sigkill |= signal == libc::SIGKILL;
-}
-
-fn record_limit(world: &mut World, resource: u32) {
-    world.requested_failures.sigkill |= matches!(resource, libc::RLIMIT_CPU | libc::RLIMIT_RTTIME);
-    world.requested_failures.fork |= resource == libc::RLIMIT_NPROC;
 }

@@ -4,6 +4,7 @@ use super::{Syscall, SyscallAction, blocked, fail_with, process_groups, procfs, 
 use crate::model::signals::SignalAction;
 use crate::sys::trace::{pending_signals, signal_mask};
 use crate::tracer::World;
+use crate::tracer::signals::routing;
 use crate::tracer::state::{Fixups, ProcessId, SiginfoLocation, WaitReason};
 
 const DEFAULT: u64 = libc::SIG_DFL as u64;
@@ -44,25 +45,31 @@ pub(super) fn signalfd(world: &mut World, call: &Syscall) -> SyscallAction {
 /// Handles `kill`.
 pub(super) fn kill(world: &mut World, call: &Syscall) -> SyscallAction {
     let (pid, caller_id) = (call.int_arg(0), world.thread(call.thread).process);
-    let caller = &world.processes[&caller_id];
+    let caller = world.tasks.process(caller_id);
     let is_target = |id: &ProcessId| {
-        let process = &world.processes[id];
+        let process = world.tasks.process(*id);
         process.node == caller.node
             && match pid {
-                1.. => world.virtual_pid(*id) == pid,
+                1.. => world.tasks.virtual_pid(*id) == pid,
                 0 => process.group == caller.group,
                 -1 => *id != caller_id,
                 _ => process.group == pid.wrapping_neg(),
             }
     };
-    let mut targets: Vec<ProcessId> = world.processes.keys().copied().filter(is_target).collect();
+    let mut targets: Vec<ProcessId> = world
+        .tasks
+        .processes()
+        .keys()
+        .copied()
+        .filter(is_target)
+        .collect();
     // Signal the sender last, because it may kill itself.
     targets.sort_by_key(|id| *id == caller_id);
     let mut action = fail_with(libc::ESRCH);
     for to in targets {
         // Signalling a zombie succeeds without effect. The sender can also be dead by now, because
         // killing the node's first process kills all of its processes.
-        action = match world.is_alive(to) && world.is_alive(caller_id) {
+        action = match world.tasks.is_alive(to) && world.tasks.is_alive(caller_id) {
             true => signal_process(world, call, to),
             false => SyscallAction::Return(0),
         };
@@ -72,7 +79,7 @@ pub(super) fn kill(world: &mut World, call: &Syscall) -> SyscallAction {
 
 /// Returns the live process with the virtual PID `pid`.
 fn find_live_process(world: &World, call: &Syscall, pid: i32) -> Option<ProcessId> {
-    process_groups::find_process(world, call, pid).filter(|id| world.is_alive(*id))
+    process_groups::find_process(world, call, pid).filter(|id| world.tasks.is_alive(*id))
 }
 
 /// Signals a process by injecting the call into the calling thread, so that the receiver sees the
@@ -84,11 +91,14 @@ fn signal_process(world: &mut World, call: &Syscall, to: ProcessId) -> SyscallAc
         world.signal_process(to, signal);
         return SyscallAction::Return(0);
     }
-    let receiver = world.choose_signal_receiver(to, signal);
-    let pid = world.ids.to_namespace_id(world.processes[&to].tid) as u64;
+    let receiver = routing::choose_signal_receiver(&world.tasks, to, signal);
+    let pid = world
+        .tasks
+        .ids()
+        .to_namespace_id(world.tasks.process(to).tid) as u64;
     let [_, number, info, ..] = call.args;
     let (tid, is_queued) = (
-        receiver.map(|id| world.ids.to_namespace_id(world.thread(id).tid) as u64),
+        receiver.map(|id| world.tasks.ids().to_namespace_id(world.thread(id).tid) as u64),
         call.number == libc::SYS_rt_sigqueueinfo,
     );
     let (syscall, args) = match tid {
@@ -106,16 +116,20 @@ fn signal_process(world: &mut World, call: &Syscall, to: ProcessId) -> SyscallAc
 /// Handles a call that signals one thread. Argument `index` holds the virtual thread ID.
 fn signal_thread(world: &mut World, call: &Syscall, index: usize) -> SyscallAction {
     let Some(to) = world
-        .ids
+        .tasks
+        .ids()
         .resolve_in_node(world.node_index(call.thread), call.int_arg(index))
-        .and_then(|real| world.find_thread_by_tid(real))
+        .and_then(|real| world.tasks.find_thread_by_tid(real))
     else {
         return fail_with(libc::ESRCH);
     };
     let mut args = call.args;
-    args[index] = world.ids.to_namespace_id(world.thread(to).tid) as u64;
+    args[index] = world.tasks.ids().to_namespace_id(world.thread(to).tid) as u64;
     if index == 1 {
-        args[0] = world.ids.to_namespace_id(world.thread_process(to).tid) as u64;
+        args[0] = world
+            .tasks
+            .ids()
+            .to_namespace_id(world.thread_process(to).tid) as u64;
     }
     let signal = call.int_arg(index + 1);
     if signal == libc::SIGKILL {
@@ -133,10 +147,10 @@ fn signal_thread(world: &mut World, call: &Syscall, index: usize) -> SyscallActi
 pub(super) fn pidfd_send_signal(world: &mut World, call: &Syscall) -> SyscallAction {
     let fd = call.int_arg(0);
     let real = wait::pidfd_to_pid(call, fd).or_else(|| procfs::directory_to_pid(world, call, fd));
-    let virtual_pid = real.and_then(|real| world.ids.to_virtual(real));
+    let virtual_pid = real.and_then(|real| world.tasks.ids().to_virtual(real));
     let signal = call.int_arg(1);
     let to = match virtual_pid.and_then(|pid| process_groups::find_process(world, call, pid)) {
-        Some(to) if world.is_alive(to) => to,
+        Some(to) if world.tasks.is_alive(to) => to,
         Some(_zombie) => return SyscallAction::Return(0),
         // The descriptor may refer to a process of the host, so the kernel only validates it.
         None => {

@@ -2,8 +2,8 @@
 
 use super::{Syscall, SyscallAction, fail_with};
 use crate::command::TimeNs;
-use crate::tracer::World;
 use crate::tracer::state::{ThreadId, WaitReason};
+use crate::tracer::{World, go_runtime};
 
 /// Emulates `nanosleep`.
 pub(super) fn nanosleep(world: &mut World, call: &Syscall) -> SyscallAction {
@@ -11,7 +11,7 @@ pub(super) fn nanosleep(world: &mut World, call: &Syscall) -> SyscallAction {
         return fail_with(libc::EINVAL);
     };
 
-    let deadline_ns = world.nanosleep_deadline_ns(call.thread, duration_ns);
+    let deadline_ns = go_runtime::nanosleep_deadline_ns(world, call.thread, duration_ns);
     sleep_until(world, call.thread, deadline_ns)
 }
 

@@ -86,7 +86,7 @@ pub(super) fn timerfd_settime(world: &mut World, call: &Syscall) -> SyscallActio
         descriptor,
         eventfd_id: info.id,
     };
-    world.process_mut(process).timer_fds.insert(fd, timer);
+    world.tasks.process_mut(process).timer_fds.insert(fd, timer);
     // `timerfd_create` does not record the clock ID, so infer it from the value: wall-clock
     // timestamps are far larger than monotonic ones.
     let is_wall = value_ns > crate::model::clock::WALL_CLOCK_START_NS / 2;
@@ -276,7 +276,8 @@ pub(super) fn alarm(world: &mut World, call: &Syscall) -> SyscallAction {
 pub(super) fn timer_create(world: &mut World, call: &Syscall) -> SyscallAction {
     let node = world.node_index(call.thread);
     let processes = world
-        .processes
+        .tasks
+        .processes()
         .values()
         .filter(|process| process.node == node);
     let count: usize = processes.map(|process| process.posix_timers.len()).sum();
@@ -318,7 +319,7 @@ pub(super) fn timer_create(world: &mut World, call: &Syscall) -> SyscallAction {
 fn find_posix_timer(world: &World, call: &Syscall) -> Option<(TimerKey, PosixTimer)> {
     let timer = call.int_arg(0);
     let process = world.thread(call.thread).process;
-    let config = world.processes[&process].posix_timers.get(&timer)?;
+    let config = world.tasks.process(process).posix_timers.get(&timer)?;
     Some((TimerKey::Posix(process, timer), *config))
 }
 

@@ -65,7 +65,7 @@ impl ChildSelector {
             libc::P_PID => Some(Self::Pid(call.int_arg(1))),
             libc::P_PIDFD => {
                 let real = pidfd_to_pid(call, call.int_arg(1))?;
-                Some(Self::Pid(world.ids.to_virtual(real)?))
+                Some(Self::Pid(world.tasks.ids().to_virtual(real)?))
             }
             _ => None,
         }
@@ -93,7 +93,7 @@ fn find_exited_child(
     parent: ProcessId,
     selector: ChildSelector,
 ) -> Option<ProcessId> {
-    matching_children(world, parent, selector).find(|id| !world.is_alive(*id))
+    matching_children(world, parent, selector).find(|id| !world.tasks.is_alive(*id))
 }
 
 /// Returns the children that a wait applies to, zombies included.
@@ -102,11 +102,11 @@ fn matching_children(
     parent: ProcessId,
     selector: ChildSelector,
 ) -> impl Iterator<Item = ProcessId> {
-    let all = world.processes.iter();
+    let all = world.tasks.processes().iter();
     all.filter(move |(_, p)| p.parent == Some(parent))
         .filter(move |(id, p)| match selector {
             ChildSelector::Any => true,
-            ChildSelector::Pid(pid) => world.virtual_pid(**id) == pid,
+            ChildSelector::Pid(pid) => world.tasks.virtual_pid(**id) == pid,
             ChildSelector::Group(group) => p.group == group,
         })
         .map(|(id, _)| *id)
@@ -115,12 +115,12 @@ fn matching_children(
 /// Passes the call to the kernel, with the child's virtual PID replaced by the kernel's, to collect
 /// its exit status.
 fn reap(world: &mut World, call: &Syscall, child: ProcessId) -> SyscallAction {
-    let real_pid = world.processes[&child].tid;
-    let virtual_pid = world.ids.to_virtual(real_pid).unwrap_or(real_pid);
+    let real_pid = world.tasks.process(child).tid;
+    let virtual_pid = world.tasks.ids().to_virtual(real_pid).unwrap_or(real_pid);
     let mut args = call.args;
     let mut fixups = Fixups::default();
     let pid_index = usize::from(call.number == libc::SYS_waitid);
-    args[pid_index] = world.ids.to_namespace_id(real_pid) as u64;
+    args[pid_index] = world.tasks.ids().to_namespace_id(real_pid) as u64;
     if call.number == libc::SYS_waitid {
         args[0] = u64::from(libc::P_PID);
         let info = call.args[2];
@@ -131,14 +131,14 @@ fn reap(world: &mut World, call: &Syscall, child: ProcessId) -> SyscallAction {
     // Real resource usage is nondeterministic, so report virtual CPU time instead.
     let rusage_index = if pid_index == 0 { 3 } else { 4 };
     args[rusage_index] = 0;
-    let cpu_ns = world.processes[&child].cpu_ns;
+    let cpu_ns = world.tasks.process(child).cpu_ns;
     if call.args[rusage_index] != 0 {
         clocks::write_rusage(call, call.args[rusage_index], cpu_ns);
     }
 
     let is_nowait = call.number == libc::SYS_waitid && call.int_arg(3) & libc::WNOWAIT != 0;
     if !is_nowait {
-        world.remove_process(child);
+        world.tasks.remove_process(child);
     }
     call.pass_with_args(world, args, fixups)
 }

@@ -29,7 +29,11 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
     }
     let is_pipe = target.starts_with(b"pipe:") && transfer == Transfer::Buffer;
     // Files never block for long, and the tracer drains a node's stdout during the write.
-    if !is_pipe && !target.starts_with(b"socket:") || world.is_output_pipe(call.thread, &target) {
+    if !is_pipe && !target.starts_with(b"socket:")
+        || world
+            .nodes
+            .is_output_pipe(world.node_index(call.thread), &target)
+    {
         return SyscallAction::PassThrough;
     }
     let probe = FdProbe::new(world, call, fd);

@@ -80,7 +80,7 @@ pub(super) fn observe(
     let fd = change.descriptor(call);
     let file = OpenFile::find(world, call, fd).filter(|file| file.metadata.is_file())?;
     let fdinfo = fs::read_to_string(format!("/proc/{}/fdinfo/{fd}", call.memory.0));
-    let (position, mut flags) = parse_fdinfo(&world.check_resources(fdinfo)?)?;
+    let (position, mut flags) = parse_fdinfo(&world.failures.check_resources(fdinfo)?)?;
     if flags & libc::O_ACCMODE == libc::O_RDONLY {
         return None;
     }
@@ -106,13 +106,13 @@ pub(super) fn observe(
         DiskMode::Full => is_growing().then_some(libc::ENOSPC),
         DiskMode::Flip | DiskMode::Truncate | DiskMode::Sync | DiskMode::Slow(_) => None,
     };
-    if let Some(errno) = world.hit_disk_fault(node, &file.path, errno) {
+    if let Some(errno) = world.disks.hit_fault(node, &file.path, errno) {
         return Some(fail_with(errno));
     }
-    world.disk(node).written.insert((file.path.clone(), node));
+    world.disk(node).record_writer(&file.path, node);
     let range = match change {
         ContentChange::Map => {
-            let mapped = world.check_resources(File::open(&file.link))?;
+            let mapped = world.failures.check_resources(File::open(&file.link))?;
             world.disk(node).before_mmap(node, id, mapped, &file.path);
             return None;
         }

@@ -62,7 +62,7 @@ pub(super) fn observe(
         DiskEffect::Contents(change) => return contents::observe(world, call, change),
         DiskEffect::AsyncIo => {
             let node = world.node_index(call.thread);
-            world.disk(node).blind_spots.insert(BlindSpot::AsyncIo);
+            world.disk(node).record_blind_spot(BlindSpot::AsyncIo);
             return Some(SyscallAction::PassThrough);
         }
         DiskEffect::SyncFile => match OpenFile::find(world, call, call.int_arg(0)) {
@@ -104,7 +104,9 @@ fn msync_targets(world: &World, call: &Syscall) -> Option<Vec<SyncTarget>> {
     if call.int_arg(2) & libc::MS_SYNC == 0 {
         return None;
     }
-    let maps = world.check_resources(procfs::read_text(call.memory.0, "maps"))?;
+    let maps = world
+        .failures
+        .check_resources(procfs::read_text(call.memory.0, "maps"))?;
     let (from, to) = (call.args[0], call.args[0].saturating_add(call.args[1]));
     let to_target = |line: &str| {
         let fields = Vec::from_iter(line.splitn(4, ' '));
@@ -142,10 +144,10 @@ fn sync(world: &mut World, call: &Syscall, targets: Vec<SyncTarget>) -> SyscallA
         // `sync` has no way to report an error.
         let errno =
             |mode| (mode == DiskMode::Sync && call.number != libc::SYS_sync).then_some(libc::EIO);
-        if let Some(errno) = world.hit_disk_fault(node, &path, errno) {
+        if let Some(errno) = world.disks.hit_fault(node, &path, errno) {
             return fail_with(errno);
         }
-        let delay_ns = world.hit_disk_fault(node, &path, |mode| match mode {
+        let delay_ns = world.disks.hit_fault(node, &path, |mode| match mode {
             DiskMode::Slow(ms) => Some(ms * 1_000_000),
             DiskMode::Flip
             | DiskMode::Truncate
@@ -157,10 +159,12 @@ fn sync(world: &mut World, call: &Syscall, targets: Vec<SyncTarget>) -> SyscallA
         disk.record_stores(scope, range);
         end_ns = end_ns.max(Some(disk.begin_sync(scope, now_ns + delay_ns.unwrap_or(0))));
     }
-    world.nodes[node].started_syncs.extend(end_ns);
-    end_ns.map_or(SyscallAction::Return(0), |_| {
-        SyscallAction::Block(WaitReason::Disk, end_ns)
-    })
+
+    let Some(end_ns) = end_ns else {
+        return SyscallAction::Return(0);
+    };
+    world.disks.record_sync(node, end_ns);
+    SyscallAction::Block(WaitReason::Disk, Some(end_ns))
 }
 
 /// A file or directory on the node's disk that a tracee has open.

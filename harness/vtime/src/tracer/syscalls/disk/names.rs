@@ -72,6 +72,7 @@ impl Request<'_> {
         let path = path_on_disk(self.world, self.call, &path)?;
         let file = self
             .world
+            .failures
             .check_resources(open_file(&self.root()?, &path, false))?;
         let link = PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()));
         let metadata = file.metadata().ok()?;
@@ -113,7 +114,7 @@ impl Request<'_> {
     /// Records a change. If it cannot be undone, it is durable together with all earlier ones.
     fn record(&mut self, change: io::Result<EntryChange>) -> Option<()> {
         let node = self.node();
-        match self.world.check_resources(change) {
+        match self.world.failures.check_resources(change) {
             Some(change) => self.world.disk(node).before_entry_change(node, change),
             None => self.world.disk(node).commit_directories(),
         }
@@ -126,7 +127,7 @@ impl Request<'_> {
 
     fn root(&self) -> Option<Dir> {
         let root = open_root(&self.world.nodes[self.node()].directory);
-        self.world.check_resources(root)
+        self.world.failures.check_resources(root)
     }
 
     /// Returns the directory entry that an argument names, relative to the disk.
@@ -154,7 +155,7 @@ impl Request<'_> {
             Some(_) => open_in_root(root.as_ref(), path, true),
             None => (File::options().read(true).custom_flags(libc::O_PATH)).open(path),
         };
-        let handle = self.world.check_resources(handle)?;
+        let handle = self.world.failures.check_resources(handle)?;
         fs::read_link(format!("/proc/self/fd/{}", handle.as_raw_fd())).ok()
     }
 }

@@ -9,7 +9,7 @@ use super::{NetResult, Target, discard_input, report_unsupported, write_address,
 use crate::model::interfaces;
 use crate::socket::Datagram;
 use crate::tracer::World;
-use crate::tracer::network::{Protocol, Socket, SocketState};
+use crate::tracer::network::{Network, Protocol, Socket, SocketState};
 use crate::tracer::syscalls::fd_probe::FdProbe;
 use crate::tracer::syscalls::{Syscall, SyscallAction, Transfer};
 
@@ -148,7 +148,7 @@ fn control_messages(socket: &Socket, to: IpAddr, capacity: usize) -> (Vec<u8>, b
 /// connecting to a public one.
 pub(super) fn connect(world: &mut World, call: &Syscall, mut target: Target) -> NetResult {
     // Earlier writes go to the earlier peer.
-    world.collect_datagrams();
+    world.update_network(Network::collect_datagrams);
     if call.memory.read_array(call.args[1]) == Some([libc::AF_UNSPEC as u8; 2]) {
         (target.socket.peer, target.socket.state) = (None, SocketState::Fresh);
         target.socket.local = target.socket.bound;
@@ -189,9 +189,12 @@ pub(super) fn send(
                 "sendmsg() with control messages for UDP, which are ignored",
             );
         }
-        let to = (message.name.0 != 0).then(|| target.read_destination(call, message.name));
+        let to = match message.name {
+            (0, _) => None,
+            name => Some(target.read_destination(call, name)?),
+        };
         let count = bytes.len();
-        world.send_datagram(mailbox, to.transpose()?, bytes.into())?;
+        world.update_network(|network| network.send_datagram(mailbox, to, bytes.into()))?;
         Ok(count)
     })
 }
@@ -212,7 +215,7 @@ pub(super) fn receive(
         return Err(libc::EAGAIN);
     }
     let mailbox =
-        find_mailbox(world, target).filter(|it| world.network.mailboxes[*it].front().is_some());
+        find_mailbox(world, target).filter(|&index| world.network.mailbox(index).front().is_some());
     let Some(mailbox) = mailbox else {
         if flags & libc::MSG_DONTWAIT != 0 || probe.is_nonblocking(world, call) {
             world.charge_empty_poll(call.thread);
@@ -226,13 +229,15 @@ pub(super) fn receive(
     };
     world.thread_process_mut(call.thread).poll_backoff.reset();
     for_each_message(call, transfer, |message| {
-        let delivery = world.network.mailboxes[mailbox]
+        let delivery = world
+            .network
+            .mailbox(mailbox)
             .front()
             .ok_or(libc::EAGAIN)?
             .clone();
         if flags & libc::MSG_PEEK == 0 || delivery.is_err() {
             discard_input(world, call, &probe);
-            world.network.mailboxes[mailbox].pop();
+            world.network.pop_mailbox(mailbox);
         }
         let datagram = delivery?;
         let count = message.fill(call, &target.socket, &datagram)?;
@@ -246,12 +251,8 @@ pub(super) fn receive(
 
 /// Returns the index of a socket's mailbox, after all earlier writes have taken effect.
 fn find_mailbox(world: &mut World, target: &Target) -> Option<usize> {
-    world.collect_datagrams();
-    world
-        .network
-        .mailboxes
-        .iter()
-        .position(|it| it.inode == target.owner.inode)
+    world.update_network(Network::collect_datagrams);
+    world.network.find_mailbox(target.owner.inode)
 }
 
 /// Calls `move_bytes`, which returns a number of bytes, for the messages of a call until one fails.

@@ -26,18 +26,17 @@ use super::fd_probe::{FdProbe, fd_target, socket_inode};
 use super::{Syscall, SyscallAction, Transfer, fail_with};
 use crate::image::page;
 use crate::model::addresses;
+use crate::tracer::network::{
+    Mailbox, Network, Protocol, Socket, SocketOwner, SocketRole, SocketState,
+};
 
 use crate::tracer::World;
-use crate::tracer::network::{Mailbox, Protocol, Socket, SocketOwner, SocketRole, SocketState};
 
 /// Address of the buffer for the arguments of injected socket calls.
 const ARGUMENT: u64 = page::SCRATCH + 128;
 
 /// The bits of a socket type that are not flags.
 const TYPE_MASK: i32 = 0xf;
-
-/// Maximum number of open connection ends of one node.
-const MAX_ENDS_PER_NODE: usize = 8192;
 
 /// The result of a handler: an action, or an errno.
 type NetResult = Result<SyscallAction, i32>;
@@ -54,7 +53,7 @@ impl Target {
     fn find(world: &World, call: &Syscall, link: &[u8]) -> Option<Self> {
         let (fd, inode) = (call.int_arg(0), socket_inode(link)?);
         Some(Self {
-            socket: world.network.sockets.get(&inode)?.clone(),
+            socket: world.network.socket(inode)?.clone(),
             owner: SocketOwner { fd, inode },
             node: world.node_index(call.thread),
         })
@@ -64,8 +63,7 @@ impl Target {
     fn save(&self, world: &mut World) {
         world
             .network
-            .sockets
-            .insert(self.owner.inode, self.socket.clone());
+            .save_socket(self.owner.inode, self.socket.clone());
     }
 
     /// Reads a socket address, given as (pointer, length).
@@ -203,7 +201,7 @@ pub(super) fn check_destination(
     transfer: Transfer,
     probe: &FdProbe,
 ) -> Option<SyscallAction> {
-    if world.network.hosts.is_empty() {
+    if !world.network.has_hosts() {
         return None;
     }
 
@@ -240,7 +238,7 @@ fn open_socket(world: &mut World, call: &Syscall) -> NetResult {
         call.int_arg(1),
         world.node_index(call.thread),
     );
-    let has_hosts = !world.network.hosts.is_empty();
+    let has_hosts = world.network.has_hosts();
     let protocol = match (family, kind & TYPE_MASK, call.int_arg(2)) {
         // Without a network, `sendmsg` is not trapped, so a datagram could go anywhere.
         (libc::AF_UNIX, SOCK_DGRAM | libc::SOCK_RAW, _)
@@ -278,17 +276,16 @@ fn open_socket(world: &mut World, call: &Syscall) -> NetResult {
     let owner = if protocol == Protocol::Tcp {
         create_socket(world, call, kind, SOCK_STREAM)?
     } else {
-        world.collect_datagrams();
+        world.update_network(Network::collect_datagrams);
         let (end, owner) = create_paired_socket(world, call, kind, SocketRole::Mailbox)?;
         world
             .network
-            .mailboxes
-            .push(Mailbox::new(node, owner.inode, end.into()));
+            .add_mailbox(Mailbox::new(node, owner.inode, end.into()));
         owner
     };
     // Netlink sockets talk only to the kernel, so they can all have the same ID.
     socket.local = (family == libc::AF_NETLINK).then(|| ([0; 4], 1).into());
-    world.network.sockets.insert(owner.inode, socket);
+    world.network.save_socket(owner.inode, socket);
     Ok(SyscallAction::Return(owner.fd.into()))
 }
 
@@ -370,18 +367,14 @@ fn pair_with_tracer(
     role: SocketRole,
 ) -> Result<UnixStream, i32> {
     let node = world.node_index(call.thread);
-    let ends = world.network.ends.values();
-    if ends.len() >= MAX_ENDS_PER_NODE
-        && ends.filter(|it| it.node == node).count() >= MAX_ENDS_PER_NODE
-        || world.network.listeners.len() + world.network.mailboxes.len() >= MAX_ENDS_PER_NODE
-    {
+    if world.network.is_full(node) {
         return Err(libc::ENFILE);
     }
     let directory = world
         .stub_directory()
-        .ok_or_else(|| world.fail_run(&Errno::ENOENT.into()))?;
+        .ok_or_else(|| world.failures.fail_run(&Errno::ENOENT.into()))?;
     let hub = world.network.prepare_hub(&directory, role);
-    let hub = hub.map_err(|error| world.fail_run(&error))?;
+    let hub = hub.map_err(|error| world.failures.fail_run(&error))?;
     let result = if let Some(socket) = probe.descriptor() {
         let connect = |address| nix::sys::socket::connect(socket.as_raw_fd(), &address);
         UnixAddr::new(&hub).and_then(connect)
@@ -396,11 +389,11 @@ fn pair_with_tracer(
     };
     result.map_err(|errno| match errno {
         // The sandbox hides the hub, which is not the program's fault.
-        Errno::EACCES | Errno::ENOENT => world.fail_run(&errno.into()),
+        Errno::EACCES | Errno::ENOENT => world.failures.fail_run(&errno.into()),
         _ => errno as i32,
     })?;
     let stream = world.network.accept_from_hub(role);
-    stream.map_err(|error| world.fail_run(&error))
+    stream.map_err(|error| world.failures.fail_run(&error))
 }
 
 /// Writes an address to a buffer, given as (pointer, pointer to its length).

@@ -40,7 +40,9 @@ pub(super) fn set(world: &mut World, call: &Syscall, mut target: Target) -> NetR
     }
     target.socket.options.insert(key, value);
     target.save(world);
-    world.network.readable.extend(target.socket.end);
+    if let Some(end) = target.socket.end {
+        world.network.on_options_changed(end);
+    }
     // The kernel implements buffer sizes and timeouts.
     Ok(match key.0 == SOL_SOCKET && key.1 != libc::SO_REUSEPORT {
         true => SyscallAction::PassThrough,

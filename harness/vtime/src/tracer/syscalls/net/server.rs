@@ -11,7 +11,7 @@ use crate::model::addresses::{self, Binding};
 use crate::socket::{End, SocketEvent};
 use crate::sys::fd::send_nonblocking;
 use crate::tracer::World;
-use crate::tracer::network::{Listener, Protocol, Socket, SocketRole, SocketState};
+use crate::tracer::network::{Listener, Network, Protocol, Socket, SocketRole, SocketState};
 use crate::tracer::syscalls::fd_probe::FdProbe;
 use crate::tracer::syscalls::{Syscall, SyscallAction};
 
@@ -35,8 +35,8 @@ pub(super) fn bind(world: &mut World, call: &Syscall, mut target: Target) -> Net
 /// Checks that `address` is free, and chooses a port if it has none. TCP sockets that do not
 /// listen never conflict, as with `SO_REUSEADDR`.
 fn claim(world: &mut World, target: &Target, mut address: SocketAddr) -> Result<Binding, i32> {
-    world.remove_closed_listeners();
-    world.collect_datagrams();
+    world.update_network(Network::remove_closed_listeners);
+    world.update_network(Network::collect_datagrams);
     let (node, protocol) = (target.node, target.socket.protocol);
     if address.port() == 0 {
         address.set_port(world.network.allocate_port(node, protocol));
@@ -64,7 +64,7 @@ pub(super) fn listen(world: &mut World, call: &Syscall, mut target: Target) -> N
     let binding = claim(world, &target, target.socket.local.unwrap_or(wildcard))?;
     let probe = FdProbe::new(world, call, target.owner.fd);
     let stream = pair_with_tracer(world, call, (target.owner.fd, &probe), SocketRole::Listener)?;
-    world.network.listeners.push(Listener {
+    world.network.add_listener(Listener {
         node: target.node,
         inode: target.owner.inode,
         binding,
@@ -78,11 +78,12 @@ pub(super) fn listen(world: &mut World, call: &Syscall, mut target: Target) -> N
 }
 
 pub(super) fn accept(world: &mut World, call: &Syscall, target: &Target) -> NetResult {
-    let mut listeners = world.network.listeners.iter();
-    let index = listeners.position(|listener| listener.inode == target.owner.inode);
-    let index = index.ok_or(libc::EINVAL)?;
+    let index = world
+        .network
+        .find_listener(target.owner.inode)
+        .ok_or(libc::EINVAL)?;
     let probe = FdProbe::new(world, call, target.owner.fd);
-    let Some(&(connection, from, to)) = world.network.listeners[index].backlog.front() else {
+    let Some(&(connection, from, to)) = world.network.listener(index).backlog.front() else {
         if probe.poll(world, call, libc::POLLIN) != 0 {
             // The program has shut the listener down.
             return Err(libc::EINVAL);
@@ -108,9 +109,9 @@ pub(super) fn accept(world: &mut World, call: &Syscall, target: &Target) -> NetR
         ..target.socket.clone()
     };
     // The socket inherits the timeouts of its listener.
-    world.network.readable.insert(end);
-    world.network.sockets.insert(owner.inode, socket);
-    world.attach_server_end(end, (stream, owner));
+    world.network.on_options_changed(end);
+    world.network.save_socket(owner.inode, socket);
+    world.update_network(|network| network.attach_server_end(end, (stream, owner)));
     world.thread_process_mut(call.thread).poll_backoff.reset();
     if call.args[1] != 0 {
         write_address(
@@ -126,11 +127,11 @@ pub(super) fn accept(world: &mut World, call: &Syscall, target: &Target) -> NetR
 /// Removes the first connection from a listener's backlog, and one byte from its socket.
 fn pop_backlog(world: &mut World, call: &Syscall, probe: &FdProbe, index: usize) {
     discard_input(world, call, probe);
-    world.network.listeners[index].backlog.pop_front();
+    world.network.pop_backlog(index);
     // The socket holds only a few hundred single bytes, so a long backlog has fewer than it needs.
-    if !world.network.listeners[index].backlog.is_empty()
+    if !world.network.listener(index).backlog.is_empty()
         && probe.poll(world, call, libc::POLLIN) == 0
     {
-        let _ = send_nonblocking(world.network.listeners[index].stream.as_fd(), &[0]);
+        let _ = send_nonblocking(world.network.listener(index).stream.as_fd(), &[0]);
     }
 }

@@ -48,7 +48,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall)
         SocketCall::GetName | SocketCall::GetPeerName => {
             socket_name(world, call).unwrap_or_else(fail_with)
         }
-        _ if world.network.hosts.is_empty() && !shares_names => SyscallAction::PassThrough,
+        _ if !world.network.has_hosts() && !shares_names => SyscallAction::PassThrough,
         SocketCall::Bind => {
             let address = if address.1 == 2 {
                 autobind_address(world, call)
@@ -61,15 +61,11 @@ pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall)
                 call.number,
                 &[call.args[0], address.0, address.1.into()],
             );
-            let name = identify(call, address).filter(|_| result.is_ok());
-            world
-                .network
-                .unix_names
-                .retain(|it| !shares_names || Some(&it.1) != name.as_ref());
-            world
-                .network
-                .unix_names
-                .extend(name.map(|name| (host, name)));
+            if let Some(name) = identify(call, address)
+                && result.is_ok()
+            {
+                world.network.bind_unix_name(host, name, shares_names);
+            }
             result.map_or_else(fail_with, SyscallAction::Return)
         }
         SocketCall::Connect => check_access(world, call, "connect", address)
@@ -106,7 +102,7 @@ fn socket_name(world: &mut World, call: &Syscall) -> NetResult {
         .memory
         .read_vec(ARGUMENT + 8, length as usize)
         .ok_or(libc::EFAULT)?;
-    if let Some(path) = world.aliases.visible_path(&name[2..]) {
+    if let Some(path) = world.aliases().visible_path(&name[2..]) {
         name.splice(2.., path);
     }
     write_name(call, (call.args[1], call.args[2]), &name)
@@ -135,7 +131,7 @@ pub(super) fn check_access(
 ) -> Result<(), i32> {
     let host = world.network.host_index(world.node_index(call.thread));
     let key = (host, identify(call, address).ok_or(libc::ENOENT)?);
-    let names = &world.network.unix_names;
+    let names = world.network.unix_names();
     if names.contains(&key) {
         return Ok(());
     }

@@ -1,39 +1,68 @@
-//! Pipes for each node's stdin, stdout and stderr.
+//! The nodes, with the pipes for their stdin, stdout and stderr.
 
 use std::fs::File;
 use std::io::{Read, Write};
+use std::ops::{Deref, DerefMut};
 use std::os::unix::fs::MetadataExt;
 
 use bytes::BytesMut;
 
-use super::state::ThreadId;
-use super::{MAX_BUFFERED_OUTPUT_BYTES, World};
+use super::state::Node;
+use crate::command::{Settings, TimeNs};
+use crate::model::clock::NodeClock;
+use crate::model::footprint::{ENTRY_BYTES, Footprint, total_bytes};
+use crate::model::stagger::{START_GAP_NS, clock_offset_ns, start_jitter_ns};
 
-impl World {
-    /// Writes `bytes` to a node's stdin, buffering any that do not fit in the pipe. Returns `false`
-    /// if the node is not running or its stdin is closed.
-    pub fn send(&mut self, node: usize, bytes: &[u8]) -> bool {
-        let node_state = &mut self.nodes[node];
-        if node_state.stdin.is_none() || node_state.stdin_closing {
-            return false;
+/// Limit on the output that is buffered while waiting for a node to block.
+pub(super) const MAX_BUFFERED_OUTPUT_BYTES: usize = 4 << 20;
+
+/// All nodes of a world. Dereferences to a slice of them.
+pub(crate) struct Nodes {
+    nodes: Vec<Node>,
+    /// Earliest virtual time at which the next node may start, if `Settings::stagger_nodes` is set.
+    next_start_ns: TimeNs,
+    /// Scratch buffer for reading pipes.
+    buffer: Box<[u8]>,
+}
+
+impl Deref for Nodes {
+    type Target = [Node];
+
+    fn deref(&self) -> &[Node] {
+        &self.nodes
+    }
+}
+
+impl DerefMut for Nodes {
+    fn deref_mut(&mut self) -> &mut [Node] {
+        &mut self.nodes
+    }
+}
+
+impl Nodes {
+    pub(super) fn new(count: usize, settings: &Settings) -> Self {
+        let mut nodes = Vec::with_capacity(count);
+        for index in 0..count {
+            let mut node = Node::default();
+            if settings.stagger_nodes {
+                node.clock = NodeClock::with_offset(clock_offset_ns(settings.seed, index));
+            }
+            nodes.push(node);
         }
-        node_state.stdin_buffer.extend(bytes);
-        self.scheduler.on_input(node);
-        self.flush_stdin(node);
-        self.nodes[node].stdin.is_some()
+
+        Self {
+            nodes,
+            next_start_ns: 0,
+            buffer: vec![0; BUFFER_BYTES].into_boxed_slice(),
+        }
     }
 
-    /// Returns the number of bytes buffered for a node's stdin, excluding those already in the
-    /// pipe.
-    #[must_use]
-    pub fn buffered_stdin_bytes(&self, node: usize) -> usize {
-        self.nodes[node].stdin_buffer.len()
-    }
-
-    /// Closes a node's stdin once all buffered bytes have been written.
-    pub fn close_stdin(&mut self, node: usize) {
-        self.nodes[node].stdin_closing = true;
-        self.flush_stdin(node);
+    /// Chooses the time of a node's first instruction, so that no two nodes start together.
+    pub(super) fn stagger_start(&mut self, node: usize, seed: u64, now_ns: TimeNs) -> TimeNs {
+        let jitter_ns = start_jitter_ns(seed, node, self.nodes[node].start_count);
+        let start_ns = now_ns.max(self.next_start_ns) + jitter_ns;
+        self.next_start_ns = start_ns + START_GAP_NS;
+        start_ns
     }
 
     /// Writes buffered bytes to the node's stdin until none are left or the pipe is full.
@@ -63,9 +92,9 @@ impl World {
         }
     }
 
-    /// Returns whether `name` (`pipe:[inode]`) is the stdout or stderr pipe of the thread's node.
-    pub(crate) fn is_output_pipe(&self, id: ThreadId, name: &[u8]) -> bool {
-        let node = &self.nodes[self.node_index(id)];
+    /// Returns whether `name` (`pipe:[inode]`) is the stdout or stderr pipe of a node.
+    pub(crate) fn is_output_pipe(&self, index: usize, name: &[u8]) -> bool {
+        let node = &self.nodes[index];
         let files = [&node.stdout, &node.stderr].into_iter().flatten();
         files
             .filter_map(|file| file.metadata().ok())
@@ -100,7 +129,7 @@ impl World {
 }
 
 /// Size of the read buffer, equal to the default capacity of a pipe.
-pub(super) const BUFFER_BYTES: usize = 1 << 16;
+const BUFFER_BYTES: usize = 1 << 16;
 
 /// Appends all available bytes to `into` and closes the pipe at EOF. Returns whether any were read.
 fn read_available(pipe: &mut Option<File>, into: &mut BytesMut, buffer: &mut [u8]) -> bool {
@@ -126,4 +155,10 @@ fn read_available(pipe: &mut Option<File>, into: &mut BytesMut, buffer: &mut [u8
         }
     }
     into.len() > before
+}
+
+impl Footprint for Node {
+    fn footprint_bytes(&self) -> usize {
+        ENTRY_BYTES * self.ipc_objects.len() + total_bytes(&self.external_files)
+    }
 }

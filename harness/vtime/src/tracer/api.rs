@@ -1,0 +1,321 @@
+//! The caller's commands and queries. `run`, `time` and `inspection` have the remaining ones.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use hardware::{ClockSkew, DiskFault, LostChange};
+
+use super::network::SocketRole;
+use super::state::TimerKey;
+use super::{Stats, World};
+use crate::aliases::PathAliases;
+use crate::command::{Command, Error, TimeNs};
+use crate::failure::Failure;
+use crate::model::determinism::{Determinism, Diagnostics};
+use crate::socket::{Host, SocketCommand};
+use crate::sys::watchdog::{TICK_MS, process_cpu_ticks};
+
+/// Nodes and their resources.
+impl World {
+    /// Starts a node's program in a new session, after killing any processes that the node still
+    /// has. The program does not run until [`World::run`] is called.
+    ///
+    /// # Errors
+    /// Returns [`Error::Start`] if the program cannot be executed, [`Error::Unavailable`] if this
+    /// machine does not allow tracing, or [`Error::Setup`] if the process cannot be set up.
+    pub fn start(&mut self, node: usize, command: &Command) -> Result<(), Error> {
+        self.kill(node);
+        self.launch(node, command)
+    }
+
+    /// Kills all processes of a node without emitting an exit event. Any stdout output that has not
+    /// been reported yet is discarded.
+    pub fn kill(&mut self, node: usize) {
+        self.nodes.drain_output(node);
+        self.kill_process_tree(node);
+        self.record_leftover_files(node);
+        self.disks.forget_syncs(node);
+
+        let node = &mut self.nodes[node];
+        node.may_have_events = true;
+        node.exit_status = None;
+        node.main = None;
+        node.stdin_buffer.clear();
+        node.stdout_buffer.clear();
+        node.stdin = None;
+        node.stdout = None;
+        node.stderr = None;
+        node.paused = false;
+    }
+
+    /// Stops scheduling the node's threads. Its timers keep running.
+    pub fn pause(&mut self, node: usize) {
+        self.nodes[node].paused = true;
+    }
+
+    /// Resumes a paused node.
+    pub fn resume(&mut self, node: usize) {
+        self.nodes[node].paused = false;
+    }
+
+    /// Skews a node's clocks from `from_ns` onward, including across restarts. If the world or one
+    /// of the node's processes is already past that time, the skew starts at the latest such time.
+    pub fn set_clock_skew(&mut self, node: usize, skew: ClockSkew, from_ns: TimeNs) {
+        let node_processes = self.tasks.node_processes(node);
+        let latest_ns = node_processes
+            .map(|process| process.local_ns)
+            .max()
+            .unwrap_or(0);
+        let from_ns = from_ns.max(self.now_ns).max(latest_ns);
+        tracing::debug!(node, ?skew, from_ns, "skewing clocks");
+        self.nodes[node].clock.set_skew(skew, from_ns);
+        if skew.offset_ns != 0 && self.nodes[node].wall_deadline_ns > from_ns {
+            let note =
+                "set a timeout on the wall clock, which a simulated clock jump does not move";
+            self.diagnostics.record_note(Some(node), note);
+        }
+    }
+
+    /// Writes `bytes` to a node's stdin, buffering any that do not fit in the pipe. Returns `false`
+    /// if the node is not running or its stdin is closed.
+    pub fn send(&mut self, node: usize, bytes: &[u8]) -> bool {
+        let node_state = &mut self.nodes[node];
+        if node_state.stdin.is_none() || node_state.stdin_closing {
+            return false;
+        }
+        node_state.stdin_buffer.extend(bytes);
+        self.scheduler.on_input(node);
+        self.nodes.flush_stdin(node);
+        self.nodes[node].stdin.is_some()
+    }
+
+    /// Returns the number of bytes buffered for a node's stdin, excluding those already in the
+    /// pipe.
+    #[must_use]
+    pub fn buffered_stdin_bytes(&self, node: usize) -> usize {
+        self.nodes[node].stdin_buffer.len()
+    }
+
+    /// Closes a node's stdin once all buffered bytes have been written.
+    pub fn close_stdin(&mut self, node: usize) {
+        self.nodes[node].stdin_closing = true;
+        self.nodes.flush_stdin(node);
+    }
+
+    /// Returns the CPU time that the node's processes have used since it was started, including
+    /// that of children reaped by their parents. Reads one `/proc` file per process.
+    #[must_use]
+    pub fn cpu_time(&self, node: usize) -> Duration {
+        let processes = self.tasks.node_processes(node);
+        let ticks: u64 = processes
+            .map(|process| process_cpu_ticks(process.tid))
+            .sum();
+        Duration::from_millis(ticks * TICK_MS)
+    }
+
+    /// Returns the host's process IDs of the node's processes.
+    #[must_use]
+    pub fn pids(&self, node: usize) -> Vec<i32> {
+        let processes = self.tasks.node_processes(node);
+        processes.map(|process| process.tid).collect()
+    }
+
+    /// Returns and resets the CPU time that the node has spent in long computations. A long
+    /// computation is a time slice without a system call and without a clock read.
+    pub fn take_compute_time(&mut self, node: usize) -> Duration {
+        Duration::from_millis(std::mem::take(&mut self.nodes[node].compute_ticks) * TICK_MS)
+    }
+
+    /// Sets the CPU time for which a thread may compute while virtual time stands still, unless it
+    /// is evidently waiting. After that it is preempted, and the run is not exact.
+    pub fn set_compute_allowance(&mut self, time: Duration) {
+        self.watchdog.set_compute_allowance(time);
+    }
+
+    /// Sets whether the caller is waiting for output from the node. Virtual time does not advance
+    /// while an awaited node computes and [`World::is_self_contained`] is true for it. The caller
+    /// must therefore detect endless loops by enforcing a limit on [`World::take_compute_time`].
+    pub fn set_awaited(&mut self, node: usize, is_awaited: bool) {
+        self.nodes[node].is_awaited = is_awaited;
+    }
+
+    /// Returns whether the node has one thread and no timer that sends a signal. A loop without
+    /// system calls in such a node cannot be waiting for anything.
+    #[must_use]
+    pub fn is_self_contained(&self, node: usize) -> bool {
+        let mut processes = self
+            .tasks
+            .processes()
+            .iter()
+            .filter(|(_, process)| process.node == node && process.exit_status.is_none());
+        let (Some((id, process)), None) = (processes.next(), processes.next()) else {
+            return false;
+        };
+        process.threads.len() == 1
+            && process.posix_timers.is_empty()
+            && self.timers.get(TimerKey::Alarm(*id)).is_none()
+    }
+
+    /// Records a source of nondeterminism if a node left files outside its working directory, which
+    /// is possible unless a sandbox confines its files.
+    fn record_leftover_files(&mut self, node: usize) {
+        let written = std::mem::take(&mut self.nodes[node].external_files);
+        if let Some(leftover) = written
+            .iter()
+            .find(|path| !self.nodes[node].is_confined && path.exists())
+        {
+            let reason = format!(
+                "left files outside its working directory, such as {}, which can affect the next \
+                 run",
+                leftover.display()
+            );
+            self.diagnostics.record_nondeterminism(Some(node), reason);
+            if self.settings.simulates_disks {
+                let reason = "a power loss cannot undo writes outside the working directory";
+                self.diagnostics.record_blind_spot(node, reason);
+            }
+        }
+    }
+
+    /// Lowers the limit on what the tracer holds for all nodes together, which is 512 MiB.
+    /// Exceeding it is a [`crate::ProgramFault::TooMuchMemory`].
+    pub fn limit_memory(&mut self, max_bytes: u64) {
+        self.watchdog.limit_memory(max_bytes);
+    }
+}
+
+/// Files, disks and the network.
+impl World {
+    /// Sets the names of directories. Call this before starting a node.
+    pub fn set_aliases(&mut self, aliases: PathAliases) {
+        self.files.set_aliases(aliases);
+    }
+
+    /// Returns the names of directories.
+    #[must_use]
+    pub fn aliases(&self) -> &PathAliases {
+        self.files.aliases()
+    }
+
+    /// Returns the real, absolute paths that programs have tried to read or execute.
+    #[must_use]
+    pub fn opened_files(&self) -> &BTreeSet<PathBuf> {
+        self.files.opened_files()
+    }
+
+    /// Returns the directory of the stubs for `/proc` files, or `None` if it cannot be created.
+    pub fn stub_directory(&mut self) -> Option<std::path::PathBuf> {
+        self.files.stubs.ensure_directory()
+    }
+
+    /// Makes all changes so far durable on every disk, at once.
+    pub fn sync_disks(&mut self) {
+        self.disks.sync_all(self.now_ns);
+    }
+
+    /// Undoes a seeded part of the unsynced changes in a node's working directory, and returns that
+    /// part. The rest becomes durable, so a second call changes nothing.
+    ///
+    /// Kill all nodes that lose power first. The changes of running nodes that share the directory
+    /// are kept. Does nothing unless `Settings::simulates_disks` is set. A failure to undo a change
+    /// is recorded in the diagnostics.
+    pub fn lose_power(&mut self, node: usize) -> Vec<LostChange> {
+        if !self.settings.simulates_disks || self.nodes[node].start_count == 0 {
+            return Vec::new();
+        }
+
+        let disk = self.disks.get(&self.nodes, node, self.now_ns);
+        disk.lose_power(&self.nodes, node, &mut self.diagnostics, &self.failures)
+    }
+
+    /// Starts the fault `id` on a node's disk, or ends it if `fault` is `None`. A corruption
+    /// happens at once, and the node must not be running. Requires `Settings::simulates_disks`.
+    pub fn set_disk_fault(&mut self, node: usize, id: usize, fault: Option<DiskFault>) {
+        match fault {
+            None => self.disks.end_fault(node, id),
+            Some(fault) if fault.mode.is_corruption() => {
+                let result = self
+                    .disks
+                    .corrupt(&self.nodes, node, self.now_ns, id, &fault);
+                let is_corrupted = self.failures.check_resources(result).is_some();
+                self.nodes[node].may_have_events |= is_corrupted;
+            }
+            Some(fault) => self.disks.start_fault(node, id, fault),
+        }
+    }
+
+    /// Puts the nodes on a network, on which each host has a name and addresses. Call it before any
+    /// node starts. Without it, nodes only have loopback addresses.
+    ///
+    /// Raises the descriptor limit of this process, which the programs inherit.
+    pub fn set_hosts(&mut self, hosts: Vec<Host>) {
+        self.network.set_hosts(hosts);
+    }
+
+    /// Returns the paths of the Unix sockets through which sockets are paired with the tracer, or
+    /// nothing if they cannot be created.
+    ///
+    /// A sandbox must grant [`sandbox::Access::Device`] on them. Where `pidfd_getfd` is forbidden,
+    /// the program's own thread connects to them, which Landlock restricts since ABI version 9.
+    pub fn socket_hubs(&mut self) -> Vec<PathBuf> {
+        let Some(directory) = self.stub_directory() else {
+            return Vec::new();
+        };
+        [SocketRole::Listener, SocketRole::Mailbox]
+            .into_iter()
+            .filter_map(|role| self.network.prepare_hub(&directory, role).ok())
+            .collect()
+    }
+
+    /// Executes a command on a program's socket. Its results are reported by the next
+    /// [`World::run`].
+    pub fn execute(&mut self, command: SocketCommand) {
+        self.update_network(|network| network.execute(command));
+    }
+}
+
+/// The status of the run.
+impl World {
+    /// Returns the virtual time at which the next timer expires, in nanoseconds. This is the
+    /// current time if activity on a socket may have unblocked a thread.
+    #[must_use]
+    pub fn next_deadline_ns(&self) -> Option<TimeNs> {
+        if self.network.has_pending_work() {
+            Some(self.now_ns)
+        } else {
+            self.timers.next_expiration_ns()
+        }
+    }
+
+    /// Returns the current virtual time in nanoseconds.
+    #[must_use]
+    pub fn now_ns(&self) -> TimeNs {
+        self.now_ns
+    }
+
+    /// Returns how deterministic the run has been up to this point.
+    #[must_use]
+    pub fn determinism(&self) -> Determinism {
+        self.diagnostics.determinism()
+    }
+
+    /// Returns the diagnostics recorded so far.
+    #[must_use]
+    pub fn diagnostics(&self) -> &Diagnostics {
+        &self.diagnostics
+    }
+
+    /// Returns statistics about the tracer's work.
+    #[must_use]
+    pub fn stats(&self) -> Stats {
+        self.stats
+    }
+
+    /// Returns the first failure of the run. Check it after each [`World::run`], and again after
+    /// killing the nodes, because the death of a blocked process may go unnoticed until then.
+    #[must_use]
+    pub fn failure(&self) -> Option<Failure> {
+        self.failures.first()
+    }
+}

@@ -1,0 +1,189 @@
+//! Stops, signals and resumes threads on behalf of the tools in `debug`.
+
+use std::io;
+use std::os::unix::net::UnixStream;
+
+use super::World;
+use super::debug::pdb::STOP_SIGNAL;
+use super::state::{ResumeAction, ThreadId};
+use crate::command::{EventKind, Progress, TimeNs};
+use crate::debuggee::{Debuggee, Runtime};
+use crate::model::signals::SignalAction;
+use crate::sys::trace;
+use crate::sys::watchdog::coarse_time_ms;
+
+/// The limits of a dump, in real time, virtual time and size.
+const MAX_REAL_MS: u64 = 10_000;
+const MAX_VIRTUAL_NS: TimeNs = 2_000_000_000;
+const MAX_BYTES: usize = 4 << 20;
+
+impl World {
+    /// Returns the node in which a process has just crashed. It dies in the next [`World::run`].
+    #[must_use]
+    pub fn crashed_node(&self) -> Option<usize> {
+        let crash = self.debugger.crash()?;
+        if !self.tasks.is_running(crash.thread) {
+            return None;
+        }
+        Some(self.node_index(crash.thread))
+    }
+
+    /// Returns whether the user has left a debugger.
+    #[must_use]
+    pub fn has_user_quit(&self) -> bool {
+        self.debugger.has_quit()
+    }
+
+    /// Selects the process of `node` that the other tools act on: one that has crashed, runs or has
+    /// new input, or else the last one that ran. Returns `None` if the node is down.
+    pub fn focus(&mut self, node: usize) -> Option<Debuggee> {
+        // The caller is about to start a tool.
+        crate::arch::tracer_traps::disable();
+        self.flush_sockets();
+        let candidates = self.find_wakeup_candidates();
+        self.debugger.select(&self.tasks, node, &candidates)
+    }
+
+    /// Serves gdb on `socket`, for the process that [`World::focus`] has just selected. Blocks
+    /// until gdb resumes or leaves. After it resumes, [`World::run`] blocks at each breakpoint.
+    pub fn attach_gdb(&mut self, socket: UnixStream) {
+        self.debugger.attach_gdb(&self.tasks, socket);
+        self.break_into_gdb();
+    }
+
+    /// Stops the process to which gdb is attached, if any, as Ctrl-C does.
+    pub fn break_into_gdb(&mut self) {
+        let halted = self.halt();
+        self.debugger.report_interrupt(&self.tasks, halted);
+        if let Some(id) = halted {
+            self.resume_thread(id);
+        }
+    }
+
+    /// Lets Python programs that start from now on use pdb. It reads lines from this process's
+    /// stdin. Its output goes to `print`, which must escape it.
+    ///
+    /// # Errors
+    /// Fails if a temporary file cannot be written.
+    pub fn enable_pdb(&mut self, print: fn(&str) -> io::Result<()>) -> io::Result<()> {
+        self.debugger.enable_pdb(&mut self.files.stubs, print)
+    }
+
+    /// Makes the process that [`World::focus`] has just selected stop in the code that handles the
+    /// message with this JSON `body`. With `null`, it stops at the next line of its own code.
+    pub fn start_pdb(&mut self, body: &str) {
+        if !self.debugger.has_pdb() {
+            return;
+        }
+        let id = self.debugger.focus();
+        self.debugger.request_pdb_stop(self.node_index(id), body);
+
+        // An interpreter that is not running yet fetches the request at startup.
+        if self.thread_process(id).signal_actions.get(STOP_SIGNAL) != SignalAction::Default {
+            self.signal_process(self.thread(id).process, STOP_SIGNAL);
+        }
+    }
+
+    /// Returns how often pdb has asked for a command.
+    #[must_use]
+    pub fn pdb_prompt_count(&self) -> u64 {
+        self.debugger.pdb_prompt_count()
+    }
+
+    /// Returns the stack dump of the process that [`World::focus`] has just selected, in the format
+    /// of its `runtime`, and kills its node. This changes the run, so its verdict must be known.
+    pub fn dump_stacks(&mut self, runtime: Runtime) -> String {
+        let (id, saved) = (
+            self.debugger.focus(),
+            (self.now_ns, self.diagnostics.clone()),
+        );
+        let (node, process) = (self.node_index(id), self.thread(id).process);
+        if let Some(halted) = self.halt() {
+            self.make_ready(halted, ResumeAction::Continue);
+        }
+        for (index, it) in self.nodes.iter_mut().enumerate() {
+            (it.paused, it.is_awaited) = (index != node, false);
+        }
+        self.watchdog.revoke_compute_allowance();
+        match runtime {
+            _ if !self.tasks.threads().contains_key(&id) || self.tasks.is_running(id) => {}
+            // Go omits the stack of a goroutine that runs on another thread.
+            Runtime::Go => {
+                trace::tgkill(
+                    self.thread_process(id).tid,
+                    self.thread(id).tid,
+                    libc::SIGABRT,
+                );
+                self.on_thread_signaled(id, libc::SIGABRT);
+            }
+            Runtime::Java => self.signal_process(process, libc::SIGQUIT),
+            Runtime::Node => self.signal_process(process, libc::SIGINT),
+            Runtime::Python => self.request_python_dump(),
+            Runtime::Native => {}
+        }
+        let (end_ms, mut events, mut text) =
+            (coarse_time_ms() + MAX_REAL_MS, Vec::new(), Vec::new());
+        while coarse_time_ms() < end_ms && text.len() < MAX_BYTES {
+            let progress = self.run(&mut events);
+            for event in events.drain(..).filter(|it| it.node == node) {
+                if let EventKind::Stdout(bytes) | EventKind::Stderr(bytes) = event.kind {
+                    text.extend(bytes);
+                }
+            }
+            // Only the JVM survives its dump.
+            let is_done = !self.tasks.is_alive(process)
+                || memchr::memmem::find(&text, b"\nJNI global ref").is_some();
+            match self.next_deadline_ns() {
+                _ if progress == Progress::Unfinished => {}
+                Some(ns) if !is_done && ns < saved.0 + MAX_VIRTUAL_NS => self.advance_to(ns),
+                _ => break,
+            }
+        }
+        self.kill(node);
+        (self.now_ns, self.diagnostics) = saved;
+        String::from_utf8_lossy(&text).into_owned()
+    }
+
+    /// Makes a thread of the selected Python process print all stacks.
+    fn request_python_dump(&mut self) {
+        let id = self.debugger.plan_python_dump(&self.tasks);
+        let has_started = self.debugger.start_next_call(&mut self.tasks, id).is_some();
+        if has_started && self.tasks.wait_reason(id).is_some() {
+            self.futexes.cancel(id);
+            self.make_ready(id, ResumeAction::Continue);
+        }
+    }
+
+    /// Ends the running thread's process. After a crash, gdb or the caller can examine it first.
+    pub(super) fn on_fatal_signal(&mut self, id: ThreadId, signal: i32) {
+        let is_held = self.debugger.on_fatal_signal(&self.tasks, id, signal);
+        if is_held {
+            self.watchdog.expire_run();
+        } else {
+            self.exit_process(id, signal);
+        }
+    }
+
+    /// Handles a crash or a gdb interrupt that is pending since the last [`World::run`].
+    pub(super) fn resume_after_inspection(&mut self) {
+        if let Some(crash) = self.debugger.take_crash()
+            && self.tasks.is_running(crash.thread)
+        {
+            self.exit_process(crash.thread, crash.signal);
+        }
+        if self.debugger.poll_gdb() {
+            self.break_into_gdb();
+        }
+    }
+
+    /// Stops the thread that is still computing, if there is one, and returns it.
+    fn halt(&mut self) -> Option<ThreadId> {
+        let id = self.watchdog.interrupted()?;
+        while self.tasks.is_running(id) && self.debugger.crash().is_none() {
+            if self.interrupt_thread(id) {
+                return Some(id);
+            }
+        }
+        None
+    }
+}

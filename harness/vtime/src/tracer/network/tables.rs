@@ -1,0 +1,96 @@
+//! Looks up and registers sockets on behalf of system calls.
+
+use std::collections::BTreeSet;
+
+use super::{Listener, Mailbox, Network, Socket};
+use crate::socket::End;
+use crate::tracer::state::ThreadId;
+
+/// Maximum number of open connection ends of one node.
+const MAX_ENDS_PER_NODE: usize = 8192;
+
+impl Network {
+    /// Returns the simulated socket with this inode number.
+    pub(crate) fn socket(&self, inode: u64) -> Option<&Socket> {
+        self.sockets.get(&inode)
+    }
+
+    /// Adds or replaces a socket.
+    pub(crate) fn save_socket(&mut self, inode: u64, socket: Socket) {
+        self.sockets.insert(inode, socket);
+    }
+
+    /// Returns whether a node may not pair another socket with the tracer.
+    pub(crate) fn is_full(&self, node: usize) -> bool {
+        if self.listeners.len() + self.mailboxes.len() >= MAX_ENDS_PER_NODE {
+            return true;
+        }
+
+        let own_ends = self.ends.values().filter(|end| end.node == node);
+        self.ends.len() >= MAX_ENDS_PER_NODE && own_ends.count() >= MAX_ENDS_PER_NODE
+    }
+
+    /// Makes the next poll report the timeouts of an end, if they have changed.
+    pub(crate) fn on_options_changed(&mut self, end: End) {
+        self.readable.insert(end);
+    }
+
+    /// Records that a thread has blocked in a write to a socket that the tracer cannot poll.
+    pub(crate) fn add_blocked_writer(&mut self, inode: u64, thread: ThreadId) {
+        self.blocked_writers.insert((inode, thread));
+    }
+
+    pub(crate) fn add_listener(&mut self, listener: Listener) {
+        self.listeners.push(listener);
+    }
+
+    /// Returns the index of a socket's listener, which is valid until one is removed.
+    pub(crate) fn find_listener(&self, inode: u64) -> Option<usize> {
+        self.listeners
+            .iter()
+            .position(|listener| listener.inode == inode)
+    }
+
+    pub(crate) fn listener(&self, index: usize) -> &Listener {
+        &self.listeners[index]
+    }
+
+    pub(crate) fn add_mailbox(&mut self, mailbox: Mailbox) {
+        self.mailboxes.push(mailbox);
+    }
+
+    /// Returns the index of a socket's mailbox, which is valid until one is removed.
+    pub(crate) fn find_mailbox(&self, inode: u64) -> Option<usize> {
+        self.mailboxes
+            .iter()
+            .position(|mailbox| mailbox.inode == inode)
+    }
+
+    pub(crate) fn mailbox(&self, index: usize) -> &Mailbox {
+        &self.mailboxes[index]
+    }
+
+    /// Removes the first connection from the backlog of a listener.
+    pub(crate) fn pop_backlog(&mut self, index: usize) {
+        self.listeners[index].backlog.pop_front();
+    }
+
+    /// Removes the first entry of a mailbox.
+    pub(crate) fn pop_mailbox(&mut self, index: usize) {
+        self.mailboxes[index].pop();
+    }
+
+    /// Records that a program's own Unix socket was bound on `host`. If hosts share their names,
+    /// the others lose this one.
+    pub(crate) fn bind_unix_name(&mut self, host: usize, name: Vec<u8>, shares_names: bool) {
+        if shares_names {
+            self.unix_names.retain(|(_, other)| *other != name);
+        }
+        self.unix_names.insert((host, name));
+    }
+
+    /// Returns the names of programs' own Unix sockets, each with its host.
+    pub(crate) fn unix_names(&self) -> &BTreeSet<(usize, Vec<u8>)> {
+        &self.unix_names
+    }
+}

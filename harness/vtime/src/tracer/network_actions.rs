@@ -1,0 +1,81 @@
+//! Carries out the effects of the network on nodes and threads.
+
+use std::os::fd::AsFd;
+use std::os::unix::ffi::OsStrExt;
+
+use super::World;
+use super::network::{Action, Network, SocketOwner};
+use super::state::{ResumeAction, WaitReason};
+use super::syscalls::fd_probe::socket_inode;
+use crate::command::{Event, EventKind};
+use crate::image::page;
+use crate::socket::SocketEvent;
+use crate::sys::fd::{pidfd_getfd, send_nonblocking};
+
+impl World {
+    /// Runs an operation of the network, and carries out the actions that it queues.
+    pub(super) fn update_network<T>(&mut self, operation: impl FnOnce(&mut Network) -> T) -> T {
+        debug_assert!(!self.network.has_actions(), "an update bypassed `World`");
+        let result = operation(&mut self.network);
+        self.apply_network_actions();
+        result
+    }
+
+    /// Writes the outboxes whose programs may have made room.
+    pub(super) fn flush_sockets(&mut self) {
+        debug_assert!(!self.network.has_actions(), "an update bypassed `World`");
+        self.network.flush(|node| self.nodes[node].may_wake);
+        self.apply_network_actions();
+    }
+
+    fn apply_network_actions(&mut self) {
+        while let Some(action) = self.network.next_action() {
+            match action {
+                Action::Wake(node) => self.nodes[node].may_wake = true,
+                Action::Report(node, event) => self.report_socket_event(node, event),
+                Action::Note(node, note) => self.diagnostics.record_note(Some(node), note),
+                Action::RetryWrite(id) => {
+                    if self.tasks.wait_reason(id) == Some(WaitReason::Kernel) {
+                        self.thread_mut(id).blocked_attempts = 0;
+                        self.make_ready(id, ResumeAction::Continue);
+                    }
+                }
+                Action::Reset {
+                    node,
+                    owner,
+                    stream,
+                } => {
+                    self.send_from_program(node, owner);
+                    drop(stream);
+                }
+            }
+        }
+    }
+
+    /// Queues a socket event of a node, with the node's current time.
+    pub(crate) fn report_socket_event(&mut self, node: usize, event: SocketEvent) {
+        let event = Event {
+            time_ns: self.node_time_ns(node),
+            node,
+            kind: EventKind::Socket(event),
+        };
+        self.network.queue_event(event);
+    }
+
+    /// Sends one byte from a program's socket, which a forked child may have inherited.
+    fn send_from_program(&mut self, node: usize, owner: SocketOwner) -> Option<()> {
+        let (&id, process) = self.tasks.processes().iter().find(|(_, process)| {
+            let link = || std::fs::read_link(format!("/proc/{}/fd/{}", process.tid, owner.fd));
+            let inode = || socket_inode(link().ok()?.as_os_str().as_bytes());
+            process.node == node && inode() == Some(owner.inode)
+        })?;
+        if self.machine.capabilities.has_pidfd_getfd {
+            let socket = pidfd_getfd(process.pidfd.as_ref()?, owner.fd).ok()?;
+            return send_nonblocking(socket.as_fd(), &[0]).ok().map(drop);
+        }
+        let thread = self.tasks.find_injectable_thread(id)?;
+        let flags = (libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL) as u64;
+        let args = [owner.fd as u64, page::LOCAL_TIME, 1, flags, 0, 0];
+        self.inject(thread, libc::SYS_sendto, args).map(drop)
+    }
+}

@@ -1,0 +1,172 @@
+//! The loop that runs threads until all are blocked, and reports their events.
+
+use std::time::Duration;
+
+use super::World;
+use super::network::Network;
+use super::nodes::MAX_BUFFERED_OUTPUT_BYTES;
+use super::state::ThreadId;
+use crate::command::{Event, EventKind, Progress};
+use crate::failure::ProgramFault;
+use crate::model::footprint::Footprint;
+use crate::sys::watchdog::coarse_time_ms;
+
+impl World {
+    /// Runs threads one at a time until none is runnable at the current virtual time, and appends
+    /// the resulting events. Returns [`Progress::Unfinished`] if this takes too long, so that the
+    /// caller can check for signals.
+    pub fn run(&mut self, events: &mut Vec<Event>) -> Progress {
+        self.watchdog.set_ticking(true);
+        let progress = self.run_until_quiescent(events);
+        self.watchdog.set_ticking(false);
+        self.check_memory();
+        progress
+    }
+
+    fn run_until_quiescent(&mut self, events: &mut Vec<Event>) -> Progress {
+        self.watchdog.start_run();
+        self.resume_after_inspection();
+        if let Some((id, samples)) = self.watchdog.take_interrupted() {
+            self.handle_stops(id, samples);
+        }
+        loop {
+            if self.watchdog.is_run_expired() {
+                self.emit_excess_output(events);
+                return Progress::Unfinished;
+            }
+            if self.scheduler.take_wakeup_check() {
+                self.wake_unblocked_threads();
+            }
+            if let Some(id) = self.pick_next_thread() {
+                self.run_thread(id);
+            } else if !self.wake_unblocked_threads() {
+                debug_assert_eq!(
+                    self.watchdog.interrupted(),
+                    None,
+                    "no thread is still running"
+                );
+                self.emit_events(events);
+                return Progress::Quiescent;
+            }
+        }
+    }
+
+    /// Dequeues the next runnable thread of a node that is not paused.
+    fn pick_next_thread(&mut self) -> Option<ThreadId> {
+        self.scheduler.pick_next(|id| {
+            let Some(thread) = self.tasks.threads().get(&id) else {
+                return false;
+            };
+            let node = self.tasks.process(thread.process).node;
+            !self.nodes[node].paused
+        })
+    }
+
+    /// Records a failure if a check is due and the tracer holds too much for the programs.
+    fn check_memory(&mut self) {
+        let Some(max_bytes) = self.watchdog.start_memory_check() else {
+            return;
+        };
+        if self.footprint_bytes() as u64 > max_bytes {
+            self.failures.record(ProgramFault::TooMuchMemory(max_bytes));
+        }
+    }
+
+    /// Appends the events that have not been reported yet: those of sockets, and then output and
+    /// exits in node order.
+    fn emit_events(&mut self, events: &mut Vec<Event>) {
+        self.update_network(Network::poll_sockets);
+        self.network.drain_events(events);
+
+        for index in 0..self.nodes.len() {
+            if !std::mem::take(&mut self.nodes[index].may_have_events) {
+                continue;
+            }
+            self.nodes.drain_readable_output(index);
+            let time_ns = self.node_time_ns(index);
+            let node = &mut self.nodes[index];
+            let mut emit = |kind| {
+                events.push(Event {
+                    time_ns,
+                    node: index,
+                    kind,
+                });
+            };
+            for hit in self.disks.drain_hits(index) {
+                emit(EventKind::DiskFault(hit));
+            }
+            if !node.stdout_buffer.is_empty() {
+                emit(EventKind::Stdout(node.stdout_buffer.split().freeze()));
+            }
+            if !node.stderr_buffer.is_empty() {
+                emit(EventKind::Stderr(node.stderr_buffer.split().freeze()));
+            }
+            for end_ns in self.disks.drain_syncs(index) {
+                emit(EventKind::Sync(end_ns));
+            }
+            if let Some(exit) = node.exit_status.take() {
+                emit(EventKind::Exited(exit));
+            }
+        }
+    }
+
+    /// Emits the output of nodes that have buffered `MAX_BUFFERED_OUTPUT_BYTES` or more without
+    /// blocking.
+    fn emit_excess_output(&mut self, events: &mut Vec<Event>) {
+        for index in 0..self.nodes.len() {
+            let time_ns = self.node_time_ns(index);
+            let node = &mut self.nodes[index];
+            if node.stdout_buffer.len() + node.stderr_buffer.len() < MAX_BUFFERED_OUTPUT_BYTES {
+                continue;
+            }
+            let reason = "wrote megabytes of output without blocking, so it was read in chunks \
+                        whose sizes vary between runs";
+            self.diagnostics.record_nondeterminism(Some(index), reason);
+            let (out, err) = (
+                node.stdout_buffer.split().freeze(),
+                node.stderr_buffer.split().freeze(),
+            );
+            for kind in [EventKind::Stdout(out), EventKind::Stderr(err)] {
+                let node = index;
+                events.push(Event {
+                    time_ns,
+                    node,
+                    kind,
+                });
+            }
+        }
+    }
+
+    /// Closes every node's stdin and runs the nodes until they have exited. Passes their events to
+    /// `on_event`. Gives up after `grace` of virtual time, or after `grace` of real time without an
+    /// exit.
+    ///
+    /// Virtual time and the diagnostics are restored afterward, so they exclude the grace period.
+    /// After this call, the world should be used only to kill the remaining nodes.
+    pub fn shut_down(&mut self, grace: Duration, mut on_event: impl FnMut(Event)) {
+        let (now_ns, diagnostics) = (self.now_ns, self.diagnostics.clone());
+        for node in 0..self.nodes.len() {
+            self.resume(node);
+            self.close_stdin(node);
+        }
+        let end_ns = now_ns + grace.as_nanos() as u64;
+        let (mut last_exit_ms, mut events) = (coarse_time_ms(), Vec::new());
+        while u128::from(coarse_time_ms() - last_exit_ms) < grace.as_millis() {
+            let progress = self.run(&mut events);
+            if events
+                .iter()
+                .any(|e| matches!(e.kind, EventKind::Exited(_)))
+            {
+                last_exit_ms = coarse_time_ms();
+            }
+            events.drain(..).for_each(&mut on_event);
+            if progress == Progress::Quiescent {
+                match self.next_deadline_ns().filter(|at_ns| *at_ns <= end_ns) {
+                    Some(at_ns) => self.advance_to(at_ns),
+                    None => break,
+                }
+            }
+        }
+        (self.now_ns, self.diagnostics) = (now_ns, diagnostics);
+    }
+}
