@@ -16,7 +16,7 @@
 //!   entropy.
 //! - `image`: patches applied to a program's memory after exec.
 //! - `tracer`: the loop that runs threads until all are blocked, and handles clone, exec and exit.
-//!   `tracer::syscalls` has the system call handlers, one file per family.
+//!   `tracer::syscalls` has the table of system calls and their handlers, one file per family.
 //!
 //! Virtual time requires Linux and an architecture that `build.rs` recognizes. On other targets,
 //! the `unsupported` module reports that it is unavailable. See `docs/concepts/virtual-time.md` for
