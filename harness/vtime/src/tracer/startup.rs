@@ -307,8 +307,8 @@ impl World {
             let tid = self.thread(id).tid;
             if !self.machine.avoid_hardware_rng(tid, entry) {
                 let node = self.node_index(id);
-                let reason = "uses std::random_device, which relies on RDRAND, and RDRAND cannot be \
-                     disabled on this CPU";
+                let reason = "uses std::random_device, which relies on RDRAND, and RDRAND cannot \
+                     be disabled on this CPU";
                 self.diagnostics.record_nondeterminism(Some(node), reason);
             }
         }
