@@ -148,6 +148,7 @@ fn timeouts_do_not_hide_safety_violations() {
         splitbrain campaign c.toml --seed 12 --out c";
     env.assert_prints(
         run,
+        1,
         "stale-read: ... replay c/runs/ ... unavailable: ... replay c/runs/",
     );
     let anomalies = env.run_json("report c")["anomalies"].take();
@@ -165,7 +166,7 @@ fn timeouts_do_not_hide_safety_violations() {
         assert_eq!(anomaly["runs"], with_kind.lines().count(), "{kind}");
         assert!(with_kind.contains(id), "{kind}");
     }
-    env.assert_prints("cat c/report.html", "stale-read ... unavailable");
+    env.assert_prints("cat c/report.html", 0, "stale-read ... unavailable");
 }
 
 #[test]
@@ -180,7 +181,7 @@ fn campaign_is_compared_with_the_previous_one() {
         run = [{ workload = 'echo', node_count = 1, time_limit = 1 }]",
     );
     let git = "git init -q; git -c user.name=a -c user.email=a@b commit -q --allow-empty -m a";
-    env.assert_prints(git, "");
+    env.assert_succeeds(git);
     // The directory names sort in the opposite order of the dates.
     for (dir, is_broken, expected) in [
         ("d", false, Value::Null),
@@ -234,7 +235,7 @@ fn calibration_retries_with_five_nodes() {
         "campaign = { name = 'c', minutes = 0.001 }\nrun = [{ workload = 'raft' }]\n\
          program = [{ name = 'five', bin = 'sh', args = ['node.sh'] }]",
     );
-    env.assert_prints(
+    env.assert_prints_with_any_verdict(
         "splitbrain campaign c.toml --out c 2>&1",
         "five: heartbeats every 50... ms",
     );
@@ -244,7 +245,7 @@ fn calibration_retries_with_five_nodes() {
 fn time_budget_omits_runs_without_changing_them() {
     let Some(env) = TestEnv::new() else { return };
     env.write("timed.toml", &counter_campaign("minutes = 0.01"));
-    env.assert_prints("splitbrain campaign timed.toml --out timed", "runs failed");
+    env.assert_prints_with_any_verdict("splitbrain campaign timed.toml --out timed", "runs failed");
     let timed = env.run_json("report timed");
     let max_runs = [0, 1]
         .map(|cell| timed["cells"][cell]["runs"].as_u64().expect("runs"))
@@ -257,8 +258,9 @@ fn time_budget_omits_runs_without_changing_them() {
     env.run_json("campaign all.toml --out all");
     assert!(records(&env, "all").is_superset(&records(&env, "timed")));
     env.assert_prints(
-        "splitbrain campaign --merge all timed; echo $?",
-        "has a different plan ... 65",
+        "splitbrain campaign --merge all timed",
+        65,
+        "has a different plan",
     );
 }
 
@@ -267,29 +269,17 @@ fn controls_are_not_counted_but_can_void_campaign() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    for (settings, expected) in [
-        (
-            "must_fail = 'wrong'",
-            "PASS: 0 of 2 runs failed. ... exit 0",
-        ),
-        (
-            "must_fail = 'right'",
-            "UNKNOWN: Self-check failed: ... exit 3",
-        ),
-        (
-            "must_pass = 'wrong'",
-            "UNKNOWN: Self-check failed: ... exit 3",
-        ),
-        (
-            "max_failure_rate = 1",
-            "PASS: 2 of 4 runs failed. ... exit 0",
-        ),
+    for (settings, exit_code, expected) in [
+        ("must_fail = 'wrong'", 0, "PASS: 0 of 2 runs failed."),
+        ("must_fail = 'right'", 3, "UNKNOWN: Self-check failed:"),
+        ("must_pass = 'wrong'", 3, "UNKNOWN: Self-check failed:"),
+        ("max_failure_rate = 1", 0, "PASS: 2 of 4 runs failed."),
     ] {
         env.write(
             "c.toml",
             &counter_campaign(&format!("seeds = 2\n{settings}")),
         );
-        env.assert_prints("splitbrain campaign c.toml; echo exit $?", expected);
+        env.assert_prints("splitbrain campaign c.toml", exit_code, expected);
     }
 }
 
@@ -314,6 +304,7 @@ fn shrinks_reproducible_failure_and_flags_flaky_one() {
     );
     env.assert_prints(
         "splitbrain replay c/runs/*-shrunk",
+        0,
         "The replay is identical",
     );
 }
@@ -328,7 +319,7 @@ fn gitlab_template_shards_and_merges() {
         job() { grep -o \"splitbrain $1 .*\" $ROOT/integrations/gitlab.yml | CI_NODE_INDEX=$2 sh; }
         job 'campaign .* --shard' 1; job 'campaign .* --shard' 2; job 'campaign --merge'
         cat junit.xml";
-    env.assert_prints(script, "FAIL: 2 of 4 runs failed. ... failures=\"1\"");
+    env.assert_prints(script, 0, "FAIL: 2 of 4 runs failed. ... failures=\"1\"");
 }
 
 #[test]
@@ -343,11 +334,11 @@ fn untrusted_shard_cannot_escape_its_directory() {
         splitbrain report $run --bundle b; splitbrain report b
         splitbrain campaign --merge c --out m
         ls m/runs/*/plan.json runs/received/*/plan.json && ! find m runs | grep secret";
-    env.assert_prints(linked, "");
+    env.assert_succeeds(linked);
     let renamed = r#"sed -i 's|"id":"[^"]*|"id":"../../mine|' c/results.jsonl
         mkdir -p n/runs; splitbrain campaign --merge c --out n; test -f mine/secret"#;
-    env.assert_prints(renamed, "");
+    env.assert_succeeds(renamed);
     let piped =
         "rm c/results.jsonl; mkfifo c/results.jsonl; timeout 60 splitbrain campaign --merge c";
-    env.assert_prints(piped, "not a regular file");
+    env.assert_prints(piped, 65, "not a regular file");
 }

@@ -35,7 +35,7 @@ fn model_decides_the_verdict() {
         return;
     };
     assert_eq!(check(&env, APPEND, STREAM)["verdict"], "invalid");
-    env.assert_prints(&format!("sed 's/.2,0./[2,3]/' {STREAM} > valid.jsonl"), "");
+    env.assert_succeeds(&format!("sed 's/.2,0./[2,3]/' {STREAM} > valid.jsonl"));
     assert_eq!(check(&env, APPEND, "valid.jsonl")["verdict"], "valid");
 }
 
@@ -84,6 +84,7 @@ fn guide_holds_true() {
     assert_eq!(env.run_json("check runs/latest")["checks"], run["checks"]);
     env.assert_prints(
         "cd runs; splitbrain replay latest",
+        0,
         "The replay is identical",
     );
 
@@ -92,7 +93,7 @@ fn guide_holds_true() {
     assert!(output.contains("was not started"), "{output}");
 
     // A foreign run cannot even select a model that this user has approved.
-    env.assert_prints("echo '# edited' >> runs/latest/workload.toml", "");
+    env.assert_succeeds("echo '# edited' >> runs/latest/workload.toml");
     let output = env.stdout("splitbrain check runs/latest");
     assert!(output.contains("was not started"), "{output}");
 

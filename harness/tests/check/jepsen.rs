@@ -117,10 +117,9 @@ fn reads_a_store_directory() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    env.assert_prints(
+    env.assert_succeeds(
         "mkdir -p store/bank/1; ln -s bank/1 store/latest; \
          cp $FIXTURES/histories/bank.edn store/bank/1/history.edn",
-        "",
     );
     for directory in ["store", "store/latest", "store/bank/1"] {
         let document = env.run_json(&format!("check {directory}"));
@@ -167,22 +166,29 @@ fn hard_searches_end() {
         return;
     };
     let store = "--clients 20 --keys 200 --writes-per-key 0 --lag 100 | splitbrain check - --level serializable";
-    for (line, expected) in [
+    for (line, exit_code, expected) in [
         (
             format!("python3 store.py serializable 5000 {store}"),
+            0,
             "PASS",
         ),
         (
             format!("python3 store.py snapshot 3000 {store} --timeout 1"),
+            3,
             "UNKNOWN\nTry --timeout 10",
         ),
         // Fewer timeouts keep this fast in a debug build.
         (
             "sed 1,10d revisions-stale-read.jsonl | splitbrain check - --model ./revisions.py"
                 .to_owned(),
+            1,
             "FAIL\nthese 3 operations",
         ),
     ] {
-        env.assert_prints(&format!("cp $FIXTURES/histories/* .; {line}"), expected);
+        env.assert_prints(
+            &format!("cp $FIXTURES/histories/* .; {line}"),
+            exit_code,
+            expected,
+        );
     }
 }

@@ -39,10 +39,7 @@ print(server.getresponse().read())' "$(cut -d / -f 3 url)" "$(cut -d / -f 4 url)
 fn assert_case(setup: &str, args: &str, exit_code: i32, expected: &str) {
     let Some(env) = TestEnv::new() else { return };
     env.run_shell(setup);
-    env.assert_prints(
-        &format!("splitbrain {args}\necho \"exit=$?.\""),
-        &format!("{expected} ... exit={exit_code}."),
-    );
+    env.assert_prints(&format!("splitbrain {args}"), exit_code, expected);
 }
 
 macro_rules! commands {

@@ -9,7 +9,7 @@ const TEST: &str = "test -w unique-ids --node-count 2 --rate 20 --time-limit 1 -
 /// Returns an environment with a C node in `ids/`.
 fn c_env() -> Option<TestEnv> {
     let env = TestEnv::with_tools(&["cc"])?;
-    env.assert_prints("mkdir ids; cp $FIXTURES/class/node.c ids", "");
+    env.assert_succeeds("mkdir ids; cp $FIXTURES/class/node.c ids");
     Some(env)
 }
 
@@ -17,12 +17,12 @@ fn c_env() -> Option<TestEnv> {
 fn bin_accepts_source_directory_and_archive() {
     let Some(env) = c_env() else { return };
     env.write("ids/other.c", "int main() { this program is broken }");
-    env.assert_prints("mkdir hw; cp ids/node.c hw; tar czf hw.tgz hw", "");
+    env.assert_succeeds("mkdir hw; cp ids/node.c hw; tar czf hw.tgz hw");
     for bin in ["ids/node.c", "hw", "hw.tgz"] {
         let run = env.run_json(&format!("{TEST} --bin {bin}"));
         assert_eq!(run["verdict"], "valid", "{bin}");
         assert!(run["bin"][0].as_str().is_some_and(|it| it.ends_with(bin)));
-        env.assert_prints("splitbrain replay", "The replay is identical");
+        env.assert_prints("splitbrain replay", 0, "The replay is identical");
     }
     let exit_code = |bin: &str| {
         let output = env.run_shell(&format!("splitbrain {TEST} --bin {bin}"));
@@ -38,11 +38,11 @@ fn bin_accepts_source_directory_and_archive() {
 #[test]
 fn replay_builds_the_edited_source() {
     let Some(env) = c_env() else { return };
-    env.assert_prints("sed -i 's/; count++/; count += 0/' ids/node.c", "");
+    env.assert_succeeds("sed -i 's/; count++/; count += 0/' ids/node.c");
     let run = env.run_json(&format!("{TEST} --out failed --bin ids/node.c"));
     assert_eq!(run["verdict"], "invalid");
-    env.assert_prints("sed -i 's/count += 0/count++/' ids/node.c", "");
-    env.assert_prints("splitbrain replay failed; echo exit $?", "exit 0");
+    env.assert_succeeds("sed -i 's/count += 0/count++/' ids/node.c");
+    env.assert_succeeds("splitbrain replay failed");
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn script_needs_no_shebang_or_permission() {
         &format!("#!/usr/bin/env python3\n{ECHO}").replace('\n', "\r\n"),
     );
     env.write("b.py", ECHO);
-    env.assert_prints("chmod -x b.py", "");
+    env.assert_succeeds("chmod -x b.py");
     for bin in ["./a.py", "b.py"] {
         let run = env.run_json(&format!(
             "test -w echo --time-limit 1 --node-count 1 --bin {bin}"

@@ -47,9 +47,14 @@ fn help_lists_essential_flags_first_and_global_flags_last() {
     assert_eq!(env.stdout("splitbrain help test"), help);
     env.assert_prints(
         "splitbrain generate man",
+        0,
         ".SH EXAMPLES ... \\-\\-time\\-limit",
     );
-    env.assert_prints("splitbrain generate completions bash", "--max-txn-length");
+    env.assert_prints(
+        "splitbrain generate completions bash",
+        0,
+        "--max-txn-length",
+    );
 }
 
 #[test]
@@ -70,13 +75,14 @@ fn counter_and_g_counter_are_interchangeable() {
     assert_eq!(run["workload"], "g-counter");
     assert_eq!(run["verdict"], "valid");
     assert_eq!(env.run_json("list runs -w counter")["count"], 1);
-    env.assert_prints("splitbrain new python counter", "test -w g-counter");
+    env.assert_prints("splitbrain new python counter", 0, "test -w g-counter");
     env.assert_prints(
         "splitbrain explain counter",
+        0,
         "-w g-counter ... counter (model)",
     );
-    env.assert_prints("splitbrain explain counter --file", "[workload]");
-    env.assert_prints("splitbrain grade g-counter", "missing --bin");
+    env.assert_prints("splitbrain explain counter --file", 0, "[workload]");
+    env.assert_prints("splitbrain grade g-counter", 2, "missing --bin");
 }
 
 #[test]
@@ -84,12 +90,12 @@ fn name_of_wrong_kind_suggests_matching_command() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    for (args, expected) in [
-        ("test -w maelstrom", "splitbrain grade maelstrom"),
-        ("grade quorum-kv-open", "splitbrain test quorum-kv-open"),
-        ("explain maelstrom", "splitbrain grade maelstrom"),
+    for (args, exit_code, expected) in [
+        ("test -w maelstrom", 2, "splitbrain grade maelstrom"),
+        ("grade quorum-kv-open", 2, "splitbrain test quorum-kv-open"),
+        ("explain maelstrom", 0, "splitbrain grade maelstrom"),
     ] {
-        env.assert_prints(&format!("splitbrain {args} 2>&1 | tr -d '`'"), expected);
+        env.assert_prints(&format!("splitbrain {args}"), exit_code, expected);
     }
 }
 
@@ -98,15 +104,15 @@ fn replay_shrink_and_report_default_to_the_latest_run() {
     let Some(env) = TestEnv::new() else { return };
     for command in ["replay", "shrink", "report"] {
         let line = format!("splitbrain {command}; echo $?");
-        env.assert_prints(&line, "no run found at runs/latest ... 66");
+        env.assert_prints(&line, 66, "no run found at runs/latest");
     }
     env.run_json(&format!(
         "test -w g-counter {SHORT_RUN} g-counter --bug local-only"
     ));
-    env.assert_prints("splitbrain report", "runs/g-counter/");
+    env.assert_prints("splitbrain report", 0, "runs/g-counter/");
     for command in ["replay", "shrink --max-runs 2"] {
         let line = format!("splitbrain {command}; echo exit $?");
-        env.assert_prints(&line, "Using the latest run, runs/g-counter/ ... exit 0");
+        env.assert_prints(&line, 0, "Using the latest run, runs/g-counter/");
     }
 }
 
@@ -120,8 +126,8 @@ fn campaign_is_not_treated_as_latest_run() {
          [[run]]\nworkload = 'echo'\ntime_limit = 1\n",
     );
     env.run_json("campaign c.toml");
-    env.assert_prints("splitbrain shrink; echo $?", "is a campaign ... runs ... 2");
-    env.assert_prints("splitbrain report", "runs/campaign-c/");
+    env.assert_prints("splitbrain shrink", 2, "is a campaign ... runs");
+    env.assert_prints("splitbrain report", 0, "runs/campaign-c/");
 }
 
 #[test]
@@ -139,10 +145,11 @@ fn every_model_level_and_fault_is_listed_and_explained() {
     for (name, kind) in faults.chain(models).chain(levels).chain(isolation) {
         assert!(listed.contains(name), "{name}: {listed}");
         let command = format!("splitbrain explain {name}");
-        env.assert_prints(&command, &format!("{name} ({kind})"));
+        env.assert_prints(&command, 0, &format!("{name} ({kind})"));
     }
     env.assert_prints(
         "splitbrain explain PL-2",
+        0,
         "read-committed (isolation level)",
     );
 }
@@ -154,6 +161,7 @@ fn unknown_name_suggests_only_closest_matches() {
     };
     env.assert_prints(
         "splitbrain explain linearisable",
+        2,
         "did you mean linearizable",
     );
     let output = env.run_shell("splitbrain explain 000");

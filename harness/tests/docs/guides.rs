@@ -9,7 +9,7 @@ fn readme_and_guides_hold_true() {
     let Some(env) = TestEnv::with_tools(&["redis-server"]) else {
         return;
     };
-    env.assert_prints("cp -r $ROOT/examples .", "");
+    env.assert_succeeds("cp -r $ROOT/examples .");
     for page in [
         "../README.md",
         "how-to/check-a-history.md",

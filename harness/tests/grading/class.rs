@@ -13,10 +13,7 @@ fn thirty_submissions_get_expected_points() {
     };
     let expected_points = env.stdout("$FIXTURES/class/hand-in");
     assert_eq!(expected_points.lines().count(), 30);
-    env.assert_prints(
-        "$ROOT/packaging/package.py $(command -v splitbrain) dist wheel",
-        "",
-    );
+    env.assert_succeeds("$ROOT/packaging/package.py $(command -v splitbrain) dist wheel");
     env.check_doc_page("how-to/grade-a-class.md");
     assert_eq!(
         env.stdout("tail -n +2 points.csv | cut -d, -f1,2 | sed 's/,$//; s/,/ /'"),
@@ -32,7 +29,7 @@ fn thirty_submissions_get_expected_points() {
     let gradescope =
         "mkdir source results && cp suite.toml source && cp -r handed-in/bea-py submission
         AUTOGRADER=$PWD $ROOT/integrations/gradescope/run_autograder && cat results/results.json";
-    env.assert_prints(gradescope, "\"score\": 4,");
+    env.assert_prints(gradescope, 0, "\"score\": 4,");
 }
 
 #[test]
@@ -55,7 +52,7 @@ fn killed_grader_leaves_partial_results() {
         splitbrain grade s.toml --time real --events events --gradescope r.json \
             --bin splitbrain -- node echo &
         timeout 100 head -1 events; kill -9 $!; cat r.json";
-    env.assert_prints(script, "\"score\": 3, ... not run");
+    env.assert_prints(script, 0, "\"score\": 3, ... not run");
 }
 
 #[test]

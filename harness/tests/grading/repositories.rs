@@ -193,10 +193,7 @@ fn python_project_gets_its_packages_or_is_not_graded() {
     }
     let too_new = ("pyproject.toml", "project.requires-python = '>=3.99'");
     write_repository(&env, "class/3", &[("main.py", "new syntax"), too_new]);
-    env.assert_prints(
-        "cd wheel && python3 -m zipfile -c ../class/0/answer-1-py3-none-any.whl *",
-        "",
-    );
+    env.assert_succeeds("cd wheel && python3 -m zipfile -c ../class/0/answer-1-py3-none-any.whl *");
     let excused = "main.py machine-or-program";
     assert_eq!(
         grade_class(&env, ""),

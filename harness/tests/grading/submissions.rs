@@ -54,7 +54,7 @@ fn exported_class_gets_full_points_without_flags() {
     write_suite(&env, "unique-ids", &item("a", "unique-ids", "rate = 50"));
     let export = "splitbrain new java unique-ids starter &&
         python3 -B $FIXTURES/class/export.py";
-    env.assert_prints(export, "");
+    env.assert_succeeds(export);
     let class = env.run_json("grade unique-ids.toml --all export.zip");
     let submissions = class["submissions"].as_array().expect("submissions");
     assert_eq!(submissions.len(), 30);
@@ -83,7 +83,7 @@ fn only_the_students_own_failures_score_zero() {
         "#include <no/such.h>\nint main() {}",
     );
     env.write("class/tool/main", "#!/usr/bin/env no-such-interpreter\n");
-    env.assert_prints("cp -r class/a\\;* $(printf 'class/m\\374ller')", "");
+    env.assert_succeeds("cp -r class/a\\;* $(printf 'class/m\\374ller')");
     let expected = [
         "\"a;=1+1\",10,valid",
         "ambiguous,,unknown",
@@ -153,7 +153,7 @@ fn submissions_cannot_run_reference_nodes() {
         let script = format!("#!/bin/sh\nulimit -x unlimited\nexec {command} node \"$@\"\n");
         env.write(&format!("class/{name}/main.sh"), &script);
     }
-    env.assert_prints(&format!("cp {binary} class/own-copy/copy"), "");
+    env.assert_succeeds(&format!("cp {binary} class/own-copy/copy"));
     let flags = "--program main.sh -- echo";
     let rows = csv_rows(&env, &format!("{GRADE} {flags}"));
     assert_eq!(
@@ -291,7 +291,7 @@ fn killed_class_resumes_with_the_same_csv() {
             "trial {trial}"
         );
         env.run_shell(&format!("{GRADE} --out o"));
-        env.assert_prints("diff p.csv whole.csv", "");
+        env.assert_succeeds("diff p.csv whole.csv");
         assert!(
             before.lines().all(|line| saved().contains(line)),
             "trial {trial}"

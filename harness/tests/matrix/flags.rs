@@ -66,7 +66,7 @@ fn every_flag_has_an_entry() {
             flag.split([' ', '=']).next().unwrap_or(flag)
         ));
         if let Some(test) = expected.strip_prefix("see ") {
-            env.assert_prints(&format!("grep -rq 'fn {test}(' $ROOT/harness/tests"), "");
+            env.assert_succeeds(&format!("grep -rq 'fn {test}(' $ROOT/harness/tests"));
         }
     }
     for key in option_keys() {

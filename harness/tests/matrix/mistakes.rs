@@ -85,10 +85,7 @@ fn mistake_is_refused() {
         ("test", ECHO, "", "missing --bin"),
     ] {
         env.write("f.toml", &format!("{file}{more}"));
-        env.assert_prints(
-            &format!("splitbrain {command} f.toml || echo refused"),
-            &format!("{expected} ... refused"),
-        );
+        env.assert_prints(&format!("splitbrain {command} f.toml"), exit_code, expected);
     }
 }
 

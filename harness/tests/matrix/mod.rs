@@ -21,7 +21,7 @@ const TRANSPORTS: [&str; 3] = ["stdio", "http", "adapter"];
 /// Returns an environment with a copy of `fixtures/matrix/files`, if runs are deterministic.
 fn set_up() -> Option<TestEnv> {
     let env = TestEnv::with_exact_replay()?;
-    env.assert_prints("cp -r $FIXTURES/matrix/files/. .", "");
+    env.assert_succeeds("cp -r $FIXTURES/matrix/files/. .");
     Some(env)
 }
 

@@ -104,7 +104,7 @@ fn record_run(env: &TestEnv, is_broken: bool) -> Result<(), String> {
         "test s.toml --seed 1 --test-count 9 --out seeds",
         (1, "-element"),
     )?;
-    env.assert_prints("ln -s $(ls -d seeds/? | tail -n 1) run", "");
+    env.assert_succeeds("ln -s $(ls -d seeds/? | tail -n 1) run");
     Ok(())
 }
 

@@ -10,6 +10,7 @@ fn failed_run() -> Option<TestEnv> {
     let env = TestEnv::with_exact_replay()?;
     env.assert_prints(
         &format!("cp -r $FIXTURES/replay app; cd app; {ECHO} --out run --bin $PWD/main.py"),
+        1,
         "FAIL",
     );
     Some(env)
@@ -20,52 +21,54 @@ fn fix_in_a_module_of_a_copied_checkout_is_recognized() {
     let Some(env) = failed_run() else { return };
     env.assert_prints(
         "cp -r app copy; cd copy; splitbrain shrink run --max-runs 2",
+        0,
         "Shrunk",
     );
-    env.assert_prints("cd copy; splitbrain blame run --max-runs 2", "Plot:");
-    env.assert_prints(
-        "cd copy; sed -i s/wrong/echo/ logic.py; splitbrain replay run --max-runs 3 && ls 2*",
-        "the failure is gone\nTried 2 nearby schedules\n1 source file changed: logic.py\nReport:\nreport.html",
-    );
+    env.assert_prints("cd copy; splitbrain blame run --max-runs 2", 3, "Plot:");
+    env.assert_prints("cd copy; sed -i s/wrong/echo/ logic.py; splitbrain replay run --max-runs 3 && ls 2*", 0, "the failure is gone\nTried 2 nearby schedules\n1 source file changed: logic.py\nReport:\nreport.html");
 }
 
 #[test]
 fn committed_plans_are_regression_tests() {
     let Some(env) = failed_run() else { return };
     let replay = "splitbrain replay --max-runs 2 plans";
-    for (line, expected) in [
-        ("mkdir plans; {}", "contains no plan\nexit 4"),
+    for (line, exit_code, expected) in [
+        ("mkdir plans; {}", 4, "contains no plan"),
         (
             "mv run/plan.json plans/a.json; rm -r run; {}",
-            "FAIL plans/a.json\nReport:\nexit 1",
+            1,
+            "FAIL plans/a.json\nReport:",
         ),
         (
             "XDG_STATE_HOME=$PWD/state {}",
-            "not recorded by you\n--trust\nexit 2",
+            2,
+            "not recorded by you\n--trust",
         ),
         (
             "sed s/main.py/gone.py/ plans/a.json >b.json; {} b.json",
-            "not recorded by you\nexit 2",
+            2,
+            "not recorded by you",
         ),
         (
             "{} b.json --trust",
-            "b.json needs ...gone.py, which does not exist\nexit 66",
+            66,
+            "b.json needs ...gone.py, which does not exist",
         ),
-        (
-            "head -c 200 plans/a.json >b.json; {} b.json",
-            "b.json\nexit 65",
-        ),
+        ("head -c 200 plans/a.json >b.json; {} b.json", 65, "b.json"),
         (
             "echo '{ }' >b.json; {} b.json",
-            "b.json\nunsupported format\nexit 65",
+            65,
+            "b.json\nunsupported format",
         ),
         (
             "sed -i s/wrong/echo/ logic.py; {} plans/a.json",
-            "Tried 1 nearby\n2 of 2 plans passed.\nexit 0",
+            0,
+            "Tried 1 nearby\n2 of 2 plans passed.",
         ),
     ] {
         env.assert_prints(
-            &format!("cd app; {}; echo exit $?", line.replace("{}", replay)),
+            &format!("cd app; {}", line.replace("{}", replay)),
+            exit_code,
             expected,
         );
     }
@@ -83,8 +86,8 @@ fn logging_and_lookups_do_not_move_a_run() {
             "{ECHO} {flags} --out run --bin node.py -- 0 0
              splitbrain replay run --out noisy --bin node.py -- {noise}"
         );
-        env.assert_prints(&line, "the arguments changed");
-        env.assert_prints("diff run/history.jsonl noisy/history.jsonl", "");
+        env.assert_prints(&line, 0, "the arguments changed");
+        env.assert_succeeds("diff run/history.jsonl noisy/history.jsonl");
     }
 }
 
@@ -130,6 +133,7 @@ fn only_a_thread_that_waits_is_preempted() {
         let verify = if level == "exact" { "--verify" } else { "" };
         env.assert_prints(
             &format!("{ECHO} {verify} --format json --bin node.py -- '{start}'"),
+            0,
             &format!("\"verdict\": \"valid\"\n\"level\": \"{level}\""),
         );
     }
@@ -144,11 +148,13 @@ fn replay_recreates_large_files() {
     );
     env.assert_prints(
         &format!("{ECHO} --out run --bin ./node; test -e run/nodes/n0/log || cat run/removed.txt"),
+        0,
         "n0/log",
     );
     env.assert_prints(
         "splitbrain replay run --out all; wc -c all/nodes/n0/log",
+        0,
         "9000000",
     );
-    env.assert_prints(&format!("{ECHO} --out run --bin ./node"), "PASS");
+    env.assert_prints(&format!("{ECHO} --out run --bin ./node"), 0, "PASS");
 }

@@ -10,10 +10,10 @@ pub(super) const ECHO: &str =
 
 pub(super) fn with_program(file: &str, tools: &[&str]) -> Option<TestEnv> {
     let env = host::require_exact_replay().then(|| TestEnv::with_tools(tools))??;
-    env.assert_prints(
-        &format!("cp $FIXTURES/faulty/{} {file}", file.replace(".cpp", ".c")),
-        "",
-    );
+    env.assert_succeeds(&format!(
+        "cp $FIXTURES/faulty/{} {file}",
+        file.replace(".cpp", ".c")
+    ));
     Some(env)
 }
 
@@ -42,6 +42,7 @@ fn assert_names_lines(file: &str, tools: &[&str], more_faults: &[&str]) {
         };
         env.assert_prints(
             &format!("{ECHO} --timeout 500 --bin {file} -- {fault}"),
+            1,
             &format!("FAIL\n{state}...{}", place_of(&env, file, fault)),
         );
     }
@@ -90,7 +91,11 @@ fn reports_name_the_line_or_what_is_missing() {
             "segfault.c:7\n<!DOCTYPE\nsegfault.c:7",
         ),
     ] {
-        env.assert_prints(&line.replace("{}", &format!("{ECHO} --bin")), expected);
+        env.assert_prints(
+            &line.replace("{}", &format!("{ECHO} --bin")),
+            exit_code,
+            expected,
+        );
     }
 }
 
@@ -120,17 +125,18 @@ fn assert_debugs(file: &str, tools: &[&str], [command, value]: [&str; 2]) {
     );
     env.assert_prints(
         "splitbrain debug run <input",
+        0,
         &format!("Stopped at\nDebugging n0\n{value}\nThe replay ended. FAIL: {summary}"),
     );
-    env.assert_prints(
+    env.assert_succeeds(
         "echo quit | splitbrain debug run >out 2>&1 && ! grep -e diverged -e FAIL out",
-        "",
     );
     let count = format!("echo nodes=$(grep -ls 'wrong[-]{tag}' /proc/[0-9]*/cmdline | wc -l)");
-    env.assert_prints(&count, "nodes=0");
+    env.assert_prints(&count, 0, "nodes=0");
     env.write("input", &count);
     env.assert_prints(
         "SHELL=sh splitbrain debug run --with shell <input",
+        0,
         "nodes=1",
     );
 }
@@ -150,7 +156,7 @@ fn other_points_tools_and_mistakes() {
     let Some(env) = with_program("faulty.py", &[]) else {
         return;
     };
-    env.assert_prints(&format!("sed -i '2s/$/; open(\"state\", \"w\").write(\"saved\")/' faulty.py; {ECHO} --bin faulty.py -- crash"), "FAIL");
+    env.assert_prints(&format!("sed -i '2s/$/; open(\"state\", \"w\").write(\"saved\")/' faulty.py; {ECHO} --bin faulty.py -- crash"), 1, "FAIL");
     for (line, expected) in [
         ("printf 'c\\np fault\\n' | {}", "Uncaught KeyError\n'crash'"),
         ("echo args | {} --op 1", "(Pdb)\n'msg_id': 1"),
@@ -176,7 +182,11 @@ fn other_points_tools_and_mistakes() {
             "the replay diverged",
         ),
     ] {
-        env.assert_prints(&line.replace("{}", "splitbrain debug run"), expected);
+        env.assert_prints(
+            &line.replace("{}", "splitbrain debug run"),
+            exit_code,
+            expected,
+        );
     }
 }
 
@@ -187,6 +197,7 @@ fn debugger_waits_for_a_restart_and_stops_at_a_panic() {
     };
     env.assert_prints(
         &format!("{ECHO} --bin faulty.go -- crash; printf 'c\\nbt\\n' | splitbrain debug run"),
+        0,
         "Breakpoint 1,\nin main.handle",
     );
     env.assert_prints(
@@ -196,6 +207,7 @@ fn debugger_waits_for_a_restart_and_stops_at_a_panic() {
                        awk '/killed/ {{ print $1 + 0.001; exit }}')
                    printf 'b main.main\nc\n' | splitbrain debug run --at $at"
         ),
+        0,
         "n0 is down at\nBreakpoint 3, main.main",
     );
 }
@@ -206,10 +218,9 @@ fn gdb_runs_no_script_and_is_confined() {
         return;
     };
     let compile = r#"cc -g -DLIBRARY=\"$PWD/app/library\" script.c"#;
-    env.assert_prints(
-        &format!("mkdir app; {compile} -o app/node && cp app/node app/library"),
-        "",
-    );
+    env.assert_succeeds(&format!(
+        "mkdir app; {compile} -o app/node && cp app/node app/library"
+    ));
     let run = env.run_json(&format!(
         "{} --bin app/node",
         ECHO.trim_start_matches("splitbrain ")
@@ -247,7 +258,7 @@ fn debuggers_do_not_get_the_terminal() {
         let Some(env) = with_program(file, &["gdb", "cc", "script"]) else {
             return;
         };
-        env.assert_prints(&format!("{ECHO} --bin {file} -- wrong"), "FAIL");
+        env.assert_prints(&format!("{ECHO} --bin {file} -- wrong"), 1, "FAIL");
         env.write("input", &format!("{input}\nquit\n"));
 
         let printed = env.stdout("timeout 120 script -qc 'splitbrain debug run' /dev/null <input");

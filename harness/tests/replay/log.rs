@@ -13,6 +13,7 @@ fn log_merges_and_filters_events() {
     };
     env.assert_prints(
         &format!("{ECHO} --bin faulty.py -- wrong"),
+        1,
         "splitbrain log run --op 5",
     );
     let kinds = |flags: &str| {
@@ -30,10 +31,11 @@ fn log_merges_and_filters_events() {
         ("--node n1", "It has n0, c1"),
         ("--from 99", "after the end"),
     ] {
-        env.assert_prints(&format!("splitbrain log run {flags}"), expected);
+        env.assert_prints(&format!("splitbrain log run {flags}"), exit_code, expected);
     }
     env.assert_prints(
         "splitbrain blame run",
+        3,
         "likely from the start\nsplitbrain debug run\nRan 8 continuations",
     );
 }
@@ -61,7 +63,7 @@ fn server_run_has_named_processes_logs_and_packets() {
             "n0 RESP\nSADD",
         ),
     ] {
-        env.assert_prints(line, expected);
+        env.assert_prints(line, 0, expected);
     }
 }
 
@@ -73,10 +75,12 @@ fn stuck_node_gets_a_traffic_summary_and_shrinks() {
     env.assert_prints(
         "splitbrain test -w echo --bin stuck.py --node-count 2 --time-limit 4 --timeout 100 \
          --nemesis partition --nemesis-interval 1 --seed 2 --out run",
+        1,
         "Messages of n1 since its last success\nthe healthy n0\nping\npong",
     );
     env.assert_prints(
         "splitbrain shrink run --max-runs 20",
+        0,
         "to (...1 fault\nUnavailable",
     );
 }

@@ -125,7 +125,7 @@ fn reports_work_in_browser() {
             .all(|parent| links(submission).any(|link| link == server.with_token(parent)))
     );
     let script = "$FIXTURES/browser/pages.mjs";
-    env.assert_prints(&format!("timeout 300 node {script} {}", server.url), "");
+    env.assert_succeeds(&format!("timeout 300 node {script} {}", server.url));
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn server_exposes_only_reports() {
     let before = server.get("/latest/report.html");
     assert!(before.contains("checks passed"), "{before:.100}");
     let linked = "cd runs/latest; mv nodes ../../../secret; ln -s ../../../secret nodes";
-    env.assert_prints(linked, "");
+    env.assert_succeeds(linked);
     let without_logs = server.get("/latest/report.html");
     env.write("secret/n0.stderr.log", "a secret\n");
     assert_eq!(server.get("/latest/report.html").len(), without_logs.len());

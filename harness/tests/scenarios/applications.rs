@@ -22,13 +22,14 @@ fn faults_overlap_a_short_test_and_cut_its_link() {
     for fault in ["kill", "partition"] {
         env.assert_prints(
             &format!("splitbrain test s.toml --seed 1 --nemesis {fault} --out {fault}"),
+            1,
             &format!(
                 "FAIL: ... in client.py:6. test exited with code 1 ... Earlier faults: \"{fault}"
             ),
         );
     }
-    env.assert_prints("splitbrain replay kill", "identical");
-    env.assert_prints("splitbrain shrink partition", "packet ... partition");
+    env.assert_prints("splitbrain replay kill", 0, "identical");
+    env.assert_prints("splitbrain shrink partition", 0, "packet ... partition");
     let idle = run(
         &env,
         &(API.to_owned() + &task("test", "true")),
@@ -84,6 +85,7 @@ fn final_task_is_repeated_until_recovery_is_over() {
     assert_eq!(run(&env, &text, "")["verdict"], "valid");
     env.assert_prints(
         "splitbrain test s.toml --recovery 3",
+        1,
         "FAIL: ls: ... the last of 6 attempts",
     );
 }
@@ -127,14 +129,12 @@ fn campaigns_find_the_bugs_of_the_shop() {
         ("oversell", "every_item_is_sold_once"),
         ("lost-event", "every_order_is_shipped"),
     ] {
-        env.assert_prints(
-            &format!("patch < bugs/{bug}.patch; splitbrain campaign campaign.toml --fail-fast; patch -R < bugs/{bug}.patch"),
-            &format!("test_{test} failed in test_books.py"),
-        );
+        env.assert_prints(&format!("patch < bugs/{bug}.patch; splitbrain campaign campaign.toml --fail-fast; patch -R < bugs/{bug}.patch"), 1, &format!("test_{test} failed in test_books.py"));
     }
     env.stdout("sed -i 's/minutes = 2/seeds = 10\\nvary = true/' campaign.toml");
     env.assert_prints(
         "splitbrain campaign campaign.toml",
+        0,
         "PASS: 0 of 10 runs failed",
     );
 }

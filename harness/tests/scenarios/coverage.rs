@@ -93,7 +93,7 @@ fn report_of_a_failure_notes_what_is_not_simulated() {
     let Some(env) = set_up() else { return };
     let code = "socket.socket(type=socket.SOCK_DGRAM).sendto(b'', ('224.0.0.1', 7946))";
     assert_eq!(run_set_server(&env, code, "")["verdict"], "unknown");
-    env.assert_prints("splitbrain check runs/latest", "Note: ... 224.0.0.1");
+    env.assert_prints("splitbrain check runs/latest", 3, "Note: ... 224.0.0.1");
 }
 
 #[test]

@@ -81,7 +81,11 @@ fn assertions_decide_a_transcript_with_the_right_output() {
             "node.sh",
             &format!("{} cat", assertion("always", "a", condition)),
         );
-        env.assert_prints("splitbrain grade suite.toml --bin sh -- node.sh", expected);
+        env.assert_prints(
+            "splitbrain grade suite.toml --bin sh -- node.sh",
+            exit_code,
+            expected,
+        );
     }
 }
 
@@ -129,10 +133,7 @@ fn real_sdks_are_understood() {
     let Some(env) = set_up_with("pip3") else {
         return;
     };
-    env.assert_prints(
-        "python3 -m pip install -q --target . antithesis && splitbrain test -w echo --time-limit 1 --bin python3 -- asserting_echo.py",
-        "FAIL: Failed assertion: ... \"the books balance\" in asserting_echo.py:7.",
-    );
+    env.assert_prints("python3 -m pip install -q --target . antithesis && splitbrain test -w echo --time-limit 1 --bin python3 -- asserting_echo.py", 1, "FAIL: Failed assertion: ... \"the books balance\" in asserting_echo.py:7.");
     env.write("a/Cargo.toml", "package = { name = 'a', edition = '2021' }\ndependencies = { antithesis_sdk = '0.2', serde_json = '1' }\n[workspace]");
     env.write("a/src/main.rs", "use antithesis_sdk::prelude::*;\nfn main() { antithesis_init(); let details = serde_json::json!({\"n\": 1});\n\
         if std::env::args().len() > 1 { assert_unreachable!(\"bad\", &details); assert_reachable!(\"rare\", &details); } }");
@@ -142,7 +143,7 @@ fn real_sdks_are_understood() {
         ("bin/a 1", "FAIL ... \"bad\" in main.rs:3, with {\"n\":1}."),
     ] {
         run(&env, &task("test", command), "");
-        env.assert_prints("splitbrain test s.toml", expected);
+        env.assert_prints("splitbrain test s.toml", exit_code, expected);
     }
 }
 
@@ -158,11 +159,13 @@ fn exploration_finds_a_race_around_any_system_call() {
         env.stdout(&format!("sed 's/sched_yield();/{call};/' threaded_ids.c | cc -w -pthread -include unistd.h -xc -o ids -"));
         env.assert_prints(
             &format!("{IDS} --explore 2 --bin ./ids -- yielding"),
+            1,
             "FAIL: Duplicate ID",
         );
     }
     env.assert_prints(
         &format!("{IDS} --explore 2 --bin ./ids -- correct"),
+        0,
         "PASS: all",
     );
 }
@@ -186,7 +189,7 @@ fn sanitizers_run_with_the_default_limits() {
         ("env -- ./address", "UNKNOWN: ... --memory-limit 200000000"),
         ("env --memory-limit 200000000 -- ./thread", "PASS: all"),
     ] {
-        env.assert_prints(&format!("{IDS} --bin {program}"), expected);
+        env.assert_prints(&format!("{IDS} --bin {program}"), exit_code, expected);
     }
 }
 
@@ -196,6 +199,7 @@ fn memory_limit_holds_under_a_sanitizer() {
     env.write("big.c", "int main() { for (char *it = __builtin_malloc(1 << 27);;) __builtin_memset(it, 1, 1 << 27); }");
     env.assert_prints(
         &format!("cc -fsanitize=address -o big big.c; {IDS} --memory-limit 64 --bin ./big"),
+        3,
         "more than 64 MiB of memory",
     );
 }
@@ -205,9 +209,10 @@ fn memory_limit_holds_under_a_sanitizer() {
 fn race_detector_of_go_fails_the_run() {
     let Some(env) = set_up_with("go") else { return };
     env.stdout("go build -race -o ids racy_ids.go");
-    env.assert_prints(&format!("{IDS} --bin ./ids -- correct"), "PASS: all");
+    env.assert_prints(&format!("{IDS} --bin ./ids -- correct"), 0, "PASS: all");
     env.assert_prints(
         &format!("{IDS} --explore 2 --bin ./ids -- unlocked"),
+        1,
         "FAIL: ... \"data race\" (read in racy_ids.go:41",
     );
 }

@@ -131,7 +131,7 @@ fn postgres_on_restricted_runners() {
         let line = format!(
             "XDG_CACHE_HOME=$PWD/{features} without {features} splitbrain test postgres-repeatable-read --seed 1"
         );
-        env.assert_prints(&line, expected);
+        env.assert_prints(&line, exit_code, expected);
     }
 }
 
@@ -193,7 +193,7 @@ fn serf_detects_a_partition_by_udp() {
          '-retry-interval=1s', '-event-handler=member-failed=cat >failed']\n\
          [[check]]\nname = 'detected'\nnode = 'n0'\nfile = 'failed'\ncontains = 'n2'",
     );
-    env.assert_prints("splitbrain test s.toml --seed 1 --verify", "PASS: all");
+    env.assert_prints("splitbrain test s.toml --seed 1 --verify", 0, "PASS: all");
 }
 
 /// Follows `docs/how-to/find-a-raft-bug.md`.
@@ -210,6 +210,7 @@ fn campaign_finds_the_bug_in_the_etcd_raft_example() {
              GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE=$PWD/cache go build -o node . && \
              splitbrain test -w ./etcd-raft.toml --bin ./node --nemesis partition,power --seed 1"
         ),
+        0,
         "PASS: all 8 checks passed",
     );
     let campaign = env.run_json("campaign campaign.toml --fail-fast --out search");

@@ -19,7 +19,7 @@ fn sandboxed_env() -> Option<TestEnv> {
         skip::report("this machine has no full sandbox");
         return None;
     }
-    env.assert_prints("cc -o container $FIXTURES/container.c", "");
+    env.assert_succeeds("cc -o container $FIXTURES/container.c");
     Some(env)
 }
 
@@ -37,9 +37,9 @@ fn every_escape_attempt_is_blocked_or_reported() {
     if !env.run_shell(prerequisites).status.success() {
         return skip::report("it needs root, a Python for all users, and Landlock of Linux 6.12");
     }
-    env.assert_prints(&format!("python3 -B {FIXTURES_DIR}/table.py > table"), "");
+    env.assert_succeeds(&format!("python3 -B {FIXTURES_DIR}/table.py > table"));
     if std::env::var_os("UPDATE_DOCS").is_some() {
-        env.assert_prints("cp table $ROOT/docs/internals/sandbox-tests.md", "");
+        env.assert_succeeds("cp table $ROOT/docs/internals/sandbox-tests.md");
     }
     // Compare only the columns for the full sandbox. The other columns vary from machine to
     // machine.
@@ -56,8 +56,9 @@ fn sandbox_docs_hold_true() {
     let Some(env) = sandboxed_env() else { return };
     env.check_doc_page("concepts/sandbox.md");
     env.assert_prints(
-        "./container splitbrain test -w echo --sandbox on --bin splitbrain -- node echo; echo $?",
-        "a full sandbox is not available on this machine (not isolated: file-metadata ... 78",
+        "./container splitbrain test -w echo --sandbox on --bin splitbrain -- node echo",
+        78,
+        "a full sandbox is not available on this machine (not isolated: file-metadata",
     );
 }
 
@@ -72,7 +73,7 @@ fn sandbox_finds_home_packages_and_keeps_journal_hash() {
         mkdir -p $(python3 -m site --user-site)
         for dir in home/venv/lib/*/site-packages home/.local/lib/*/site-packages
         do touch $dir/mine.py; done";
-    env.assert_prints(prepare, "");
+    env.assert_succeeds(prepare);
     for python in ["python3", "home/venv/bin/python"] {
         let [off, full, _partial] = ["SPLITBRAIN_SANDBOX=off", "", "./container"].map(|prefix| {
             let run = env.stdout(&format!("HOME=$PWD/home {prefix} splitbrain test --format json -w g-set {SHORT_RUN_FLAGS} --nemesis kill --bin {python} -- home/code/node.py"));
@@ -133,8 +134,9 @@ fn replay_prompts_before_running_untrusted_program() {
     env.run_shell("XDG_STATE_HOME=$PWD/other splitbrain test -w echo --time-limit 1 --out theirs --bin splitbrain -- node echo");
     for (answer, exit) in [("", 2), ("y", 0)] {
         env.assert_prints(
-            &format!("echo {answer} | script -qec 'splitbrain replay theirs' /dev/null; echo \" exit $?\""),
-            &format!("node echo Run it? ... exit {exit}"),
+            &format!("echo {answer} | script -qec 'splitbrain replay theirs' /dev/null"),
+            exit,
+            "node echo Run it?",
         );
     }
 }

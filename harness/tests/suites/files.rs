@@ -34,5 +34,5 @@ fn rejects_recursive_suite() {
         "s.toml",
         "[suite]\nname = 's'\ntitle = 't'\n[[item]]\nid = 'a'\nkind = 'suite'\nsuite = 's.toml'",
     );
-    env.assert_prints("splitbrain grade s.toml", "s contains itself");
+    env.assert_prints("splitbrain grade s.toml", 78, "s contains itself");
 }

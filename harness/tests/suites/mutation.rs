@@ -154,7 +154,7 @@ fn invalid_variant_table_is_config_error() {
         "[variant.slow-start]\nforbidden = 'No such item.'\nitems = ['other']",
     ] {
         write_suite(&env, "echo", table);
-        let status = env.run_shell("splitbrain check-suite ./suite.toml").status;
-        assert_eq!(status.code(), Some(78), "{table}");
+        let output = env.run_shell("splitbrain check-suite ./suite.toml");
+        assert_eq!(output.exit_code, Some(78), "{table}");
     }
 }

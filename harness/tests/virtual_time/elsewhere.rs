@@ -42,10 +42,7 @@ fn machine() -> Option<TestEnv> {
             mount -t tmpfs -o uid=$id none /tmp/splitbrain-$id
         done; exec "$@"' - "$@""#,
     );
-    env.assert_prints(
-        &format!("chmod 777 . && mkdir ci && cp {} tools", binary()),
-        "",
-    );
+    env.assert_succeeds(&format!("chmod 777 . && mkdir ci && cp {} tools", binary()));
     Some(env)
 }
 
@@ -73,7 +70,7 @@ fn assert_replays(env: &TestEnv, args: &str, sample: usize) {
             verdict["replayable"] == true && verdict["stats"]["ops"]["ok"].as_u64() > Some(0),
             "{recorded}"
         );
-        env.assert_prints("test $(du -sk ci/runs | cut -f1) -lt 9765", "");
+        env.assert_succeeds("test $(du -sk ci/runs | cut -f1) -lt 9765");
         for (_, (dir, prefix, sandbox)) in (0..)
             .zip(MACHINES)
             .filter(|it| is_chosen(it.0, MACHINES.len()))
@@ -88,7 +85,7 @@ fn assert_replays(env: &TestEnv, args: &str, sample: usize) {
                 cd -; mv away ci # {explore} {args}"#,
                 tmpfs.path().display()
             );
-            env.assert_prints(&replay, "The replay is identical:");
+            env.assert_prints(&replay, 0, "The replay is identical:");
         }
     }
 }
@@ -202,5 +199,9 @@ fn weak_sandbox_permits_only_own_unix_sockets() {
     let code = "from socket import *; own = create_server('own', family=AF_UNIX); \
         assert [socket(AF_UNIX).connect_ex(it) for it in ('own', '$PWD/service')] == [0, 111]";
     let test = "without namespaces,landlock splitbrain test -w echo --time-limit 1 --seed 1";
-    env.assert_prints(&format!("{test} --bin node.py -- \"{code}\""), "PASS: all");
+    env.assert_prints(
+        &format!("{test} --bin node.py -- \"{code}\""),
+        0,
+        "PASS: all",
+    );
 }

@@ -60,7 +60,7 @@ fn lost_adds_match_dropped_messages() {
         assert!(times.map(Value::as_u64).is_sorted(), "{add} {message}");
     }
     let expected = "were dropped during ... resent. ... DROPPED";
-    env.assert_prints("splitbrain check runs/latest", expected);
+    env.assert_prints("splitbrain check runs/latest", 1, expected);
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn stale_reads_explain_gap_without_citing_adds() {
     let run = run(&env, &format!("{args} --bin {NODES_DIR}/stale_counter.py"));
     assert!(cited_adds(&run).is_empty());
     let expected = "received stale data from seq-kv: ... This accounts for the entire difference";
-    env.assert_prints("splitbrain check runs/latest", expected);
+    env.assert_prints("splitbrain check runs/latest", 1, expected);
 }
 
 #[test]
@@ -112,9 +112,10 @@ fn failed_write_is_not_blamed_for_earlier_read() {
     let violation = &env.run_json(&check)["violations"][0];
     assert_eq!(violation["type"], "thin-air-read");
     assert_eq!(violation["ops"].as_array().map(Vec::len), Some(1));
-    env.assert_prints(&format!("splitbrain {check}"), "`--initial 0`.");
+    env.assert_prints(&format!("splitbrain {check}"), 1, "`--initial 0`.");
     env.assert_prints(
         &format!("splitbrain {check} --initial 0"),
+        3,
         "UNKNOWN: Nothing was checked: no update succeeded.",
     );
 }
@@ -125,7 +126,7 @@ fn reports_missing_newline() {
     let expected = "n0 wrote a message without a newline:";
     for flags in ["", "--time real --init-timeout 1500"] {
         let command = format!("splitbrain {ECHO_ARGS} {flags} --bin {NODES_DIR}/no-newline.py");
-        env.assert_prints(&command, &format!("FAIL: {expected}"));
+        env.assert_prints(&command, 1, &format!("FAIL: {expected}"));
     }
 }
 

@@ -51,10 +51,7 @@ fn fuzz(args: &str, first_seed: u64) {
         return;
     };
     env.write("app/scenario.toml", SCENARIO);
-    env.assert_prints(
-        "cc -O1 -w -pthread -o app/fuzzer $FIXTURES/fuzzer/fuzzer.c",
-        "",
-    );
+    env.assert_succeeds("cc -O1 -w -pthread -o app/fuzzer $FIXTURES/fuzzer/fuzzer.c");
     let splitbrain = unprivileged_splitbrain(&env, "");
 
     let wanted_calls = if is_nightly() { 500_000 } else { 1 };

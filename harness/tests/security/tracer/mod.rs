@@ -50,7 +50,7 @@ fn assert_stopped_for(outcome: &RunOutput, fault: vtime::ProgramFault) {
 fn unprivileged_splitbrain(env: &TestEnv, limits: &str) -> String {
     // The original may be in a private directory.
     std::fs::copy(binary(), env.file_path("splitbrain")).expect("a copy");
-    env.assert_prints("chmod -R a+rwX .", "");
+    env.assert_succeeds("chmod -R a+rwX .");
 
     let user = if is_root() { AS_NOBODY } else { &[] };
     let prefix = [user, OUTER_LIMITS].concat().join(" ");

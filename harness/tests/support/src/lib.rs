@@ -115,6 +115,11 @@ impl Output {
         Self::from(child.wait_with_output().expect("failed to wait"))
     }
 
+    /// Returns whether the exit code is 0.
+    pub fn is_success(&self) -> bool {
+        self.exit_code == Some(0)
+    }
+
     /// Parses stdout as JSON, and panics with the whole output if that fails.
     #[track_caller]
     pub fn json(&self) -> Value {

@@ -2,12 +2,12 @@
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 
 use regex::Regex;
 use serde_json::Value;
 
-use crate::{binary, fixtures_dir, host, repo_root, require_python, skip};
+use crate::{Output, binary, fixtures_dir, host, repo_root, require_python, skip};
 
 /// The directory of the handwritten nodes, for use in shell commands.
 pub const NODES_DIR: &str = "$FIXTURES/nodes";
@@ -55,16 +55,13 @@ impl TestEnv {
     /// Like [`Self::new`], but also skips the test unless all `programs` are installed.
     pub fn with_tools(programs: &[&str]) -> Option<Self> {
         let env = Self::new()?;
-        let is_missing = |name: &&&str| {
-            !env.run_shell(&format!("command -v {name}"))
-                .status
-                .success()
-        };
-        let missing = programs.iter().find(is_missing);
-        missing
-            .inspect(|name| skip::report(&format!("{name} is not installed")))
-            .is_none()
-            .then_some(env)
+        for name in programs {
+            if !env.run_shell(&format!("command -v {name}")).is_success() {
+                skip::report(&format!("{name} is not installed"));
+                return None;
+            }
+        }
+        Some(env)
     }
 
     /// Puts the subdirectory `name` at the start of `PATH`.
@@ -79,7 +76,7 @@ impl TestEnv {
             "tools/without",
             "#!/bin/sh\nexec container --without \"$@\"",
         );
-        self.assert_prints("cc -o tools/container $FIXTURES/container.c", "");
+        self.assert_succeeds("cc -o tools/container $FIXTURES/container.c");
         self.with_path_dir("tools")
     }
 
@@ -93,9 +90,10 @@ impl TestEnv {
         names.map(str::to_owned).collect()
     }
 
-    /// Runs a shell command and returns its stdout.
+    /// Asserts that a shell command succeeds, and returns its stdout.
+    #[track_caller]
     pub fn stdout(&self, line: &str) -> String {
-        String::from_utf8_lossy(&self.run_shell(line).stdout).into_owned()
+        self.assert_exits(line, 0).stdout
     }
 
     /// Returns the path of `name` inside the directory.
@@ -126,19 +124,37 @@ impl TestEnv {
         command
     }
 
-    /// Runs a shell command to completion and captures its output.
+    /// Runs a shell command to completion. The caller must check the exit code.
     pub fn run_shell(&self, line: &str) -> Output {
-        self.command(line).output().expect("failed to run sh")
+        let output = self.command(line).output().expect("failed to run sh");
+        Output {
+            exit_code: output.status.code(),
+            stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
+            stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
+        }
     }
 
-    /// Runs `splitbrain` with `args` and `--format json`, and parses its output.
+    /// Runs `splitbrain` with `args` and `--format json`, and parses its output. Asserts that the
+    /// exit code agrees with the verdict.
+    #[track_caller]
     pub fn run_json(&self, args: &str) -> Value {
-        let output = self.run_shell(&format!(
-            "splitbrain {}",
-            args.replacen(' ', " --format json ", 1)
-        ));
-        serde_json::from_slice(&output.stdout)
-            .unwrap_or_else(|_| panic!("{args}: {}", String::from_utf8_lossy(&output.stderr)))
+        let (subcommand, flags) = args.split_once(' ').unwrap_or((args, ""));
+        let output = self.run_shell(&format!("splitbrain {subcommand} --format json {flags}"));
+        let document = output.json();
+
+        let exit_codes: &[i32] = match document["verdict"].as_str() {
+            _ if matches!(subcommand, "list" | "report" | "shrink") => &[0],
+            Some("valid") => &[0],
+            Some("invalid") => &[1],
+            Some("unknown") => &[3],
+            // The documents of a class and of `blame` have no verdict.
+            _ => &[0, 1, 3],
+        };
+        let is_expected = output
+            .exit_code
+            .is_some_and(|code| exit_codes.contains(&code));
+        assert!(is_expected, "{args}: expected {exit_codes:?}, got {output}");
+        document
     }
 
     /// Runs the examples in a documentation page, given by its path relative to `docs/`.
@@ -179,7 +195,10 @@ impl TestEnv {
         let mut line_ends = step.match_indices('\n').map(|(at, _)| at);
         let end = line_ends.find(|at| !step[..*at].ends_with('\\'));
         let (command, expected) = step.split_at(end.unwrap_or(step.len()));
-        let printed = self.combined_output(command, expected);
+        let output = self.run_shell(&merge_stderr(command));
+        assert_documented_exit(command, expected, &output);
+
+        let printed = output.stdout;
         match find_missing_part(&mask_volatile(&printed), &mask_volatile(expected)) {
             None => step.to_owned(),
             Some(_) if std::env::var_os("UPDATE_DOCS").is_some() => {
@@ -189,25 +208,79 @@ impl TestEnv {
         }
     }
 
-    /// Asserts that `command` prints the lines of `expected` in order. Whitespace is ignored, and
-    /// `...` matches any text.
-    pub fn assert_prints(&self, command: &str, expected: &str) {
-        let printed = self.combined_output(command, expected);
-        if let Some(part) = find_missing_part(&printed, expected) {
-            panic!("{command} does not print `{part}`:\n{printed}");
-        }
+    /// Asserts that `command` exits with `exit_code`, and prints the lines of `expected` in order.
+    /// Whitespace is ignored, and `...` matches any text.
+    #[track_caller]
+    pub fn assert_prints(&self, command: &str, exit_code: i32, expected: &str) {
+        let output = self.assert_exits(&merge_stderr(command), exit_code);
+        assert_matches(command, &output.stdout, expected);
     }
 
-    /// Returns a command's combined stdout and stderr. Asserts that it succeeds if no output is
-    /// expected.
-    fn combined_output(&self, command: &str, expected: &str) -> String {
-        let output = self.run_shell(&format!("({command}\n) 2>&1"));
-        let printed = String::from_utf8_lossy(&output.stdout).into_owned();
-        assert!(
-            output.status.success() || !expected.is_empty(),
-            "{command}:\n{printed}"
+    /// Like [`Self::assert_prints`], for a command whose verdict depends on the speed of the
+    /// machine. The exit code must agree with the verdict that it prints.
+    #[track_caller]
+    pub fn assert_prints_with_any_verdict(&self, command: &str, expected: &str) {
+        let output = self.run_shell(&merge_stderr(command));
+        assert_matches(command, &output.stdout, expected);
+        assert_eq!(
+            output.exit_code,
+            exit_code_of_report(&output.stdout),
+            "{command}: {output}"
         );
-        printed
+    }
+
+    /// Asserts that `command` exits with `exit_code`, and returns its output.
+    #[track_caller]
+    pub fn assert_exits(&self, command: &str, exit_code: i32) -> Output {
+        let output = self.run_shell(command);
+        assert_eq!(output.exit_code, Some(exit_code), "{command}: {output}");
+        output
+    }
+
+    /// Asserts that `command` exits with 0.
+    #[track_caller]
+    pub fn assert_succeeds(&self, command: &str) {
+        self.assert_exits(command, 0);
+    }
+}
+
+/// Returns a shell command that runs `command` with its stderr redirected to its stdout.
+fn merge_stderr(command: &str) -> String {
+    format!("({command}\n) 2>&1")
+}
+
+/// Returns the exit code for the first verdict that starts a line of `report`.
+fn exit_code_of_report(report: &str) -> Option<i32> {
+    report.lines().find_map(|line| match line.split_once(':') {
+        Some(("PASS", _)) => Some(0),
+        Some(("FAIL", _)) => Some(1),
+        Some(("UNKNOWN", _)) => Some(3),
+        _ => None,
+    })
+}
+
+/// Checks the exit code of a documented command, where the page implies one: a command without
+/// output succeeds, and a test exits with the code of its verdict.
+fn assert_documented_exit(command: &str, documented_output: &str, output: &Output) {
+    const TESTS: [&str; 3] = [
+        "splitbrain test ",
+        "splitbrain check ",
+        "splitbrain campaign ",
+    ];
+
+    let is_test = TESTS.iter().any(|prefix| command.starts_with(prefix));
+    if documented_output.is_empty() {
+        assert!(output.is_success(), "{command}: {output}");
+    } else if is_test && let Some(exit_code) = exit_code_of_report(&output.stdout) {
+        assert_eq!(output.exit_code, Some(exit_code), "{command}: {output}");
+    }
+}
+
+/// Asserts that `printed`, the output of `command`, has all parts of `expected`.
+#[track_caller]
+fn assert_matches(command: &str, printed: &str, expected: &str) {
+    if let Some(part) = find_missing_part(printed, expected) {
+        panic!("{command} does not print `{part}`:\n{printed}");
     }
 }
 
