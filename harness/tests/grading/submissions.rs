@@ -180,6 +180,9 @@ fn submissions_cannot_run_reference_nodes() {
 #[test]
 fn one_submission_cannot_fill_the_disk() {
     let Some(env) = echo_env() else { return };
+    if !support::host::require_root() {
+        return;
+    }
     let on_small_disk = |command: &str| {
         format!("mkdir -p small; unshare -m sh -c 'mount -t tmpfs -o size=8m x small && {command}'")
     };

@@ -96,13 +96,8 @@ fn observe(env: &TestEnv, cell: &Cell, flag: &str) -> (Option<i32>, String) {
 #[test]
 fn flag_changes_the_result_or_is_refused() {
     let Some(env) = set_up() else { return };
-    let has_sandbox = env
-        .run_shell("sh command.sh test --sandbox on")
-        .status
-        .code()
-        == Some(1);
-    if !has_sandbox {
-        return support::skip::report("this machine has no full sandbox");
+    if !support::host::require_full_sandbox() {
+        return;
     }
     let mut baselines = BTreeMap::new();
     let cells = cells()

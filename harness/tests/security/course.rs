@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use support::host::{self, Feature, is_root};
 use support::test_env::TestEnv;
-use support::{CommandExt, Output, binary, skip};
+use support::{CommandExt, Output, binary};
 use walkdir::WalkDir;
 
 /// The secret in the suite and in `../private/secret`.
@@ -72,8 +73,15 @@ impl Course {
     /// Creates a course whose suite has one item, or reports a skipped test.
     pub(super) fn with_setup(user: User, level: Level, tools: &[&str]) -> Option<Self> {
         TestEnv::with_tools(&[&["cc", "setpriv", "/usr/bin/python3"], tools].concat())?;
-        if user == User::Root && !is_root() {
-            skip::report("it needs root");
+        if user == User::Root && !host::require_root() {
+            return None;
+        }
+        let has_sandbox = match level {
+            Level::Full if user == User::Ordinary => host::require_unprivileged_sandbox(),
+            Level::Full => host::require_full_sandbox(),
+            Level::Partial => host::require(Feature::LandlockForFiles),
+        };
+        if !has_sandbox {
             return None;
         }
         // The sandbox hides all of `/tmp`, so no attack could succeed there.
@@ -88,14 +96,12 @@ impl Course {
         course.install_binaries();
 
         let doctor = course.splitbrain("doctor").stdout;
-        let is_available = match level {
-            Level::Full => doctor.contains("full (not isolated"),
-            Level::Partial => doctor.contains("partial (not isolated: file-metadata"),
+        let expected = match level {
+            Level::Full => "full (not isolated",
+            Level::Partial => "partial (not isolated: file-metadata",
         };
-        if !is_available {
-            skip::report("this machine lacks a part of the sandbox");
-        }
-        is_available.then_some(course)
+        assert!(doctor.contains(expected), "{doctor}");
+        Some(course)
     }
 
     /// Puts the binaries where any user can reach them.
@@ -257,8 +263,4 @@ impl Class {
         let points = row.expect(student).split(',').next().unwrap();
         assert_eq!(points.parse().ok(), expected, "{student} in:\n{}", self.csv);
     }
-}
-
-fn is_root() -> bool {
-    nix::unistd::geteuid().is_root()
 }

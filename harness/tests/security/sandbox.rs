@@ -2,7 +2,7 @@
 //! prompt before replaying a run that another user recorded.
 
 use serde_json::Value;
-use support::skip;
+use support::host::{self, Feature};
 use support::test_env::TestEnv;
 
 const FIXTURES_DIR: &str = "$FIXTURES/sandbox";
@@ -33,9 +33,12 @@ fn side_channel_check(run: &Value) -> &Value {
 #[test]
 fn every_escape_attempt_is_blocked_or_reported() {
     let Some(env) = sandboxed_env() else { return };
-    let prerequisites = "test $(id -u) = 0 -a -x /usr/bin/python3 && ! ./container splitbrain doctor | grep Landlock";
-    if !env.run_shell(prerequisites).status.success() {
-        return skip::report("it needs root, a Python for all users, and Landlock of Linux 6.12");
+    let can_run = host::require_root()
+        && host::require_unprivileged_sandbox()
+        && host::require(Feature::LandlockForSignals)
+        && TestEnv::with_tools(&["/usr/bin/python3"]).is_some();
+    if !can_run {
+        return;
     }
     env.assert_succeeds(&format!("python3 -B {FIXTURES_DIR}/table.py > table"));
     if std::env::var_os("UPDATE_DOCS").is_some() {

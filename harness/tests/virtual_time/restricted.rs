@@ -51,17 +51,13 @@ fn journal_hash(outcome: &RunOutput) -> &str {
         .expect("the verdict has a journal hash")
 }
 
-pub(crate) fn is_root() -> bool {
-    nix::unistd::geteuid().is_root()
-}
-
 #[test]
 fn unprivileged_user_gets_same_journal_as_root() {
     if !host::require_exact_replay() {
         return;
     }
-    if !is_root() {
-        return skip::report("only root can become another user");
+    if !host::require_root() {
+        return;
     }
     let program = world_executable_node();
     let nobody = run_wrapped(&program, AS_NOBODY, "7");
@@ -181,7 +177,7 @@ fn container_run_reports_reduced_determinism() {
     let Some(container) = build_container(&program) else {
         return;
     };
-    let wrapper: Vec<&str> = if is_root() {
+    let wrapper: Vec<&str> = if host::is_root() {
         AS_NOBODY.iter().copied().chain([&*container]).collect()
     } else {
         vec![&container]

@@ -3,15 +3,15 @@
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
-use support::skip;
+use support::host::{self, Feature};
 
 use super::{BuildCommand, real_time};
 use crate::program::Program;
 
 #[tokio::test]
 async fn unprivileged_command_is_not_root_and_owns_its_directory() {
-    if nix::unistd::geteuid().is_root() && !sandbox::Layers::probe().namespaces {
-        return skip::report("namespaces are unavailable");
+    if host::is_root() && !host::require(Feature::Namespaces) {
+        return;
     }
 
     let dir = tempfile::tempdir().unwrap();

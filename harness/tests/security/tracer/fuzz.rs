@@ -1,12 +1,9 @@
 //! Runs a node that makes random system calls. See `fuzzer.c`.
 
 use support::test_env::TestEnv;
-use support::{CommandExt, Output, is_nightly, skip};
+use support::{CommandExt, Output, host, is_nightly};
 
 use super::unprivileged_splitbrain;
-
-/// The exit code for `--sandbox on` without a full sandbox.
-const NO_SANDBOX: i32 = 78;
 
 /// A cluster, whose network makes the tracer simulate UDP and netlink sockets as well.
 const SCENARIO: &str = r#"
@@ -50,6 +47,9 @@ fn fuzz(args: &str, first_seed: u64) {
     let Some(env) = TestEnv::with_tools(&["cc", "setpriv", "prlimit"]) else {
         return;
     };
+    if !host::require_unprivileged_sandbox() {
+        return;
+    }
     env.write("app/scenario.toml", SCENARIO);
     env.assert_succeeds("cc -O1 -w -pthread -o app/fuzzer $FIXTURES/fuzzer/fuzzer.c");
     let splitbrain = unprivileged_splitbrain(&env, "");
@@ -63,9 +63,6 @@ fn fuzz(args: &str, first_seed: u64) {
             "{splitbrain} test {OPTIONS} --time-limit {seconds} --seed {seed} --out run {args}"
         );
         let output = env.command(&command).capture();
-        if output.exit_code == Some(NO_SANDBOX) {
-            return skip::report("the fuzzer needs a full sandbox");
-        }
         assert!(has_survived(&output), "{command}\n{output}");
 
         let calls = count_calls(&env.stdout("cat run/nodes/*.stderr.log && rm -rf run"));

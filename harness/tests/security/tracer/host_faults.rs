@@ -7,11 +7,10 @@ use nix::unistd::Pid;
 use serde_json::Value;
 use support::proc::{find_pids_by_arg, poll_until};
 use support::test_env::TestEnv;
-use support::{CommandExt, skip};
+use support::{CommandExt, host};
 use vtime::HostFault;
 
 use super::{attacker, limited_run, unprivileged_splitbrain};
-use crate::virtual_time::restricted::is_root;
 
 fn assert_host_fault(document: &Value, fault: HostFault) {
     assert_eq!(document["verdict"], "unknown", "{document:#}");
@@ -117,8 +116,8 @@ fn self_inflicted_failure_is_a_verdict() {
 
 #[test]
 fn machine_without_free_processes() {
-    if !is_root() {
-        return skip::report("only root can become a user who has few processes");
+    if !host::require_root() {
+        return;
     }
     let Some(env) = TestEnv::with_tools(&["setpriv", "prlimit"]) else {
         return;

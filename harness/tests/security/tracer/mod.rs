@@ -10,7 +10,7 @@ use support::run::{RunBuilder, RunOutput};
 use support::test_env::TestEnv;
 use support::{binary, host};
 
-use crate::virtual_time::restricted::{AS_NOBODY, is_root};
+use crate::virtual_time::restricted::AS_NOBODY;
 
 /// A command prefix that ends a harness which hangs or keeps growing.
 const OUTER_LIMITS: &[&str] = &["timeout", "-sKILL", "600", "prlimit", "--data=1000000000"];
@@ -52,7 +52,7 @@ fn unprivileged_splitbrain(env: &TestEnv, limits: &str) -> String {
     std::fs::copy(binary(), env.file_path("splitbrain")).expect("a copy");
     env.assert_succeeds("chmod -R a+rwX .");
 
-    let user = if is_root() { AS_NOBODY } else { &[] };
+    let user = if host::is_root() { AS_NOBODY } else { &[] };
     let prefix = [user, OUTER_LIMITS].concat().join(" ");
     format!("HOME=$PWD {prefix} {limits} ./splitbrain")
 }

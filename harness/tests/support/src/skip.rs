@@ -21,3 +21,11 @@ pub fn report(reason: &str) {
             .expect("failed to append to the skip list");
     }
 }
+
+/// Returns `can_run`. If it is false, reports the current test as skipped.
+pub fn unless(can_run: bool, reason: &str) -> bool {
+    if !can_run {
+        report(reason);
+    }
+    can_run
+}

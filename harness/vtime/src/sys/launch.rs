@@ -302,7 +302,7 @@ mod tests {
 
     #[test]
     fn probe_fails_under_binary_translation() {
-        if crate::probe().is_err() {
+        if !support::host::require_virtual_time() {
             return;
         }
         assert!(probe_with_blocked_requests([u32::MAX; 2], libc::EIO).is_ok());

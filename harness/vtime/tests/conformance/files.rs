@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use sandbox::Layers;
-use support::skip;
+use support::host::{self, Feature};
 use vtime::{Settings, World};
 
 use crate::run::{MAX_DURATION_NS, assert_conforms, collect_output, command, run_until};
@@ -22,8 +22,8 @@ fn shared_memory_names_are_private_to_node() {
 
 #[test]
 fn program_is_not_root_and_owns_its_files() {
-    if vtime::probe().is_err() || !Layers::probe().namespaces {
-        return skip::report("virtual time or namespaces are unavailable");
+    if !host::require_virtual_time() || !host::require(Feature::Namespaces) {
+        return;
     }
     // The tracer emulates the `stat` of the shell, and the kernel executes the `statx` of `stat`.
     let script = r#"touch file; [ "$(id -u)" != 0 ] && [ -O file ] && [ -G . ] &&

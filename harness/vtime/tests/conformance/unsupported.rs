@@ -1,7 +1,7 @@
 //! Tests that behavior that virtual time does not model is reported by name, and that no program
 //! can hang a world.
 
-use support::skip;
+use support::host;
 use vtime::{ExitStatus, Settings};
 
 use crate::run::{
@@ -128,8 +128,8 @@ fn external_file_is_reported_unless_removed() {
 
 #[test]
 fn shell_wrappers_run_deterministically() {
-    if let Err(error) = vtime::probe() {
-        return skip::report(&error.to_string());
+    if !host::require_virtual_time() {
+        return;
     }
     for (script, code, ms) in [
         ("exec sleep 1", 0, 1000),

@@ -1,6 +1,6 @@
 //! Tests for blocking on sleeps, threads, timers, file descriptors and signals.
 
-use support::host;
+use support::host::{self, Feature};
 use vtime::{EventKind, Settings};
 
 use crate::run::{
@@ -32,7 +32,7 @@ fn patched_call_sites_are_transparent() {
 
 /// Without `pidfd_getfd`, every write stops the program, which costs virtual time.
 fn require_buffered_writes() -> bool {
-    host::require(|host| host.has_pidfd_getfd, "pidfd_getfd is blocked")
+    host::require(Feature::PidfdGetfd)
 }
 
 #[test]

@@ -119,13 +119,15 @@ extern "C" fn on_sigsegv(_signal: c_int) {
 
 #[cfg(test)]
 mod tests {
+    use support::host::{self, Feature};
+
     use super::*;
     use crate::host_time::host_time_ns;
 
     #[test]
     fn tracer_threads_can_still_execute_trapped_instructions() {
         let vendor = || std::arch::x86_64::__cpuid(0).ebx;
-        let can_trap_tsc = crate::probe().is_ok_and(|host| host.can_trap_tsc);
+        let can_trap_tsc = host::has(Feature::TscFaulting);
         let (expected, guard) = (vendor(), TrapGuard::new());
         enable();
         assert!(is_faulting_enabled() || !can_trap_tsc);
