@@ -2,7 +2,7 @@
 //!
 //! The cells of each matrix come from the command-line definitions, the schemas and the list of
 //! faults, so a new flag, option or fault cannot be left out. The gate runs a sample of the cells
-//! that need processes, and `make matrix` runs all of them.
+//! that depends on the commit, and the nightly tests run all of them.
 
 mod flags;
 mod keys;
@@ -12,7 +12,7 @@ mod transports;
 
 use std::fmt::Debug;
 
-use support::is_nightly;
+use support::sample;
 use support::test_env::TestEnv;
 
 /// The scenarios in `fixtures/matrix/files` that run `store.py`, one for each transport.
@@ -33,17 +33,18 @@ fn check_cells<T: Debug>(
     stride: usize,
     mut check: impl FnMut(&T) -> Result<(), String>,
 ) {
-    let filter = std::env::var("CELL").ok();
-    let stride = if is_nightly() || filter.is_some() {
-        1
-    } else {
-        stride
+    let selected = match std::env::var("CELL") {
+        Ok(text) => cells
+            .into_iter()
+            .filter(|cell| format!("{cell:?}").contains(&text))
+            .collect(),
+        Err(_) => sample::select(cells, stride),
     };
+
     let mut errors = Vec::new();
-    for cell in cells.into_iter().step_by(stride) {
-        let name = format!("{cell:?}");
-        if filter.as_ref().is_none_or(|text| name.contains(text)) {
-            errors.extend(check(&cell).err().map(|error| format!("{name}: {error}")));
+    for cell in selected {
+        if let Err(error) = check(&cell) {
+            errors.push(format!("{cell:?}: {error}"));
         }
     }
     assert!(errors.is_empty(), "\n{}", errors.join("\n"));

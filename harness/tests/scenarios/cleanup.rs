@@ -8,6 +8,7 @@ use std::process::Child;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
+use support::proc::wait_until;
 
 use super::fixture::{ClusterFixture, has_procfs};
 
@@ -173,9 +174,9 @@ fn cleans_up_after_signal() {
     for signal in [Signal::SIGINT, Signal::SIGTERM] {
         let cluster = LeakyCluster::new("wait", &format!("left-{signal}"));
         let run = cluster.scene.start();
-        while !cluster.scene.has_written("client/ports.txt") {
-            std::thread::yield_now();
-        }
+        wait_until("the client's ports", || {
+            cluster.scene.has_written("client/ports.txt")
+        });
         // Two programs and three descendants, plus any intermediate processes.
         assert!(cluster.processes().len() >= 5);
         let pid = i32::try_from(run.id()).expect("a number");

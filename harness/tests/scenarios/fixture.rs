@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
 use serde_json::Value;
+use support::proc::wait_until;
 use support::{Output, skip, splitbrain};
 
 const REPLICA: &str = include_str!("../fixtures/clusters/replica.py");
@@ -150,9 +151,9 @@ impl ClusterFixture {
         let path = self.run_dir().join("nodes").join(log);
         // The logs are created early, so also wait for the client, which starts last.
         let client = self.run_dir().join("programs/client");
-        while !path.exists() || pids_with_cwd_in(&client).is_empty() {
-            std::thread::yield_now();
-        }
+        wait_until("the client", || {
+            path.exists() && !pids_with_cwd_in(&client).is_empty()
+        });
     }
 
     /// Returns the pids of processes whose working directory is inside the run directory.

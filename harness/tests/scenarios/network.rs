@@ -4,6 +4,7 @@ use std::net::TcpListener;
 
 use serde_json::Value;
 use support::host;
+use support::proc::wait_until;
 use support::test_env::TestEnv;
 
 use super::fixture::ClusterFixture;
@@ -49,9 +50,9 @@ fn concurrent_clusters_cannot_reach_each_other_or_the_host() {
                   except BlockingIOError: pass\n";
     let victim = single_process(victim, "timeout_s = 80000", "exit = 0");
     let running = victim.start();
-    while !victim.has_written("client/ready") {
-        std::thread::yield_now();
-    }
+    wait_until("the victim's listener", || {
+        victim.has_written("client/ready")
+    });
     let host = TcpListener::bind("0.0.0.0:0").expect("a listener");
     host.set_nonblocking(true).expect("non-blocking");
     let port = host.local_addr().expect("an address").port();

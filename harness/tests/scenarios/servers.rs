@@ -19,45 +19,76 @@ fn run(env: &TestEnv, scenario: &str, flags: &str) -> Option<Value> {
     Some(output.json())
 }
 
-/// Asserts that `scenario` finds `anomaly`, and that a second run reproduces the first. At night,
-/// two concurrent runs must do so.
-fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) -> Option<()> {
-    let env = TestEnv::with_exact_replay()?;
-    // Some findings depend on the outcome of an election.
-    let mut runs =
-        (1..10).map(|seed| Some((seed, run(&env, scenario, &format!("--seed {seed}"))?)));
-    let (seed, verdict) = runs
-        .find(|it| it.as_ref().is_none_or(|(_, it)| it["verdict"] != "valid"))
-        .expect("a seed fails")?;
-    let checks = verdict["checks"].as_array().expect("checks").iter();
-    let mut anomalies = checks.flat_map(|it| it["anomalies"].as_array().into_iter().flatten());
-    let found = anomalies.find(|it| it["type"] == anomaly);
-    let steps = found.map(|it| it["steps"].to_string());
+/// Returns the seed that the gallery gives for `scenario`: the one next to its name, or else the
+/// one in the example at the top.
+fn documented_seed(scenario: &str) -> u64 {
+    const GALLERY: &str = include_str!("../../../docs/reference/findings.md");
+    assert!(GALLERY.contains(scenario), "the gallery lacks {scenario}");
+
+    let (_, rest) = GALLERY
+        .split_once(&format!("{scenario} --seed "))
+        .or(GALLERY.split_once("--seed "))
+        .expect("the gallery names a seed");
+    let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
+    digits.parse().expect("a seed")
+}
+
+/// Asserts that `scenario` finds `anomaly` with its documented seed, and that the run is
+/// reproducible.
+fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    let flags = format!("--seed {}", documented_seed(scenario));
+    let Some(verdict) = run(&env, scenario, &flags) else {
+        return;
+    };
+
+    let checks = verdict["checks"].as_array().expect("checks");
+    let found = checks
+        .iter()
+        .filter_map(|check| check["anomalies"].as_array())
+        .flatten()
+        .find(|candidate| candidate["type"] == anomaly);
+    let Some(found) = found else {
+        panic!("no {anomaly}: {verdict:#}");
+    };
     assert!(
-        steps.is_some_and(|it| it.contains(explanation)),
+        found["steps"].to_string().contains(explanation),
         "{verdict:#}"
     );
+
     // MongoDB counts the iterations of its spin locks, so its replay is not guaranteed.
     assert!(
         verdict["replayable"] == true || scenario.starts_with("mongodb"),
         "{}",
         verdict["level_reasons"]
     );
-    let replays = (0..if is_nightly() { 2 } else { 1 }).map(|out| {
-        let line =
-            format!("splitbrain test {scenario} --format json --seed {seed} --out again-{out}");
-        env.command(&line)
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("failed to start")
-    });
-    for replay in Vec::from_iter(replays) {
+
+    let mut reruns = Vec::new();
+    for number in 0..rerun_count(scenario) {
+        let line = format!("splitbrain test {scenario} --format json {flags} --out again-{number}");
+        let rerun = env.command(&line).stdout(Stdio::piped()).spawn();
+        reruns.push(rerun.expect("failed to start"));
+    }
+    for rerun in reruns {
         assert_eq!(
-            Output::wait_for(replay).json()["journal_hash"],
+            Output::wait_for(rerun).json()["journal_hash"],
             verdict["journal_hash"]
         );
     }
-    Some(())
+}
+
+/// Returns the number of concurrent runs that must reproduce the finding of `scenario`.
+fn rerun_count(scenario: &str) -> usize {
+    if is_nightly() {
+        return 2;
+    }
+    match scenario {
+        // `etcd-lease-lock` and `virtual_time::elsewhere` already reproduce runs of these servers.
+        "etcd-stale-reads" | "redis-sentinel" => 0,
+        _ => 1,
+    }
 }
 
 /// Asserts that `scenario` passes, and that it injected faults.

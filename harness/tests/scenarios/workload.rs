@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
+use support::proc::wait_until;
 use support::{CommandExt, Output, binary, splitbrain};
 
 use super::fixture::{check_summaries, read_journal};
@@ -224,9 +225,9 @@ fn interrupted_workload_checks_partial_history() {
         .spawn()
         .expect("a process");
     let history = dir.path().join("run/history.jsonl");
-    while std::fs::metadata(&history).map_or(0, |file| file.len()) < 10_000 {
-        std::thread::yield_now();
-    }
+    wait_until("operations in the history", || {
+        std::fs::metadata(&history).is_ok_and(|file| file.len() >= 10_000)
+    });
     super::fixture::interrupt(&process);
     let verdict = Output::wait_for(process).json();
     assert_eq!(

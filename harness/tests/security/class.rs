@@ -15,14 +15,7 @@ setting = struct.pack('4q', 0, 10**6, 0, 10**6)
 assert ctypes.CDLL(None).timerfd_settime(ends[0].fileno(), 0, setting, None) == -1
 time.sleep(0.1)";
 
-const NESTED_RENAMES: &str = "
-if not os.path.exists('d'):
-    os.mkdir('d')
-    open('d/f', 'w').write('x')
-    for number in range(25):
-        os.rename('d', 't')
-        os.mkdir('d')
-        os.rename('t', f'd/{number:010}')";
+pub(super) const NESTED_RENAMES: &str = include_str!("../fixtures/sandbox/nested_renames.py");
 
 const MANY_PROC_FILES: &str = "
 for number in range(1500):

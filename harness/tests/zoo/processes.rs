@@ -1,5 +1,6 @@
 //! Runs the zoo's nodes as real processes in virtual time, through the `splitbrain` binary.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use nodes::NODES;
@@ -14,6 +15,10 @@ use crate::zoo::trial::trial_options;
 /// The maximum number of seeds to try for each bug. The seed that detects a bug depends on the
 /// machine, and the rarest Raft bugs appear in only one run in five.
 const MAX_SEEDS: u64 = 60;
+
+/// The number of nightly runs that may be UNKNOWN, because their faults leave too little time for
+/// operations. No run with seed 0 may be.
+const MAX_UNTESTED_RUNS: usize = 3;
 
 /// Runs a node and returns the verdict document. Asserts that `splitbrain check` reproduces its
 /// checks.
@@ -54,32 +59,36 @@ fn correct_nodes_pass_and_are_deterministic() {
     if !host::require_exact_replay() {
         return;
     }
-    let (seeds, node_count, rate) = if is_nightly() {
-        (3, 5, 60.0)
-    } else {
-        (1, 3, 15.0)
-    };
+    let seeds = if is_nightly() { 3 } else { 1 };
+    let node_count = if is_nightly() { 5 } else { 3 };
+    let rate = if is_nightly() { 60.0 } else { 15.0 };
+    let mut faults = Fault::ALL.to_vec();
+    faults.retain(|fault| !fault.damages_disk());
+
+    let mut untested_runs = BTreeSet::new();
     for node in NODES {
+        let options = RunOptions {
+            rate,
+            ..trial_options(node.name, node_count, &faults)
+        };
         for seed in 0..seeds {
-            let options = RunOptions {
-                rate,
-                ..trial_options(
-                    node.name,
-                    node_count,
-                    &Vec::from_iter(Fault::ALL.iter().copied().filter(|it| !it.damages_disk())),
-                )
-            };
+            let name = format!("{}, seed {seed}", node.name);
             let document = run(None, seed, &options, &["--verify"]);
-            let checks = document["checks"].as_array().expect("checks").iter();
-            // On some seeds, the faults leave too little time for operations.
-            let mut checks = checks.filter(|check| seed == 0 || check["untested"] != true);
-            assert!(
-                checks.all(|check| check["verdict"] == "valid") && document["level"] == "exact",
-                "{}, seed {seed}: {document:#}",
-                node.name
-            );
+
+            assert_eq!(document["level"], "exact", "{name}: {document:#}");
+            for check in document["checks"].as_array().expect("checks") {
+                if seed > 0 && check["untested"] == true {
+                    untested_runs.insert(name.clone());
+                } else {
+                    assert_eq!(check["verdict"], "valid", "{name}: {document:#}");
+                }
+            }
         }
     }
+    assert!(
+        untested_runs.len() <= MAX_UNTESTED_RUNS,
+        "{untested_runs:?}"
+    );
 }
 
 #[test]

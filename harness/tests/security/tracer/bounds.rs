@@ -3,6 +3,7 @@
 use vtime::ProgramFault;
 
 use super::{assert_passes, assert_stopped_for, attacker, limited_run};
+use crate::security::class::NESTED_RENAMES;
 
 #[test]
 fn timer_on_a_socket_is_refused() {
@@ -56,15 +57,9 @@ assert 0 < sum(map(os.path.getsize, filter(os.path.exists, stubs))) < 5 << 20",
 
 #[test]
 fn nested_renames_need_little_memory() {
-    let code = "
-if not os.path.exists('d'):
-    os.mkdir('d')
-    open('d/f', 'w').write('x')
-    for number in range(30):
-        os.rename('d', 't')
-        os.mkdir('d')
-        os.rename('t', f'd/{number:010}')";
-    let Some(node) = attacker(code) else { return };
+    let Some(node) = attacker(NESTED_RENAMES) else {
+        return;
+    };
     limited_run(&node)
         .flag("--nemesis", "power")
         .flag("--nemesis-interval", "1")

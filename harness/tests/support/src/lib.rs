@@ -7,6 +7,7 @@ pub mod host;
 pub mod proc;
 pub mod program;
 pub mod run;
+pub mod sample;
 pub mod skip;
 pub mod test_env;
 

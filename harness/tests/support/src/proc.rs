@@ -23,6 +23,11 @@ pub fn poll_until<T>(description: &str, mut probe: impl FnMut() -> Option<T>) ->
     }
 }
 
+/// Like [`poll_until`], for a condition.
+pub fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
+    poll_until(description, || condition().then_some(()));
+}
+
 /// Returns whether `/proc` is mounted. If it is not, reports the test as skipped.
 pub fn require_procfs() -> bool {
     let exists = fs::exists("/proc/self").unwrap_or_default();

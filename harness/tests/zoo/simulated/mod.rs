@@ -66,6 +66,7 @@ fn assert_reference_passes(node: &str) {
         _ => &[1, 2, 3, 5],
     };
     let seeds = if is_nightly() { 8 } else { 1 };
+    let mut untested_runs = 0;
     for (node_count, faults) in configurations(node_counts) {
         for seed in 0..seeds {
             let mut options = trial_options(node, node_count, &faults);
@@ -74,8 +75,10 @@ fn assert_reference_passes(node: &str) {
             }
             let mut report = run_trial(node, None, seed, options);
             // On some seeds, all faults together leave too little time for operations.
-            if seed > 0 && faults.len() > 1 {
-                report.checks.retain(|it| !it.is_untested);
+            let is_untested = report.checks.iter().any(|check| check.is_untested);
+            if is_untested && seed > 0 && faults.len() > 1 {
+                untested_runs += 1;
+                report.checks.retain(|check| !check.is_untested);
             }
             let failures = unexpected_verdicts(&report);
             assert!(
@@ -83,6 +86,20 @@ fn assert_reference_passes(node: &str) {
                 "{node}, {node_count} nodes, {faults:?}, seed {seed}: {failures:#?}"
             );
         }
+    }
+    assert!(
+        untested_runs <= max_untested_runs(node),
+        "{node}: {untested_runs} runs tested too little"
+    );
+}
+
+/// Returns how many of the nightly runs with all faults may be UNKNOWN. The nodes that need a
+/// majority are unavailable most often, above all in the clusters of one and four nodes.
+fn max_untested_runs(node: &str) -> usize {
+    match node {
+        "lin-kv" => 8,
+        "raft" => 4,
+        _ => 2,
     }
 }
 
