@@ -107,7 +107,7 @@ fn storm_gives_unknown_verdict_when_lenient() {
     let run = RunBuilder::new("broadcast", &node)
         .flag("--node-count", "3")
         .flag("--time-limit", "5");
-    if run_until_storm(&run).is_some() {
+    if host::require_virtual_time() {
         let outcome = run.switch("--lenient").output();
         assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
     }

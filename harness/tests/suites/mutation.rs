@@ -4,6 +4,7 @@
 
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
+use support::{is_nightly, sample};
 
 /// Runs `check-suite`, and returns the exit code and a map from variant name to outcome.
 fn run_check_suite(env: &TestEnv, args: &str) -> (Option<i32>, Value) {
@@ -29,14 +30,32 @@ fn assert_matches_table(suite: &str) {
 }
 
 /// Like [`assert_matches_table`], with extra arguments that select the correct program.
+///
+/// A caught variant stops at its first failed item. The others need the whole suite, so the gate
+/// runs only a sample of them.
 fn assert_program_matches_table(env: &TestEnv, suite: &str, program: &str) {
-    let (code, outcomes) = run_check_suite(env, &format!("{suite} --variant all {program}"));
+    let table = env.stdout(&format!(
+        "cat $FIXTURES/measurements/suite_mutation/{suite}.jsonl"
+    ));
+    let (mut rows, uncaught): (Vec<Value>, Vec<Value>) = table
+        .lines()
+        .map(|line| line.parse::<Value>().expect("a row"))
+        .partition(|row| row["outcome"] == "caught");
+    rows.extend(sample::select(uncaught, 4));
+
+    let variants: String = if is_nightly() {
+        "--variant all".to_owned()
+    } else {
+        rows.iter()
+            .map(|row| format!("--variant {} ", row["name"]))
+            .collect()
+    };
+    let (code, outcomes) = run_check_suite(env, &format!("{suite} {variants} {program}"));
+
     assert_eq!(code, Some(0), "{outcomes:#}");
-    let table = format!("cat $FIXTURES/measurements/suite_mutation/{suite}.jsonl");
-    for line in env.stdout(&table).lines() {
-        let row: Value = serde_json::from_str(line).expect("a row");
+    for row in rows {
         let actual = &outcomes[row["name"].as_str().expect("a name")];
-        assert_eq!(*actual, row["outcome"], "{line}: run `make suite-mutation`");
+        assert_eq!(*actual, row["outcome"], "{row}: run `.ci/suite-mutation`");
     }
 }
 

@@ -16,6 +16,10 @@ use crate::zoo::trial::trial_options;
 /// The maximum number of seeds with which a suite item may try to detect a bug.
 const MAX_SEEDS: u64 = 5;
 
+/// A run that exposes each bug that the first candidate misses with seed 0, as
+/// `(workload/requirement, index of the candidate, seed)`.
+const EXPOSING_RUNS: &[(&str, usize, u64)] = &[];
+
 /// Words that state a requirement. They must not appear in a workload's description, where no check
 /// would enforce them.
 const NORMATIVE_WORDS: [&str; 4] = ["must", "never", "always", "shall"];
@@ -121,6 +125,37 @@ fn exposes_bug(
     has_failed(requirement.check) && (may_overlap || !others.any(has_failed))
 }
 
+/// Returns whether one of `candidates` exposes the requirement's bug. Tries the stored run first.
+/// An obsolete row only costs time, so it is not an error. `--nocapture` shows the rows to update.
+#[expect(clippy::print_stderr, reason = "prints a hint for developers")]
+fn any_exposes_bug(
+    candidates: &[&RunOptions],
+    workload: &Workload,
+    requirement: &Requirement,
+) -> bool {
+    let name = format!("{}/{}", workload.name, requirement.name);
+    let mut attempts = Vec::new();
+    for seed in 0..MAX_SEEDS {
+        for index in 0..candidates.len() {
+            attempts.push((name.as_str(), index, seed));
+        }
+    }
+    attempts.sort_by_key(|attempt| !EXPOSING_RUNS.contains(attempt));
+
+    let found = attempts
+        .iter()
+        .position(|&(_, index, seed)| exposes_bug(candidates[index], seed, workload, requirement));
+    if let Some(position) = found
+        && position > 0
+    {
+        eprintln!(
+            "To save a search, put {:?} into EXPOSING_RUNS.",
+            attempts[position]
+        );
+    }
+    found.is_some()
+}
+
 #[test]
 fn every_check_has_a_requirement() {
     let mut unmapped = Vec::new();
@@ -174,13 +209,14 @@ fn suites_catch_every_requirement_bug() {
         let is_simulated = nodes::NODES.iter().any(|node| node.name == workload.name);
         for (requirement, bug) in own_requirements(workload) {
             let check = requirement.check;
-            let candidates = || runs.iter().filter(|run| can_expose(run, check, bug));
+            let candidates: Vec<&RunOptions> = runs
+                .iter()
+                .filter(|run| can_expose(run, check, bug))
+                .collect();
             let is_caught = if is_simulated {
-                (0..MAX_SEEDS).any(|seed| {
-                    candidates().any(|run| exposes_bug(run, seed, workload, requirement))
-                })
+                any_exposes_bug(&candidates, workload, requirement)
             } else {
-                candidates().next().is_some() && bug.fails.as_deref() == Some(check)
+                !candidates.is_empty() && bug.fails.as_deref() == Some(check)
             };
             if !is_caught {
                 undetected.push((workload.name, requirement.name, bug.name));

@@ -50,11 +50,22 @@ pub(crate) fn collect_failures(env: &TestEnv, args: &str) -> Vec<String> {
 /// Returns whether a buggy program fails `check`. Most bugs show within two seconds, so the gate
 /// tries such a run before the full ones.
 pub(crate) fn is_caught(env: &TestEnv, args: &str, check: &str) -> bool {
-    let short = (!is_nightly()).then(|| run(env, &format!("--option time_limit=2 {args}"), 0));
-    let mut runs = short
-        .into_iter()
-        .chain((0..MAX_SEEDS).map(|seed| run(env, args, seed)));
-    runs.any(|document| failed_checks(&document).contains(&check))
+    if is_nightly() {
+        return (0..MAX_SEEDS).any(|seed| failed_checks(&run(env, args, seed)).contains(&check));
+    }
+    fails_check(env, &format!("--option time_limit=2 {args}"), 0, check)
+        || (0..MAX_SEEDS).any(|seed| fails_check(env, args, seed, check))
+}
+
+/// Returns whether a run fails `check`. To save time, it stops at the first violation, and only
+/// runs to its end if that violation belongs to another check.
+fn fails_check(env: &TestEnv, args: &str, seed: u64, check: &str) -> bool {
+    let stopped_run = env.run_json(&format!("test --seed {seed} --stop-on-violation {args}"));
+    let failed = failed_checks(&stopped_run);
+    if failed.is_empty() {
+        return false;
+    }
+    failed.contains(&check) || failed_checks(&run(env, args, seed)).contains(&check)
 }
 
 /// A node that responds to every `dequeue` with a value, so that the queue never appears empty.
