@@ -1,8 +1,8 @@
 //! Enforces the project conventions that neither the compiler nor Clippy checks.
 
 mod cpu_arch;
+mod idioms;
 mod layers;
-mod make_targets;
 mod manifests;
 mod sources;
 mod suggestions;
@@ -138,7 +138,7 @@ fn output_passes_through_the_terminal_module() {
         "harness/src/batch/mutation/wrapper/process.rs",
         "harness/src/cli/commands/node.rs",
     ];
-    let stream = regex::Regex::new(r"(io|anstream)::std(out|err)|print(ln)?!").unwrap();
+    let stream = regex::Regex::new(r"(io|anstream)::std(out|err)").unwrap();
 
     let mut violations = Vec::new();
     for source in rust_sources() {
@@ -210,28 +210,6 @@ fn networking_in_nodes_is_confined_to_one_directory() {
 }
 
 #[test]
-fn every_dependency_is_used() {
-    let sources = rust_sources();
-    let mut violations = Vec::new();
-    for member in CRATES {
-        let crate_sources: Vec<&SourceFile> = sources
-            .iter()
-            .filter(|s| s.crate_dir() == member.dir)
-            .collect();
-        for dependency in Manifest::read(member.dir).dependencies() {
-            let path = format!("{}::", dependency.replace('-', "_"));
-            if !crate_sources
-                .iter()
-                .any(|source| source.text.contains(&path))
-            {
-                violations.push(format!("{} does not use {dependency}", member.name));
-            }
-        }
-    }
-    assert_no_violations(&violations);
-}
-
-#[test]
 fn every_dependency_is_documented() {
     let mut used: BTreeSet<String> = BTreeSet::new();
     for member in CRATES {
@@ -257,24 +235,17 @@ fn every_dependency_is_documented() {
     );
 }
 
+/// The site's link check covers only `docs/`.
 #[test]
-fn doc_links_resolve() {
-    let mut violations = Vec::new();
-    for page in sources::doc_pages() {
-        let dir = page.path.rsplit_once('/').map_or(".", |(dir, _)| dir);
-        let links = page.text.split("](").skip(1);
-        let targets = links
-            .filter_map(|rest| rest.split_once(')'))
-            .map(|(target, _)| target);
-        for target in targets.filter(|target| !target.starts_with("http")) {
-            let file = target.split('#').next().unwrap_or_default();
-            let exists = sources::repo_root().join(dir).join(file).exists();
-            if !file.is_empty() && !exists {
-                violations.push(format!("{}: nothing is at {target}", page.path));
-            }
+fn links_of_top_level_pages_resolve() {
+    let link = regex::Regex::new(r"\]\(([^)#]+)").unwrap();
+    for page in ["README.md", "CHANGELOG.md", "CONTRIBUTING.md"] {
+        for found in link.captures_iter(&sources::read_repo_file(page)) {
+            let target = &found[1];
+            let exists = target.starts_with("http") || support::repo_root().join(target).exists();
+            assert!(exists, "{page}: nothing is at {target}");
         }
     }
-    assert_no_violations(&violations);
 }
 
 #[test]

@@ -1,17 +1,12 @@
 //! Loads the repository's source files and documentation.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use support::repo_root;
 
 /// A source or text file, with its path relative to the repository root.
 pub(crate) struct SourceFile {
     pub(crate) path: String,
     pub(crate) text: String,
-}
-
-/// Returns the path of the repository root.
-pub(crate) fn repo_root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
 /// Reads a file, given its path relative to the repository root.
@@ -26,21 +21,6 @@ pub(crate) fn rust_sources() -> Vec<SourceFile> {
         collect_files(dir, ".rs", &mut files);
     }
     assert!(files.len() > 100, "found too few source files");
-    files
-}
-
-/// Loads the top-level Markdown files and those in `docs/`.
-pub(crate) fn doc_pages() -> Vec<SourceFile> {
-    let page = |path: &str| SourceFile {
-        path: path.to_owned(),
-        text: read_repo_file(path),
-    };
-    let mut files = vec![
-        page("README.md"),
-        page("CHANGELOG.md"),
-        page("CONTRIBUTING.md"),
-    ];
-    collect_files("docs", ".md", &mut files);
     files
 }
 
@@ -82,21 +62,6 @@ impl SourceFile {
     pub(crate) fn without_tests(&self) -> &str {
         let end = self.text.find("#[cfg(test)]\nmod tests {");
         &self.text[..end.unwrap_or(self.text.len())]
-    }
-
-    /// Returns the directory of the crate that contains the file.
-    pub(crate) fn crate_dir(&self) -> &str {
-        const NESTED: [&str; 4] = [
-            "workloads/hardware",
-            "workloads/protocol",
-            "harness/sandbox",
-            "harness/vtime",
-        ];
-        let is_in = |dir: &&&str| Path::new(&self.path).starts_with(**dir);
-        match NESTED.iter().find(is_in) {
-            Some(dir) => dir,
-            None => self.path.split('/').next().unwrap_or_default(),
-        }
     }
 
     /// Returns the `mod name;` line that must declare this file, or `None` for a crate root or a
