@@ -26,7 +26,7 @@ pub(crate) fn counter_campaign(settings: &str) -> String {
 /// Returns one `ID VERDICT JOURNAL_HASH` string for each run in the `results.jsonl` of the campaign
 /// in `dir`.
 fn records(env: &TestEnv, dir: &str) -> BTreeSet<String> {
-    let text = env.stdout(&format!("cat {dir}/results.jsonl"));
+    let text = env.run_shell(&format!("cat {dir}/results.jsonl")).stdout;
     let all = text
         .lines()
         .filter_map(|line| serde_json::from_str::<Value>(line).ok());
@@ -120,7 +120,9 @@ fn killed_parallel_campaign_resumes_with_same_results() {
             let listed = env.run_json("list runs")["count"]
                 .as_u64()
                 .expect("a count");
-            let counted = env.stdout("cat runs/*/results.jsonl | grep -c '\"cell\":[01],'");
+            let counted = env
+                .run_shell("cat runs/*/results.jsonl | grep -c '\"cell\":[01],'")
+                .stdout;
             assert_eq!(listed.to_string(), counted.trim(), "trial {trial}");
         }
         assert_eq!(env.run_json(&args), serial);
@@ -160,9 +162,9 @@ fn timeouts_do_not_hide_safety_violations() {
             &anomaly["kind"],
             anomaly["example"]["id"].as_str().expect("an id"),
         );
-        let with_kind = env.stdout(&format!(
+        let with_kind = env.run_shell(&format!(
             "for id in $({cell_runs}); do grep -l '\"type\": {kind}' c/runs/$id/verdict.json; done"
-        ));
+        )).stdout;
         assert_eq!(anomaly["runs"], with_kind.lines().count(), "{kind}");
         assert!(with_kind.contains(id), "{kind}");
     }
@@ -194,8 +196,16 @@ fn campaign_is_compared_with_the_previous_one() {
             "echo.py",
             &crate::grading::submissions::ECHO.replace("b.get(\"echo\")", echo),
         );
-        let printed = env.stdout(&format!("splitbrain campaign c.toml --out nights/{dir}"));
-        let changes = env.stdout(&format!("cat nights/{dir}/changes.json"));
+        let exit_code = if is_broken { 1 } else { 0 };
+        let printed = env
+            .assert_exits(
+                &format!("splitbrain campaign c.toml --out nights/{dir}"),
+                exit_code,
+            )
+            .stdout;
+        let changes = env
+            .run_shell(&format!("cat nights/{dir}/changes.json"))
+            .stdout;
         let changes: Value = serde_json::from_str(&changes).unwrap_or_default();
         assert_eq!(changes["changes"][0]["status"], expected);
         let page = env.stdout(&format!("cat nights/{dir}/report.html"));
@@ -216,8 +226,8 @@ fn failed_calibration_stops_the_campaign() {
          program = [{ name = 'slow', bin = 'splitbrain', args = ['node', 'raft-slow'] }]",
     );
     let output = env.run_shell("TMPDIR=$PWD/missing splitbrain campaign c.toml --out c");
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(70), "{stderr}");
+    let stderr = &output.stderr;
+    assert_eq!(output.exit_code, Some(70), "{stderr}");
     assert!(stderr.contains("calibration run"), "{stderr}");
 }
 

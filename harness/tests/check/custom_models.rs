@@ -63,7 +63,7 @@ fn starter_model_checks_a_counter() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    env.run_shell("splitbrain new python model");
+    env.assert_succeeds("splitbrain new python model");
     let path = env.stdout("find . -name model.py");
     for (total, verdict) in [("2", "valid"), ("3", "invalid")] {
         env.write("h.jsonl", &super::history(&[("add", "2"), ("read", total)]));
@@ -89,12 +89,14 @@ fn guide_holds_true() {
     );
 
     // Another user does not run the model that a stranger's run names.
-    let output = env.stdout("XDG_STATE_HOME=$PWD/other splitbrain check runs/latest");
+    let output = env
+        .assert_exits("XDG_STATE_HOME=$PWD/other splitbrain check runs/latest", 3)
+        .stdout;
     assert!(output.contains("was not started"), "{output}");
 
     // A foreign run cannot even select a model that this user has approved.
     env.assert_succeeds("echo '# edited' >> runs/latest/workload.toml");
-    let output = env.stdout("splitbrain check runs/latest");
+    let output = env.assert_exits("splitbrain check runs/latest", 3).stdout;
     assert!(output.contains("was not started"), "{output}");
 
     env.write("model.py", &model("return 1 / 0"));
@@ -108,6 +110,8 @@ fn rule_that_compares_messages_points_to_custom_models() {
         return;
     };
     let file = "$FIXTURES/histories/auction.toml";
-    let errors = env.stdout(&format!("splitbrain test -w {file} --bin cat 2>&1"));
+    let errors = env
+        .assert_exits(&format!("splitbrain test -w {file} --bin cat 2>&1"), 78)
+        .stdout;
     assert!(errors.contains("write a custom model"), "{errors}");
 }

@@ -95,9 +95,10 @@ fn cycle_is_drawn_in_html_and_dot() {
         return;
     };
     let file = "$FIXTURES/histories/write-skew.jsonl";
-    env.run_shell(&format!(
-        "splitbrain check {file} --dot a.dot --html a.html"
-    ));
+    env.assert_exits(
+        &format!("splitbrain check {file} --dot a.dot --html a.html"),
+        1,
+    );
     insta::assert_snapshot!(env.stdout("cat a.dot"), @r#"
     digraph {
         0 [ label = "op 1, process 0\l[r 1 [], append 2 10]\l" shape = box ]

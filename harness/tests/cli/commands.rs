@@ -7,7 +7,7 @@ use support::test_env::TestEnv;
 /// Records a failing run in `run`.
 const FAILING_RUN: &str = "splitbrain test -w g-counter --node-count 2 --time-limit 1 --rate 5 \
                            --recovery 0.5 --seed 1 --out run --bin splitbrain -- node g-counter \
-                           --bug local-only";
+                           --bug local-only; test $? = 1";
 
 /// Writes a campaign of two runs and a suite of one run, both for the `echo` workload.
 const ECHO_FILES: &str = r#"run='workload = "echo", node_count = 1, time_limit = 1, rate = 20'
@@ -19,7 +19,8 @@ const ECHO_FILES: &str = r#"run='workload = "echo", node_count = 1, time_limit =
 
 /// Records two runs in the default results directory.
 const TWO_RUNS: &str = "for seed in 1 2; do
-    splitbrain test -w echo --time-limit 0.2 --seed $seed --bin splitbrain -- node echo; done";
+    splitbrain test -w echo --time-limit 0.2 --seed $seed --bin splitbrain -- node echo; done
+    test -d runs/latest";
 
 /// Writes an `init` message to the file `init`.
 const INIT_FILE: &str = r#"body='{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}'
@@ -38,7 +39,9 @@ print(server.getresponse().read())' "$(cut -d / -f 3 url)" "$(cut -d / -f 4 url)
 /// that the output matches `expected`, in which `...` matches any text.
 fn assert_case(setup: &str, args: &str, exit_code: i32, expected: &str) {
     let Some(env) = TestEnv::new() else { return };
-    env.run_shell(setup);
+    if !setup.is_empty() {
+        env.assert_succeeds(setup);
+    }
     env.assert_prints(&format!("splitbrain {args}"), exit_code, expected);
 }
 

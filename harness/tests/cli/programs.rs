@@ -26,7 +26,7 @@ fn bin_accepts_source_directory_and_archive() {
     }
     let exit_code = |bin: &str| {
         let output = env.run_shell(&format!("splitbrain {TEST} --bin {bin}"));
-        output.status.code()
+        output.exit_code
     };
     assert_eq!(
         [exit_code("ids/other.c"), exit_code("ids")],

@@ -62,7 +62,7 @@ fn default_workload_is_announced() {
     let Some(env) = TestEnv::new() else { return };
     let stderr = |flag: &str| {
         let output = env.run_shell(&format!("splitbrain test {flag} {SHORT_RUN} lin-kv"));
-        String::from_utf8_lossy(&output.stderr).into_owned()
+        output.stderr
     };
     assert!(stderr("").contains("default workload, lin-kv. Use -w"));
     assert!(!stderr("-w lin-kv").contains("default workload"));
@@ -91,9 +91,13 @@ fn name_of_wrong_kind_suggests_matching_command() {
         return;
     };
     for (args, exit_code, expected) in [
-        ("test -w maelstrom", 2, "splitbrain grade maelstrom"),
-        ("grade quorum-kv-open", 2, "splitbrain test quorum-kv-open"),
-        ("explain maelstrom", 0, "splitbrain grade maelstrom"),
+        ("test -w maelstrom", 2, "...splitbrain grade maelstrom"),
+        (
+            "grade quorum-kv-open",
+            2,
+            "...splitbrain test quorum-kv-open",
+        ),
+        ("explain maelstrom", 0, "...splitbrain grade maelstrom"),
     ] {
         env.assert_prints(&format!("splitbrain {args}"), exit_code, expected);
     }
@@ -103,7 +107,7 @@ fn name_of_wrong_kind_suggests_matching_command() {
 fn replay_shrink_and_report_default_to_the_latest_run() {
     let Some(env) = TestEnv::new() else { return };
     for command in ["replay", "shrink", "report"] {
-        let line = format!("splitbrain {command}; echo $?");
+        let line = format!("splitbrain {command}");
         env.assert_prints(&line, 66, "no run found at runs/latest");
     }
     env.run_json(&format!(
@@ -111,7 +115,7 @@ fn replay_shrink_and_report_default_to_the_latest_run() {
     ));
     env.assert_prints("splitbrain report", 0, "runs/g-counter/");
     for command in ["replay", "shrink --max-runs 2"] {
-        let line = format!("splitbrain {command}; echo exit $?");
+        let line = format!("splitbrain {command}");
         env.assert_prints(&line, 0, "Using the latest run, runs/g-counter/");
     }
 }
@@ -165,8 +169,8 @@ fn unknown_name_suggests_only_closest_matches() {
         "did you mean linearizable",
     );
     let output = env.run_shell("splitbrain explain 000");
-    let error = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(2));
+    let error = &output.stderr;
+    assert_eq!(output.exit_code, Some(2));
     assert!(
         error.contains("list anomalies") && error.len() < 250,
         "{error}"

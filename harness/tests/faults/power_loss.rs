@@ -47,7 +47,7 @@ fn failing_crash_point_replays_and_names_the_lost_change() {
     let run = test_ids(&env, "--crash-points --out failed", "directory");
     assert_eq!(run["verdict"], "invalid", "{run:#}");
     assert!(run["options"]["power_at_sync"].as_u64() > Some(1));
-    env.stdout("splitbrain replay failed --out again");
+    env.assert_succeeds("splitbrain replay failed --out again");
     let again = results::RunDir::open(&env.file_path("again")).and_then(|it| it.read_verdict());
     assert_eq!(run["journal_hash"], again.expect("a replay").journal_hash);
     let directory = results::RunDir::open(&env.file_path("failed")).expect("a run");

@@ -64,10 +64,13 @@ fn github_action_blocks_workflow_command_injection() {
         "evil",
         "#!/bin/sh\nprintf '::notice::mine\\n##[error]mine\\n' | tee /dev/stderr; exit 1",
     );
-    let output = env.stdout(
-        "export COMMAND=grade ARGS='echo --classroom --bin ./evil' GITHUB_STEP_SUMMARY=summary
+    let output = env
+        .assert_exits(
+            "export COMMAND=grade ARGS='echo --classroom --bin ./evil' GITHUB_STEP_SUMMARY=summary
         sed -n 's/run: splitbrain/splitbrain/p' $ROOT/action.yml | bash 2>&1",
-    );
+            1,
+        )
+        .stdout;
     let commands: Vec<&str> = output
         .lines()
         .map(str::trim)

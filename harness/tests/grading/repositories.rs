@@ -86,10 +86,10 @@ fn each_challenge_runs_its_own_program() {
 
     env.run_shell(&format!("cd class/ada && splitbrain {grade}"));
     let replay = || env.run_shell("splitbrain replay class/ada/runs/latest");
-    let text = String::from_utf8(replay().stdout).expect("UTF-8");
+    let text = replay().stdout;
     assert!(text.starts_with("The replay is identical"), "{text}");
     env.write("class/ada/3a-broadcast/main.py", ECHO);
-    assert_eq!(replay().status.code(), Some(1));
+    assert_eq!(replay().exit_code, Some(1));
 }
 
 #[test]

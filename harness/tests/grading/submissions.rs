@@ -39,8 +39,8 @@ fn echo_env() -> Option<TestEnv> {
 /// Runs a command that writes `p.csv`, and returns its rows as `name,points,verdict`.
 fn csv_rows(env: &TestEnv, command: &str) -> Vec<String> {
     let output = env.run_shell(&format!("rm -f p.csv; {command}"));
-    let rows = env.stdout("tail -n +2 p.csv | cut -d, -f1,2,4");
-    assert!(!rows.is_empty(), "{output:?}");
+    let rows = env.run_shell("tail -n +2 p.csv | cut -d, -f1,2,4").stdout;
+    assert!(!rows.is_empty(), "{output}");
     rows.lines().map(str::to_owned).collect()
 }
 
@@ -186,7 +186,7 @@ fn one_submission_cannot_fill_the_disk() {
     let on_small_disk = |command: &str| {
         format!("mkdir -p small; unshare -m sh -c 'mount -t tmpfs -o size=8m x small && {command}'")
     };
-    if !env.run_shell(&on_small_disk("true")).status.success() {
+    if !env.run_shell(&on_small_disk("true")).is_success() {
         return skip::report("it needs to mount a file system");
     }
     let files = "for n in range(12): open(str(n), 'wb').write(b'x' * 2**20)\n";
@@ -263,12 +263,12 @@ fn killed_class_resumes_with_the_same_csv() {
         );
         env.write(&format!("class/{number}/main.py"), &program);
     }
-    let saved = || env.stdout("ls -i o/submissions/*/grade.json");
+    let saved = || env.run_shell("ls -i o/submissions/*/grade.json").stdout;
     let timed = format!("date +%s%N; {GRADE} --out whole >&2; date +%s%N; mv p.csv whole.csv");
     let times: Vec<u64> = env.stdout(&timed).lines().flat_map(str::parse).collect();
     let kills = std::env::var("KILLS").map_or(2, |kills| kills.parse().expect("bad KILLS"));
     for trial in 1..=kills {
-        env.run_shell("rm -rf o");
+        env.assert_succeeds("rm -rf o");
         let mut command = env.command(&format!("exec {GRADE} --out o"));
         let command = command
             .process_group(0)
@@ -287,7 +287,9 @@ fn killed_class_resumes_with_the_same_csv() {
         env.run_shell(&format!("kill -9 {} {workers}", grader.id()));
         grader.wait().expect("failed to wait for the grader");
         let before = saved();
-        let counted = env.stdout("splitbrain report o --csv /dev/stdout | grep -c ',10,.*valid,'");
+        let counted = env
+            .run_shell("splitbrain report o --csv /dev/stdout | grep -c ',10,.*valid,'")
+            .stdout;
         assert_eq!(
             counted.trim(),
             before.lines().count().to_string(),
@@ -309,7 +311,9 @@ fn rerun_grades_only_what_changed() {
     env.write("class/bea/main.py", "import sys");
     let regraded = |flags: &str| {
         env.run_shell(&format!("rm -f events; {GRADE} --events events {flags}"));
-        let events = env.stdout("grep '\"event\":\"submission\"' events");
+        let events = env
+            .run_shell("grep '\"event\":\"submission\"' events")
+            .stdout;
         ["ada", "bea"].map(|name| events.contains(name))
     };
     assert_eq!([regraded(""), regraded("")], [[true; 2], [false; 2]]);

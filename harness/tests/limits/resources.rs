@@ -6,7 +6,7 @@ use support::test_env::{ECHO_ARGS, NODES_DIR, TestEnv};
 /// Runs the shell command `setup` and then `splitbrain`. Returns the JSON output, if there is any.
 fn run_with_setup(env: &TestEnv, setup: &str, args: &str) -> Option<Value> {
     let args = args.replacen(' ', " --format json ", 1);
-    serde_json::from_slice(&env.run_shell(&format!("{setup}; splitbrain {args}")).stdout).ok()
+    serde_json::from_str(&env.run_shell(&format!("{setup}; splitbrain {args}")).stdout).ok()
 }
 
 #[test]
@@ -31,8 +31,7 @@ fn full_disk_gives_unknown_verdict() {
     let mount = "mkdir -p small && mount -t tmpfs -o size=1m none small";
     if !env
         .run_shell(&format!("unshare -rm sh -c '{mount}'"))
-        .status
-        .success()
+        .is_success()
     {
         return support::skip::report("cannot mount a small file system");
     }
@@ -42,7 +41,9 @@ fn full_disk_gives_unknown_verdict() {
     );
     let test =
         format!("splitbrain {ECHO_ARGS} --format json --time real --out small/run --bin ./node.sh");
-    let text = env.stdout(&format!("unshare -rm sh -c '{mount} && {test}'"));
+    let text = env
+        .run_shell(&format!("unshare -rm sh -c '{mount} && {test}'"))
+        .stdout;
     let run: Value = serde_json::from_str(&text).expect("a document");
     assert_eq!(run["verdict"], "unknown", "{run}");
 }

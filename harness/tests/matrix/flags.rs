@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use regex::Regex;
+use support::is_nightly;
 use support::test_env::TestEnv;
-use support::{Output, is_nightly};
 
 use super::options::option_keys;
 use super::{check_cells, set_up};
@@ -86,7 +86,7 @@ fn observe(env: &TestEnv, cell: &Cell, flag: &str) -> (Option<i32>, String) {
         "{} sh command.sh {} {flag} 2>&1",
         cell.context, cell.command
     );
-    let output = Output::from(env.run_shell(&line));
+    let output = env.run_shell(&line);
     (
         output.exit_code,
         VOLATILE.replace_all(&output.stdout, "$1").into_owned(),

@@ -25,64 +25,79 @@ fn mistake_is_refused() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    for (command, file, more, expected) in [
-        ("campaign --shard 8/8", CAMPAIGN, "", "has no runs"),
+    for (command, file, more, exit_code, expected) in [
+        ("campaign --shard 8/8", CAMPAIGN, "", 4, "has no runs"),
         (
             "campaign",
             CAMPAIGN,
             "[[run]]\nworkload = 'g-set'",
+            78,
             "no [[program]]",
         ),
         (
             "campaign",
             CAMPAIGN,
             "liveness = 'all'",
+            78,
             "requires a linearizable",
         ),
         (
             "test",
             NEGATED_CHECK,
             "get = '/'\ncontains = 'a'",
+            78,
             "add `status`",
         ),
         (
             "test",
             NEGATED_CHECK,
             "file = 'f'\nmatches = '/a/'",
+            78,
             "remove the slashes",
         ),
         (
             "grade",
             TRANSCRIPT,
             "nodes = ['n0']\npeers.n0 = 'p'",
+            78,
             "every node is a peer",
         ),
         (
             "grade --bin true",
             TRANSCRIPT,
             "program = 'p'",
+            2,
             "--bin has no effect",
         ),
-        ("test", ECHO, "ok.echo = '{vaule}'", "did you mean {value}"),
+        (
+            "test",
+            ECHO,
+            "ok.echo = '{vaule}'",
+            78,
+            "did you mean {value}",
+        ),
         (
             "test",
             ECHO,
             "[options]\nworkload = 'g-set'",
+            78,
             "does not apply",
         ),
         (
             "test",
             ECHO,
             "[rule.r]\nwhen.a = '{amount}'\nneeds.b = '{amuont}'",
+            78,
             "did you mean {amount}",
         ),
         (
             "campaign",
             &CAMPAIGN.replace("'true'", "'true', args = ['--nemesis']"),
             "",
+            2,
             "--nemesis has no effect",
         ),
-        ("test", ECHO, "", "missing --bin"),
+        ("test", ECHO, "", 2, "missing --bin"),
     ] {
         env.write("f.toml", &format!("{file}{more}"));
         env.assert_prints(&format!("splitbrain {command} f.toml"), exit_code, expected);

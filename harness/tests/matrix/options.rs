@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use harness::run::simulate;
 use serde_json::{Value, json};
-use support::Output;
 use support::test_env::TestEnv;
 use workloads::campaign::Campaign;
 use workloads::options::argument_name;
@@ -109,9 +108,9 @@ fn run(env: &TestEnv, scenario: &str, bug: &str, flags: &str) -> Result<Value, S
         "s.toml",
         &(text + if bug == "forbidden" { rule } else { "" }),
     );
-    let output = Output::from(env.run_shell(&format!(
+    let output = env.run_shell(&format!(
         "splitbrain test s.toml --seed 1 --format json {flags}"
-    )));
+    ));
     if output.exit_code == Some(2) {
         return Err(output.stderr);
     }

@@ -1,7 +1,6 @@
 //! Combines each transport with each fault and each command. A broken program must fail, and a
 //! correct one must pass.
 
-use support::Output;
 use support::test_env::TestEnv;
 use workloads::fault::Fault;
 
@@ -87,7 +86,7 @@ fn write_scenario(env: &TestEnv, transport: &str, fault: Fault, is_broken: bool)
 }
 
 fn expect(env: &TestEnv, args: &str, (code, text): (i32, &str)) -> Result<(), String> {
-    let output = Output::from(env.run_shell(&format!("splitbrain {args} 2>&1")));
+    let output = env.run_shell(&format!("splitbrain {args} 2>&1"));
     let is_expected = output.exit_code == Some(code) && output.stdout.contains(text);
     is_expected
         .then_some(())

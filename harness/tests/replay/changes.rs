@@ -110,7 +110,7 @@ fn race_survives_logging() {
     let replays = (1..20 * count)
         .filter(fails)
         .take(count as usize)
-        .map(|_| env.stdout("splitbrain replay run --bin noisy.py"));
+        .map(|_| env.run_shell("splitbrain replay run --bin noisy.py").stdout);
     let kept = replays
         .filter(|it| it.contains("the failure is still there"))
         .count() as u32;
@@ -147,12 +147,14 @@ fn replay_recreates_large_files() {
         "#!/bin/sh\nhead -c 9000000 /dev/zero >log; exec splitbrain node echo",
     );
     env.assert_prints(
-        &format!("{ECHO} --out run --bin ./node; test -e run/nodes/n0/log || cat run/removed.txt"),
+        &format!(
+            "{ECHO} --out run --bin ./node && ! test -e run/nodes/n0/log && cat run/removed.txt"
+        ),
         0,
         "n0/log",
     );
     env.assert_prints(
-        "splitbrain replay run --out all; wc -c all/nodes/n0/log",
+        "splitbrain replay run --out all && wc -c all/nodes/n0/log",
         0,
         "9000000",
     );

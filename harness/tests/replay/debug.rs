@@ -71,23 +71,27 @@ fn reports_name_the_line_or_what_is_missing() {
     let Some(env) = with_program("segfault.c", &["gdb"]) else {
         return;
     };
-    for (line, expected) in [
+    for (line, exit_code, expected) in [
         (
             "cp $FIXTURES/faulty/deadlock.py .; {} deadlock.py",
+            1,
             "Blocked on a lock\ndeadlock.py:10",
         ),
-        ("{} segfault.c", "Crashed: segfault.c:7 in main"),
-        ("cc segfault.c; {} ./a.out", "Compile it with -g"),
+        ("{} segfault.c", 1, "Crashed: segfault.c:7 in main"),
+        ("cc segfault.c; {} ./a.out", 1, "Compile it with -g"),
         (
             "cc -g segfault.c; PATH=${PATH%%:*} {} ./a.out",
+            1,
             "gdb is not installed",
         ),
         (
             "PATH=${PATH%%:*} splitbrain debug run",
+            3,
             "gdb is not installed",
         ),
         (
-            "splitbrain grade counter --item cluster --bin ./a.out --out g; cat g/report.html",
+            "splitbrain grade counter --item cluster --bin ./a.out --out g; test $? = 1 && cat g/report.html",
+            0,
             "segfault.c:7\n<!DOCTYPE\nsegfault.c:7",
         ),
     ] {
@@ -157,28 +161,44 @@ fn other_points_tools_and_mistakes() {
         return;
     };
     env.assert_prints(&format!("sed -i '2s/$/; open(\"state\", \"w\").write(\"saved\")/' faulty.py; {ECHO} --bin faulty.py -- crash"), 1, "FAIL");
-    for (line, expected) in [
-        ("printf 'c\\np fault\\n' | {}", "Uncaught KeyError\n'crash'"),
-        ("echo args | {} --op 1", "(Pdb)\n'msg_id': 1"),
-        ("{} --message 2 --with stacks", "Stacks of n0\nfaulty.py:25"),
-        ("echo cat state | SHELL=sh {} --op 1 --with shell", "saved"),
-        ("{} --node n7", "no node `n7`. It has n0."),
+    for (line, exit_code, expected) in [
+        (
+            "printf 'c\\np fault\\n' | {}",
+            0,
+            "Uncaught KeyError\n'crash'",
+        ),
+        ("echo args | {} --op 1", 0, "(Pdb)\n'msg_id': 1"),
+        (
+            "{} --message 2 --with stacks",
+            0,
+            "Stacks of n0\nfaulty.py:25",
+        ),
+        (
+            "echo cat state | SHELL=sh {} --op 1 --with shell",
+            0,
+            "saved",
+        ),
+        ("{} --node n7", 2, "no node `n7`. It has n0."),
         (
             "{} --at 99",
+            2,
             "after the end of the run, which lasts from 0 to",
         ),
-        ("{} --op 2", "no op 2\nthe nearest are 1, 3"),
-        ("{} --message 99", "It has messages 0 to"),
+        ("{} --op 2", 2, "no op 2\nthe nearest are 1, 3"),
+        ("{} --message 99", 2, "It has messages 0 to"),
         (
             "sed -i 's/print(\"handling.*/breakpoint()/' faulty.py; echo 'p body' | {}",
+            0,
             "'type': 'init'",
         ),
         (
             "splitbrain replay run --out again",
+            1,
             "the failure is still there",
         ),
         (
             "sed -i 's/breakpoint()/body[\"echo\"] = 1/' faulty.py; {} --op 3 --with stacks",
+            0,
             "the replay diverged",
         ),
     ] {

@@ -11,9 +11,9 @@ fn read_json(env: &TestEnv, name: &str) -> Value {
 /// Runs a shell command and returns its exit code and the first line of its stdout.
 fn status_and_first_line(env: &TestEnv, line: &str) -> (Option<i32>, String) {
     let output = env.run_shell(line);
-    let text = String::from_utf8_lossy(&output.stdout);
+    let text = &output.stdout;
     let first = text.lines().next().unwrap_or_default();
-    (output.status.code(), first.to_owned())
+    (output.exit_code, first.to_owned())
 }
 
 #[test]
@@ -24,12 +24,12 @@ fn replay_uses_recorded_environment_without_storing_secrets() {
          {NODES_DIR}/echo_after.py 'os.environ[\"TOKEN\"]'"
     ));
     assert_eq!(read_json(&env, "run/verdict.json")["verdict"], "valid");
-    assert_eq!(env.stdout("grep -rl hunter2 run"), "");
+    assert_eq!(env.assert_exits("grep -rl hunter2 run", 1).stdout, "");
     env.write("more/python3", "#!/bin/sh\nexit 1\n");
     let replay = "TOKEN=hunter2 PATH=$PWD/more:$PATH PYTHONHOME=/none splitbrain replay run";
     let (code, first) = status_and_first_line(&env, &format!("{replay} --out again"));
     assert_eq!(code, Some(0), "{first}");
-    assert_eq!(env.stdout("grep -rl hunter2 again"), "");
+    assert_eq!(env.assert_exits("grep -rl hunter2 again", 1).stdout, "");
 
     let mut environment = read_json(&env, "run/environment.json");
     environment["variables"]["PYTHONPATH"] = "/tampered".into();
@@ -63,7 +63,7 @@ fn replay_records_overridden_program() {
         status_and_first_line(&env, "splitbrain replay run --bin ./copy.sh --out again");
     assert_eq!(code, Some(0), "{first}");
     assert_eq!(read_json(&env, "again/verdict.json")["bin"][0], "./copy.sh");
-    assert_eq!(env.stdout("grep -rl node.sh again"), "");
+    assert_eq!(env.assert_exits("grep -rl node.sh again", 1).stdout, "");
     let (code, first) = status_and_first_line(&env, "rm node.sh; splitbrain replay again");
     assert_eq!(code, Some(0), "{first}");
 }

@@ -25,11 +25,11 @@ fn log_merges_and_filters_events() {
     assert_eq!(kinds("--op 5"), "op send deliver stderr send deliver op");
     assert_eq!(kinds("--type init,init_ok --node n0"), "deliver send");
     assert_eq!(kinds("--type init,echo --to 0"), "send deliver");
-    for (flags, expected) in [
-        ("--op 5 --type stderr", "n0 stderr: handling 3"),
-        ("--type ehco", "no line matches\necho_ok"),
-        ("--node n1", "It has n0, c1"),
-        ("--from 99", "after the end"),
+    for (flags, exit_code, expected) in [
+        ("--op 5 --type stderr", 0, "n0 stderr: handling 3"),
+        ("--type ehco", 4, "no line matches\necho_ok"),
+        ("--node n1", 2, "It has n0, c1"),
+        ("--from 99", 2, "after the end"),
     ] {
         env.assert_prints(&format!("splitbrain log run {flags}"), exit_code, expected);
     }
@@ -50,7 +50,8 @@ fn server_run_has_named_processes_logs_and_packets() {
     };
     for (line, expected) in [
         (
-            "splitbrain test redis-sentinel --seed 1 --out run; grep -o '[0-9] nodes' run/report.html",
+            "splitbrain test redis-sentinel --seed 1 --out run; \
+             test $? = 1 && grep -o '[0-9] nodes' run/report.html",
             "3 nodes",
         ),
         (

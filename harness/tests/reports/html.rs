@@ -194,7 +194,7 @@ fn merged_and_damaged_campaigns_leave_no_dead_links() {
     );
     for command in ["report store/huge", "campaign --merge store/huge"] {
         let output = env.run_shell(&format!("timeout 60 splitbrain {command}"));
-        assert_eq!(output.status.code(), Some(65), "{command}");
+        assert_eq!(output.exit_code, Some(65), "{command}");
     }
     let server = Server::start(&env, "store");
     let pages = server.crawl();

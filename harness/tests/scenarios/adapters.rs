@@ -11,11 +11,7 @@ struct Starter(TestEnv);
 impl Starter {
     fn new() -> Option<Self> {
         let env = TestEnv::new()?;
-        assert!(
-            env.run_shell("splitbrain new python server db")
-                .status
-                .success()
-        );
+        env.assert_succeeds("splitbrain new python server db");
         let starter = Self(env);
         starter.edit(
             "scenario.toml",
@@ -82,13 +78,7 @@ fn starter_passes_replays_and_rechecks() {
     let verdict = starter.run("");
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert!(check(&verdict, "coverage")["stats"]["faults"].as_u64() >= Some(2));
-    assert!(
-        starter
-            .0
-            .run_shell("splitbrain replay run")
-            .status
-            .success()
-    );
+    assert!(starter.0.run_shell("splitbrain replay run").is_success());
     assert_eq!(starter.0.run_json("check run")["checks"], verdict["checks"]);
 }
 
@@ -102,8 +92,8 @@ fn campaign_finds_a_server_that_forgets() {
                     [[run]]\nworkload = 'db/scenario.toml'";
     starter.0.write("campaign.toml", campaign);
     let output = starter.0.run_shell("splitbrain campaign campaign.toml");
-    let text = String::from_utf8_lossy(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    let text = &output.stdout;
+    assert_eq!(output.exit_code, Some(1), "{output}");
     assert!(text.contains("stale-read: 2 runs"), "{text}");
 }
 
@@ -354,7 +344,7 @@ fn missing_package_is_named() {
     };
     starter.with_tables("[packages]\ndash = 'sh'\nnonesuch-server = 'nonesuchd'");
     let output = starter.0.run_shell("splitbrain test db/scenario.toml");
-    let error = String::from_utf8_lossy(&output.stderr).replace('\n', " ");
-    assert_eq!(output.status.code(), Some(66));
+    let error = output.stderr.replace('\n', " ");
+    assert_eq!(output.exit_code, Some(66));
     assert!(error.contains("install nonesuch-server"), "{error}");
 }

@@ -112,10 +112,12 @@ fn eventual_rule_waits_for_recovery() {
         [adapter]\ncommand = ['python3', 'adapter.py', '{{address}}']"
     );
     // The API has no store behind it here.
-    env.stdout("echo 'eventually = true' >> orders.toml; sed -i '/init\\|PEER_/d' shop/api.py");
+    env.assert_succeeds(
+        "echo 'eventually = true' >> orders.toml; sed -i '/init\\|PEER_/d' shop/api.py",
+    );
     assert_eq!(run(&env, &text, "")["verdict"], "valid");
     assert_eq!(run(&env, &text, "--recovery 0.01")["verdict"], "invalid");
-    env.stdout("sed -i '/^final/d; /^share/d' orders.toml");
+    env.assert_succeeds("sed -i '/^final/d; /^share/d' orders.toml");
     assert_eq!(run(&env, &text, "")["verdict"], "unknown");
 }
 
@@ -123,15 +125,20 @@ fn eventual_rule_waits_for_recovery() {
 #[ignore = "needs PostgreSQL and pytest: run `make servers`"]
 fn campaigns_find_the_bugs_of_the_shop() {
     let Some(env) = TestEnv::new() else { return };
-    env.stdout("cp -r $ROOT/examples/shop/. .");
+    env.assert_succeeds("cp -r $ROOT/examples/shop/. .");
     for (bug, test) in [
         ("double-charge", "no_order_is_charged_twice"),
         ("oversell", "every_item_is_sold_once"),
         ("lost-event", "every_order_is_shipped"),
     ] {
-        env.assert_prints(&format!("patch < bugs/{bug}.patch; splitbrain campaign campaign.toml --fail-fast; patch -R < bugs/{bug}.patch"), 1, &format!("test_{test} failed in test_books.py"));
+        env.assert_prints(
+            &format!("patch < bugs/{bug}.patch && splitbrain campaign campaign.toml --fail-fast"),
+            1,
+            &format!("test_{test} failed in test_books.py"),
+        );
+        env.assert_succeeds(&format!("patch -R < bugs/{bug}.patch"));
     }
-    env.stdout("sed -i 's/minutes = 2/seeds = 10\\nvary = true/' campaign.toml");
+    env.assert_succeeds("sed -i 's/minutes = 2/seeds = 10\\nvary = true/' campaign.toml");
     env.assert_prints(
         "splitbrain campaign campaign.toml",
         0,

@@ -65,7 +65,7 @@ fn stale_counter_is_found_replayed_rechecked_and_shrunk() {
     let stale = env.run_json(&format!("{test} -- cached"));
     assert_eq!(stale["verdict"], "invalid", "{stale:#}");
     // The run directory is enough for the other commands.
-    env.stdout("rm counter.toml scenario.toml");
+    env.assert_succeeds("rm counter.toml scenario.toml");
     assert_replays(&env, "run");
     assert_eq!(env.run_json("check run")["checks"], stale["checks"]);
     let shrunk = env.run_json("shrink run --max-runs 12");
@@ -126,10 +126,10 @@ fn go_run_layout_fails_replays_and_shrinks() {
         return;
     };
     // The client reports a wrong value.
-    env.stdout("cp -r $ROOT/nodes/programs/quorum-go work");
+    env.assert_succeeds("cp -r $ROOT/nodes/programs/quorum-go work");
     let test = "test quorum-kv --dir work --seed 1 --out run";
     assert_eq!(env.run_json(test)["verdict"], "valid");
-    env.stdout("sed -i 's/\"alpha\"/\"gamma\"/' work/client/*.go");
+    env.assert_succeeds("sed -i 's/\"alpha\"/\"gamma\"/' work/client/*.go");
     assert_eq!(env.run_json(test)["verdict"], "invalid");
     assert_replays(&env, "run");
     // The check assumes the scenario's cuts, so they remain.
@@ -149,9 +149,9 @@ fn edited_scenario_is_replayed_only_with_trust() {
     env.run_json(&format!(
         "test quorum-kv-http --time-limit 0.2 --out run {REFERENCE}"
     ));
-    env.stdout("echo '# edited' >> run/scenario.toml");
+    env.assert_succeeds("echo '# edited' >> run/scenario.toml");
     let refused = env.run_shell(&format!("splitbrain replay run {REFERENCE}"));
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("replay run --trust"));
+    assert!(refused.stderr.contains("replay run --trust"));
     assert_replays(&env, "run --trust");
 }
 

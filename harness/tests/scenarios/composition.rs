@@ -7,7 +7,7 @@ use support::test_env::TestEnv;
 /// Returns an environment with a copy of `fixtures/scenarios`, if virtual time is available.
 pub(crate) fn set_up() -> Option<TestEnv> {
     let env = TestEnv::new()?;
-    env.stdout("cp -r $FIXTURES/scenarios/. .");
+    env.assert_succeeds("cp -r $FIXTURES/scenarios/. .");
     Some(env)
 }
 
@@ -40,7 +40,7 @@ fn options_of_an_http_workload_apply() {
 #[test]
 fn end_of_a_short_fault_does_not_end_a_longer_one() {
     let Some(env) = set_up() else { return };
-    env.stdout("sed 's/\"kill\"/\"pause\"/' overlap-kill.toml > overlap-pause.toml");
+    env.assert_succeeds("sed 's/\"kill\"/\"pause\"/' overlap-kill.toml > overlap-pause.toml");
     for kind in ["kill", "pause"] {
         let verdict = env.run_json(&format!("test overlap-{kind}.toml --dir crash --seed 1"));
         assert_eq!(failed_checks(&verdict), ["the server responds"], "{kind}");

@@ -67,7 +67,7 @@ fn random_device_of_cpp_depends_only_on_the_seed() {
         return;
     };
     env.write("r.cc", "#include <cstdio>\n#include <random>\nint main() { std::printf(\"%u\", std::random_device()()); }");
-    env.stdout("c++ r.cc -o r");
+    env.assert_succeeds("c++ r.cc -o r");
     env.write(
         "s.toml",
         "scenario.name = 's'\nprocess = [{ name = 'r', dir = '.', command = ['./r'] }]\n\

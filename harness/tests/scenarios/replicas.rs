@@ -50,11 +50,9 @@ fn rust_and_go_replicas_share_an_api_and_a_storage_format() {
     let Some(env) = TestEnv::with_tools(&["go"]).and(set_up()) else {
         return;
     };
-    env.stdout("cp -r $ROOT/nodes/programs/quorum-go go");
-    assert_eq!(
-        env.stdout("gofmt -l go && for it in go/*; do go -C $it vet; done"),
-        ""
-    );
+    env.assert_succeeds("cp -r $ROOT/nodes/programs/quorum-go go");
+    assert_eq!(env.stdout("gofmt -l go"), "");
+    env.assert_succeeds("for dir in go/*/; do (cd $dir && go vet) || exit; done");
     let (go, rust) = ("['go', 'run', '.']", "['splitbrain', 'node', 'quorum-kv']");
     for commands in [[go, rust, go], [rust, go, rust]] {
         let verdict = run(&env, &api_scenario(commands), "");
@@ -68,10 +66,13 @@ fn store_is_linearizable_under_random_faults() {
     let faults = "--nemesis partition,loss,delay,kill,pause --nemesis-interval 0.4";
     let count = if is_nightly() { 50 } else { 1 };
     for nodes in [2, 3, 5] {
-        env.stdout(&format!(
+        let output = env.run_shell(&format!(
             "splitbrain test -w quorum-kv --node-count {nodes} --consistency-models linearizable \
              --rate 30 {faults} --seed 1 --test-count {count} {REFERENCE}"
         ));
+        // Among many seeds, the faults of some leave too little time for operations.
+        let is_excused = is_nightly() && output.exit_code == Some(3);
+        assert!(output.is_success() || is_excused, "{nodes} nodes: {output}");
     }
 }
 

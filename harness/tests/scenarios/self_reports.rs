@@ -73,9 +73,9 @@ fn assertions_decide_the_verdict() {
 fn assertions_decide_a_transcript_with_the_right_output() {
     let Some(env) = set_up() else { return };
     env.write("suite.toml", "suite = { name = 's', title = 'S' }\nitem = [{ id = 'a', kind = 'transcript', input = '{\"n\":1}', output = '{\"n\":1}' }]");
-    for (condition, expected) in [
-        (true, "1 of 1 item"),
-        (false, "Failed assertion: ... a.rs:7 ... 0 of 1 item"),
+    for (condition, exit_code, expected) in [
+        (true, 0, "1 of 1 item"),
+        (false, 1, "Failed assertion: ... a.rs:7 ... 0 of 1 item"),
     ] {
         env.write(
             "node.sh",
@@ -137,10 +137,14 @@ fn real_sdks_are_understood() {
     env.write("a/Cargo.toml", "package = { name = 'a', edition = '2021' }\ndependencies = { antithesis_sdk = '0.2', serde_json = '1' }\n[workspace]");
     env.write("a/src/main.rs", "use antithesis_sdk::prelude::*;\nfn main() { antithesis_init(); let details = serde_json::json!({\"n\": 1});\n\
         if std::env::args().len() > 1 { assert_unreachable!(\"bad\", &details); assert_reachable!(\"rare\", &details); } }");
-    env.stdout("cargo install -q --debug --path a --root . && rm -r a");
-    for (command, expected) in [
-        ("bin/a", "PASS ... Never satisfied: \"rare\"."),
-        ("bin/a 1", "FAIL ... \"bad\" in main.rs:3, with {\"n\":1}."),
+    env.assert_succeeds("cargo install -q --debug --path a --root . && rm -r a");
+    for (command, exit_code, expected) in [
+        ("bin/a", 0, "PASS ... Never satisfied: \"rare\"."),
+        (
+            "bin/a 1",
+            1,
+            "FAIL ... \"bad\" in main.rs:3, with {\"n\":1}.",
+        ),
     ] {
         run(&env, &task("test", command), "");
         env.assert_prints("splitbrain test s.toml", exit_code, expected);
@@ -156,7 +160,7 @@ fn exploration_finds_a_race_around_any_system_call() {
         "close(99)",
         "write(99, \"\", 1)",
     ] {
-        env.stdout(&format!("sed 's/sched_yield();/{call};/' threaded_ids.c | cc -w -pthread -include unistd.h -xc -o ids -"));
+        env.assert_succeeds(&format!("sed 's/sched_yield();/{call};/' threaded_ids.c | cc -w -pthread -include unistd.h -xc -o ids -"));
         env.assert_prints(
             &format!("{IDS} --explore 2 --bin ./ids -- yielding"),
             1,
@@ -173,21 +177,27 @@ fn exploration_finds_a_race_around_any_system_call() {
 #[test]
 fn sanitizers_run_with_the_default_limits() {
     let Some(env) = set_up_with("cc") else { return };
-    env.stdout("for it in thread address; do cc -g -pthread -fsanitize=$it -o $it threaded_ids.c; done; \
+    env.assert_succeeds("for it in thread address; do cc -g -pthread -fsanitize=$it -o $it threaded_ids.c; done; \
         sed 's/^    free(line);/& return *(void **)line;/' threaded_ids.c > freed.c; cc -g -pthread -fsanitize=address -o freed freed.c");
-    for (program, expected) in [
-        ("./thread", "PASS: all"),
-        ("./address", "PASS: all"),
+    for (program, exit_code, expected) in [
+        ("./thread", 0, "PASS: all"),
+        ("./address", 0, "PASS: all"),
         (
             "./thread -- unlocked",
+            1,
             "FAIL: ... \"data race\" (read in threaded_ids.c:25, previous write in threaded_ids.c:31)",
         ),
         (
             "./freed",
+            1,
             "FAIL: ... \"heap-use-after-free\" (read in freed.c:45, freed in freed.c:45)",
         ),
-        ("env -- ./address", "UNKNOWN: ... --memory-limit 200000000"),
-        ("env --memory-limit 200000000 -- ./thread", "PASS: all"),
+        (
+            "env -- ./address",
+            3,
+            "UNKNOWN: ... --memory-limit 200000000",
+        ),
+        ("env --memory-limit 200000000 -- ./thread", 0, "PASS: all"),
     ] {
         env.assert_prints(&format!("{IDS} --bin {program}"), exit_code, expected);
     }
@@ -208,7 +218,7 @@ fn memory_limit_holds_under_a_sanitizer() {
 #[ignore = "builds Go's standard library: run `make servers`"]
 fn race_detector_of_go_fails_the_run() {
     let Some(env) = set_up_with("go") else { return };
-    env.stdout("go build -race -o ids racy_ids.go");
+    env.assert_succeeds("go build -race -o ids racy_ids.go");
     env.assert_prints(&format!("{IDS} --bin ./ids -- correct"), 0, "PASS: all");
     env.assert_prints(
         &format!("{IDS} --explore 2 --bin ./ids -- unlocked"),

@@ -10,7 +10,7 @@ use support::{Output, is_nightly, skip};
 /// Runs a scenario. Returns `None` and reports a skipped test if its packages are missing.
 fn run(env: &TestEnv, scenario: &str, flags: &str) -> Option<Value> {
     let line = format!("splitbrain test {scenario} --format json {flags}");
-    let output = Output::from(env.run_shell(&line));
+    let output = env.run_shell(&line);
     if output.exit_code == Some(66) {
         let server = scenario.split('-').next().unwrap_or(scenario);
         skip::report(&format!("{server} is not installed"));
@@ -154,10 +154,10 @@ fn postgres_on_restricted_runners() {
     if run(&env, "postgres-repeatable-read", "--time-limit 0.1").is_none() {
         return;
     }
-    for (features, expected) in [
-        ("mount", "G2-item"),
-        ("namespaces,aslr-control", "G2-item"),
-        ("namespaces,ptrace", "ptrace is not permitted"),
+    for (features, exit_code, expected) in [
+        ("mount", 1, "G2-item"),
+        ("namespaces,aslr-control", 1, "G2-item"),
+        ("namespaces,ptrace", 2, "ptrace is not permitted"),
     ] {
         let line = format!(
             "XDG_CACHE_HOME=$PWD/{features} without {features} splitbrain test postgres-repeatable-read --seed 1"

@@ -72,8 +72,8 @@ fn foreign_run() -> Option<TestEnv> {
 /// Asserts that a command exits with `code` and does not print the canary. Returns its output.
 fn expect(env: &TestEnv, command: &str, code: i32) -> String {
     let output = env.run_shell(&format!("ulimit -t 60; ({command}) 2>&1"));
-    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert_eq!(output.status.code(), Some(code), "{command}\n{printed}");
+    let printed = output.stdout;
+    assert_eq!(output.exit_code, Some(code), "{command}\n{printed}");
     assert!(!printed.contains(CANARY), "{command}\n{printed}");
     printed
 }

@@ -12,13 +12,10 @@ const SHORT_RUN_FLAGS: &str = "--node-count 3 --time-limit 2 --rate 40 --seed 1"
 /// restrictions of a container. Skips the test if this machine has no full sandbox.
 fn sandboxed_env() -> Option<TestEnv> {
     let env = TestEnv::with_tools(&["cc"])?;
-    if !env
-        .stdout("splitbrain doctor")
-        .contains("full (not isolated")
-    {
-        skip::report("this machine has no full sandbox");
+    if !host::require_full_sandbox() {
         return None;
     }
+    env.assert_prints("splitbrain doctor", 0, "full (not isolated");
     env.assert_succeeds("cc -o container $FIXTURES/container.c");
     Some(env)
 }

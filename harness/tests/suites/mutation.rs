@@ -10,8 +10,8 @@ use support::{is_nightly, sample};
 fn run_check_suite(env: &TestEnv, args: &str) -> (Option<i32>, Value) {
     let line = format!("splitbrain check-suite --fail-fast --seeds 1 --format json {args}");
     let output = env.run_shell(&line);
-    let document: Value = serde_json::from_slice(&output.stdout)
-        .unwrap_or_else(|_| panic!("{args}: {}", String::from_utf8_lossy(&output.stderr)));
+    let document: Value = serde_json::from_str(&output.stdout)
+        .unwrap_or_else(|_| panic!("{args}: {}", output.stderr));
     let variants = document["variants"].as_array().expect("variants").iter();
     let outcomes = variants.map(|variant| {
         (
@@ -19,7 +19,7 @@ fn run_check_suite(env: &TestEnv, args: &str) -> (Option<i32>, Value) {
             variant["outcome"].clone(),
         )
     });
-    (output.status.code(), outcomes.collect())
+    (output.exit_code, outcomes.collect())
 }
 
 /// Runs `check-suite` on a built-in suite and compares the outcomes with those recorded in
@@ -149,7 +149,7 @@ fn item_that_catches_a_variant_by_luck_is_unstable() {
             "g-counter",
             &format!("node_count = 2\nrecovery = 5\n{script}\n{fault}"),
         );
-        env.run_shell("sed -i /^rate/d suite.toml");
+        env.assert_succeeds("sed -i /^rate/d suite.toml");
         env.run_json("check-suite ./suite.toml --variant no-resend --seeds 6")["variants"][0].take()
     };
     let lucky =

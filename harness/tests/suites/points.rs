@@ -67,9 +67,12 @@ fn advice_fits_the_evidence() {
             "the kv_resolve of op",
         ),
     ] {
-        let report = env.stdout(&format!(
-            "splitbrain {command} --seed 1 --bin {NODES_DIR}/grading/{program}.py"
-        ));
+        let report = env
+            .assert_exits(
+                &format!("splitbrain {command} --seed 1 --bin {NODES_DIR}/grading/{program}.py"),
+                1,
+            )
+            .stdout;
         let report = report.replace('\n', " ");
         assert!(
             report.contains(expected) && !report.contains("survive"),
@@ -127,12 +130,12 @@ fn quorum_read_must_compare_versions() {
         "no executable is kept"
     );
 
-    env.run_shell("sed -i s/PEER2/PEER0/ work/client/main.go");
+    env.assert_succeeds("sed -i s/PEER2/PEER0/ work/client/main.go");
     let note = grade("--item peer0-left-out")["items"][0]["note"].to_string();
     assert!(note.contains("client never sent data to peer2"), "{note}");
 
     // The values are encoded, so nothing can replace them.
-    env.run_shell(r#"sed -i 's/"alpha"/"ahpla"/; s/"k1="/"k1=alpha"/' work/client/main.go"#);
+    env.assert_succeeds(r#"sed -i 's/"alpha"/"ahpla"/; s/"k1="/"k1=alpha"/' work/client/main.go"#);
     assert_eq!(grade("--item highest-version")["verdict"], "unknown");
 }
 

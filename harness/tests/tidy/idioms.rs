@@ -8,7 +8,8 @@ use super::sources::rust_sources;
 /// Each idiom as a regular expression, with an example and the advice for it.
 const IDIOMS: [(&str, &str, &str); 2] = [
     (
-        r"let \([^=;]*,[^=;]*=\s*\([^;{]*,[^;{]*\);",
+        // The value is a tuple if it has a comma outside its inner parentheses.
+        r"let \([^=;]*=\s*\(([^(),;]|\(([^()]|\([^()]*\))*\))+,",
         "let (a, mut b) = (f(x), y);",
         "write one binding per `let`",
     ),

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use support::test_env::TestEnv;
-use support::{Output, binary, is_nightly, skip};
+use support::{binary, is_nightly, skip};
 
 use super::programs::PROGRAMS;
 use super::run::FAULT_RUN_FLAGS;
@@ -55,9 +55,9 @@ fn assert_replays(env: &TestEnv, args: &str, sample: usize) {
         .zip(["", "--explore=4"])
         .filter(|it| is_chosen(it.0, 2))
     {
-        let recorded = Output::from(env.run_shell(&format!(
+        let recorded = env.run_shell(&format!(
             "cd ci; PATH=$OLDPWD/tools:/usr/bin:/bin splitbrain test --format json --seed 1 {explore} --out runs/1 {args}"
-        )));
+        ));
         if recorded.exit_code == Some(66) {
             return skip::report(&format!("the server of {args} is missing"));
         }
@@ -82,7 +82,7 @@ fn assert_replays(env: &TestEnv, args: &str, sample: usize) {
                 chmod 777 $home; mv ci away; cd "$dir"; umask 077
                 HOME=$home PATH=$OLDPWD/tools:/usr/bin:/bin:/more JAVA_OPTS=-Da TZ=Asia/Tokyo \
                     {prefix} splitbrain replay runs/1 --trust --sandbox {sandbox}
-                cd -; mv away ci # {explore} {args}"#,
+                status=$?; cd -; mv away ci; exit $status # {explore} {args}"#,
                 tmpfs.path().display()
             );
             env.assert_prints(&replay, 0, "The replay is identical:");

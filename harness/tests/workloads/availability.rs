@@ -147,7 +147,7 @@ fn campaign_accepts_strictness_flags() {
     );
     for (flags, exit) in [("", 1), ("--lenient", 0), ("--without conter", 2)] {
         let output = env.run_shell(&format!("splitbrain campaign c.toml {flags}"));
-        assert_eq!(output.status.code(), Some(exit), "{flags}");
+        assert_eq!(output.exit_code, Some(exit), "{flags}");
     }
 }
 

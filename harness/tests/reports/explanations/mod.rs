@@ -85,7 +85,7 @@ fn value_sent_once_is_explained_by_partition() {
             serde_json::from_str(message["body"].as_str().expect("text")).expect("JSON");
         assert_eq!(body["message"].to_string(), add["value"]);
     }
-    let report = env.stdout("splitbrain check runs/latest");
+    let report = env.assert_exits("splitbrain check runs/latest", 1).stdout;
     assert!(
         report.contains("partition") && !report.to_lowercase().contains("stderr"),
         "{report}"
@@ -135,9 +135,12 @@ fn color_codes_are_stripped_from_stderr() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let report = env.stdout(&format!(
-        "splitbrain {ECHO_ARGS} --bin {NODES_DIR}/coloured_error.py"
-    ));
+    let report = env
+        .assert_exits(
+            &format!("splitbrain {ECHO_ARGS} --bin {NODES_DIR}/coloured_error.py"),
+            1,
+        )
+        .stdout;
     assert!(
         report.contains("error: helper.ts") && !report.contains("[0m"),
         "{report}"
@@ -186,10 +189,12 @@ fn median_failure_report_is_short() {
             false if faults == ["isolate"] => "--nemesis isolate".to_owned(),
             false => format!("--nemesis-interval 1 --nemesis {}", faults.join(",")),
         };
-        let report = env.stdout(&format!(
-            "splitbrain test -w {node} --node-count {count} --time-limit 4 --rate 30 --seed 1 \
+        let report = env
+            .run_shell(&format!(
+                "splitbrain test -w {node} --node-count {count} --time-limit 4 --rate 30 --seed 1 \
              {faults} --bin splitbrain -- node {node} --bug {name}"
-        ));
+            ))
+            .stdout;
         lengths.extend(report.starts_with("FAIL").then(|| report.lines().count()));
     }
     lengths.sort_unstable();

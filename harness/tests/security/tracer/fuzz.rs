@@ -65,7 +65,10 @@ fn fuzz(args: &str, first_seed: u64) {
         let output = env.command(&command).capture();
         assert!(has_survived(&output), "{command}\n{output}");
 
-        let calls = count_calls(&env.stdout("cat run/nodes/*.stderr.log && rm -rf run"));
+        let calls = count_calls(
+            &env.run_shell("cat run/nodes/*.stderr.log && rm -rf run")
+                .stdout,
+        );
         assert!(calls > 0, "{command}\n{output}");
         total_calls += calls;
         println!("{total_calls} random calls after seed {seed}");
