@@ -20,85 +20,92 @@ const TRANSCRIPT: &str = r#"suite = { name = 's', title = 't' }
 
 const ECHO: &str = "[workload]\n[op.echo]\ninvoke = { type = 'echo', echo = '{value}' }\n";
 
+const CAMPAIGN_WITH_FLAG: &str = "campaign = { name = 'c', seeds = 1 }
+    program = [{ name = 'p', bin = 'true', args = ['--nemesis'], workloads = ['echo'] }]
+    [[run]]\nworkload = 'echo'\n";
+
+/// Each mistake as a command, the start and the end of its file, the exit code and the message.
+const MISTAKES: [(&str, &str, &str, i32, &str); 12] = [
+    ("campaign --shard 8/8", CAMPAIGN, "", 4, "has no runs"),
+    (
+        "campaign",
+        CAMPAIGN,
+        "[[run]]\nworkload = 'g-set'",
+        78,
+        "no [[program]]",
+    ),
+    (
+        "campaign",
+        CAMPAIGN,
+        "liveness = 'all'",
+        78,
+        "requires a linearizable",
+    ),
+    (
+        "test",
+        NEGATED_CHECK,
+        "get = '/'\ncontains = 'a'",
+        78,
+        "add `status`",
+    ),
+    (
+        "test",
+        NEGATED_CHECK,
+        "file = 'f'\nmatches = '/a/'",
+        78,
+        "remove the slashes",
+    ),
+    (
+        "grade",
+        TRANSCRIPT,
+        "nodes = ['n0']\npeers.n0 = 'p'",
+        78,
+        "every node is a peer",
+    ),
+    (
+        "grade --bin true",
+        TRANSCRIPT,
+        "program = 'p'",
+        2,
+        "--bin has no effect",
+    ),
+    (
+        "test",
+        ECHO,
+        "ok.echo = '{vaule}'",
+        78,
+        "did you mean {value}",
+    ),
+    (
+        "test",
+        ECHO,
+        "[options]\nworkload = 'g-set'",
+        78,
+        "does not apply",
+    ),
+    (
+        "test",
+        ECHO,
+        "[rule.r]\nwhen.a = '{amount}'\nneeds.b = '{amuont}'",
+        78,
+        "did you mean {amount}",
+    ),
+    (
+        "campaign",
+        CAMPAIGN_WITH_FLAG,
+        "",
+        2,
+        "--nemesis has no effect",
+    ),
+    ("test", ECHO, "", 2, "missing --bin"),
+];
+
 #[test]
 fn mistake_is_refused() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    for (command, file, more, exit_code, expected) in [
-        ("campaign --shard 8/8", CAMPAIGN, "", 4, "has no runs"),
-        (
-            "campaign",
-            CAMPAIGN,
-            "[[run]]\nworkload = 'g-set'",
-            78,
-            "no [[program]]",
-        ),
-        (
-            "campaign",
-            CAMPAIGN,
-            "liveness = 'all'",
-            78,
-            "requires a linearizable",
-        ),
-        (
-            "test",
-            NEGATED_CHECK,
-            "get = '/'\ncontains = 'a'",
-            78,
-            "add `status`",
-        ),
-        (
-            "test",
-            NEGATED_CHECK,
-            "file = 'f'\nmatches = '/a/'",
-            78,
-            "remove the slashes",
-        ),
-        (
-            "grade",
-            TRANSCRIPT,
-            "nodes = ['n0']\npeers.n0 = 'p'",
-            78,
-            "every node is a peer",
-        ),
-        (
-            "grade --bin true",
-            TRANSCRIPT,
-            "program = 'p'",
-            2,
-            "--bin has no effect",
-        ),
-        (
-            "test",
-            ECHO,
-            "ok.echo = '{vaule}'",
-            78,
-            "did you mean {value}",
-        ),
-        (
-            "test",
-            ECHO,
-            "[options]\nworkload = 'g-set'",
-            78,
-            "does not apply",
-        ),
-        (
-            "test",
-            ECHO,
-            "[rule.r]\nwhen.a = '{amount}'\nneeds.b = '{amuont}'",
-            78,
-            "did you mean {amount}",
-        ),
-        (
-            "campaign",
-            &CAMPAIGN.replace("'true'", "'true', args = ['--nemesis']"),
-            "",
-            2,
-            "--nemesis has no effect",
-        ),
-        ("test", ECHO, "", 2, "missing --bin"),
-    ] {
+    for (command, file, more, exit_code, expected) in MISTAKES {
         env.write("f.toml", &format!("{file}{more}"));
         env.assert_prints(&format!("splitbrain {command} f.toml"), exit_code, expected);
     }
