@@ -38,6 +38,12 @@ struct RawHeader<'a> {
 #[derive(Deserialize)]
 struct CowStr<'a>(#[serde(borrow)] Cow<'a, str>);
 
+/// Parses a JSON string. Returns `None` for any other value.
+fn parse_string(raw: &RawValue) -> Option<Cow<'_, str>> {
+    let CowStr(text) = serde_json::from_str(raw.get()).ok()?;
+    Some(text)
+}
+
 impl<'a> BodyHeader<'a> {
     /// Parses the header fields of `body`.
     ///
@@ -47,9 +53,8 @@ impl<'a> BodyHeader<'a> {
     #[must_use]
     pub fn parse(body: &'a RawValue) -> Self {
         let raw: RawHeader<'a> = serde_json::from_str(body.get()).unwrap_or_default();
-        let text = |raw: &'a RawValue| serde_json::from_str::<CowStr<'a>>(raw.get()).ok();
         Self {
-            kind: raw.kind.and_then(text).map(|text| text.0),
+            kind: raw.kind.and_then(parse_string),
             msg_id: raw.msg_id,
             in_reply_to: raw.in_reply_to,
         }
@@ -122,6 +127,7 @@ mod tests {
             head.in_reply_to.map(RawValue::get),
             Some("99999999999999999999")
         );
+
         let body = raw(r#"{"type":3,"in_reply_to":7}"#);
         let head = BodyHeader::parse(&body);
         assert!(head.kind.is_none());

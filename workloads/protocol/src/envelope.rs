@@ -74,8 +74,8 @@ impl<'a> Envelope<'a> {
     /// Returns the most specific [`EnvelopeError`] that applies. The slower analysis that
     /// determines it runs only for invalid lines.
     pub fn parse(line: &'a [u8]) -> Result<Self, EnvelopeError> {
-        let text =
-            std::str::from_utf8(line).map_err(|e| EnvelopeError::NotUtf8(e.valid_up_to()))?;
+        let text = std::str::from_utf8(line)
+            .map_err(|error| EnvelopeError::NotUtf8(error.valid_up_to()))?;
         match serde_json::from_str::<Self>(text) {
             Ok(envelope) if envelope.body.get().starts_with('{') => Ok(envelope),
             _ => Err(diagnose(text)),
@@ -86,19 +86,22 @@ impl<'a> Envelope<'a> {
     /// newline.
     #[must_use]
     pub fn encode_line(id: u64, src: &str, dest: &str, body: &RawValue) -> Vec<u8> {
-        let raw = body.get();
-        let mut line = Vec::with_capacity(raw.len() + src.len() + dest.len() + 48);
+        /// Capacity for the ID, the field names and the punctuation.
+        const OVERHEAD_BYTES: usize = 48;
+
+        let body = body.get();
+        let mut line = Vec::with_capacity(body.len() + src.len() + dest.len() + OVERHEAD_BYTES);
         line.extend_from_slice(b"{\"id\":");
         line.extend_from_slice(id.to_string().as_bytes());
-        for (field, text) in [("src", src), ("dest", dest)] {
-            line.extend_from_slice(b",\"");
-            line.extend_from_slice(field.as_bytes());
-            line.extend_from_slice(b"\":");
-            // Writing a string into a vector cannot fail.
-            let _ = serde_json::to_writer(&mut line, text);
-        }
+
+        // Writing a string into a vector cannot fail.
+        line.extend_from_slice(b",\"src\":");
+        let _ = serde_json::to_writer(&mut line, src);
+        line.extend_from_slice(b",\"dest\":");
+        let _ = serde_json::to_writer(&mut line, dest);
+
         line.extend_from_slice(b",\"body\":");
-        line.extend_from_slice(raw.as_bytes());
+        line.extend_from_slice(body.as_bytes());
         line.extend_from_slice(b"}\n");
         line
     }
@@ -108,24 +111,29 @@ impl<'a> Envelope<'a> {
 fn diagnose(text: &str) -> EnvelopeError {
     let value: serde_json::Value = match serde_json::from_str(text) {
         Ok(value) => value,
-        // The input is a single line, so the line number is redundant.
-        Err(e) => return EnvelopeError::NotJson(e.to_string().replace("line 1 column", "column")),
+        Err(error) => {
+            // The input is a single line, so the line number is redundant.
+            let message = error.to_string().replace("line 1 column", "column");
+            return EnvelopeError::NotJson(message);
+        }
     };
     let Some(object) = value.as_object() else {
         return EnvelopeError::NotObject(JsonType::of(&value));
     };
-    for field in ["src", "dest", "body"] {
+
+    for field in ["src", "dest"] {
         match object.get(field).map(JsonType::of) {
+            Some(JsonType::String) => {}
+            Some(other) => return EnvelopeError::AddressNotString(field.to_owned(), other),
             None => return EnvelopeError::MissingField(field.to_owned()),
-            Some(found) if field == "body" && found != JsonType::Object => {
-                return EnvelopeError::BodyNotObject(found);
-            }
-            Some(found) if field != "body" && found != JsonType::String => {
-                return EnvelopeError::AddressNotString(field.to_owned(), found);
-            }
-            Some(_) => {}
         }
     }
+    match object.get("body").map(JsonType::of) {
+        Some(JsonType::Object) => {}
+        Some(other) => return EnvelopeError::BodyNotObject(other),
+        None => return EnvelopeError::MissingField("body".to_owned()),
+    }
+
     // The fields are valid one by one, so one of them must be duplicated.
     EnvelopeError::DuplicateField
 }
@@ -165,7 +173,8 @@ mod tests {
         let line =
             br#"{"dest":"n1", "body": {"z":1,"a" : 18446744073709551617}, "src":"c1","id":7}"#;
         let envelope = Envelope::parse(line).expect("well-formed");
-        assert_eq!((&*envelope.src, &*envelope.dest), ("c1", "n1"));
+        assert_eq!(envelope.src, "c1");
+        assert_eq!(envelope.dest, "n1");
         assert_eq!(envelope.body.get(), r#"{"z":1,"a" : 18446744073709551617}"#);
     }
 
@@ -176,7 +185,8 @@ mod tests {
         let line = Envelope::encode_line(3, "n0", "we\"ird", &body);
         assert_eq!(line.last(), Some(&b'\n'));
         let envelope = Envelope::parse(&line[..line.len() - 1]).expect("well-formed");
-        assert_eq!((&*envelope.src, &*envelope.dest), ("n0", "we\"ird"));
+        assert_eq!(envelope.src, "n0");
+        assert_eq!(envelope.dest, "we\"ird");
         assert_eq!(envelope.body.get(), body.get());
     }
 

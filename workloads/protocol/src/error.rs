@@ -14,85 +14,81 @@ pub struct ErrorDef {
     pub doc: &'static str,
 }
 
-const fn error_def(code: i64, name: &'static str, definite: bool, doc: &'static str) -> ErrorDef {
-    ErrorDef {
-        code,
-        name,
-        definite,
-        doc,
-    }
-}
-
 /// All defined error codes, in ascending order. Codes below 1000 are reserved. Any code that is not
 /// listed here is indefinite.
 pub const ERROR_CODES: &[ErrorDef] = &[
-    error_def(
-        0,
-        "timeout",
-        false,
-        "No response arrived in time. The client generates this error itself.",
-    ),
-    error_def(
-        1,
-        "node-not-found",
-        true,
-        "The request names a node that does not exist.",
-    ),
-    error_def(
-        10,
-        "not-supported",
-        true,
-        "The node does not support this request type.",
-    ),
-    error_def(
-        11,
-        "temporarily-unavailable",
-        true,
-        "The node cannot serve this request at the moment.",
-    ),
-    error_def(12, "malformed-request", true, "The request is malformed."),
-    error_def(
-        13,
-        "crash",
-        false,
-        "An internal error occurred. The request may or may not have taken effect.",
-    ),
-    error_def(
-        14,
-        "abort",
-        true,
-        "The node aborted the request, which had no effect.",
-    ),
-    error_def(
-        20,
-        "key-does-not-exist",
-        true,
-        "The requested key does not exist.",
-    ),
-    error_def(
-        21,
-        "key-already-exists",
-        true,
-        "The request tried to create a key that already exists.",
-    ),
-    error_def(
-        22,
-        "precondition-failed",
-        true,
-        "A precondition did not hold, such as the comparison in a compare-and-set.",
-    ),
-    error_def(
-        30,
-        "txn-conflict",
-        true,
-        "The transaction was aborted because of a conflict.",
-    ),
+    ErrorDef {
+        code: 0,
+        name: "timeout",
+        definite: false,
+        doc: "No response arrived in time. The client generates this error itself.",
+    },
+    ErrorDef {
+        code: 1,
+        name: "node-not-found",
+        definite: true,
+        doc: "The request names a node that does not exist.",
+    },
+    ErrorDef {
+        code: 10,
+        name: "not-supported",
+        definite: true,
+        doc: "The node does not support this request type.",
+    },
+    ErrorDef {
+        code: 11,
+        name: "temporarily-unavailable",
+        definite: true,
+        doc: "The node cannot serve this request at the moment.",
+    },
+    ErrorDef {
+        code: 12,
+        name: "malformed-request",
+        definite: true,
+        doc: "The request is malformed.",
+    },
+    ErrorDef {
+        code: 13,
+        name: "crash",
+        definite: false,
+        doc: "An internal error occurred. The request may or may not have taken effect.",
+    },
+    ErrorDef {
+        code: 14,
+        name: "abort",
+        definite: true,
+        doc: "The node aborted the request, which had no effect.",
+    },
+    ErrorDef {
+        code: 20,
+        name: "key-does-not-exist",
+        definite: true,
+        doc: "The requested key does not exist.",
+    },
+    ErrorDef {
+        code: 21,
+        name: "key-already-exists",
+        definite: true,
+        doc: "The request tried to create a key that already exists.",
+    },
+    ErrorDef {
+        code: 22,
+        name: "precondition-failed",
+        definite: true,
+        doc: "A precondition did not hold, such as the comparison in a compare-and-set.",
+    },
+    ErrorDef {
+        code: 30,
+        name: "txn-conflict",
+        definite: true,
+        doc: "The transaction was aborted because of a conflict.",
+    },
 ];
 
 /// Looks up the definition of an error code.
 #[must_use]
 pub fn error_by_code(code: i64) -> Option<&'static ErrorDef> {
-    ERROR_CODES.iter().find(|e| e.code == code)
+    ERROR_CODES.iter().find(|error| error.code == code)
 }
 
 #[cfg(test)]
@@ -101,8 +97,9 @@ mod tests {
 
     #[test]
     fn codes_ascend_and_names_are_unique() {
-        assert!(ERROR_CODES.windows(2).all(|w| w[0].code < w[1].code));
-        let mut names: Vec<_> = ERROR_CODES.iter().map(|e| e.name).collect();
+        assert!(ERROR_CODES.is_sorted_by(|error, next| error.code < next.code));
+
+        let mut names: Vec<_> = ERROR_CODES.iter().map(|error| error.name).collect();
         names.sort_unstable();
         names.dedup();
         assert_eq!(names.len(), ERROR_CODES.len());
@@ -112,8 +109,8 @@ mod tests {
     fn only_timeouts_and_crashes_are_indefinite() {
         let indefinite: Vec<_> = ERROR_CODES
             .iter()
-            .filter(|e| !e.definite)
-            .map(|e| e.code)
+            .filter(|error| !error.definite)
+            .map(|error| error.code)
             .collect();
         assert_eq!(indefinite, [0, 13]);
         assert_eq!(error_by_code(999), None);

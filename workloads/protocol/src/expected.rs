@@ -66,8 +66,10 @@ impl Shape {
     /// Returns the requirement that `field` has this shape.
     #[must_use]
     pub fn in_field(self, field: &str) -> Expected {
-        let field = field.to_owned();
-        Expected::FieldShape { field, shape: self }
+        Expected::FieldShape {
+            field: field.to_owned(),
+            shape: self,
+        }
     }
 }
 

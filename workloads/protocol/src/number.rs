@@ -6,15 +6,17 @@
 
 use std::cmp::Ordering;
 
-use serde_json::{Number, Value};
+use serde_json::{Map, Number, Value};
 
 /// Compares two numbers exactly by value, in time linear in the number of digits.
 #[must_use]
-pub fn compare(a: &Number, b: &Number) -> Ordering {
-    if let (Some(a), Some(b)) = (a.as_i128(), b.as_i128()) {
-        return a.cmp(&b);
+pub fn compare(left: &Number, right: &Number) -> Ordering {
+    if let Some(left) = left.as_i128()
+        && let Some(right) = right.as_i128()
+    {
+        return left.cmp(&right);
     }
-    Decimal::parse(a.as_str()).compare(&Decimal::parse(b.as_str()))
+    Decimal::parse(left.as_str()).compare(&Decimal::parse(right.as_str()))
 }
 
 /// Converts a JSON number to `u64` if it is a non-negative integer in any notation, such as `3`,
@@ -31,26 +33,40 @@ pub fn to_u64(value: &Value) -> Option<u64> {
 /// `3.0`.
 #[must_use]
 pub fn is_float(value: &Value) -> bool {
-    let number = value.as_number();
-    number.is_some_and(|number| number.as_str().contains(['.', 'e', 'E']))
+    value
+        .as_number()
+        .is_some_and(|number| number.as_str().contains(['.', 'e', 'E']))
 }
 
 /// Returns `true` if two JSON values are deeply equal. Numbers are compared by value, and the order
 /// of object fields is ignored.
 #[must_use]
-pub fn json_eq(a: &Value, b: &Value) -> bool {
-    match (a, b) {
-        (Value::Number(a), Value::Number(b)) => compare(a, b).is_eq(),
-        (Value::Array(a), Value::Array(b)) => {
-            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| json_eq(a, b))
-        }
-        (Value::Object(a), Value::Object(b)) => {
-            a.len() == b.len()
-                && a.iter()
-                    .all(|(k, v)| b.get(k).is_some_and(|w| json_eq(v, w)))
-        }
-        _ => a == b,
+pub fn json_eq(left: &Value, right: &Value) -> bool {
+    match (left, right) {
+        (Value::Number(left), Value::Number(right)) => compare(left, right).is_eq(),
+        (Value::Array(left), Value::Array(right)) => arrays_eq(left, right),
+        (Value::Object(left), Value::Object(right)) => objects_eq(left, right),
+        _ => left == right,
     }
+}
+
+/// Compares two arrays item by item with [`json_eq`].
+fn arrays_eq(left: &[Value], right: &[Value]) -> bool {
+    if left.len() != right.len() {
+        return false;
+    }
+    left.iter()
+        .zip(right)
+        .all(|(item, other)| json_eq(item, other))
+}
+
+/// Compares two objects field by field with [`json_eq`].
+fn objects_eq(left: &Map<String, Value>, right: &Map<String, Value>) -> bool {
+    if left.len() != right.len() {
+        return false;
+    }
+    left.iter()
+        .all(|(key, value)| right.get(key).is_some_and(|other| json_eq(value, other)))
 }
 
 /// A normalized decimal number with the magnitude `0.digits * 10^exponent`. `digits` has no leading
@@ -62,40 +78,63 @@ struct Decimal {
 }
 
 impl Decimal {
+    /// The only representation of zero, which has no sign.
+    const ZERO: Self = Self {
+        negative: false,
+        digits: Vec::new(),
+        exponent: 0,
+    };
+
     fn parse(text: &str) -> Self {
-        let (negative, text) = match text.strip_prefix('-') {
-            Some(rest) => (true, rest),
-            None => (false, text),
-        };
-        let (mantissa, power) = match text.split_once(['e', 'E']) {
-            // An exponent that overflows `i64` saturates. Such numbers do not occur in practice.
-            Some((m, p)) => (m, parse_exponent(p)),
-            None => (text, 0),
+        let negative = text.starts_with('-');
+        let magnitude = text.strip_prefix('-').unwrap_or(text);
+        let (mantissa, power) = match magnitude.split_once(['e', 'E']) {
+            Some((mantissa, power)) => (mantissa, parse_exponent(power)),
+            None => (magnitude, 0),
         };
         let (integer, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-        let all: Vec<u8> = integer.bytes().chain(fraction.bytes()).collect();
-        let leading = all.iter().take_while(|d| **d == b'0').count();
-        let mut digits = all[leading..].to_vec();
+
+        let mut digits: Vec<u8> = integer.bytes().chain(fraction.bytes()).collect();
+        let leading_zeros = digits.iter().take_while(|digit| **digit == b'0').count();
+        digits.drain(..leading_zeros);
         while digits.last() == Some(&b'0') {
             digits.pop();
         }
+        if digits.is_empty() {
+            return Self::ZERO;
+        }
+
         let exponent = power
             .saturating_add(integer.len() as i64)
-            .saturating_sub(leading as i64);
-        let zero = digits.is_empty();
+            .saturating_sub(leading_zeros as i64);
         Self {
-            negative: negative && !zero,
-            exponent: if zero { 0 } else { exponent },
+            negative,
             digits,
+            exponent,
         }
     }
 
+    /// Returns whether the number is zero.
+    fn is_zero(&self) -> bool {
+        self.digits.is_empty()
+    }
+
     fn to_u64(&self) -> Option<u64> {
-        let zeros = self.exponent.checked_sub(self.digits.len() as i64)?;
-        let scale = 10u64.checked_pow(zeros.try_into().ok()?)?;
-        let push = |sum: u64, digit: &u8| sum.checked_mul(10)?.checked_add(u64::from(digit - b'0'));
-        let magnitude = self.digits.iter().try_fold(0, push)?.checked_mul(scale)?;
-        (!self.negative).then_some(magnitude)
+        if self.negative {
+            return None;
+        }
+
+        // This is negative if the number has a fractional part.
+        let trailing_zeros = self.exponent.checked_sub(self.digits.len() as i64)?;
+        let power = u32::try_from(trailing_zeros).ok()?;
+        let scale = 10u64.checked_pow(power)?;
+
+        let mut significand: u64 = 0;
+        for digit in &self.digits {
+            let digit_value = u64::from(digit - b'0');
+            significand = significand.checked_mul(10)?.checked_add(digit_value)?;
+        }
+        significand.checked_mul(scale)
     }
 
     fn compare(&self, other: &Self) -> Ordering {
@@ -108,12 +147,13 @@ impl Decimal {
     }
 
     fn compare_magnitude(&self, other: &Self) -> Ordering {
-        match (self.digits.is_empty(), other.digits.is_empty()) {
+        match (self.is_zero(), other.is_zero()) {
             (true, true) => return Ordering::Equal,
             (true, false) => return Ordering::Less,
             (false, true) => return Ordering::Greater,
             (false, false) => {}
         }
+
         // With equal exponents and no trailing zeros, lexicographic order is numeric order.
         self.exponent
             .cmp(&other.exponent)
@@ -121,6 +161,8 @@ impl Decimal {
     }
 }
 
+/// Parses an exponent, which saturates if it overflows `i64`. Such numbers do not occur in
+/// practice.
 fn parse_exponent(text: &str) -> i64 {
     let limit = if text.starts_with('-') {
         i64::MIN / 2

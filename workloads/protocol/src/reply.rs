@@ -14,6 +14,9 @@ use serde_json::Value;
 use crate::expected::{Expected, Shape};
 use crate::{Body, number};
 
+/// The code of the error `crash`.
+const CRASH_CODE: i64 = 13;
+
 /// The way a node encoded a field of a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum FieldEncoding {
@@ -61,12 +64,11 @@ impl Reply {
     /// may or may not have taken effect.
     #[must_use]
     pub fn error_code(&self) -> Option<i64> {
-        let code = || {
-            let code = self.body.get("code")?;
-            code.as_i64()
-                .or_else(|| number::to_u64(code)?.try_into().ok())
-        };
-        (self.kind() == "error").then(|| code().unwrap_or(13))
+        if self.kind() != "error" {
+            return None;
+        }
+        let code = self.body.get("code").and_then(parse_error_code);
+        Some(code.unwrap_or(CRASH_CODE))
     }
 
     /// Returns the value of `field` without conversion, and without recording its encoding.
@@ -81,17 +83,20 @@ impl Reply {
     ///
     /// If the field has another type, returns the expected shape.
     pub fn get_list(&self, field: &'static str) -> Result<&[Value], Expected> {
-        let (encoding, items) = match self.body.get(field) {
-            Some(Value::Array(items)) if items.iter().any(number::is_float) => {
-                (FieldEncoding::Float, &items[..])
-            }
-            Some(Value::Array(items)) => (FieldEncoding::Canonical, &items[..]),
-            Some(Value::Null) => (FieldEncoding::Null, &[][..]),
-            None => (FieldEncoding::Omitted, &[][..]),
+        let value = self.body.get(field);
+        let encoding = match value {
+            Some(Value::Array(items)) if items.iter().any(number::is_float) => FieldEncoding::Float,
+            Some(Value::Array(_)) => FieldEncoding::Canonical,
+            Some(Value::Null) => FieldEncoding::Null,
+            None => FieldEncoding::Omitted,
             Some(_) => return Err(Shape::List.in_field(field)),
         };
         self.record_encoding(field, encoding);
-        Ok(items)
+
+        match value {
+            Some(Value::Array(items)) => Ok(items),
+            _ => Ok(&[]),
+        }
     }
 
     /// Returns the entries of the object in `field`. A missing or `null` field counts as an empty
@@ -124,14 +129,19 @@ impl Reply {
         field: &'static str,
         convert: impl FnOnce(&Value) -> Option<T>,
     ) -> Result<T, Expected> {
-        let (encoding, number) = match self.body.get(field) {
-            None => (FieldEncoding::Omitted, Some(T::default())),
-            Some(value) if number::is_float(value) => (FieldEncoding::Float, convert(value)),
-            Some(value) => (FieldEncoding::Canonical, convert(value)),
+        let Some(value) = self.body.get(field) else {
+            self.record_encoding(field, FieldEncoding::Omitted);
+            return Ok(T::default());
         };
-        let number = number.ok_or_else(|| Shape::Integer.in_field(field))?;
+        let integer = convert(value).ok_or_else(|| Shape::Integer.in_field(field))?;
+
+        let encoding = if number::is_float(value) {
+            FieldEncoding::Float
+        } else {
+            FieldEncoding::Canonical
+        };
         self.record_encoding(field, encoding);
-        Ok(number)
+        Ok(integer)
     }
 
     /// Returns the boolean in `field`. A missing field counts as `false`.
@@ -158,6 +168,15 @@ impl Reply {
     pub fn into_encodings(self) -> Vec<(&'static str, FieldEncoding)> {
         self.encodings.into_inner()
     }
+}
+
+/// Converts an error code to an integer. Also accepts notations such as `20.0`.
+fn parse_error_code(code: &Value) -> Option<i64> {
+    if let Some(integer) = code.as_i64() {
+        return Some(integer);
+    }
+    let integer = number::to_u64(code)?;
+    i64::try_from(integer).ok()
 }
 
 #[cfg(test)]
@@ -189,9 +208,11 @@ mod tests {
         };
         let reply = reply(&body);
         let value = read(&reply)?;
+
         let encodings = reply.into_encodings();
         assert_eq!(encodings.len(), 1, "{text}");
-        Ok((value, encodings[0].1))
+        let (_, encoding) = encodings[0];
+        Ok((value, encoding))
     }
 
     #[test]
@@ -216,9 +237,11 @@ mod tests {
         for text in ["\"3\"", "3.5", "null", "[]"] {
             assert_eq!(integer(text), Err(Shape::Integer.in_field("x")));
         }
+
         let boolean = |text: &str| read_field(text, |reply| reply.get_bool("x"));
         assert_eq!(boolean("true"), Ok((true, FieldEncoding::Canonical)));
         assert_eq!(boolean(""), Ok((false, FieldEncoding::Omitted)));
-        assert!(boolean("1").is_err() && boolean("null").is_err());
+        assert!(boolean("1").is_err());
+        assert!(boolean("null").is_err());
     }
 }
