@@ -31,6 +31,16 @@ pub enum PeerResponse {
     Stored,
 }
 
+impl PeerResponse {
+    /// Returns the entry that the replica has read, if any.
+    pub(super) fn entry(&self) -> Option<&Entry> {
+        match self {
+            Self::Current(entry) => entry.as_ref(),
+            Self::Stored => None,
+        }
+    }
+}
+
 /// The reply to a client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reply {

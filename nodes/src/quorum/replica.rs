@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Version;
 use super::bugs::{BugKind, UnknownBugError, find_bug};
 use super::message::{Entry, PeerResponse, Record, Reply, Request};
-use super::round::{Round, RoundKind, RoundState};
+use super::round::{NewestEntry, Round, RoundKind, RoundState};
 
 /// Delay of replication with [`BugKind::AckBeforeReplication`].
 const REPLICATION_DELAY_MS: u64 = 500;
@@ -82,15 +82,16 @@ impl Replica {
 
     /// Replays one line of the storage file after a restart. Malformed lines are ignored.
     pub fn recover(&mut self, line: &str) {
-        if let Ok(Record {
-            key,
-            value,
-            version,
-        }) = serde_json::from_str(line)
-        {
-            // Lines are in update order, so the last one for a key wins.
-            self.entries.insert(key, Entry { value, version });
-        }
+        let Ok(record) = serde_json::from_str::<Record>(line) else {
+            return;
+        };
+
+        // Lines are in update order, so the last one for a key wins.
+        let entry = Entry {
+            value: record.value,
+            version: record.version,
+        };
+        self.entries.insert(record.key, entry);
     }
 
     /// Starts a client's PUT. `operation` is the ID that the resulting [`Effect::Reply`] carries.
@@ -137,12 +138,15 @@ impl Replica {
     /// response.
     fn start_read_round(&mut self, operation: u64, key: &str, kind: RoundKind) -> Vec<Effect> {
         let local = PeerResponse::Current(self.entries.get(key).cloned());
+        let mut responses = BTreeMap::new();
+        responses.insert(self.name.clone(), local);
+
         let round = Round {
             operation,
             key: key.to_owned(),
             kind,
             needed: self.majority(),
-            responses: BTreeMap::from([(self.name.clone(), local)]),
+            responses,
             pending: self.peers.len(),
         };
         self.start_round(round, &Request::Read, 0)
@@ -152,30 +156,40 @@ impl Replica {
     /// `holders` are the replicas known to have the entry already.
     fn replicate(
         &mut self,
-        (operation, reply): (u64, Reply),
+        operation: u64,
+        reply: Reply,
         key: &str,
         entry: Entry,
         mut holders: BTreeSet<String>,
     ) -> Vec<Effect> {
         let mut effects = Vec::new();
-        effects.extend(self.store_if_newer(key, entry.clone()).map(Effect::Append));
+        if let Some(line) = self.store_if_newer(key, entry.clone()) {
+            effects.push(Effect::Append(line));
+        }
         holders.insert(self.name.clone());
+
+        let pending = self.peers.difference(&holders).count();
+        let mut responses = BTreeMap::new();
+        for holder in holders {
+            responses.insert(holder, PeerResponse::Stored);
+        }
+
         let is_put = matches!(reply, Reply::Stored(_));
-        let (needed, delay_ms) = match self.bug {
-            Some(BugKind::WriteOne) => (1, 0),
-            Some(BugKind::AckBeforeReplication) if is_put => (1, REPLICATION_DELAY_MS),
-            _ => (self.majority(), 0),
+        let acks_early = is_put && self.has_bug(BugKind::AckBeforeReplication);
+        let delay_ms = if acks_early { REPLICATION_DELAY_MS } else { 0 };
+        let needed = if acks_early || self.has_bug(BugKind::WriteOne) {
+            1
+        } else {
+            self.majority()
         };
+
         let round = Round {
             operation,
             key: key.to_owned(),
             kind: RoundKind::Write(reply),
             needed,
-            pending: self.peers.difference(&holders).count(),
-            responses: holders
-                .into_iter()
-                .map(|h| (h, PeerResponse::Stored))
-                .collect(),
+            responses,
+            pending,
         };
         effects.extend(self.start_round(round, &Request::Store(entry), delay_ms));
         effects
@@ -185,12 +199,13 @@ impl Replica {
     fn start_round(&mut self, round: Round, request: &Request, delay_ms: u64) -> Vec<Effect> {
         self.last_round_id += 1;
         let id = self.last_round_id;
-        let targets = self
-            .peers
-            .iter()
-            .filter(|peer| !round.responses.contains_key(*peer));
-        let send = |peer: &String| {
-            Effect::Send(OutboundRequest {
+
+        let mut effects = Vec::new();
+        for peer in &self.peers {
+            if round.responses.contains_key(peer) {
+                continue;
+            }
+            effects.push(Effect::Send(OutboundRequest {
                 call: CallId {
                     round: id,
                     peer: peer.clone(),
@@ -198,9 +213,9 @@ impl Replica {
                 key: round.key.clone(),
                 request: request.clone(),
                 delay_ms,
-            })
-        };
-        let mut effects: Vec<_> = targets.map(send).collect();
+            }));
+        }
+
         self.rounds.insert(id, round);
         effects.extend(self.advance(id));
         effects
@@ -208,17 +223,20 @@ impl Replica {
 
     /// Moves an operation to its next step if round `id` has finished.
     fn advance(&mut self, id: u64) -> Vec<Effect> {
-        let state = self.rounds.get(&id).map(Round::state);
-        if matches!(state, None | Some(RoundState::Pending)) {
-            return Vec::new();
-        }
+        let has_quorum = match self.rounds.get(&id).map(Round::state) {
+            None | Some(RoundState::Pending) => return Vec::new(),
+            Some(RoundState::Quorum) => true,
+            Some(RoundState::Failed) => false,
+        };
         let Some(round) = self.rounds.remove(&id) else {
             return Vec::new();
         };
-        let is_alone = round.responses.len() == 1;
-        if state == Some(RoundState::Quorum) || (is_alone && self.has_bug(BugKind::AloneWhenCut)) {
+
+        let continues_alone = round.responses.len() == 1 && self.has_bug(BugKind::AloneWhenCut);
+        if has_quorum || continues_alone {
             return self.finish_round(round);
         }
+
         vec![Effect::Reply {
             operation: round.operation,
             reply: Reply::NoQuorum {
@@ -232,19 +250,33 @@ impl Replica {
     fn finish_round(&mut self, round: Round) -> Vec<Effect> {
         let newest = round.newest_entry();
         let operation = round.operation;
-        let reply = match (round.kind, newest) {
-            (RoundKind::Put(value), newest) => {
-                let newest = newest.map(|(entry, _)| entry.version);
-                return self.write(operation, &round.key, &value, newest.as_ref());
+        match round.kind {
+            RoundKind::Put(value) => {
+                let version = newest.map(|newest| newest.entry.version);
+                self.write(operation, &round.key, &value, version.as_ref())
             }
-            (RoundKind::Get, Some((entry, holders))) if !self.can_skip_read_repair(&holders) => {
+            RoundKind::Get => self.finish_get(operation, &round.key, newest),
+            RoundKind::Write(reply) => vec![Effect::Reply { operation, reply }],
+        }
+    }
+
+    /// Replies to a GET with the newest entry, after a read repair if one is needed.
+    fn finish_get(
+        &mut self,
+        operation: u64,
+        key: &str,
+        newest: Option<NewestEntry>,
+    ) -> Vec<Effect> {
+        match newest {
+            Some(NewestEntry { entry, holders }) if !self.can_skip_read_repair(&holders) => {
                 let reply = Reply::Found(entry.clone());
-                return self.replicate((operation, reply), &round.key, entry, holders);
+                self.replicate(operation, reply, key, entry, holders)
             }
-            (RoundKind::Get, newest) => read_reply(newest.map(|(entry, _)| entry)),
-            (RoundKind::Write(reply), _) => reply,
-        };
-        vec![Effect::Reply { operation, reply }]
+            _ => {
+                let reply = read_reply(newest.map(|newest| newest.entry));
+                vec![Effect::Reply { operation, reply }]
+            }
+        }
     }
 
     /// Returns whether a GET can skip read repair for an entry that `holders` have. If they form a
@@ -267,19 +299,22 @@ impl Replica {
     ) -> Vec<Effect> {
         let local = self.entries.get(key).map(|entry| &entry.version);
         let counter = newest.max(local).map_or(0, |version| version.counter);
+        let replica = if self.has_bug(BugKind::VersionTie) {
+            String::new()
+        } else {
+            self.name.clone()
+        };
         let version = Version {
             counter: counter.saturating_add(1),
-            replica: match self.has_bug(BugKind::VersionTie) {
-                true => String::new(),
-                false => self.name.clone(),
-            },
+            replica,
         };
+
         let entry = Entry {
             value: value.to_owned(),
             version: version.clone(),
         };
         let reply = Reply::Stored(version);
-        self.replicate((operation, reply), key, entry, BTreeSet::new())
+        self.replicate(operation, reply, key, entry, BTreeSet::new())
     }
 
     /// Stores `entry` if it is newer than the local one, and returns the line to append to storage.
@@ -288,6 +323,7 @@ impl Replica {
         if known.is_some_and(|known| known.version >= entry.version) {
             return None;
         }
+
         let record = Record {
             key: key.to_owned(),
             value: entry.value.clone(),

@@ -41,38 +41,55 @@ pub(super) enum RoundState {
     Failed,
 }
 
+/// The newest entry that a round has read.
+#[derive(Debug)]
+pub(super) struct NewestEntry {
+    pub(super) entry: Entry,
+    /// The replicas that responded with the version of this entry.
+    pub(super) holders: BTreeSet<String>,
+}
+
 impl Round {
     /// Records a peer's response. `None` means that the request failed or timed out.
     pub(super) fn record_response(&mut self, peer: &str, response: Option<PeerResponse>) {
         self.pending -= 1;
-        if let Some(answer) = response {
-            self.responses.insert(peer.to_owned(), answer);
+        if let Some(response) = response {
+            self.responses.insert(peer.to_owned(), response);
         }
     }
 
     /// Returns whether a quorum has been reached, is still possible, or is impossible.
     pub(super) fn state(&self) -> RoundState {
-        match self.responses.len() {
-            n if n >= self.needed => RoundState::Quorum,
-            n if n + self.pending >= self.needed => RoundState::Pending,
-            _ => RoundState::Failed,
+        let received = self.responses.len();
+        if received >= self.needed {
+            RoundState::Quorum
+        } else if received + self.pending >= self.needed {
+            RoundState::Pending
+        } else {
+            RoundState::Failed
         }
     }
 
     /// Returns the newest entry among the responses and the replicas that have it.
-    pub(super) fn newest_entry(&self) -> Option<(Entry, BTreeSet<String>)> {
-        let entries = || {
-            self.responses.iter().filter_map(|(replica, response)| {
-                let PeerResponse::Current(Some(entry)) = response else {
-                    return None;
-                };
-                Some((replica, entry))
-            })
-        };
-        let (_, newest) = entries().max_by_key(|(_, entry)| &entry.version)?;
-        let up_to_date = entries().filter(|(_, entry)| entry.version == newest.version);
-        let holders = up_to_date.map(|(replica, _)| replica.clone()).collect();
-        Some((newest.clone(), holders))
+    pub(super) fn newest_entry(&self) -> Option<NewestEntry> {
+        let newest = self
+            .responses
+            .values()
+            .filter_map(PeerResponse::entry)
+            .max_by_key(|entry| &entry.version)?;
+
+        let mut holders = BTreeSet::new();
+        for (replica, response) in &self.responses {
+            if let Some(entry) = response.entry()
+                && entry.version == newest.version
+            {
+                holders.insert(replica.clone());
+            }
+        }
+        Some(NewestEntry {
+            entry: newest.clone(),
+            holders,
+        })
     }
 }
 
@@ -80,7 +97,7 @@ impl Round {
 mod tests {
     use super::*;
 
-    fn round(pending: usize) -> Round {
+    fn round_with_pending(pending: usize) -> Round {
         Round {
             operation: 0,
             key: "k".to_owned(),
@@ -100,24 +117,25 @@ mod tests {
 
     #[test]
     fn round_fails_once_quorum_is_impossible() {
-        let mut round = round(2);
+        let mut round = round_with_pending(2);
         assert_eq!(round.state(), RoundState::Pending);
         round.record_response("b", None);
         assert_eq!(round.state(), RoundState::Pending);
         round.record_response("c", None);
         assert_eq!(round.state(), RoundState::Failed);
-        assert_eq!(self::round(0).state(), RoundState::Failed);
+        assert_eq!(round_with_pending(0).state(), RoundState::Failed);
     }
 
     #[test]
     fn newest_entry_lists_all_its_holders() {
-        let mut round = round(3);
-        assert_eq!(round.newest_entry(), None);
+        let mut round = round_with_pending(3);
+        assert!(round.newest_entry().is_none());
+
         for (peer, version) in [("b", "2-b"), ("c", "10-b"), ("d", "10-b")] {
             round.record_response(peer, response_with_version(version));
         }
         assert_eq!(round.state(), RoundState::Quorum);
-        let (entry, holders) = round.newest_entry().expect("an entry");
+        let NewestEntry { entry, holders } = round.newest_entry().expect("an entry");
         assert_eq!(entry.version.to_string(), "10-b");
         assert_eq!(Vec::from_iter(holders), ["c", "d"]);
     }

@@ -2,7 +2,7 @@
 
 use axum::body::Body;
 use axum::http::{Response, StatusCode, header};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::quorum::{PeerResponse, Reply};
 
@@ -18,52 +18,48 @@ pub(super) fn internal_path(key: &str) -> String {
 
 /// Percent-encodes a key as one path segment.
 fn percent_encode(key: &str) -> String {
-    let byte = |byte: &u8| match byte {
-        b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => {
-            char::from(*byte).to_string()
+    let mut encoded = String::new();
+    for byte in key.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            encoded.push(char::from(byte));
+        } else {
+            encoded.push_str(&format!("%{byte:02X}"));
         }
-        other => format!("%{other:02X}"),
-    };
-    key.as_bytes().iter().map(byte).collect()
+    }
+    encoded
 }
 
 /// Converts a reply for a client to an HTTP response.
 pub(super) fn client_response(reply: &Reply) -> Response<Body> {
-    let (status, body) = match reply {
-        Reply::Stored(version) => (StatusCode::OK, json!({ "version": version })),
-        Reply::Found(entry) => (StatusCode::OK, json!(entry)),
-        Reply::NotFound => return error_response(StatusCode::NOT_FOUND, "nobody wrote this key"),
-        Reply::NoQuorum {
-            responses: answers,
-            needed,
-        } => {
-            let text = format!("no quorum: {answers} of {needed} replicas answered");
-            return error_response(StatusCode::SERVICE_UNAVAILABLE, &text);
+    match reply {
+        Reply::Stored(version) => json_response(StatusCode::OK, &json!({ "version": version })),
+        Reply::Found(entry) => json_response(StatusCode::OK, &json!(entry)),
+        Reply::NotFound => error_response(StatusCode::NOT_FOUND, "nobody wrote this key"),
+        Reply::NoQuorum { responses, needed } => {
+            let text = format!("no quorum: {responses} of {needed} replicas answered");
+            error_response(StatusCode::SERVICE_UNAVAILABLE, &text)
         }
-    };
-    json_response(status, body.to_string())
+    }
 }
 
 /// Converts a response for a peer to an HTTP response.
 pub(super) fn peer_response(response: &PeerResponse) -> Response<Body> {
     match response {
-        PeerResponse::Current(Some(entry)) => {
-            json_response(StatusCode::OK, json!(entry).to_string())
-        }
+        PeerResponse::Current(Some(entry)) => json_response(StatusCode::OK, &json!(entry)),
         PeerResponse::Current(None) => {
             error_response(StatusCode::NOT_FOUND, "this replica does not have this key")
         }
-        PeerResponse::Stored => json_response(StatusCode::OK, json!({"stored": true}).to_string()),
+        PeerResponse::Stored => json_response(StatusCode::OK, &json!({"stored": true})),
     }
 }
 
 /// Builds a response with the JSON body `{"error": text}`.
 pub(super) fn error_response(status: StatusCode, text: &str) -> Response<Body> {
-    json_response(status, json!({ "error": text }).to_string())
+    json_response(status, &json!({ "error": text }))
 }
 
-fn json_response(status: StatusCode, body: String) -> Response<Body> {
-    let mut response = Response::new(Body::from(body));
+fn json_response(status: StatusCode, body: &Value) -> Response<Body> {
+    let mut response = Response::new(Body::from(body.to_string()));
     *response.status_mut() = status;
     let json = header::HeaderValue::from_static("application/json");
     response.headers_mut().insert(header::CONTENT_TYPE, json);

@@ -48,14 +48,50 @@ pub enum ClientError {
 pub(super) async fn run(environment: &Environment, directory: &Path) -> Result<(), ClientError> {
     let http = HttpClient::new(REQUEST_TIMEOUT);
     let client = Client { environment, http };
+
     client.put("peer0", "k1", "alpha").await?;
     client.put("peer1", "k2", "beta").await?;
+
     let mut lines = String::new();
     for key in ["k1", "k2"] {
         let value = client.get("peer2", key).await?;
         lines.push_str(&format!("{key}={value}\n"));
     }
     std::fs::write(directory.join(RESULT_FILE), lines).map_err(ClientError::WriteResult)
+}
+
+/// The outcome of sending a request once.
+enum Attempt {
+    /// The replica responded.
+    Response { status: StatusCode, body: String },
+    /// No response arrived. Holds the message of the transport error.
+    Failure(String),
+}
+
+impl Attempt {
+    /// Returns whether the replica was unreachable or had no quorum.
+    fn should_retry(&self) -> bool {
+        match self {
+            Self::Response { status, .. } => *status == StatusCode::SERVICE_UNAVAILABLE,
+            Self::Failure(_) => true,
+        }
+    }
+
+    /// Returns the body of the response if its status is 200.
+    fn ok_body(&self) -> Option<&str> {
+        match self {
+            Self::Response { status, body } if *status == StatusCode::OK => Some(body),
+            _ => None,
+        }
+    }
+
+    /// Describes the outcome for an error message.
+    fn describe(self) -> String {
+        match self {
+            Self::Response { status, body } => format!("status {status} and {body:?}"),
+            Self::Failure(error) => error,
+        }
+    }
 }
 
 struct Client<'a> {
@@ -66,76 +102,73 @@ struct Client<'a> {
 impl Client<'_> {
     async fn put(&self, peer: &'static str, key: &str, value: &str) -> Result<(), ClientError> {
         let path = api::public_path(key);
-        let step = format!("PUT {path} with body {value:?} on {peer}");
-        let expected = "status 200";
-        match self
+        let attempt = self
             .send_with_retry(Method::PUT, peer, &path, value)
-            .await?
-        {
-            Ok((StatusCode::OK, _)) => Ok(()),
-            other => Err(ClientError::UnexpectedResponse {
-                step,
-                expected,
-                got: describe_response(other),
-            }),
+            .await?;
+        if attempt.ok_body().is_some() {
+            return Ok(());
         }
+
+        Err(ClientError::UnexpectedResponse {
+            step: format!("PUT {path} with body {value:?} on {peer}"),
+            expected: "status 200",
+            got: attempt.describe(),
+        })
     }
 
     async fn get(&self, peer: &'static str, key: &str) -> Result<String, ClientError> {
         let path = api::public_path(key);
-        let response = self.send_with_retry(Method::GET, peer, &path, "").await?;
-        if let Ok((StatusCode::OK, text)) = &response
+        let attempt = self.send_with_retry(Method::GET, peer, &path, "").await?;
+        if let Some(text) = attempt.ok_body()
             && let Ok(body) = serde_json::from_str::<Value>(text)
             && let Some(value) = body["value"].as_str()
         {
             return Ok(value.to_owned());
         }
+
         Err(ClientError::UnexpectedResponse {
             step: format!("GET {path} on {peer}"),
             expected: "status 200 and a JSON object with a \"value\"",
-            got: describe_response(response),
+            got: attempt.describe(),
         })
     }
 
     /// Retries a request until it receives a response other than 503 or `MAX_RETRY_TIME` has
-    /// passed.
-    ///
-    /// The inner result is that of the last attempt: the status and body, or the message of a
-    /// transport error. The outer result is an error if `peer` has no address.
+    /// passed. Returns the last attempt, or an error if `peer` has no address.
     async fn send_with_retry(
         &self,
         method: Method,
         peer: &'static str,
         path: &str,
         body: &str,
-    ) -> Result<Result<(StatusCode, String), String>, ClientError> {
-        let address = self.environment.peer_address(peer);
-        let address = address.ok_or(ClientError::UnknownPeer(peer))?;
-        let mut last = Err("nothing".to_owned());
-        let attempts = async {
+    ) -> Result<Attempt, ClientError> {
+        let Some(address) = self.environment.peer_address(peer) else {
+            return Err(ClientError::UnknownPeer(peer));
+        };
+
+        let mut last_attempt = Attempt::Failure("nothing".to_owned());
+        let retry_loop = async {
             loop {
-                let body = body.to_owned();
-                let response = self.http.send(method.clone(), address, path, body).await;
-                last = match response {
-                    Ok((status, body)) => Ok((status, String::from_utf8_lossy(&body).into())),
-                    Err(error) => Err(error.to_string()),
+                let request = self
+                    .http
+                    .send(method.clone(), address, path, body.to_owned());
+                last_attempt = match request.await {
+                    Ok((status, bytes)) => Attempt::Response {
+                        status,
+                        body: String::from_utf8_lossy(&bytes).into_owned(),
+                    },
+                    Err(error) => Attempt::Failure(error.to_string()),
                 };
-                match &last {
-                    Ok((status, _)) if *status != StatusCode::SERVICE_UNAVAILABLE => return,
-                    _ => sleep_before_retry().await,
+                if !last_attempt.should_retry() {
+                    break;
                 }
+                sleep_before_retry().await;
             }
         };
-        // On timeout, return the outcome of the last attempt.
-        let _ = timeout(MAX_RETRY_TIME, attempts).await;
-        Ok(last)
-    }
-}
 
-fn describe_response(response: Result<(StatusCode, String), String>) -> String {
-    match response {
-        Ok((status, body)) => format!("status {status} and {body:?}"),
-        Err(error) => error,
+        // On timeout, return the outcome of the last attempt.
+        let _ = timeout(MAX_RETRY_TIME, retry_loop).await;
+        Ok(last_attempt)
     }
 }
 

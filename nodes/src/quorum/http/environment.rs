@@ -1,7 +1,7 @@
 //! The addresses of a program and its peers: `PORT`, `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT`.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::path::Path;
 
 use axum::http::uri::Authority;
@@ -67,13 +67,19 @@ pub enum EnvironmentError {
 impl Environment {
     /// Parses the relevant environment variables. Variables that are not UTF-8 are ignored.
     pub(super) fn from_vars(
-        variables: impl IntoIterator<Item = (OsString, OsString)>,
+        os_variables: impl IntoIterator<Item = (OsString, OsString)>,
     ) -> Result<Self, EnvironmentError> {
-        let text = |(key, value): (OsString, OsString)| {
-            Some((key.into_string().ok()?, value.into_string().ok()?))
-        };
-        let variables: BTreeMap<String, String> = variables.into_iter().filter_map(text).collect();
-        let (mut hosts, mut ports) = (BTreeMap::new(), BTreeMap::new());
+        let mut variables = BTreeMap::new();
+        for (key, value) in os_variables {
+            if let Ok(key) = key.into_string()
+                && let Ok(value) = value.into_string()
+            {
+                variables.insert(key, value);
+            }
+        }
+
+        let mut hosts = BTreeMap::new();
+        let mut ports = BTreeMap::new();
         for (key, value) in &variables {
             let Some(rest) = key.strip_prefix("PEER_") else {
                 continue;
@@ -87,6 +93,7 @@ impl Environment {
         if let Some(name) = ports.keys().find(|name| !hosts.contains_key(*name)) {
             return Err(incomplete_peer_error(name, "PORT", "HOST"));
         }
+
         let mut peers = BTreeMap::new();
         for (name, host) in hosts {
             let Some(port) = ports.get(name) else {
@@ -94,6 +101,7 @@ impl Environment {
             };
             peers.insert(name.to_owned(), parse_authority(name, host, port)?);
         }
+
         Ok(Self {
             port: variables.get("PORT").cloned(),
             name: variables.get("NAME").cloned(),
@@ -107,24 +115,27 @@ impl Environment {
         parse_port("PORT", port)
     }
 
-    /// Returns the name of this replica and the names of its peers. The replica's name is `NAME`,
-    /// or else the last component of `directory`.
-    pub(super) fn names(
-        &self,
-        directory: &Path,
-    ) -> Result<(String, Vec<String>), EnvironmentError> {
+    /// Returns the names of this replica's peers. Fails if there are none.
+    pub(super) fn peer_names(&self) -> Result<Vec<String>, EnvironmentError> {
         if self.peers.is_empty() {
             return Err(EnvironmentError::NoPeers);
         }
-        let directory_name = || Some(directory.file_name()?.to_str()?.to_owned());
-        let given = self.name.clone().filter(|name| !name.is_empty());
-        let name = given
-            .or_else(directory_name)
-            .ok_or(EnvironmentError::NoName)?;
-        match self.peers.contains_key(&to_env_name(&name)) {
-            true => Err(EnvironmentError::DuplicateName(name)),
-            false => Ok((name, self.peers.keys().cloned().collect())),
+        Ok(self.peers.keys().cloned().collect())
+    }
+
+    /// Returns the name of this replica, which is `NAME`, or else the last component of
+    /// `directory`.
+    pub(super) fn replica_name(&self, directory: &Path) -> Result<String, EnvironmentError> {
+        let directory_name = directory.file_name().and_then(OsStr::to_str);
+        let name = match self.name.as_deref() {
+            None | Some("") => directory_name.ok_or(EnvironmentError::NoName)?,
+            Some(name) => name,
+        };
+
+        if self.peers.contains_key(&to_env_name(name)) {
+            return Err(EnvironmentError::DuplicateName(name.to_owned()));
         }
+        Ok(name.to_owned())
     }
 
     /// Returns the address of the peer with this name.
@@ -136,11 +147,8 @@ impl Environment {
 /// Converts a peer name to its form in environment variables: uppercase, with `_` for each
 /// character that is not ASCII alphanumeric.
 pub(super) fn to_env_name(name: &str) -> String {
-    let convert = |c: char| match c.is_ascii_alphanumeric() {
-        true => c.to_ascii_uppercase(),
-        false => '_',
-    };
-    name.chars().map(convert).collect()
+    name.to_ascii_uppercase()
+        .replace(|character: char| !character.is_ascii_alphanumeric(), "_")
 }
 
 fn incomplete_peer_error(name: &str, present: &str, missing: &str) -> EnvironmentError {
@@ -153,72 +161,81 @@ fn incomplete_peer_error(name: &str, present: &str, missing: &str) -> Environmen
 fn parse_authority(name: &str, host: &str, port: &str) -> Result<Authority, EnvironmentError> {
     let port = parse_port(&format!("PEER_{name}_PORT"), port)?;
     let is_bare_ipv6 = host.contains(':') && !host.starts_with('[');
-    let text = match is_bare_ipv6 {
-        true => format!("[{host}]:{port}"),
-        false => format!("{host}:{port}"),
+    let address = if is_bare_ipv6 {
+        format!("[{host}]:{port}")
+    } else {
+        format!("{host}:{port}")
     };
-    let invalid_host = || EnvironmentError::InvalidHost {
-        variable: format!("PEER_{name}_HOST"),
-        value: host.to_owned(),
-    };
-    let authority: Authority = text.parse().map_err(|_| invalid_host())?;
-    match authority.host().is_empty() {
-        true => Err(invalid_host()),
-        false => Ok(authority),
+
+    match address.parse::<Authority>() {
+        Ok(authority) if !authority.host().is_empty() => Ok(authority),
+        _ => Err(EnvironmentError::InvalidHost {
+            variable: format!("PEER_{name}_HOST"),
+            value: host.to_owned(),
+        }),
     }
 }
 
 fn parse_port(variable: &str, value: &str) -> Result<u16, EnvironmentError> {
-    let port = value.parse().ok().filter(|port| *port > 0);
-    port.ok_or_else(|| EnvironmentError::InvalidPort {
-        variable: variable.to_owned(),
-        value: value.to_owned(),
-    })
+    match value.parse() {
+        Ok(port) if port > 0 => Ok(port),
+        _ => Err(EnvironmentError::InvalidPort {
+            variable: variable.to_owned(),
+            value: value.to_owned(),
+        }),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn environment(text: &str) -> Result<Environment, EnvironmentError> {
-        let pair = |word: &str| {
-            let (key, value) = word.split_once('=').expect("a variable");
+    const DIRECTORY: &str = "/cluster/peer0";
+
+    /// Parses assignments such as `A=1 B=2`.
+    fn parse(assignments: &str) -> Result<Environment, EnvironmentError> {
+        let variables = assignments.split_whitespace().map(|assignment| {
+            let (key, value) = assignment.split_once('=').expect("a variable");
             (key.into(), value.into())
-        };
-        Environment::from_vars(text.split_whitespace().map(pair))
+        });
+        Environment::from_vars(variables)
     }
 
-    fn error(text: &str) -> EnvironmentError {
-        let error = environment(text).and_then(|e| {
-            e.port()?;
-            e.names(Path::new("/cluster/peer0"))
-        });
-        error.expect_err("the environment is invalid")
+    /// Reads every setting that a replica needs.
+    fn validate(assignments: &str) -> Result<(), EnvironmentError> {
+        let environment = parse(assignments)?;
+        environment.port()?;
+        environment.peer_names()?;
+        environment.replica_name(Path::new(DIRECTORY))?;
+        Ok(())
+    }
+
+    fn error(assignments: &str) -> EnvironmentError {
+        validate(assignments).expect_err("the environment is invalid")
     }
 
     #[test]
     fn parses_host_and_port_pairs() {
-        let found = environment(
+        let environment = parse(
             "PORT=1 PEER_PEER1_HOST=127.0.0.1 PEER_PEER1_PORT=2 PEER_B_2_HOST=::1 PEER_B_2_PORT=3 \
              PEERS=x HOST_PEER_PORT=y",
-        );
-        let found = found.expect("complete");
-        assert_eq!(found.port(), Ok(1));
-        let names = found.names(Path::new("/cluster/peer0")).expect("names");
-        assert_eq!(names.0, "peer0");
-        assert_eq!(names.1, ["B_2", "PEER1"]);
-        assert_eq!(
-            found.peer_address("b-2").expect("a peer").as_str(),
-            "[::1]:3"
-        );
+        )
+        .expect("complete");
+
+        assert_eq!(environment.port(), Ok(1));
+        let name = environment.replica_name(Path::new(DIRECTORY));
+        assert_eq!(name.expect("a name"), "peer0");
+        assert_eq!(environment.peer_names().expect("peers"), ["B_2", "PEER1"]);
+        let address = environment.peer_address("b-2").expect("a peer");
+        assert_eq!(address.as_str(), "[::1]:3");
     }
 
     #[test]
     fn name_variable_overrides_directory_name() {
         let pair = "PEER_PEER1_HOST=h PEER_PEER1_PORT=2";
-        let given = environment(&format!("{pair} NAME=left")).expect("complete");
-        let names = given.names(Path::new("/cluster/peer0")).expect("names");
-        assert_eq!(names.0, "left");
+        let environment = parse(&format!("{pair} NAME=left")).expect("complete");
+        let name = environment.replica_name(Path::new(DIRECTORY));
+        assert_eq!(name.expect("a name"), "left");
         assert_eq!(
             error(&format!("PORT=1 NAME=peer1 {pair}")),
             EnvironmentError::DuplicateName("peer1".to_owned())

@@ -37,9 +37,12 @@ pub(super) enum RequestError {
 impl RequestError {
     /// Creates a transport error that includes the whole chain of sources, because the root cause
     /// is the most informative.
-    fn transport(error: &(dyn Error + 'static)) -> Self {
-        let causes = std::iter::successors(Some(error), |error| (**error).source());
-        let messages: Vec<String> = causes.map(ToString::to_string).collect();
+    fn transport(mut error: &dyn Error) -> Self {
+        let mut messages = vec![error.to_string()];
+        while let Some(source) = error.source() {
+            messages.push(source.to_string());
+            error = source;
+        }
         Self::Transport(messages.join(": "))
     }
 }
@@ -68,19 +71,30 @@ impl HttpClient {
             .method(method)
             .uri(format!("http://{peer}{path}"))
             .body(Body::from(body))
-            .map_err(|e| RequestError::transport(&e))?;
-        let exchange = async {
-            let response = self.client.request(request).await;
-            let (head, body) = response
-                .map_err(|e| RequestError::transport(&e))?
-                .into_parts();
-            let body = to_bytes(Body::new(body), MAX_RESPONSE_BYTES).await;
-            Ok((head.status, body.map_err(|e| RequestError::transport(&e))?))
-        };
-        match tokio::time::timeout(self.timeout, exchange).await {
+            .map_err(|error| RequestError::transport(&error))?;
+
+        match tokio::time::timeout(self.timeout, self.exchange(request)).await {
             Ok(result) => result,
             Err(_) => Err(RequestError::TimedOut(self.timeout)),
         }
+    }
+
+    /// Sends a request and reads the whole response, without a timeout.
+    async fn exchange(
+        &self,
+        request: HttpRequest<Body>,
+    ) -> Result<(StatusCode, Bytes), RequestError> {
+        let response = self
+            .client
+            .request(request)
+            .await
+            .map_err(|error| RequestError::transport(&error))?;
+
+        let (head, body) = response.into_parts();
+        let bytes = to_bytes(Body::new(body), MAX_RESPONSE_BYTES)
+            .await
+            .map_err(|error| RequestError::transport(&error))?;
+        Ok((head.status, bytes))
     }
 
     /// Sends a request for a key to a peer's internal API. Returns `None` if the request fails or
@@ -96,12 +110,14 @@ impl HttpClient {
             Request::Read => (Method::GET, String::new()),
             Request::Store(entry) => (Method::PUT, serde_json::to_string(entry).ok()?),
         };
-        let (status, body) = self.send(method, peer, &path, body).await.ok()?;
+        let (status, response) = self.send(method, peer, &path, body).await.ok()?;
+
         match (request, status) {
             (Request::Read, StatusCode::NOT_FOUND) => Some(PeerResponse::Current(None)),
-            (Request::Read, StatusCode::OK) => Some(PeerResponse::Current(Some(
-                serde_json::from_slice(&body).ok()?,
-            ))),
+            (Request::Read, StatusCode::OK) => {
+                let entry = serde_json::from_slice(&response).ok()?;
+                Some(PeerResponse::Current(Some(entry)))
+            }
             (Request::Store(_), StatusCode::OK) => Some(PeerResponse::Stored),
             _ => None,
         }

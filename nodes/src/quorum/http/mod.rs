@@ -60,7 +60,10 @@ pub enum HttpError {
 /// storage fails.
 pub fn run_replica(bug: Option<&str>) -> Result<(), HttpError> {
     // An unknown bug is reported even if the environment is not set up.
-    bug.map(find_bug).transpose()?;
+    if let Some(name) = bug {
+        find_bug(name)?;
+    }
+
     let environment = Environment::from_vars(std::env::vars_os())?;
     let directory = std::env::current_dir()?;
     build_runtime()?.block_on(server::run(&environment, &directory, bug))
@@ -75,7 +78,8 @@ pub fn run_replica(bug: Option<&str>) -> Result<(), HttpError> {
 pub fn run_client() -> Result<(), HttpError> {
     let environment = Environment::from_vars(std::env::vars_os())?;
     let directory = std::env::current_dir()?;
-    Ok(build_runtime()?.block_on(client::run(&environment, &directory))?)
+    build_runtime()?.block_on(client::run(&environment, &directory))?;
+    Ok(())
 }
 
 fn build_runtime() -> io::Result<tokio::runtime::Runtime> {

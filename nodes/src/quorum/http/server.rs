@@ -54,6 +54,13 @@ struct State {
     pending_replies: BTreeMap<u64, oneshot::Sender<Reply>>,
 }
 
+impl State {
+    /// Returns whether a write to the storage file has failed.
+    fn has_storage_failed(&self) -> bool {
+        self.storage.is_none()
+    }
+}
+
 /// Runs a replica until SIGTERM or SIGINT.
 pub(super) async fn run(
     environment: &Environment,
@@ -61,9 +68,11 @@ pub(super) async fn run(
     bug: Option<&str>,
 ) -> Result<(), HttpError> {
     let port = environment.port()?;
-    let (name, peers) = environment.names(directory)?;
+    let peers = environment.peer_names()?;
+    let name = environment.replica_name(directory)?;
     let mut replica = Replica::new(&name, peers, bug)?;
     let file = recover(directory, &mut replica)?;
+
     let (fatal_errors, mut fatal_errors_rx) = mpsc::unbounded_channel();
     let server = Arc::new(Server {
         state: Mutex::new(State {
@@ -76,16 +85,18 @@ pub(super) async fn run(
         peer_client: HttpClient::new(PEER_TIMEOUT),
         fatal_errors,
     });
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
-    let listener = listener.map_err(|error| HttpError::Listen { port, error })?;
+
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+        .await
+        .map_err(|error| HttpError::Listen { port, error })?;
     // Disable Nagle's algorithm: responses are small, and clients wait for them.
     let listener = listener.tap_io(|connection| {
         let _ = connection.set_nodelay(true);
     });
-    let (mut terminate, mut interrupt) = (
-        signal(SignalKind::terminate())?,
-        signal(SignalKind::interrupt())?,
-    );
+
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
+
     let (stop, stopped) = oneshot::channel::<()>();
     let shutdown = async {
         let _ = stopped.await;
@@ -98,6 +109,8 @@ pub(super) async fn run(
         _ = terminate.recv() => {}
         _ = interrupt.recv() => {}
     }
+
+    // Closing the channel starts the graceful shutdown.
     drop(stop);
     let _ = tokio::time::timeout(SHUTDOWN_GRACE_PERIOD, serving).await;
     Ok(())
@@ -112,6 +125,7 @@ fn recover(directory: &Path, replica: &mut Replica) -> Result<File, HttpError> {
         Err(TryLockError::Error(error)) => return Err(error.into()),
         Ok(()) => {}
     }
+
     let (lines, _) = storage::open(&path)?;
     storage::sync_with_directory(&file, &path)?;
     for line in String::from_utf8_lossy(&lines).lines() {
@@ -186,6 +200,7 @@ impl Server {
             let effects = start(&mut state.replica, operation);
             self.apply_effects(&mut state, effects);
         }
+
         match receiver.await {
             Ok(reply) => api::client_response(&reply),
             Err(_) => storage_error_response(),
@@ -196,9 +211,14 @@ impl Server {
     fn handle_peer_request(&self, key: &str, request: Request) -> Response<Body> {
         let mut state = self.lock_state();
         let (line, response) = state.replica.on_request(key, request);
-        match self.append(&mut state, line.as_deref()) {
-            true => api::peer_response(&response),
-            false => storage_error_response(),
+        if let Some(line) = line {
+            self.append(&mut state, &line);
+        }
+
+        if state.has_storage_failed() {
+            storage_error_response()
+        } else {
+            api::peer_response(&response)
         }
     }
 
@@ -207,10 +227,11 @@ impl Server {
     fn apply_effects(self: &Arc<Self>, state: &mut State, effects: Vec<Effect>) {
         for effect in effects {
             match effect {
-                Effect::Append(line) => {
-                    self.append(state, Some(&line));
+                Effect::Append(line) => self.append(state, &line),
+                _ if state.has_storage_failed() => {
+                    state.pending_replies.clear();
+                    return;
                 }
-                _ if state.storage.is_none() => return state.pending_replies.clear(),
                 Effect::Send(request) => {
                     tokio::spawn(Arc::clone(self).call_peer(request));
                 }
@@ -242,28 +263,27 @@ impl Server {
                 }
                 None => None,
             };
+
             let mut state = self.lock_state();
             let effects = state.replica.on_response(&outbound.call, response);
             self.apply_effects(&mut state, effects);
         })
     }
 
-    /// Appends `line`, if any, to the storage file and syncs it. Returns `false` if this or an
-    /// earlier write failed.
-    fn append(&self, state: &mut State, line: Option<&str>) -> bool {
+    /// Appends `line` to the storage file and syncs it. If that fails, closes the file and shuts
+    /// the server down.
+    fn append(&self, state: &mut State, line: &str) {
         let Some(file) = &mut state.storage else {
-            return false;
+            return;
         };
-        let Some(line) = line else {
-            return true;
-        };
-        let written = file.write_all(format!("{line}\n").as_bytes());
-        let Err(error) = written.and_then(|()| file.sync_data()) else {
-            return true;
-        };
-        state.storage = None;
-        let _ = self.fatal_errors.send(error);
-        false
+
+        let result = file
+            .write_all(format!("{line}\n").as_bytes())
+            .and_then(|()| file.sync_data());
+        if let Err(error) = result {
+            state.storage = None;
+            let _ = self.fatal_errors.send(error);
+        }
     }
 }
 
