@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use protocol::RawValue;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::log::{Op, OpId};
+use super::transfer::Transfer;
 use super::{FORWARD_TIMER, Raft, Role, log_bug};
-use crate::bugs::Bug;
+use crate::bugs::{Bug, InjectedBug};
 use crate::runtime::context::Context;
 use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
@@ -37,6 +39,13 @@ struct PendingRequest {
     received_ns: u64,
 }
 
+impl ClientRequests {
+    /// Returns the lowest sequence number of the requests that have no response yet.
+    fn oldest_pending_seq(&self) -> Option<u64> {
+        self.pending.keys().next().map(|id| id.seq)
+    }
+}
+
 /// The result of a forwarded command.
 #[derive(Serialize, Deserialize)]
 pub(super) struct ForwardResponse {
@@ -53,36 +62,52 @@ impl Raft {
         let Some(msg_id) = message.msg_id else {
             return Ok(());
         };
-        let (command, requests) = (parse_command(message)?, &mut self.requests);
-        let local = match self.bugs.0 {
-            Some(Bug::NoGossip) => Some(self.machine.respond(&command)),
-            Some(Bug::CachedReads) => requests.cache.get(&command.to_string()).cloned(),
-            _ => None,
-        };
-        if let Some(Response { kind, fields }) = local {
+        let command = parse_command(message)?;
+        if let Some(Response { kind, fields }) = self.respond_locally(&command) {
             ctx.reply(message, &kind, fields);
             return Ok(());
         }
-        if requests.pending.is_empty() {
+
+        if self.requests.pending.is_empty() {
             ctx.set_timer(FORWARD_TIMER, self.variant.scale(RETRY_INTERVAL_NS));
         }
-        requests.count += 1;
-        let id = (ctx.node_id().to_owned(), ctx.incarnation(), requests.count);
-        let oldest = requests.pending.keys().next().unwrap_or(&id).2;
-        let op = Op {
-            id,
-            command,
-            oldest_pending: self.variant.is_full.then_some(oldest),
-        };
+
+        let op = self.new_op(ctx, command);
         let request = PendingRequest {
             client: message.src.to_string(),
             msg_id: msg_id.to_owned(),
             op: op.clone(),
             received_ns: ctx.now_ns(),
         };
-        requests.pending.insert(op.id.clone(), request);
+        self.requests.pending.insert(op.id.clone(), request);
         self.forward(ctx, op);
         Ok(())
+    }
+
+    /// Returns the response that an injected bug gives without contacting the leader, if any.
+    fn respond_locally(&mut self, command: &Value) -> Option<Response> {
+        match self.bugs.0 {
+            Some(Bug::NoGossip) => Some(self.machine.respond(command)),
+            Some(Bug::CachedReads) => self.requests.cache.get(&command.to_string()).cloned(),
+            _ => None,
+        }
+    }
+
+    /// Assigns the next ID to a client's command.
+    fn new_op(&mut self, ctx: &mut Context, command: Value) -> Op {
+        self.requests.count += 1;
+        let id = OpId {
+            node: ctx.node_id().to_owned(),
+            incarnation: ctx.incarnation(),
+            seq: self.requests.count,
+        };
+
+        let oldest_pending = self.requests.oldest_pending_seq().unwrap_or(id.seq);
+        Op {
+            id,
+            command,
+            oldest_pending: self.variant.is_full.then_some(oldest_pending),
+        }
     }
 
     fn forward(&mut self, ctx: &mut Context, op: Op) {
@@ -94,10 +119,14 @@ impl Raft {
 
     /// Forwards the pending commands that are at least `age_ns` old.
     fn forward_older_than(&mut self, ctx: &mut Context, age_ns: u64) {
-        let pending = self.requests.pending.values();
-        let due = pending.filter(|request| request.received_ns + age_ns <= ctx.now_ns());
-        let ops = due.map(|request| request.op.clone());
-        for op in ops.collect::<Vec<_>>() {
+        let overdue: Vec<Op> = self
+            .requests
+            .pending
+            .values()
+            .filter(|request| request.received_ns + age_ns <= ctx.now_ns())
+            .map(|request| request.op.clone())
+            .collect();
+        for op in overdue {
             self.forward(ctx, op);
         }
     }
@@ -113,6 +142,7 @@ impl Raft {
         let retry_ns = self.variant.scale(RETRY_INTERVAL_NS);
         let pending = &mut self.requests.pending;
         pending.retain(|_, request| ctx.now_ns() < request.received_ns + timeout_ns);
+
         if !pending.is_empty() {
             ctx.set_timer(FORWARD_TIMER, retry_ns);
             // Only a follower resends. A leader proposes commands locally, so they cannot be lost
@@ -128,27 +158,42 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
+
         if Kv::is_read_only(&op.command) {
-            leader.read_seq += 1;
-            leader.reads.push_back((leader.read_seq, op));
+            leader.queue_read(op);
             self.advance(ctx);
-        } else if let Some(response) = self.sessions.response(&op.id) {
+            return;
+        }
+
+        // A retry of an update that has been applied gets the same response again.
+        if let Some(response) = self.sessions.response(&op.id) {
             self.respond(ctx, op.id, response.clone());
-        } else if leader.transfer.as_ref().is_some_and(|it| it.is_stuck) {
+            return;
+        }
+
+        if let Some(Transfer::Stuck) = leader.transfer {
             if !leader.proposed.contains(&op.id) {
                 log_bug(ctx, self.bugs);
                 let error = ErrorReply::unavailable("Leadership transfer in progress");
                 self.respond(ctx, op.id, Response::new("error", Err(error)));
             }
-        } else if leader.transfer.is_some() || leader.is_leaving {
-            leader.held.push(op);
-        } else if leader.proposed.insert(op.id.clone()) || self.bugs.has(Bug::ExecutesTwice) {
-            if self.bugs.has(Bug::AckBeforeCommit) && op.command["type"] == "write" {
-                let response = Kv::default().respond(&op.command);
-                self.respond(ctx, op.id.clone(), response);
-            }
-            self.append(ctx, Some(op));
+            return;
         }
+        if leader.is_handing_over() {
+            leader.held.push(op);
+            return;
+        }
+
+        let is_new = leader.proposed.insert(op.id.clone());
+        if !is_new && !self.bugs.has(Bug::ExecutesTwice) {
+            return;
+        }
+
+        if self.bugs.has(Bug::AckBeforeCommit) && op.command["type"] == "write" {
+            let response = Kv::default().respond(&op.command);
+            self.respond(ctx, op.id.clone(), response);
+        }
+        self.append(ctx, Some(op));
     }
 
     /// Applies committed entries to the state machine. Duplicates are executed only once, since two
@@ -161,32 +206,28 @@ impl Raft {
             let Some(op) = &entry.op else {
                 continue;
             };
-            let Op { id, command, .. } = op;
+
             let was_proposed_here = match &mut self.role {
-                Role::Leader(leader) => leader.proposed.remove(id),
+                Role::Leader(leader) => leader.proposed.remove(&op.id),
                 _ => false,
             };
-            if self.sessions.is_expired(id) {
+            if self.sessions.is_expired(&op.id) {
                 continue;
             }
-            let response = self.sessions.response(id).cloned().unwrap_or_else(|| {
-                let first = self.machine.respond(command);
-                if !self.bugs.has(Bug::ApplyEntryTwice) {
-                    return first;
-                }
-                let second = self.machine.respond(command);
-                if second != first {
-                    log_bug(ctx, self.bugs);
-                }
-                second
-            });
+
+            let response = match self.sessions.response(&op.id) {
+                Some(response) => response.clone(),
+                None => execute(ctx, &mut self.machine, &op.command, self.bugs),
+            };
             if !self.bugs.has(Bug::ExecutesTwice) {
                 self.sessions.insert(op, response.clone());
             }
-            if was_proposed_here || id.0 == ctx.node_id() {
-                self.respond(ctx, id.clone(), response);
+
+            if was_proposed_here || op.id.node == ctx.node_id() {
+                self.respond(ctx, op.id.clone(), response);
             }
         }
+
         self.compact_if_due(ctx);
     }
 
@@ -198,46 +239,59 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let confirmed = leader.confirmed_read_seq(&self.log);
-        let correct = if has_committed { confirmed } else { 0 };
-        let read_seq = match self.bugs.0 {
+
+        let confirmed_seq = leader.confirmed_read_seq(&self.log);
+        let last_safe_seq = if has_committed { confirmed_seq } else { 0 };
+        let last_served_seq = match self.bugs.0 {
             Some(Bug::ReadWithoutBarrier) => leader.read_seq,
-            Some(Bug::ReadBeforeOwnCommit) => confirmed,
-            _ => correct,
+            Some(Bug::ReadBeforeOwnCommit) => confirmed_seq,
+            _ => last_safe_seq,
         };
-        let count = leader.reads.partition_point(|read| read.0 <= read_seq);
-        for (seq, op) in leader.reads.drain(..count).collect::<Vec<_>>() {
-            if seq > correct {
+
+        for read in leader.take_reads_up_to(last_served_seq) {
+            if read.seq > last_safe_seq {
                 log_bug(ctx, self.bugs);
             }
-            let response = self.machine.respond(&op.command);
-            self.respond(ctx, op.id, response);
+            let response = self.machine.respond(&read.op.command);
+            self.respond(ctx, read.op.id, response);
         }
     }
 
     /// Delivers a response to the node that accepted the client's request.
     fn respond(&mut self, ctx: &mut Context, id: OpId, response: Response) {
         let outcome = ForwardResponse { id, response };
-        if outcome.id.0 == ctx.node_id() {
+        if outcome.id.node == ctx.node_id() {
             self.on_forward_response(ctx, outcome);
         } else {
-            ctx.send(&outcome.id.0, "forward_res", &outcome);
+            ctx.send(&outcome.id.node, "forward_res", &outcome);
         }
     }
 
-    pub(super) fn on_forward_response(
-        &mut self,
-        ctx: &mut Context,
-        ForwardResponse { id, response }: ForwardResponse,
-    ) {
-        let Some(request) = self.requests.pending.remove(&id) else {
+    pub(super) fn on_forward_response(&mut self, ctx: &mut Context, outcome: ForwardResponse) {
+        let Some(request) = self.requests.pending.remove(&outcome.id) else {
             return;
         };
-        let Response { kind, fields } = &response;
+
+        let Response { kind, fields } = &outcome.response;
         ctx.reply_to(&request.client, &request.msg_id, kind, fields);
+
         if self.bugs.has(Bug::CachedReads) && kind == "read_ok" {
             let command = request.op.command.to_string();
-            self.requests.cache.insert(command, response);
+            self.requests.cache.insert(command, outcome.response);
         }
     }
+}
+
+/// Executes a committed command on the state machine.
+fn execute(ctx: &mut Context, machine: &mut Kv, command: &Value, bugs: InjectedBug) -> Response {
+    let response = machine.respond(command);
+    if !bugs.has(Bug::ApplyEntryTwice) {
+        return response;
+    }
+
+    let second_response = machine.respond(command);
+    if second_response != response {
+        log_bug(ctx, bugs);
+    }
+    second_response
 }

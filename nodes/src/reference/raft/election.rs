@@ -51,6 +51,7 @@ impl Raft {
             }
             log_bug(ctx, self.bugs);
         }
+
         let request = RequestVote {
             term: self.log.term() + 1,
             candidate_id: ctx.node_id().to_owned(),
@@ -62,10 +63,12 @@ impl Raft {
         self.set_role(ctx, Role::Candidate(BTreeSet::new()));
         self.election_attempts += 1;
         self.reset_election_timer(ctx);
+
         let retry_ns = self.variant.scale(2 * HEARTBEAT_INTERVAL_NS);
         // Learners are asked too, although their votes do not count. This configuration may be
         // outdated, and the only node that can win would otherwise stay a term behind forever.
-        for peer in ctx.peers().map(str::to_owned).collect::<Vec<_>>() {
+        let peers: Vec<String> = ctx.peers().map(str::to_owned).collect();
+        for peer in peers {
             let call = ctx.call(&peer, "request_vote", &request, retry_ns);
             self.pending_calls.insert(call);
         }
@@ -80,13 +83,20 @@ impl Raft {
         message: &Message,
     ) -> HandlerResult {
         let request: RequestVote = message.parse_body()?;
-        let (term, candidate) = (self.log.term(), request.candidate_id);
+        let term = self.log.term();
+        let candidate = request.candidate_id;
+
         let can_vote = self.log.voted_for().is_none_or(|vote| vote == candidate);
-        let is_up_to_date = (request.last_log_term, request.last_log_index)
-            >= (self.log.last_term(), self.log.last_index());
+        // Logs are compared by their last term, and then by length (section 5.4.1 of the paper).
+        let is_up_to_date = if request.last_log_term == self.log.last_term() {
+            request.last_log_index >= self.log.last_index()
+        } else {
+            request.last_log_term > self.log.last_term()
+        };
         let vote_granted = request.term == term
             && (can_vote || self.bugs.has(Bug::VoteTwice))
             && (is_up_to_date || self.bugs.has(Bug::VoteIgnoresLog));
+
         if vote_granted {
             if self.bugs.has(Bug::VoteBeforeSync) {
                 ctx.syncs_after_sending = true;
@@ -97,20 +107,17 @@ impl Raft {
             self.log.set_term(ctx, term, Some(candidate));
             self.reset_election_timer(ctx);
         }
-        ctx.reply(
-            message,
-            "request_vote_res",
-            RequestVoteResponse { term, vote_granted },
-        );
+
+        let response = RequestVoteResponse { term, vote_granted };
+        ctx.reply(message, "request_vote_res", response);
         Ok(())
     }
 
     pub(super) fn on_request_vote_response(&mut self, ctx: &mut Context, reply: &Message) {
         if let Role::Candidate(voters) = &mut self.role
             && self.log.voters().contains(&*reply.src)
-            && reply
-                .parse_body()
-                .is_ok_and(|vote: RequestVoteResponse| vote.vote_granted)
+            && let Ok(response) = reply.parse_body::<RequestVoteResponse>()
+            && response.vote_granted
         {
             voters.insert(reply.src.to_string());
             self.count_votes(ctx);
@@ -118,8 +125,18 @@ impl Raft {
     }
 
     fn count_votes(&mut self, ctx: &mut Context) {
-        let quorum = self.log.majority() - usize::from(self.bugs.has(Bug::WinWithMinority));
-        if matches!(&self.role, Role::Candidate(voters) if voters.len() + 1 >= quorum) {
+        let Role::Candidate(voters) = &self.role else {
+            return;
+        };
+
+        let mut quorum = self.log.majority();
+        if self.bugs.has(Bug::WinWithMinority) {
+            quorum -= 1;
+        }
+
+        // A candidate also votes for itself.
+        let votes = voters.len() + 1;
+        if votes >= quorum {
             self.become_leader(ctx);
         }
     }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 
 use crate::bugs::{Bug, InjectedBug};
@@ -21,9 +21,33 @@ pub(super) struct Op {
     pub(super) oldest_pending: Option<u64>,
 }
 
-/// Identifies a command by the node that accepted it, that node's incarnation and a sequence
-/// number.
-pub(super) type OpId = (String, u64, u64);
+/// Identifies a command. Its JSON encoding is `[node, incarnation, seq]`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(from = "(String, u64, u64)")]
+pub(super) struct OpId {
+    /// The node that accepted the command from a client.
+    pub(super) node: String,
+    /// The incarnation of that node.
+    pub(super) incarnation: u64,
+    /// The sequence number of the command within that incarnation.
+    pub(super) seq: u64,
+}
+
+impl From<(String, u64, u64)> for OpId {
+    fn from((node, incarnation, seq): (String, u64, u64)) -> Self {
+        Self {
+            node,
+            incarnation,
+            seq,
+        }
+    }
+}
+
+impl Serialize for OpId {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        (&self.node, self.incarnation, self.seq).serialize(serializer)
+    }
+}
 
 /// A configuration: the IDs of the voting nodes. All other nodes are learners.
 pub(super) type Voters = BTreeSet<String>;
@@ -72,8 +96,10 @@ pub(super) struct Log {
     config_indexes: Vec<usize>,
     /// Records that are applied but not yet stored. Used only by `Bug::AckBeforeWrite`.
     unwritten: Vec<Record>,
-    /// The term of the last `Term` record and the index of the last `Entry` record in storage.
-    recovered: (u64, usize),
+    /// The term of the last `Term` record that recovery found in storage.
+    recovered_term: u64,
+    /// The index of the last `Entry` record that recovery found in storage.
+    recovered_index: usize,
 }
 
 impl Log {
@@ -82,12 +108,15 @@ impl Log {
         let Ok(record) = serde_json::from_str(record) else {
             return;
         };
+
+        // Note what a correct node would recover, for `is_recovery_incomplete`.
         match &record {
-            Record::Term(term, _) => self.recovered.0 = *term,
-            Record::Entry(index, _) => self.recovered.1 = *index,
-            Record::Snapshot(snapshot) if !self.contains(snapshot) => self.recovered.1 = 0,
+            Record::Term(term, _) => self.recovered_term = *term,
+            Record::Entry(index, _) => self.recovered_index = *index,
+            Record::Snapshot(snapshot) if !self.contains(snapshot) => self.recovered_index = 0,
             Record::Snapshot(_) => {}
         }
+
         match record {
             Record::Term(..) if bugs.has(Bug::ForgetTermOnRestart) => {}
             // Compaction deleted all stored entries, including those after the snapshot. The node
@@ -103,7 +132,7 @@ impl Log {
 
     /// Returns whether an injected bug has lost the term or entries during recovery.
     pub(super) fn is_recovery_incomplete(&self) -> bool {
-        self.term < self.recovered.0 || self.last_index() < self.recovered.1
+        self.term < self.recovered_term || self.last_index() < self.recovered_index
     }
 
     /// Sets the configuration of the empty log.
@@ -115,7 +144,10 @@ impl Log {
 
     fn apply(&mut self, record: Record) {
         match record {
-            Record::Term(term, vote) => (self.term, self.voted_for) = (term, vote),
+            Record::Term(term, vote) => {
+                self.term = term;
+                self.voted_for = vote;
+            }
             Record::Entry(index, entry) => {
                 self.truncate(index - 1);
                 if entry.voters.is_some() {
@@ -144,7 +176,9 @@ impl Log {
     /// Removes the entries after `index`, which reverts their configurations.
     fn truncate(&mut self, index: usize) {
         self.entries.truncate(index - self.snapshot_index());
-        let kept = self.config_indexes.partition_point(|at| *at <= index);
+        let kept = self
+            .config_indexes
+            .partition_point(|config| *config <= index);
         self.config_indexes.truncate(kept);
     }
 
@@ -221,9 +255,13 @@ impl Log {
 
     /// Returns the configuration as of `index`, which must not precede the snapshot.
     pub(super) fn voters_at(&self, index: usize) -> &Voters {
-        let config = self.config_indexes.iter().rfind(|at| **at <= index);
-        let voters = config.and_then(|at| self.entries_after(at - 1)[0].voters.as_ref());
-        voters.unwrap_or(&self.snapshot.voters)
+        let latest_config = self.config_indexes.iter().rfind(|config| **config <= index);
+        let Some(config_index) = latest_config else {
+            return &self.snapshot.voters;
+        };
+
+        let entry = &self.entries_after(config_index - 1)[0];
+        entry.voters.as_ref().unwrap_or(&self.snapshot.voters)
     }
 
     /// Returns the latest configuration, whether or not it is committed.
@@ -241,8 +279,10 @@ impl Log {
     }
 
     pub(super) fn last_term(&self) -> u64 {
-        let last = self.entries.last();
-        last.map_or(self.snapshot.last_included_term, |entry| entry.term)
+        match self.entries.last() {
+            Some(entry) => entry.term,
+            None => self.snapshot.last_included_term,
+        }
     }
 
     /// Returns the term of the entry at `index`, or `None` if the log is shorter than that or the
@@ -250,15 +290,16 @@ impl Log {
     pub(super) fn term_at(&self, index: usize) -> Option<u64> {
         match index.checked_sub(self.snapshot_index())? {
             0 => Some(self.snapshot.last_included_term),
-            count => Some(self.entries.get(count - 1)?.term),
+            offset => self.entries.get(offset - 1).map(|entry| entry.term),
         }
     }
 
     /// Returns the entries after `index`, or no entries if `index` precedes the snapshot.
     pub(super) fn entries_after(&self, index: usize) -> &[Entry] {
-        let offset = index.checked_sub(self.snapshot_index());
-        let entries = offset.and_then(|offset| self.entries.get(offset..));
-        entries.unwrap_or_default()
+        let Some(offset) = index.checked_sub(self.snapshot_index()) else {
+            return &[];
+        };
+        self.entries.get(offset..).unwrap_or_default()
     }
 
     /// Returns the `prev_log_index` that the leader should try after a mismatch at `index`. This is

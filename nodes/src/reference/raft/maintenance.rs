@@ -24,8 +24,15 @@ pub(super) struct Features {
 impl Features {
     fn sample(ctx: &mut Context) -> Self {
         let rng = ctx.rng();
+        let takes_snapshots = rng.random_bool(0.5);
+        let snapshot_interval = if takes_snapshots {
+            Some(rng.random_range(2..=16))
+        } else {
+            None
+        };
+
         Self {
-            snapshot_interval: rng.random_bool(0.5).then(|| rng.random_range(2..=16)),
+            snapshot_interval,
             changes_membership: rng.random_bool(0.5),
             transfers_leadership: rng.random_bool(0.5),
         }
@@ -49,6 +56,7 @@ impl Raft {
         if ctx.rng().random_ratio(1, MEAN_PERIOD_INTERVALS) {
             self.features = Features::sample(ctx);
         }
+
         if self.features.transfers_leadership && ctx.rng().random_bool(0.5) {
             self.start_transfer(ctx);
         } else {

@@ -27,26 +27,32 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
+
         let is_safe = (is_previous_committed || self.bugs.has(Bug::TwoChangesInFlight))
             && (has_committed || self.bugs.has(Bug::ChangeBeforeNoop));
-        let is_handing_over = leader.is_leaving || leader.transfer.is_some();
-        if leader.queued_changes == 0 || !is_safe || is_handing_over {
+        if leader.queued_changes == 0 || !is_safe || leader.is_handing_over() {
             return;
         }
         // A message monitor must see a configuration before the leader acts on it.
         if !leader.can_send_next_entry(&self.log) {
             return;
         }
+
         leader.queued_changes -= 1;
         let mut voters = self.log.voters().clone();
         let can_remove = self.features.changes_membership && voters.len() > MIN_VOTERS;
-        let mut nodes = ctx.node_ids.clone();
-        nodes.retain(|id| can_remove || !voters.contains(id));
-        if nodes.is_empty() {
+        let mut eligible = ctx.node_ids.clone();
+        if !can_remove {
+            eligible.retain(|node| !voters.contains(node));
+        }
+        if eligible.is_empty() {
             return;
         }
-        let node = nodes.swap_remove(ctx.rng().random_range(0..nodes.len()));
-        if voters.remove(&node) {
+
+        let choice = ctx.rng().random_range(0..eligible.len());
+        let node = eligible.swap_remove(choice);
+        let was_voter = voters.remove(&node);
+        if was_voter {
             leader.is_leaving = node == ctx.node_id();
         } else {
             voters.insert(node);
@@ -54,6 +60,7 @@ impl Raft {
         if !is_previous_committed || !has_committed {
             log_bug(ctx, self.bugs);
         }
+
         let entry = Entry {
             term: self.log.term(),
             op: None,
@@ -69,8 +76,12 @@ impl Raft {
             && leader.is_leaving
             && self.log.config_index() <= self.commit_index
         {
-            let mut voters = self.log.voters().iter();
-            if let Some(successor) = voters.find(|id| leader.is_caught_up(&self.log, id)) {
+            let successor = self
+                .log
+                .voters()
+                .iter()
+                .find(|voter| leader.is_caught_up(&self.log, voter));
+            if let Some(successor) = successor {
                 send_timeout_now(ctx, successor, self.log.term());
             }
             self.set_role(ctx, Role::Follower(None));

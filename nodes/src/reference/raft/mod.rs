@@ -64,7 +64,8 @@ pub(super) struct Variant {
 impl Variant {
     /// Converts a duration of the fast variant to this variant.
     fn scale(self, duration_ns: u64) -> u64 {
-        duration_ns * if self.is_slow { 10 } else { 1 }
+        let factor = if self.is_slow { 10 } else { 1 };
+        duration_ns * factor
     }
 }
 
@@ -105,7 +106,7 @@ pub(super) struct Raft {
 
 impl Raft {
     pub(super) fn new(bugs: InjectedBug, mut variant: Variant) -> Self {
-        variant.is_full |= matches!(
+        let bug_needs_full_variant = matches!(
             bugs.0,
             Some(
                 Bug::StuckTransfer
@@ -115,6 +116,10 @@ impl Raft {
                     | Bug::ChangeBeforeNoop
             )
         );
+        if bug_needs_full_variant {
+            variant.is_full = true;
+        }
+
         Self {
             bugs,
             variant,
@@ -131,13 +136,22 @@ impl Raft {
         }
     }
 
+    /// Returns whether this node considers itself the leader.
+    fn is_leader(&self) -> bool {
+        matches!(self.role, Role::Leader(_))
+    }
+
     /// Switches to `role` and cancels all in-flight RPCs, so any later reply belongs to the current
     /// term.
     fn set_role(&mut self, ctx: &mut Context, role: Role) {
         for call in std::mem::take(&mut self.pending_calls) {
             ctx.cancel_call(call);
         }
-        if let Role::Leader(_) = std::mem::replace(&mut self.role, role) {
+
+        // A leader has no election timer, so it needs one when it steps down.
+        let was_leader = self.is_leader();
+        self.role = role;
+        if was_leader {
             self.reset_election_timer(ctx);
         }
     }
@@ -148,11 +162,13 @@ impl Raft {
         struct Term {
             term: u64,
         }
+
         if let Ok(Term { term }) = message.parse_body()
             && term > self.log.term()
         {
             self.log.set_term(ctx, term, None);
-            if !(self.bugs.has(Bug::KeepLeading) && matches!(self.role, Role::Leader(_))) {
+            let keeps_leading = self.bugs.has(Bug::KeepLeading) && self.is_leader();
+            if !keeps_leading {
                 self.set_role(ctx, Role::Follower(None));
             }
         }
@@ -163,7 +179,8 @@ impl Raft {
 /// from a correct one, so that tests can locate the cause of a failure.
 fn log_bug(ctx: &mut Context, bugs: InjectedBug) {
     if let Some(bug) = bugs.0 {
-        ctx.log(&format!("bug: {}", <&str>::from(bug)));
+        let name: &str = bug.into();
+        ctx.log(&format!("bug: {name}"));
     }
 }
 
@@ -176,15 +193,19 @@ impl Node for Raft {
         if self.log.is_recovery_incomplete() {
             log_bug(ctx, self.bugs);
         }
+
         let nodes = ctx.peers().chain([ctx.node_id()]);
         self.log.bootstrap(nodes.map(str::to_owned).collect());
         self.restore_snapshot();
+
         if self.variant.is_full {
             self.start_maintenance(ctx);
         }
-        match self.log.majority() {
-            1 => self.start_election(ctx),
-            _ => self.reset_election_timer(ctx),
+        // With a single voter, there is no other leader to wait for.
+        if self.log.majority() == 1 {
+            self.start_election(ctx);
+        } else {
+            self.reset_election_timer(ctx);
         }
     }
 

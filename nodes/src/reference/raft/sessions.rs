@@ -22,27 +22,33 @@ struct Session {
 
 impl Sessions {
     /// Returns the response to a command that has been applied and has not expired.
-    pub(super) fn response(&self, (node, incarnation, seq): &OpId) -> Option<&Response> {
-        self.0.get(node)?.responses.get(incarnation)?.get(seq)
+    pub(super) fn response(&self, id: &OpId) -> Option<&Response> {
+        let session = self.0.get(&id.node)?;
+        let responses = session.responses.get(&id.incarnation)?;
+        responses.get(&id.seq)
     }
 
     /// Returns whether the table has forgotten if this command was applied. Such a command must be
     /// skipped. That is safe, because its client has a response or will never get one.
-    pub(super) fn is_expired(&self, (node, incarnation, seq): &OpId) -> bool {
-        let session = self.0.get(node);
-        session.is_some_and(|session| (*incarnation, *seq) < session.oldest_pending)
+    pub(super) fn is_expired(&self, id: &OpId) -> bool {
+        let Some(session) = self.0.get(&id.node) else {
+            return false;
+        };
+        (id.incarnation, id.seq) < session.oldest_pending
     }
 
     /// Records the response to `op`, and discards the responses that its node no longer needs.
     pub(super) fn insert(&mut self, op: &Op, response: Response) {
-        let (node, incarnation, seq) = op.id.clone();
-        let session = self.0.entry(node).or_default();
+        let incarnation = op.id.incarnation;
+        let session = self.0.entry(op.id.node.clone()).or_default();
         let responses = session.responses.entry(incarnation).or_default();
-        responses.insert(seq, response);
-        if let Some(oldest) = op.oldest_pending {
-            *responses = responses.split_off(&oldest);
+        responses.insert(op.id.seq, response);
+
+        if let Some(oldest_seq) = op.oldest_pending {
+            // Discard the earlier commands of this incarnation, and all earlier incarnations.
+            *responses = responses.split_off(&oldest_seq);
             session.responses = session.responses.split_off(&incarnation);
-            session.oldest_pending = session.oldest_pending.max((incarnation, oldest));
+            session.oldest_pending = session.oldest_pending.max((incarnation, oldest_seq));
         }
     }
 }

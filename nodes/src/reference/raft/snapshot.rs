@@ -53,8 +53,9 @@ impl Raft {
 
     /// Resets the state machine and the sessions to the log's snapshot, if there is one.
     pub(super) fn restore_snapshot(&mut self) {
-        if let Ok(state) = Deserialize::deserialize(&self.log.snapshot().data) {
-            (self.machine, self.sessions) = state;
+        if let Ok((machine, sessions)) = Deserialize::deserialize(&self.log.snapshot().data) {
+            self.machine = machine;
+            self.sessions = sessions;
             self.applied_index = self.log.snapshot_index();
             self.commit_index = self.commit_index.max(self.applied_index);
         }
@@ -66,8 +67,10 @@ impl Raft {
         message: &Message,
     ) -> HandlerResult {
         let request: InstallSnapshot = message.parse_body()?;
-        let (term, index) = (self.log.term(), request.last_included_index);
+        let term = self.log.term();
+        let index = request.last_included_index;
         let success = self.accept_leader_term(ctx, request.term);
+
         // A delayed or duplicated snapshot must not roll the state machine back.
         if success && index > self.applied_index {
             let snapshot = Snapshot {
@@ -79,6 +82,7 @@ impl Raft {
             self.log.set_snapshot(ctx, snapshot);
             self.restore_snapshot();
         }
+
         let reply = AppendEntriesResponse {
             term,
             success,

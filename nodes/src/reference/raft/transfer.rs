@@ -17,11 +17,13 @@ struct TimeoutNow {
 }
 
 /// A leadership transfer in progress.
-pub(super) struct Transfer {
-    /// The node to send `timeout_now` to when it has caught up, or `None` after that.
-    target: Option<String>,
-    /// Whether the transfer has timed out. Used only by `Bug::StuckTransfer`.
-    pub(super) is_stuck: bool,
+pub(super) enum Transfer {
+    /// The leader waits until `target` has the whole log.
+    CatchingUp { target: String },
+    /// The leader has sent `timeout_now`, and waits for the target to take over.
+    AwaitingElection,
+    /// The transfer has timed out, but was not aborted. Used only by `Bug::StuckTransfer`.
+    Stuck,
 }
 
 /// Asks `target` to start an election immediately.
@@ -32,55 +34,55 @@ pub(super) fn send_timeout_now(ctx: &mut Context, target: &str, term: u64) {
 impl Raft {
     /// Starts a transfer to a random voter, if this node is a leader that is not handing over.
     pub(super) fn start_transfer(&mut self, ctx: &mut Context) {
-        let voters = self.log.voters().iter();
-        let targets: Vec<_> = voters.filter(|id| *id != ctx.node_id()).collect();
-        if let Role::Leader(leader) = &mut self.role
-            && leader.transfer.is_none()
-            && !leader.is_leaving
-            && !targets.is_empty()
-        {
-            let target = targets[ctx.rng().random_range(0..targets.len())];
-            leader.transfer = Some(Transfer {
-                target: Some(target.clone()),
-                is_stuck: false,
-            });
-            ctx.set_timer(TRANSFER_TIMER, self.variant.scale(MIN_ELECTION_TIMEOUT_NS));
-            self.continue_transfer(ctx);
+        let Role::Leader(leader) = &mut self.role else {
+            return;
+        };
+        let other_voters: Vec<&String> = self
+            .log
+            .voters()
+            .iter()
+            .filter(|voter| *voter != ctx.node_id())
+            .collect();
+        if leader.is_handing_over() || other_voters.is_empty() {
+            return;
         }
+
+        let choice = ctx.rng().random_range(0..other_voters.len());
+        let target = other_voters[choice].clone();
+        leader.transfer = Some(Transfer::CatchingUp { target });
+        ctx.set_timer(TRANSFER_TIMER, self.variant.scale(MIN_ELECTION_TIMEOUT_NS));
+        self.continue_transfer(ctx);
     }
 
     /// Sends `timeout_now` once the target has the whole log.
     pub(super) fn continue_transfer(&mut self, ctx: &mut Context) {
         if let Role::Leader(leader) = &mut self.role
-            && let Some(Transfer {
-                target: Some(target),
-                ..
-            }) = &leader.transfer
+            && let Some(Transfer::CatchingUp { target }) = &leader.transfer
             && leader.is_caught_up(&self.log, target)
         {
             send_timeout_now(ctx, target, self.log.term());
-            leader.transfer = Some(Transfer {
-                target: None,
-                is_stuck: false,
-            });
+            leader.transfer = Some(Transfer::AwaitingElection);
         }
     }
 
     /// Aborts a transfer whose target has not taken over, and proposes the held updates.
     pub(super) fn on_transfer_timeout(&mut self, ctx: &mut Context) {
-        if let Role::Leader(leader) = &mut self.role
-            && leader.transfer.take().is_some()
-        {
-            if self.bugs.has(Bug::StuckTransfer) {
-                log_bug(ctx, self.bugs);
-                leader.transfer = Some(Transfer {
-                    target: None,
-                    is_stuck: true,
-                });
-            }
-            for op in std::mem::take(&mut leader.held) {
-                self.propose(ctx, op);
-            }
+        let Role::Leader(leader) = &mut self.role else {
+            return;
+        };
+        if leader.transfer.is_none() {
+            return;
+        }
+
+        if self.bugs.has(Bug::StuckTransfer) {
+            log_bug(ctx, self.bugs);
+            leader.transfer = Some(Transfer::Stuck);
+        } else {
+            leader.transfer = None;
+        }
+
+        for op in std::mem::take(&mut leader.held) {
+            self.propose(ctx, op);
         }
     }
 

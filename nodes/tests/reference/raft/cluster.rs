@@ -9,11 +9,13 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use super::invariants::{Invariants, Violation, number, require};
+use super::invariants::{Invariants, TEMPORARILY_UNAVAILABLE, Violation, entries, number, require};
 
 const FAULT_TICKS: u64 = 5000;
 /// The time to recover, and then the time to respond: twice the longest election backoff.
 const RECOVERY_TICKS: u64 = 2400;
+/// The maximum delay of a duplicated message.
+const MAX_DUPLICATE_DELAY_TICKS: u64 = 500;
 
 /// The outcome of a simulation.
 pub(crate) struct Run {
@@ -32,6 +34,23 @@ struct Host {
     side: bool,
 }
 
+/// A message in flight between two nodes.
+struct Packet {
+    src: usize,
+    dest: usize,
+    line: Vec<u8>,
+}
+
+impl Packet {
+    /// Returns whether the message is a `request_vote`, without parsing it.
+    fn is_vote_request(&self) -> bool {
+        let pattern = b"\"request_vote\"";
+        self.line
+            .windows(pattern.len())
+            .any(|window| window == pattern)
+    }
+}
+
 struct Cluster<'a> {
     node: &'a str,
     bug: Option<&'a str>,
@@ -43,8 +62,8 @@ struct Cluster<'a> {
     trigger_rate: f64,
     max_latency_ticks: u64,
     hosts: Vec<Host>,
-    /// The source, destination and line of the messages in flight, by delivery tick.
-    network: BTreeMap<u64, Vec<(usize, usize, Vec<u8>)>>,
+    /// The messages in flight, by delivery tick.
+    network: BTreeMap<u64, Vec<Packet>>,
     invariants: Invariants,
     /// The terms and configurations that leaders have sent.
     announced: BTreeSet<(u64, Option<String>)>,
@@ -65,9 +84,9 @@ pub(crate) fn simulate(node: &str, bug: Option<&str>, node_count: usize, seed: u
         } else {
             1_000_000
         },
-        loss: [0.0, 0.05, 0.2][rng.random_range(0..3)],
-        trigger_rate: [0.0, 0.2, 0.6][rng.random_range(0..3)],
-        max_latency_ticks: [2, 10, 30][rng.random_range(0..3)],
+        loss: choose(&mut rng, &[0.0, 0.05, 0.2]),
+        trigger_rate: choose(&mut rng, &[0.0, 0.2, 0.6]),
+        max_latency_ticks: choose(&mut rng, &[2, 10, 30]),
         rng,
         hosts: (0..node_count).map(|_| Host::default()).collect(),
         network: BTreeMap::new(),
@@ -80,15 +99,22 @@ pub(crate) fn simulate(node: &str, bug: Option<&str>, node_count: usize, seed: u
             seen: BTreeSet::new(),
         },
     };
+
     cluster.run.result = cluster.run_faults().and_then(|()| cluster.run_recovery());
     cluster.run
 }
 
+/// Returns one of `choices` at random.
+fn choose<T: Copy>(rng: &mut ChaCha8Rng, choices: &[T]) -> T {
+    choices[rng.random_range(0..choices.len())]
+}
+
 impl Cluster<'_> {
     fn run_faults(&mut self) -> Result<(), Violation> {
-        let fault_interval = [50, 300, 1500][self.rng.random_range(0..3)];
-        let crash_rate = [0.0, 0.002, 0.02][self.rng.random_range(0..3)];
+        let fault_interval = choose(&mut self.rng, &[50, 300, 1500]);
+        let crash_rate = choose(&mut self.rng, &[0.0, 0.002, 0.02]);
         self.heal()?;
+
         while self.tick < FAULT_TICKS {
             let node = self.rng.random_range(0..self.hosts.len());
             if self.rng.random_ratio(1, fault_interval) {
@@ -96,12 +122,10 @@ impl Cluster<'_> {
                     0 => self.hosts[node].instance = None,
                     1 => self.restart(node)?,
                     2 => self.heal()?,
-                    _ => self
-                        .hosts
-                        .iter_mut()
-                        .for_each(|it| it.side = self.rng.random_bool(0.5)),
+                    _ => self.partition_at_random(),
                 }
             }
+
             if self.rng.random_ratio(1, 20) {
                 let is_read = self.rng.random_bool(0.5);
                 self.request(node, is_read)?;
@@ -112,21 +136,44 @@ impl Cluster<'_> {
     }
 
     fn run_recovery(&mut self) -> Result<(), Violation> {
-        (self.loss, self.trigger_rate, self.max_latency_ticks) = (0.0, 0.0, 2);
+        self.loss = 0.0;
+        self.trigger_rate = 0.0;
+        self.max_latency_ticks = 2;
         self.heal()?;
-        (0..RECOVERY_TICKS).try_for_each(|_| self.step(0.0))?;
+        for _ in 0..RECOVERY_TICKS {
+            self.step(0.0)?;
+        }
+
         let mut requests = BTreeSet::new();
         for node in 0..self.hosts.len() {
-            requests.extend([self.request(node, true)?, self.request(node, false)?]);
+            for is_read in [true, false] {
+                let id = self.request(node, is_read)?;
+                requests.insert(id);
+            }
         }
+
+        let deadline = FAULT_TICKS + 2 * RECOVERY_TICKS;
         while !requests.is_subset(&self.served) {
-            require(
-                self.tick < FAULT_TICKS + 2 * RECOVERY_TICKS,
-                Violation::Unavailable,
-            )?;
+            require(self.tick < deadline, Violation::Unavailable)?;
             self.step(0.0)?;
         }
         Ok(())
+    }
+
+    /// Puts each node on a random side of the partition.
+    fn partition_at_random(&mut self) {
+        for host in &mut self.hosts {
+            host.side = self.rng.random_bool(0.5);
+        }
+    }
+
+    /// Cuts `leader` off, alone or with one other node.
+    fn isolate(&mut self, leader: usize) {
+        let companion = self.rng.random_range(0..self.hosts.len());
+        let is_alone = self.rng.random_bool(0.3);
+        for (node, host) in self.hosts.iter_mut().enumerate() {
+            host.side = node == leader || (node == companion && !is_alone);
+        }
     }
 
     fn heal(&mut self) -> Result<(), Violation> {
@@ -149,16 +196,16 @@ impl Cluster<'_> {
             storage: &host.storage,
         };
         host.instance = Some(build(self.node, self.bug, config).expect("a reference node"));
+
         let ids: Vec<_> = (0..self.hosts.len()).map(|id| format!("n{id}")).collect();
-        self.send(
-            node,
-            &json!({"type": "init", "node_id": ids[node], "node_ids": ids}),
-        )
+        let init = json!({"type": "init", "node_id": ids[node], "node_ids": ids});
+        self.send(node, &init)
     }
 
     fn request(&mut self, node: usize, is_read: bool) -> Result<u64, Violation> {
         let body = self.invariants.request(is_read);
-        self.send(node, &body).map(|()| number(&body["msg_id"]))
+        self.send(node, &body)?;
+        Ok(number(&body["msg_id"]))
     }
 
     fn send(&mut self, node: usize, body: &Value) -> Result<(), Violation> {
@@ -167,31 +214,38 @@ impl Cluster<'_> {
     }
 
     fn deliver(&mut self, node: usize, line: &[u8]) -> Result<(), Violation> {
-        let instance = self.hosts[node].instance.as_mut();
-        let outputs = instance.map(|it| it.on_line(self.tick * self.tick_ns, line));
-        self.route(node, &outputs.unwrap_or_default())
+        let Some(instance) = &mut self.hosts[node].instance else {
+            return Ok(());
+        };
+        let outputs = instance.on_line(self.tick * self.tick_ns, line);
+        self.route(node, &outputs)
     }
 
     /// Advances one tick. A node restarts after a message with probability `crash_rate`.
     fn step(&mut self, crash_rate: f64) -> Result<(), Violation> {
         self.tick += 1;
-        for (src, dest, line) in self.network.remove(&self.tick).unwrap_or_default() {
-            if self.hosts[src].side == self.hosts[dest].side {
-                self.deliver(dest, &line)?;
-                let is_vote = line.windows(14).any(|it| it == b"\"request_vote\"");
-                if self.rng.random_bool(if is_vote {
-                    self.trigger_rate
-                } else {
-                    crash_rate
-                }) {
-                    self.restart(dest)?;
-                }
+        let arrivals = self.network.remove(&self.tick).unwrap_or_default();
+        for packet in arrivals {
+            if self.hosts[packet.src].side != self.hosts[packet.dest].side {
+                continue;
+            }
+            self.deliver(packet.dest, &packet.line)?;
+
+            let restart_rate = if packet.is_vote_request() {
+                self.trigger_rate
+            } else {
+                crash_rate
+            };
+            if self.rng.random_bool(restart_rate) {
+                self.restart(packet.dest)?;
             }
         }
+
         let now_ns = self.tick * self.tick_ns;
         for node in 0..self.hosts.len() {
             if let Some(instance) = &mut self.hosts[node].instance
-                && instance.next_deadline_ns().is_some_and(|at| at <= now_ns)
+                && let Some(deadline_ns) = instance.next_deadline_ns()
+                && deadline_ns <= now_ns
             {
                 let outputs = instance.on_timer(now_ns);
                 self.route(node, &outputs)?;
@@ -208,66 +262,82 @@ impl Cluster<'_> {
             host.synced_len = host.storage.len();
         }
         self.run.stderr += &String::from_utf8_lossy(&outputs.stderr);
+
         for line in outputs.lines() {
-            let message: Value = serde_json::from_slice(line).expect("JSON");
-            let (dest, body) = (message["dest"].as_str().expect("an ID"), &message["body"]);
-            let Some(dest) = dest.strip_prefix('n') else {
-                if body["code"] != 11 {
-                    self.served.insert(number(&body["in_reply_to"]));
-                }
-                self.invariants.on_response(body)?;
-                continue;
-            };
-            self.run
-                .seen
-                .extend(body["type"].as_str().map(str::to_owned));
-            if body["type"] == "append_entries" {
-                self.on_append_entries(src, body)?;
-            }
-            self.transmit(src, dest.parse().expect("a node index"), line);
+            self.route_message(src, line)?;
         }
         Ok(())
+    }
+
+    /// Checks a message from the node `src`, and transmits it if it is for another node.
+    fn route_message(&mut self, src: usize, line: &[u8]) -> Result<(), Violation> {
+        let message: Value = serde_json::from_slice(line).expect("JSON");
+        let dest = message["dest"].as_str().expect("an ID");
+        let body = &message["body"];
+        let Some(dest_index) = dest.strip_prefix('n') else {
+            return self.on_client_response(body);
+        };
+
+        if let Some(kind) = body["type"].as_str() {
+            self.run.seen.insert(kind.to_owned());
+        }
+        if body["type"] == "append_entries" {
+            self.on_append_entries(src, body)?;
+        }
+        self.transmit(src, dest_index.parse().expect("a node index"), line);
+        Ok(())
+    }
+
+    /// Records and checks a response to a client.
+    fn on_client_response(&mut self, body: &Value) -> Result<(), Violation> {
+        if body["code"] != TEMPORARILY_UNAVAILABLE {
+            self.served.insert(number(&body["in_reply_to"]));
+        }
+        self.invariants.on_response(body)
     }
 
     /// Checks a request. If it is the first with its term or configuration, may cut the leader off,
     /// alone or with one other node.
     fn on_append_entries(&mut self, src: usize, body: &Value) -> Result<(), Violation> {
-        let entries = body["entries"].as_array().into_iter().flatten();
-        let voters = entries.filter_map(|entry| entry.get("voters")).next_back();
-        self.run.seen.extend(voters.map(|_| "voters".to_owned()));
-        if self
-            .announced
-            .insert((number(&body["term"]), voters.map(Value::to_string)))
-            && self.rng.random_bool(self.trigger_rate)
-        {
-            let other = self.rng.random_range(0..self.hosts.len());
-            let minority = [
-                src,
-                if self.rng.random_bool(0.3) {
-                    src
-                } else {
-                    other
-                },
-            ];
-            for (node, host) in self.hosts.iter_mut().enumerate() {
-                host.side = minority.contains(&node);
-            }
+        let latest_voters = entries(body)
+            .iter()
+            .rev()
+            .find_map(|entry| entry.get("voters"));
+        if latest_voters.is_some() {
+            self.run.seen.insert("voters".to_owned());
         }
+
+        let term = number(&body["term"]);
+        let configuration = latest_voters.map(Value::to_string);
+        let is_first = self.announced.insert((term, configuration));
+        if is_first && self.rng.random_bool(self.trigger_rate) {
+            self.isolate(src);
+        }
+
         self.invariants.on_append_entries(src, body)
     }
 
     /// Sends a message, which may be lost. It may also be duplicated with a long delay.
     fn transmit(&mut self, src: usize, dest: usize, line: &[u8]) {
-        for (probability, max_ticks) in
-            [(1.0 - self.loss, self.max_latency_ticks), (self.loss, 500)]
-        {
-            if self.rng.random_bool(probability) {
-                let at = self.tick + self.rng.random_range(1..=max_ticks);
-                self.network
-                    .entry(at)
-                    .or_default()
-                    .push((src, dest, line.to_vec()));
-            }
+        let is_delivered = self.rng.random_bool(1.0 - self.loss);
+        if is_delivered {
+            self.enqueue(src, dest, line, self.max_latency_ticks);
         }
+
+        let is_duplicated = self.rng.random_bool(self.loss);
+        if is_duplicated {
+            self.enqueue(src, dest, line, MAX_DUPLICATE_DELAY_TICKS);
+        }
+    }
+
+    /// Schedules the delivery of a message after a random delay.
+    fn enqueue(&mut self, src: usize, dest: usize, line: &[u8], max_delay_ticks: u64) {
+        let delivery_tick = self.tick + self.rng.random_range(1..=max_delay_ticks);
+        let packet = Packet {
+            src,
+            dest,
+            line: line.to_vec(),
+        };
+        self.network.entry(delivery_tick).or_default().push(packet);
     }
 }

@@ -5,6 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
+/// The error code of a request that a node has refused to serve.
+pub(crate) const TEMPORARILY_UNAVAILABLE: u64 = 11;
+/// The error code of a compare-and-set that found another value.
+const PRECONDITION_FAILED: u64 = 22;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Violation {
     TwoLeaders,
@@ -27,11 +32,34 @@ pub(crate) fn number(value: &Value) -> u64 {
     value.as_u64().unwrap_or(0)
 }
 
+/// Returns the entries of an `append_entries` request.
+pub(crate) fn entries(body: &Value) -> &[Value] {
+    body["entries"].as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Returns the counter in a value of the register, or 0 if the register is empty.
+fn counter(value: &Value) -> u64 {
+    number(&value[0])
+}
+
+/// Returns the ID of the request that wrote a value of the register.
+fn writer(value: &Value) -> Option<u64> {
+    value[1].as_u64()
+}
+
+/// A log entry that a leader has reported as committed.
+struct CommittedEntry {
+    entry_term: u64,
+    /// The term in which the entry was first seen committed.
+    commit_term: u64,
+}
+
 #[derive(Default)]
 pub(crate) struct Invariants {
+    /// The leader of each term.
     leaders: BTreeMap<u64, usize>,
-    /// By index, the term of a committed entry and the term in which it was first seen committed.
-    committed: BTreeMap<u64, (u64, u64)>,
+    /// The committed entries, by index.
+    committed: BTreeMap<u64, CommittedEntry>,
     /// The value with the highest counter that a client has seen.
     latest: Value,
     /// The counter of `latest` when each request was sent, by request ID.
@@ -43,67 +71,93 @@ pub(crate) struct Invariants {
 impl Invariants {
     /// Returns the body of a new request.
     pub(crate) fn request(&mut self, is_read: bool) -> Value {
-        let (id, count) = (self.requests.len(), number(&self.latest[0]));
+        let id = self.requests.len();
+        let count = counter(&self.latest);
         self.requests.push(count);
-        match is_read {
-            true => json!({"type": "read", "msg_id": id, "key": 0}),
-            false => json!({
+
+        if is_read {
+            json!({"type": "read", "msg_id": id, "key": 0})
+        } else {
+            json!({
                 "type": "cas", "msg_id": id, "key": 0, "create_if_not_exists": true,
                 "from": self.latest, "to": [count + 1, id],
-            }),
+            })
         }
     }
 
     pub(crate) fn on_response(&mut self, body: &Value) -> Result<(), Violation> {
         let id = number(&body["in_reply_to"]);
-        let count = self.requests[id as usize];
-        let value = match (body["type"].as_str(), number(&body["code"])) {
-            (Some("cas_ok"), _) => {
-                require(self.incremented.insert(count), Violation::DoubleCas)?;
-                json!([count + 1, id])
-            }
-            (_, 22) => {
-                self.failed.insert(id);
-                return Ok(());
-            }
-            (_, 11) => return Ok(()),
-            _ => body["value"].clone(),
+        let count_at_request = self.requests[id as usize];
+
+        if body["code"] == PRECONDITION_FAILED {
+            self.failed.insert(id);
+            return Ok(());
+        }
+        if body["code"] == TEMPORARILY_UNAVAILABLE {
+            return Ok(());
+        }
+
+        let value = if body["type"] == "cas_ok" {
+            let is_first_increment = self.incremented.insert(count_at_request);
+            require(is_first_increment, Violation::DoubleCas)?;
+            json!([count_at_request + 1, id])
+        } else {
+            body["value"].clone()
         };
-        require(number(&value[0]) >= count, Violation::StaleRead)?;
-        let is_aborted = value[1]
-            .as_u64()
-            .is_some_and(|id| self.failed.contains(&id));
-        if number(&value[0]) > number(&self.latest[0]) {
+        require(counter(&value) >= count_at_request, Violation::StaleRead)?;
+
+        let is_aborted = writer(&value).is_some_and(|writer| self.failed.contains(&writer));
+        if counter(&value) > counter(&self.latest) {
             self.latest = value;
         }
         require(!is_aborted, Violation::AbortedRead)
     }
 
     pub(crate) fn on_append_entries(&mut self, src: usize, body: &Value) -> Result<(), Violation> {
-        let (term, prev_index) = (number(&body["term"]), number(&body["prev_log_index"]));
-        let is_new_leader = !self.leaders.contains_key(&term);
-        require(
-            *self.leaders.entry(term).or_insert(src) == src,
-            Violation::TwoLeaders,
-        )?;
-        // A leader's first request starts at the end of the log with which it was elected.
-        let mut missing = self.committed.range(prev_index + 1..);
-        require(
-            !is_new_leader || missing.all(|(_, it)| it.1 >= term),
-            Violation::LostCommit,
-        )?;
-        let entries = body["entries"].as_array().into_iter().flatten();
-        let terms = [&body["prev_log_term"]]
-            .into_iter()
-            .chain(entries.map(|it| &it["term"]));
-        for (index, entry_term) in (prev_index..).zip(terms.map(number)) {
-            let is_committed = index <= number(&body["leader_commit"]);
-            if let Some(&(expected, since)) = self.committed.get(&index) {
-                let may_differ = term < since && !is_committed;
-                require(entry_term == expected || may_differ, Violation::LostCommit)?;
-            } else if is_committed {
-                self.committed.insert(index, (entry_term, term));
+        let term = number(&body["term"]);
+        let prev_index = number(&body["prev_log_index"]);
+
+        if let Some(&leader) = self.leaders.get(&term) {
+            require(leader == src, Violation::TwoLeaders)?;
+        } else {
+            self.leaders.insert(term, src);
+            // A leader's first request starts at the end of the log with which it was elected.
+            for (_, missing_entry) in self.committed.range(prev_index + 1..) {
+                require(missing_entry.commit_term >= term, Violation::LostCommit)?;
             }
+        }
+
+        self.check_entry(body, prev_index, number(&body["prev_log_term"]))?;
+        for (index, entry) in (prev_index + 1..).zip(entries(body)) {
+            self.check_entry(body, index, number(&entry["term"]))?;
+        }
+        Ok(())
+    }
+
+    /// Compares an entry that `request` mentions with the committed entry at `index`, or records it
+    /// if it is newly committed.
+    fn check_entry(
+        &mut self,
+        request: &Value,
+        index: u64,
+        entry_term: u64,
+    ) -> Result<(), Violation> {
+        let leader_term = number(&request["term"]);
+        let is_committed = index <= number(&request["leader_commit"]);
+
+        if let Some(known) = self.committed.get(&index) {
+            // The leader of an earlier term may still have another entry, but must not commit it.
+            let may_differ = leader_term < known.commit_term && !is_committed;
+            require(
+                entry_term == known.entry_term || may_differ,
+                Violation::LostCommit,
+            )?;
+        } else if is_committed {
+            let entry = CommittedEntry {
+                entry_term,
+                commit_term: leader_term,
+            };
+            self.committed.insert(index, entry);
         }
         Ok(())
     }

@@ -9,12 +9,18 @@ use invariants::Violation;
 /// Runs with `$SEEDS` seeds (default 10).
 #[test]
 fn correct_variants_are_safe_and_live() {
-    let seeds = std::env::var("SEEDS").map_or(10, |seeds| seeds.parse().expect("a number"));
+    let seed_count = match std::env::var("SEEDS") {
+        Ok(count) => count.parse().expect("a number"),
+        Err(_) => 10,
+    };
+    let variants = ["raft-full", "raft-full-slow", "raft-full"];
+    let node_counts = [3, 4, 5, 1, 3, 4, 5];
+
     let mut log = String::new();
     // Seed 2471 ends in a livelock if candidates do not send `request_vote` to learners.
-    for seed in (0..seeds).chain([2471]) {
-        let node = ["raft-full", "raft-full-slow", "raft-full"][seed as usize % 3];
-        let node_count = [3, 4, 5, 1, 3, 4, 5][seed as usize % 7];
+    for seed in (0..seed_count).chain([2471]) {
+        let node = variants[seed as usize % variants.len()];
+        let node_count = node_counts[seed as usize % node_counts.len()];
         let Run { result, stderr, .. } = simulate(node, None, node_count, seed);
         assert_eq!(result, Ok(()), "{node}, {node_count} nodes, seed {seed}");
         log += &stderr;
@@ -54,8 +60,10 @@ fn rare_bugs_have_consequences() {
         ("read-before-own-commit", 3, 0, StaleRead),
     ] {
         let seeds = first_seed..first_seed + 2000;
-        let mut runs = seeds.map(|seed| simulate("raft", Some(bug), node_count, seed));
-        let failure = runs.find(|run| run.result == Err(violation)).expect(bug);
+        let failure = seeds
+            .map(|seed| simulate("raft", Some(bug), node_count, seed))
+            .find(|run| run.result == Err(violation))
+            .expect(bug);
         assert!(failure.stderr.contains(&format!("bug: {bug}\n")), "{bug}");
     }
 }
