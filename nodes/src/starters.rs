@@ -162,10 +162,12 @@ pub fn write(
     };
     let files: Vec<&Template> = language.files.iter().chain([&readme]).collect();
     let paths: Vec<PathBuf> = files.iter().map(|file| dir.join(file.path)).collect();
+
     if let Some(path) = paths.iter().find(|path| path.exists()) {
         let message = format!("{} already exists, so nothing was written", path.display());
         return Err(io::Error::new(io::ErrorKind::AlreadyExists, message));
     }
+
     for (file, path) in files.iter().zip(&paths) {
         if let Some(parent) = path.parent() {
             std::fs::create_dir_all(parent)?;
@@ -199,15 +201,17 @@ fn render_template(
     docs: WorkloadDocs<'_>,
 ) -> String {
     let source = language.files[0].path;
-    let build = language.build.map_or(String::new(), |command| {
-        format!("Rebuild it after every change:\n\n    {command}\n\n")
-    });
+    let build = match language.build {
+        Some(command) => format!("Rebuild it after every change:\n\n    {command}\n\n"),
+        None => String::new(),
+    };
+
     let mut rendered = String::new();
     for line in text.lines() {
         match line.split_once("{{rpcs}}") {
             Some((prefix, _)) => {
-                for line in docs.messages.lines().filter(|line| !line.is_empty()) {
-                    rendered.push_str(&format!("{prefix}{line}\n"));
+                for message in docs.messages.lines().filter(|message| !message.is_empty()) {
+                    rendered.push_str(&format!("{prefix}{message}\n"));
                 }
             }
             None => {
@@ -216,6 +220,7 @@ fn render_template(
             }
         }
     }
+
     rendered
         .replace("{{workload}}", workload)
         .replace("{{source}}", source)
@@ -247,13 +252,16 @@ mod tests {
             description: messages,
         };
         for language in LANGUAGES {
-            for file in language.files.iter().map(|file| file.text).chain([README]) {
-                let text = render_template(file, language, "echo", docs);
+            for file in language.files {
+                let text = render_template(file.text, language, "echo", docs);
                 assert!(!text.contains("{{"), "{text}");
             }
+
             let source = render_template(language.files[0].text, language, "echo", docs);
             assert!(source.contains(messages));
+
             let readme = render_template(README, language, "echo", docs);
+            assert!(!readme.contains("{{"), "{readme}");
             assert!(readme.contains(&format!("splitbrain grade echo --bin {}", language.bin)));
         }
     }

@@ -45,7 +45,7 @@ pub enum StdioError {
 pub fn run_stdio(
     name: &str,
     bug: Option<&str>,
-    poll_input: impl Fn(Duration) -> io::Result<bool>,
+    poll_input: fn(Duration) -> io::Result<bool>,
 ) -> Result<(), StdioError> {
     let (storage, file) = storage::open(Path::new(STORAGE_FILE))?;
     let config = InstanceConfig {
@@ -54,6 +54,7 @@ pub fn run_stdio(
         storage: &storage,
     };
     let instance = build(name, bug, config)?;
+
     let mut process = Process {
         sync_policy: instance.sync_policy(),
         instance,
@@ -63,10 +64,11 @@ pub fn run_stdio(
         is_name_durable: false,
     };
     process.sync_if(SyncPolicy::BeforeSending)?;
+
     match process.run(&mut io::stdin().lock(), poll_input) {
         // The reader closed stdout, so the run is over.
-        Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        result => Ok(result?),
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        result => result.map_err(StdioError::Io),
     }
 }
 
@@ -86,27 +88,36 @@ impl Process {
     fn run(
         &mut self,
         input: &mut impl BufRead,
-        poll_input: impl Fn(Duration) -> io::Result<bool>,
+        poll_input: fn(Duration) -> io::Result<bool>,
     ) -> io::Result<()> {
-        let (mut partial, mut is_open) = (Vec::new(), true);
-        while is_open {
-            let mut lines = Vec::new();
-            if self.next_timeout().map_or(Ok(true), &poll_input)? {
-                (lines, is_open) = read_lines(input, &mut partial)?;
-            }
+        let mut reader = LineReader::default();
+        while !reader.is_at_end {
+            let should_read = match self.next_timeout() {
+                Some(timeout) => poll_input(timeout)?,
+                // Nothing is scheduled, so the read may block.
+                None => true,
+            };
+            let lines = if should_read {
+                reader.read_lines(input)?
+            } else {
+                Vec::new()
+            };
+
             let now_ns = self.sync_clocks();
-            for line in lines.split(|b| *b == b'\n').filter(|l| !l.is_empty()) {
-                let outputs = self.instance.on_line(now_ns, line);
-                self.buffer_outputs(outputs)?;
+            for line in lines.split(|byte| *byte == b'\n') {
+                if !line.is_empty() {
+                    let outputs = self.instance.on_line(now_ns, line);
+                    self.buffer_outputs(outputs)?;
+                }
             }
-            if self
-                .instance
-                .next_deadline_ns()
-                .is_some_and(|d| d <= now_ns)
+
+            if let Some(deadline_ns) = self.instance.next_deadline_ns()
+                && deadline_ns <= now_ns
             {
                 let outputs = self.instance.on_timer(now_ns);
                 self.buffer_outputs(outputs)?;
             }
+
             self.flush()?;
         }
         Ok(())
@@ -114,11 +125,11 @@ impl Process {
 
     fn buffer_outputs(&mut self, outputs: Outputs) -> io::Result<()> {
         let policy = self.instance.sync_policy();
-        if self.buffered.stored.is_empty()
-            || (!outputs.stored.is_empty() && policy == SyncPolicy::BeforeSending)
-        {
+        let needs_early_sync = !outputs.stored.is_empty() && policy == SyncPolicy::BeforeSending;
+        if self.buffered.stored.is_empty() || needs_early_sync {
             self.sync_policy = policy;
         }
+
         self.buffered.stored.extend(outputs.stored);
         self.buffered.stdout.extend(outputs.stdout);
         self.buffered.stderr.extend(outputs.stderr);
@@ -136,16 +147,12 @@ impl Process {
             stdout,
             stderr,
         } = std::mem::take(&mut self.buffered);
+
         if !stored.is_empty() {
-            let file = match &mut self.file {
-                Some(file) => file,
-                None => self
-                    .file
-                    .insert(storage::open_or_create(Path::new(STORAGE_FILE))?),
-            };
-            file.write_all(&stored)?;
+            self.append_to_storage(&stored)?;
             self.sync_if(SyncPolicy::BeforeSending)?;
         }
+
         if !stdout.is_empty() {
             let mut pipe = io::stdout().lock();
             pipe.write_all(&stdout)?;
@@ -154,22 +161,39 @@ impl Process {
         if !stderr.is_empty() {
             io::stderr().lock().write_all(&stderr)?;
         }
+
         if !stored.is_empty() {
             self.sync_if(SyncPolicy::AfterSending)?;
         }
         Ok(())
     }
 
+    /// Appends records to the storage file, creating it if necessary.
+    fn append_to_storage(&mut self, records: &[u8]) -> io::Result<()> {
+        let file = match &mut self.file {
+            Some(file) => file,
+            None => {
+                let new_file = storage::open_or_create(Path::new(STORAGE_FILE))?;
+                self.file.insert(new_file)
+            }
+        };
+        file.write_all(records)
+    }
+
     /// Syncs the storage file, if it exists and its latest records have this policy.
     fn sync_if(&mut self, policy: SyncPolicy) -> io::Result<()> {
-        match &self.file {
-            Some(file) if self.sync_policy == policy => {
-                match std::mem::replace(&mut self.is_name_durable, true) {
-                    true => file.sync_data(),
-                    false => storage::sync_with_directory(file, Path::new(STORAGE_FILE)),
-                }
-            }
-            _ => Ok(()),
+        let Some(file) = &self.file else {
+            return Ok(());
+        };
+        if self.sync_policy != policy {
+            return Ok(());
+        }
+
+        if self.is_name_durable {
+            file.sync_data()
+        } else {
+            self.is_name_durable = true;
+            storage::sync_with_directory(file, Path::new(STORAGE_FILE))
         }
     }
 
@@ -190,8 +214,10 @@ impl Process {
 }
 
 fn wall_ns() -> u64 {
-    let wall = SystemTime::now().duration_since(UNIX_EPOCH);
-    wall.map_or(0, |d| d.as_nanos() as u64)
+    match SystemTime::now().duration_since(UNIX_EPOCH) {
+        Ok(since_epoch) => since_epoch.as_nanos() as u64,
+        Err(_) => 0,
+    }
 }
 
 /// Returns a seed derived from the kernel's random number generator. In virtual time, that
@@ -200,25 +226,41 @@ fn random_seed() -> u64 {
     RandomState::new().hash_one(())
 }
 
-/// Performs one read and drains the input's buffer. Returns the complete lines and whether the
-/// input is still open. `partial` carries an incomplete line over to the next call, and is returned
-/// as the last line at the end of input.
-fn read_lines(input: &mut impl BufRead, partial: &mut Vec<u8>) -> io::Result<(Vec<u8>, bool)> {
-    let chunk = match input.fill_buf() {
-        Err(e) if e.kind() == io::ErrorKind::Interrupted => return Ok((Vec::new(), true)),
-        Ok([]) => return Ok((std::mem::take(partial), false)),
-        chunk => chunk?,
-    };
-    let (count, mut lines) = (chunk.len(), Vec::new());
-    match chunk.iter().rposition(|b| *b == b'\n') {
-        Some(at) => {
-            lines = std::mem::replace(partial, chunk[at + 1..].to_vec());
-            lines.extend_from_slice(&chunk[..=at]);
+/// Assembles complete lines from the chunks in which input arrives.
+#[derive(Default)]
+struct LineReader {
+    /// The start of a line whose newline has not arrived yet.
+    partial_line: Vec<u8>,
+    is_at_end: bool,
+}
+
+impl LineReader {
+    /// Performs one read, drains the input's buffer, and returns the complete lines. At the end of
+    /// the input, returns the last line even if it has no newline.
+    fn read_lines(&mut self, input: &mut impl BufRead) -> io::Result<Vec<u8>> {
+        let chunk = match input.fill_buf() {
+            Ok(chunk) => chunk,
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => return Ok(Vec::new()),
+            Err(error) => return Err(error),
+        };
+        if chunk.is_empty() {
+            self.is_at_end = true;
+            return Ok(std::mem::take(&mut self.partial_line));
         }
-        None => partial.extend_from_slice(chunk),
+
+        let mut lines = Vec::new();
+        if let Some(last_newline) = chunk.iter().rposition(|byte| *byte == b'\n') {
+            let (complete, rest) = chunk.split_at(last_newline + 1);
+            lines = std::mem::replace(&mut self.partial_line, rest.to_vec());
+            lines.extend_from_slice(complete);
+        } else {
+            self.partial_line.extend_from_slice(chunk);
+        }
+
+        let chunk_len = chunk.len();
+        input.consume(chunk_len);
+        Ok(lines)
     }
-    input.consume(count);
-    Ok((lines, true))
 }
 
 #[cfg(test)]
@@ -228,14 +270,15 @@ mod tests {
     #[test]
     fn read_lines_returns_only_complete_lines() {
         let mut input = io::BufReader::with_capacity(3, &b"a\nbbbbb\nc\n\nd"[..]);
-        let mut rest = Vec::new();
-        let chunks = [(); 5].map(|()| {
-            let (lines, is_open) =
-                read_lines(&mut input, &mut rest).expect("reading from memory cannot fail");
-            (String::from_utf8(lines).expect("UTF-8"), is_open)
-        });
-        let texts = chunks.each_ref().map(|(text, _)| text.as_str());
-        assert_eq!(texts, ["a\n", "", "bbbbb\n", "c\n\n", "d"]);
-        assert_eq!(chunks.map(|chunk| chunk.1), [true, true, true, true, false]);
+        let mut reader = LineReader::default();
+
+        for expected in ["a\n", "", "bbbbb\n", "c\n\n", "d"] {
+            assert!(!reader.is_at_end);
+            let lines = reader
+                .read_lines(&mut input)
+                .expect("reading from memory cannot fail");
+            assert_eq!(String::from_utf8(lines).expect("UTF-8"), expected);
+        }
+        assert!(reader.is_at_end);
     }
 }

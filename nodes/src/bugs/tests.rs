@@ -5,12 +5,15 @@ use crate::runtime::instance::InstanceConfig;
 
 #[test]
 fn unknown_names_are_reported() {
-    let message = |name, bug| {
-        let built = build(name, bug, InstanceConfig::default());
-        built.err().map(|error| error.to_string())
-    };
-    let node = message("ecko", None);
-    insta::assert_snapshot!(node.unwrap(), @r#"there is no node named "ecko""#);
-    let bug = message("echo", Some("no-echo"));
-    insta::assert_snapshot!(bug.unwrap(), @r#"there is no bug named "no-echo""#);
+    let error = build_error("ecko", None);
+    insta::assert_snapshot!(error, @r#"there is no node named "ecko""#);
+
+    let error = build_error("echo", Some("no-echo"));
+    insta::assert_snapshot!(error, @r#"there is no bug named "no-echo""#);
+}
+
+/// Returns the message of the error from building a node.
+fn build_error(name: &str, bug: Option<&str>) -> String {
+    let result = build(name, bug, InstanceConfig::default());
+    result.err().expect("a name is unknown").to_string()
 }

@@ -71,8 +71,13 @@ impl AntiEntropy {
             Some(Bug::DigestIsList) => return json!(self.set).to_string(),
             Some(Bug::DigestOfCount) => self.set.len() as u64,
             Some(Bug::DigestOfSum) => {
-                let numbers = self.set.iter().filter_map(|e| e.to_value().as_u64());
-                numbers.fold((self.set.len() as u64) << 48, u64::wrapping_add)
+                // The size goes into the top 16 bits, and the sum into the rest.
+                let mut sum = (self.set.len() as u64) << 48;
+                for element in &self.set {
+                    let number = element.to_value().as_u64().unwrap_or(0);
+                    sum = sum.wrapping_add(number);
+                }
+                sum
             }
             _ => hash(&self.set),
         };
@@ -96,33 +101,38 @@ impl AntiEntropy {
 
     /// Handles a client's `digest_sync` request and returns the body of the reply. A null
     /// `remote_messages` is treated as an empty set.
-    fn sync(&mut self, ctx: &mut Context, sync: SyncRequest) -> Value {
-        let remote = sync.remote_messages.unwrap_or_default();
-        let same = sync.remote_digest.as_str() == Some(&self.digest());
-        if same && self.bugs.has(Bug::SendsOnMatch) {
+    fn sync(&mut self, ctx: &mut Context, request: SyncRequest) -> Value {
+        let remote = request.remote_messages.unwrap_or_default();
+        let digests_match = request.remote_digest.as_str() == Some(&self.digest());
+        if digests_match && self.bugs.has(Bug::SendsOnMatch) {
             return json!({"match": true, "transferred": 0, "local_messages": self.set});
         }
-        if same || self.bugs.has(Bug::AlwaysMatches) {
+        if digests_match || self.bugs.has(Bug::AlwaysMatches) {
             return json!({"match": true, "transferred": 0});
         }
-        let transferred = match self.bugs.has(Bug::CountsReceived) {
-            true => remote.difference(&self.set).count(),
-            false => self.set.difference(&remote).count(),
+
+        let transferred = if self.bugs.has(Bug::CountsReceived) {
+            remote.difference(&self.set).count()
+        } else {
+            self.set.difference(&remote).count()
         };
         if !self.bugs.has(Bug::OneWaySync) {
             for element in remote {
                 self.accept(ctx, element);
             }
         }
+
         json!({"match": false, "transferred": transferred, "local_messages": self.set})
     }
 
     fn send_offer(&self, ctx: &mut Context) {
         let peers: Vec<_> = ctx.peers().map(str::to_owned).collect();
-        if !peers.is_empty() && !self.bugs.has(Bug::NoGossip) {
-            let peer = &peers[ctx.rng().random_range(0..peers.len())];
-            ctx.send(peer, OFFER, json!({"digest": self.digest()}));
+        if peers.is_empty() || self.bugs.has(Bug::NoGossip) {
+            return;
         }
+
+        let index = ctx.rng().random_range(0..peers.len());
+        ctx.send(&peers[index], OFFER, json!({"digest": self.digest()}));
     }
 
     /// Merges a peer's set and returns the elements that the peer lacks.
@@ -137,10 +147,14 @@ impl AntiEntropy {
 
 /// Computes the 64-bit FNV-1a hash of the elements' JSON encodings, each followed by a newline.
 fn hash<'a>(elements: impl IntoIterator<Item = &'a Element>) -> u64 {
-    let mut hash = 0xcbf2_9ce4_8422_2325_u64;
+    const FNV_OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
+    const FNV_PRIME: u64 = 0x0100_0000_01b3;
+
+    let mut hash = FNV_OFFSET_BASIS;
     for element in elements {
-        for byte in element.to_value().to_string().bytes().chain([b'\n']) {
-            hash = (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+        let json = element.to_value().to_string();
+        for byte in json.bytes().chain([b'\n']) {
+            hash = (hash ^ u64::from(byte)).wrapping_mul(FNV_PRIME);
         }
     }
     hash
@@ -168,9 +182,10 @@ impl Node for AntiEntropy {
             }
             "read" => ctx.reply(message, "read_ok", json!({ "messages": self.set })),
             "digest" => {
-                let count = match self.bugs.has(Bug::CountsOffered) {
-                    true => self.received_count,
-                    false => self.set.len(),
+                let count = if self.bugs.has(Bug::CountsOffered) {
+                    self.received_count
+                } else {
+                    self.set.len()
                 };
                 let body = json!({"digest": self.digest(), "count": count});
                 ctx.reply(message, "digest_ok", body);
@@ -189,15 +204,11 @@ impl Node for AntiEntropy {
             OFFER => {
                 let Offer { digest } = message.parse_body()?;
                 if digest != self.digest() || self.bugs.has(Bug::AlwaysSends) {
-                    let messages = self.set.clone();
-                    ctx.send(
-                        &message.src,
-                        "state",
-                        StateMessage {
-                            messages,
-                            wanted: true,
-                        },
-                    );
+                    let state = StateMessage {
+                        messages: self.set.clone(),
+                        wanted: true,
+                    };
+                    ctx.send(&message.src, "state", state);
                 }
             }
             "state" if !self.bugs.has(Bug::IgnoresPeers) => {

@@ -19,6 +19,8 @@ const TOPOLOGY_TIMER: &str = "no-topology";
 /// The cluster size from which a star replaces the suggested topology, which would have too many
 /// hops or too many links.
 const MIN_STAR_NODES: usize = 20;
+/// Time after an add during which `Bug::ShowsOnlyLast` hides all other elements.
+const RECENT_ADD_NS: u64 = 50_000_000;
 
 /// The neighbours of each node.
 type Topology = BTreeMap<String, BTreeSet<String>>;
@@ -33,10 +35,15 @@ pub(super) struct Broadcast {
     seen: BTreeSet<Element>,
     /// Repeated elements that reads also return. Filled only by injected bugs.
     duplicates: Vec<Element>,
-    /// The last element added by a client, with its arrival time in nanoseconds. Used only by
-    /// `Bug::ShowsOnlyLast`.
-    last_add: Option<(Element, u64)>,
+    /// Used only by `Bug::ShowsOnlyLast`.
+    last_add: Option<LastAdd>,
     outbox: Outbox<Element>,
+}
+
+/// The last element that a client has added.
+struct LastAdd {
+    element: Element,
+    received_ns: u64,
 }
 
 impl Broadcast {
@@ -65,17 +72,21 @@ impl Broadcast {
     fn accept(&mut self, ctx: &mut Context, element: Element, from: &str) {
         self.outbox.mark_delivered(from, &element);
         if self.seen.contains(&element) {
-            if self.bugs.has(Bug::ListNotSet)
-                || self.bugs.has(Bug::AppendsRepeatedAdds) && from.is_empty()
-            {
+            let is_from_client = from.is_empty();
+            let keeps_duplicate = self.bugs.has(Bug::ListNotSet)
+                || (is_from_client && self.bugs.has(Bug::AppendsRepeatedAdds));
+            if keeps_duplicate {
                 self.duplicates.push(element);
             }
             return;
         }
+
         ctx.store(&element);
         let sender_neighbours = self.topology.get(from);
         self.outbox.push_if(&element, |peer| {
-            peer != from && !sender_neighbours.is_some_and(|neighbours| neighbours.contains(peer))
+            let has_other_path =
+                sender_neighbours.is_some_and(|neighbours| neighbours.contains(peer));
+            peer != from && !has_other_path
         });
         self.seen.insert(element);
     }
@@ -84,13 +95,29 @@ impl Broadcast {
     fn set_topology(&mut self, ctx: &mut Context, topology: Topology) {
         ctx.cancel_timer(TOPOLOGY_TIMER);
         if self.topology != topology {
-            let mine = topology.get(ctx.node_id()).into_iter().flatten();
-            let neighbours: Vec<_> = mine.cloned().collect();
+            let neighbours = match topology.get(ctx.node_id()) {
+                Some(neighbours) => neighbours.iter().cloned().collect(),
+                None => Vec::new(),
+            };
             let backlog: Vec<_> = self.seen.iter().cloned().collect();
             self.outbox.set_peers(ctx, &neighbours, &backlog);
             self.topology = topology;
         }
         self.flush(ctx);
+    }
+
+    /// Returns the elements for the reply to a `read`.
+    fn read(&mut self, now_ns: u64) -> Vec<&Element> {
+        if self.bugs.has(Bug::InventsElement) {
+            self.seen.insert(json!(-1).into());
+        }
+        if let Some(last_add) = &self.last_add
+            && now_ns < last_add.received_ns + RECENT_ADD_NS
+        {
+            return vec![&last_add.element];
+        }
+
+        self.seen.iter().chain(&self.duplicates).collect()
     }
 
     fn flush(&mut self, ctx: &mut Context) {
@@ -108,25 +135,35 @@ fn default_topology(ctx: &Context) -> Topology {
     if is_large_cluster(ctx) {
         return star_topology(ctx);
     }
-    let ids = || ctx.peers().chain([ctx.node_id()]);
-    let others = |id: &str| {
-        ids()
-            .filter(|other| *other != id)
-            .map(str::to_owned)
-            .collect()
-    };
-    ids().map(|id| (id.to_owned(), others(id))).collect()
+
+    let mut mesh = Topology::new();
+    for node in ctx.peers().chain([ctx.node_id()]) {
+        mesh.insert(node.to_owned(), all_nodes_except(ctx, node));
+    }
+    mesh
 }
 
 /// Returns this node's entry of a star topology whose hub is the first node.
 fn star_topology(ctx: &Context) -> Topology {
-    let hub = ctx.primary().to_owned();
-    let all = ctx.peers().chain([ctx.node_id()]).map(str::to_owned);
-    match hub == ctx.node_id() {
-        true => [(hub.clone(), all.filter(|id| *id != hub).collect())].into(),
-        // A leaf needs only its own entry.
-        false => [(ctx.node_id().to_owned(), [hub].into())].into(),
-    }
+    let hub = ctx.primary();
+    let neighbours = if ctx.node_id() == hub {
+        all_nodes_except(ctx, hub)
+    } else {
+        BTreeSet::from([hub.to_owned()])
+    };
+
+    let mut star = Topology::new();
+    star.insert(ctx.node_id().to_owned(), neighbours);
+    star
+}
+
+/// Returns the IDs of all nodes other than `excluded`.
+fn all_nodes_except(ctx: &Context, excluded: &str) -> BTreeSet<String> {
+    ctx.peers()
+        .chain([ctx.node_id()])
+        .filter(|node| *node != excluded)
+        .map(str::to_owned)
+        .collect()
 }
 
 #[derive(Deserialize)]
@@ -147,49 +184,52 @@ struct Gossip {
 
 impl Node for Broadcast {
     fn recover(&mut self, record: &str) {
-        self.seen.extend(serde_json::from_str::<Element>(record));
+        if let Ok(element) = serde_json::from_str(record) {
+            self.seen.insert(element);
+        }
     }
 
     fn on_start(&mut self, ctx: &mut Context) {
-        match self.is_g_set {
-            true => self.set_topology(ctx, default_topology(ctx)),
-            false => ctx.set_timer(TOPOLOGY_TIMER, TOPOLOGY_TIMEOUT_NS),
+        if self.is_g_set {
+            self.set_topology(ctx, default_topology(ctx));
+        } else {
+            ctx.set_timer(TOPOLOGY_TIMER, TOPOLOGY_TIMEOUT_NS);
         }
     }
 
     fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         match &*message.kind {
             "topology" => {
-                let topology = match is_large_cluster(ctx) {
-                    true => star_topology(ctx),
-                    false => message.parse_body::<TopologyRequest>()?.topology,
+                let topology = if is_large_cluster(ctx) {
+                    star_topology(ctx)
+                } else {
+                    message.parse_body::<TopologyRequest>()?.topology
                 };
                 self.set_topology(ctx, topology);
                 ctx.reply(message, "topology_ok", ());
             }
             "broadcast" | "add" => {
-                let BroadcastRequest { message: element } = message.parse_body()?;
+                let request: BroadcastRequest = message.parse_body()?;
                 let element = match message.msg_id {
                     Some(id) if self.bugs.has(Bug::KeepsMsgId) => json!(id).into(),
-                    _ => element,
+                    _ => request.message,
                 };
                 if self.bugs.has(Bug::ShowsOnlyLast) {
-                    self.last_add = Some((element.clone(), ctx.now_ns()));
+                    self.last_add = Some(LastAdd {
+                        element: element.clone(),
+                        received_ns: ctx.now_ns(),
+                    });
                 }
+
                 self.accept(ctx, element, "");
                 ctx.reply(message, &format!("{}_ok", message.kind), ());
                 self.flush(ctx);
             }
             "read" => {
-                if self.bugs.has(Bug::InventsElement) {
-                    self.seen.insert(json!(-1).into());
-                }
-                let all: Vec<&Element> = match &self.last_add {
-                    Some((last, at_ns)) if ctx.now_ns() < at_ns + 50_000_000 => vec![last],
-                    _ => self.seen.iter().chain(&self.duplicates).collect(),
-                };
                 let field = if self.is_g_set { "value" } else { "messages" };
-                ctx.reply(message, "read_ok", BTreeMap::from([(field, all)]));
+                let mut body = BTreeMap::new();
+                body.insert(field, self.read(ctx.now_ns()));
+                ctx.reply(message, "read_ok", body);
             }
             other => return Err(ErrorReply::not_supported(other)),
         }
@@ -200,9 +240,12 @@ impl Node for Broadcast {
         if message.kind == "gossip" {
             let Gossip { messages } = message.parse_body()?;
             let ignores_gossip = self.bugs.has(Bug::FirstIsDeaf) && ctx.primary() == ctx.node_id();
-            for element in messages.into_iter().filter(|_| !ignores_gossip) {
-                self.accept(ctx, element, &message.src);
+            if !ignores_gossip {
+                for element in messages {
+                    self.accept(ctx, element, &message.src);
+                }
             }
+
             ctx.reply(message, "gossip_ok", ());
             self.flush(ctx);
         }

@@ -35,17 +35,16 @@ impl Echo {
     /// Returns the payload as changed by the injected bug, or `None` to drop the reply.
     fn apply_bug(&mut self, echo: &RawValue) -> Option<Box<RawValue>> {
         self.requests += 1;
-        let echo = match self.bugs.0 {
-            Some(Bug::EchoesPrevious) => {
-                let previous = self.previous.replace(echo.to_owned());
-                return previous.or_else(|| Some(echo.to_owned()));
-            }
-            Some(Bug::CutsText) => truncate(echo),
-            Some(Bug::SkipsEveryTenth) if self.requests.is_multiple_of(10) => return None,
-            _ => None,
+        if self.bugs.has(Bug::SkipsEveryTenth) && self.requests.is_multiple_of(10) {
+            return None;
         }
-        .unwrap_or_else(|| echo.to_owned());
-        Some(echo)
+
+        let replacement = match self.bugs.0 {
+            Some(Bug::EchoesPrevious) => self.previous.replace(echo.to_owned()),
+            Some(Bug::CutsText) => truncate(echo),
+            _ => None,
+        };
+        Some(replacement.unwrap_or_else(|| echo.to_owned()))
     }
 }
 
@@ -61,6 +60,7 @@ impl Node for Echo {
         if message.kind != "echo" {
             return Err(ErrorReply::not_supported(&message.kind));
         }
+
         let Body { echo } = message.parse_body()?;
         if self.bugs.0.is_none() {
             ctx.reply(message, "echo_ok", Body { echo });

@@ -19,8 +19,10 @@ pub(crate) enum Element {
 
 impl From<Value> for Element {
     fn from(value: Value) -> Self {
-        let integer = value.as_u64().map(Self::Whole);
-        integer.unwrap_or_else(|| Self::Other(Box::new(value)))
+        match value.as_u64() {
+            Some(integer) => Self::Whole(integer),
+            None => Self::Other(Box::new(value)),
+        }
     }
 }
 
@@ -35,22 +37,25 @@ impl Element {
 }
 
 /// Compares values by their JSON text, which gives the same order on all nodes.
-pub(crate) fn compare_by_json(a: &Value, b: &Value) -> Ordering {
-    a.to_string().cmp(&b.to_string())
+pub(crate) fn compare_by_json(left: &Value, right: &Value) -> Ordering {
+    left.to_string().cmp(&right.to_string())
 }
 
 impl Ord for Element {
     fn cmp(&self, other: &Self) -> Ordering {
-        if let (Self::Whole(a), Self::Whole(b)) = (self, other) {
-            return a.cmp(b);
+        if let Self::Whole(left) = self
+            && let Self::Whole(right) = other
+        {
+            return left.cmp(right);
         }
+
         match (&*self.to_value(), &*other.to_value()) {
-            (Value::Number(a), Value::Number(b)) => {
-                number::compare(a, b).then_with(|| a.as_str().cmp(b.as_str()))
+            (Value::Number(left), Value::Number(right)) => {
+                number::compare(left, right).then_with(|| left.as_str().cmp(right.as_str()))
             }
             (Value::Number(_), _) => Ordering::Less,
             (_, Value::Number(_)) => Ordering::Greater,
-            (a, b) => compare_by_json(a, b),
+            (left, right) => compare_by_json(left, right),
         }
     }
 }

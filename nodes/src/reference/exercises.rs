@@ -30,7 +30,8 @@ programs! {
 /// `python3 -c`. Returns `None` if there is no such exercise.
 #[must_use]
 pub fn exercise_program(name: &str) -> Option<String> {
-    let (_, program) = PROGRAMS.iter().find(|(other, _)| *other == name)?;
+    let (_, program) = PROGRAMS.iter().find(|(exercise, _)| *exercise == name)?;
+    // The JSON encoding of the source serves as a Python string literal.
     let module = Value::from(include_str!("../../programs/exercises/node.py"));
     Some(format!(
         "import sys\nsys.modules['node'] = type(sys)('node')\n\

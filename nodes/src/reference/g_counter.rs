@@ -9,7 +9,7 @@ use crate::runtime::context::Context;
 use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
 use crate::runtime::node::{HandlerResult, Node};
-use crate::runtime::outbox::Outbox;
+use crate::runtime::outbox::{Outbox, select_entries};
 
 /// A counter CRDT. Each node gossips the totals of its own increments and decrements. Totals only
 /// grow, so merging by maximum tolerates late and duplicate messages. The counter's value is the
@@ -45,6 +45,12 @@ struct ReadResponse {
 
 /// The key prefix of decrement totals.
 const DECREMENT_PREFIX: char = '-';
+/// Time after an add during which some injected bugs distort reads.
+const RECENT_ADD_NS: u64 = 50_000_000;
+/// `Bug::CountsRefused` refuses an add if the number of requests is a multiple of this.
+const REFUSAL_PERIOD: u64 = 5;
+/// The number of requests after which `Bug::StopsReading` refuses reads.
+const STOP_READING_AFTER: u64 = 20;
 
 impl Counter {
     /// Creates a counter that rejects negative deltas.
@@ -71,20 +77,53 @@ impl Counter {
         // The bug merges the totals of all nodes in a grow-only counter, and a node's increments
         // and decrements otherwise.
         let has_one_total = self.bugs.has(Bug::OneTotal);
-        let owner = match has_one_total && self.is_grow_only {
-            true => "all".to_owned(),
-            false => ctx.node_id().to_owned(),
+        let mut owner = if has_one_total && self.is_grow_only {
+            "all".to_owned()
+        } else {
+            ctx.node_id().to_owned()
         };
-        let (owner, delta) = match delta < 0 && !has_one_total {
-            true => (format!("{DECREMENT_PREFIX}{owner}"), -i128::from(delta)),
-            false => (owner, i128::from(delta)),
-        };
+        let mut amount = i128::from(delta);
+        if delta < 0 && !has_one_total {
+            owner = format!("{DECREMENT_PREFIX}{owner}");
+            amount = -amount;
+        }
+
         let total = self.totals.entry(owner.clone()).or_default();
-        *total = total.saturating_add(delta);
-        ctx.store(&Totals {
-            totals: BTreeMap::from([(owner.clone(), *total)]),
-        });
+        *total = total.saturating_add(amount);
+
+        let mut totals = BTreeMap::new();
+        totals.insert(owner.clone(), *total);
+        ctx.store(&Totals { totals });
         self.outbox.push(&owner);
+    }
+
+    /// Returns the sum of all increments minus the sum of all decrements.
+    fn value(&self) -> i128 {
+        let mut value: i128 = 0;
+        for (owner, &total) in &self.totals {
+            let is_decrement = owner.starts_with(DECREMENT_PREFIX);
+            let change = if is_decrement { -total } else { total };
+            value = value.saturating_add(change);
+        }
+        value
+    }
+
+    /// Returns the result of a read, which differs from the value only with an injected bug.
+    fn read(&self, ctx: &Context) -> i128 {
+        let value = self.value();
+        let has_recent_add = self
+            .last_add_ns
+            .is_some_and(|add_ns| ctx.now_ns() < add_ns + RECENT_ADD_NS);
+        if !has_recent_add {
+            return value;
+        }
+
+        match self.bugs.0 {
+            Some(Bug::OvershootsBriefly) => value.saturating_mul(2),
+            Some(Bug::HidesLastAdd) => value - i128::from(self.last_delta),
+            Some(Bug::HidesPeers) => self.totals.get(ctx.node_id()).copied().unwrap_or(0),
+            _ => value,
+        }
     }
 
     /// Merges the totals from another node. Returns whether any total changed.
@@ -104,12 +143,8 @@ impl Counter {
     }
 
     fn flush(&mut self, ctx: &mut Context) {
-        let Self { totals, outbox, .. } = self;
-        outbox.flush(ctx, "gossip", |owners| Totals {
-            totals: owners
-                .iter()
-                .filter_map(|owner| Some((owner.clone(), *totals.get(owner)?)))
-                .collect(),
+        self.outbox.flush(ctx, "gossip", |owners| Totals {
+            totals: select_entries(&self.totals, owners),
         });
     }
 }
@@ -139,37 +174,23 @@ impl Node for Counter {
                 if delta < 0 && self.is_grow_only {
                     return Err(ErrorReply::malformed("this counter only grows"));
                 }
+
                 self.add(ctx, delta);
                 self.last_add_ns = Some(ctx.now_ns());
                 self.last_delta = delta;
-                match self.bugs.has(Bug::CountsRefused) && self.requests.is_multiple_of(5) {
-                    true => ctx.reply_error(message, &ErrorReply::unavailable("busy")),
-                    false => ctx.reply(message, "add_ok", ()),
+                if self.bugs.has(Bug::CountsRefused) && self.requests.is_multiple_of(REFUSAL_PERIOD)
+                {
+                    ctx.reply_error(message, &ErrorReply::unavailable("busy"));
+                } else {
+                    ctx.reply(message, "add_ok", ());
                 }
                 self.flush(ctx);
             }
-            "read" if self.bugs.has(Bug::StopsReading) && self.requests > 20 => {
+            "read" if self.bugs.has(Bug::StopsReading) && self.requests > STOP_READING_AFTER => {
                 return Err(ErrorReply::unavailable("compacting"));
             }
             "read" => {
-                let signed = self.totals.iter().map(|(owner, total)| {
-                    let is_subtracted = owner.starts_with(DECREMENT_PREFIX);
-                    if is_subtracted { -total } else { *total }
-                });
-                let mut value = signed.fold(0, i128::saturating_add);
-                let is_recent = |at_ns| ctx.now_ns() < at_ns + 50_000_000;
-                match self
-                    .bugs
-                    .0
-                    .filter(|_| self.last_add_ns.is_some_and(is_recent))
-                {
-                    Some(Bug::OvershootsBriefly) => value = value.saturating_mul(2),
-                    Some(Bug::HidesLastAdd) => value -= i128::from(self.last_delta),
-                    Some(Bug::HidesPeers) => {
-                        value = self.totals.get(ctx.node_id()).copied().unwrap_or_default();
-                    }
-                    _ => {}
-                }
+                let value = self.read(ctx);
                 ctx.reply(message, "read_ok", ReadResponse { value });
             }
             other => return Err(ErrorReply::not_supported(other)),

@@ -13,7 +13,7 @@ use crate::runtime::context::Context;
 use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
 use crate::runtime::node::{HandlerResult, Node};
-use crate::runtime::outbox::Outbox;
+use crate::runtime::outbox::{Outbox, select_entries};
 
 /// A last-writer-wins store whose nodes gossip the entries that clients write. The entry with the
 /// greater timestamp wins, and ties go to the value with the greater JSON encoding. All nodes
@@ -73,9 +73,10 @@ impl LwwKv {
 
     /// Returns the key to store, which differs from `key` only with an injected bug.
     fn stored_key(&self, key: String) -> String {
-        match self.bugs.has(Bug::FoldsCase) {
-            true => key.to_lowercase(),
-            false => key,
+        if self.bugs.has(Bug::FoldsCase) {
+            key.to_lowercase()
+        } else {
+            key
         }
     }
 
@@ -83,9 +84,10 @@ impl LwwKv {
     fn stored_value(&self, value: Value) -> Value {
         match (self.bugs.0, value.as_str()) {
             (Some(Bug::TrimsValues), Some(text)) => text.trim().into(),
-            (Some(Bug::DigitsAreNumbers), Some(text)) => {
-                text.parse::<u64>().map_or(value, Value::from)
-            }
+            (Some(Bug::DigitsAreNumbers), Some(text)) => match text.parse::<u64>() {
+                Ok(number) => number.into(),
+                Err(_) => value,
+            },
             _ => value,
         }
     }
@@ -93,21 +95,25 @@ impl LwwKv {
     /// Writes a value and returns its timestamp. The timestamp exceeds that of the current entry,
     /// even if that entry came from a clock that runs ahead.
     fn write(&mut self, ctx: &mut Context, key: &str, value: Value) -> Result<Number, ErrorReply> {
-        let known = match self.bugs.has(Bug::TrustsClock) {
-            true => None,
-            false => self.entries.get(key).map(|entry| &entry.ts),
+        let known = if self.bugs.has(Bug::TrustsClock) {
+            None
+        } else {
+            self.entries.get(key).map(|entry| &entry.ts)
         };
-        let wall_ns = match self.bugs.0 {
-            Some(Bug::FirstWriteWins) if known.is_some() => {
-                return Ok(timestamp::from_nanos(
-                    u64::from(u32::MAX).saturating_sub(ctx.now_ns()),
-                ));
-            }
-            Some(Bug::CountsWrites) => 0,
-            _ => ctx.wall_ns(),
+        if known.is_some() && self.bugs.has(Bug::FirstWriteWins) {
+            // The bug drops the write, and reports a timestamp that runs backwards.
+            let countdown_ns = u64::from(u32::MAX).saturating_sub(ctx.now_ns());
+            return Ok(timestamp::from_nanos(countdown_ns));
+        }
+
+        let wall_ns = if self.bugs.has(Bug::CountsWrites) {
+            0
+        } else {
+            ctx.wall_ns()
         };
         let ts = timestamp::next_after(known, wall_ns)
             .ok_or_else(|| ErrorReply::abort("No timestamp is greater than the one of this key"))?;
+
         let entry = Entry {
             value,
             ts: ts.clone(),
@@ -117,6 +123,21 @@ impl LwwKv {
         Ok(ts)
     }
 
+    /// Returns the body of the reply to a `kv_read`.
+    fn read(&self, key: &str) -> Result<Value, ErrorReply> {
+        let stored_key = self.stored_key(key.to_owned());
+        match self.entries.get(&stored_key) {
+            Some(entry) if self.bugs.has(Bug::EmptyIsMissing) && entry.value == "" => {
+                Err(ErrorReply::key_does_not_exist())
+            }
+            Some(Entry { value, ts }) => Ok(json!({"key": key, "value": value, "ts": ts})),
+            None if self.bugs.has(Bug::MissingIsNull) => {
+                Ok(json!({"key": key, "value": null, "ts": 0}))
+            }
+            None => Err(ErrorReply::key_does_not_exist()),
+        }
+    }
+
     /// Merges entries and returns the keys that were updated.
     fn merge(&mut self, ctx: &mut Context, received: Entries) -> Vec<String> {
         let mut updated = Vec::new();
@@ -124,6 +145,7 @@ impl LwwKv {
             if self.bugs.has(Bug::StampsMerges) {
                 entry.ts = timestamp::from_nanos(ctx.wall_ns());
             }
+
             let known = self.entries.get(&key);
             if known.is_none_or(|known| entry.supersedes(known, self.bugs)) {
                 self.store(ctx, &key, entry);
@@ -134,22 +156,16 @@ impl LwwKv {
     }
 
     fn store(&mut self, ctx: &mut Context, key: &str, entry: Entry) {
-        let record = Entries {
-            entries: BTreeMap::from([(key.to_owned(), entry.clone())]),
-        };
-        ctx.store(&record);
+        let mut entries = BTreeMap::new();
+        entries.insert(key.to_owned(), entry.clone());
+        ctx.store(&Entries { entries });
+
         self.entries.insert(key.to_owned(), entry);
     }
 
     fn flush(&mut self, ctx: &mut Context) {
-        let Self {
-            entries, outbox, ..
-        } = self;
-        outbox.flush(ctx, "gossip", |keys| Entries {
-            entries: keys
-                .iter()
-                .filter_map(|key| Some((key.clone(), entries.get(key)?.clone())))
-                .collect(),
+        self.outbox.flush(ctx, "gossip", |keys| Entries {
+            entries: select_entries(&self.entries, keys),
         });
     }
 }
@@ -179,19 +195,7 @@ impl Node for LwwKv {
             }
             "kv_read" => {
                 let ReadRequest { key } = message.parse_body()?;
-                let is_present =
-                    |entry: &&Entry| entry.value != "" || !self.bugs.has(Bug::EmptyIsMissing);
-                let body = match self
-                    .entries
-                    .get(&self.stored_key(key.clone()))
-                    .filter(is_present)
-                {
-                    Some(Entry { value, ts }) => json!({"key": key, "value": value, "ts": ts}),
-                    None if self.bugs.has(Bug::MissingIsNull) => {
-                        json!({"key": key, "value": null, "ts": 0})
-                    }
-                    None => return Err(ErrorReply::key_does_not_exist()),
-                };
+                let body = self.read(&key)?;
                 ctx.reply(message, "kv_read_ok", body);
             }
             "kv_merge" => {
@@ -201,9 +205,11 @@ impl Node for LwwKv {
                 for key in &updated {
                     self.outbox.push(key);
                 }
-                let count = match self.bugs.has(Bug::CountsOffered) {
-                    true => offered,
-                    false => updated.len(),
+
+                let count = if self.bugs.has(Bug::CountsOffered) {
+                    offered
+                } else {
+                    updated.len()
                 };
                 ctx.reply(message, "kv_merge_ok", json!({ "updated": count }));
                 self.flush(ctx);

@@ -176,9 +176,10 @@ pub const RAFT_VARIANTS: &[NodeDef] = &[
 ];
 
 fn raft_node(bugs: InjectedBug, variant: Variant) -> Box<dyn Node> {
-    match bugs.has(Bug::UsesService) {
-        true => Box::new(proxy::Proxy::new(bugs, Service::LinKv)),
-        false => Box::new(Raft::new(bugs, variant)),
+    if bugs.has(Bug::UsesService) {
+        Box::new(proxy::Proxy::new(bugs, Service::LinKv))
+    } else {
+        Box::new(Raft::new(bugs, variant))
     }
 }
 
@@ -202,24 +203,23 @@ pub enum BuildNodeError {
 pub fn build(
     name: &str,
     bug: Option<&str>,
-    config: InstanceConfig,
+    mut config: InstanceConfig,
 ) -> Result<Instance, BuildNodeError> {
-    let unknown = || BuildNodeError::UnknownNode(name.to_owned());
-    let mut defs = NODES.iter().chain(RAFT_VARIANTS);
-    let def = defs.find(|n| n.name == name).ok_or_else(unknown)?;
-    let parse = |bug: &str| Bug::from_str(bug).map_err(|_| BuildNodeError::UnknownBug(bug.into()));
-    let bugs = InjectedBug(bug.map(parse).transpose()?);
-    let config = InstanceConfig {
-        storage: match bugs.has(Bug::ForgetsOnKill) {
-            true => &[],
-            false => config.storage,
-        },
-        ..config
-    };
-    let mut node = (def.new)(bugs);
+    let definition = NODES
+        .iter()
+        .chain(RAFT_VARIANTS)
+        .find(|node| node.name == name)
+        .ok_or_else(|| BuildNodeError::UnknownNode(name.to_owned()))?;
+    let bugs = InjectedBug(bug.map(find_bug).transpose()?);
+
+    let mut node = (definition.new)(bugs);
     if bugs.has(Bug::NeedsPeers) {
         node = Box::new(needs_peers::NeedsPeers::new(node));
     }
+    if bugs.has(Bug::ForgetsOnKill) {
+        config.storage = &[];
+    }
+
     let mut instance = Instance::new(node, config);
     instance.sync_policy = match bugs.0 {
         Some(Bug::SkipsFsync) => SyncPolicy::Never,
@@ -227,4 +227,9 @@ pub fn build(
         _ => SyncPolicy::BeforeSending,
     };
     Ok(instance)
+}
+
+/// Looks up a bug by its `--bug` name.
+fn find_bug(name: &str) -> Result<Bug, BuildNodeError> {
+    Bug::from_str(name).map_err(|_| BuildNodeError::UnknownBug(name.to_owned()))
 }

@@ -24,10 +24,9 @@ pub(super) struct NeedsPeers {
 
 impl NeedsPeers {
     pub(super) fn new(inner: Box<dyn Node>) -> Self {
-        let last_heartbeat_ns = BTreeMap::new();
         Self {
             inner,
-            last_heartbeat_ns,
+            last_heartbeat_ns: BTreeMap::new(),
         }
     }
 }
@@ -65,8 +64,10 @@ impl Node for NeedsPeers {
 
     fn on_timer(&mut self, ctx: &mut Context, name: &'static str) {
         if name != HEARTBEAT {
-            return self.inner.on_timer(ctx, name);
+            self.inner.on_timer(ctx, name);
+            return;
         }
+
         let peers: Vec<String> = ctx.peers().map(str::to_owned).collect();
         for peer in peers {
             ctx.send(&peer, HEARTBEAT, json!({}));

@@ -37,8 +37,8 @@ struct PendingRequest {
 }
 
 impl PendingRequest {
-    fn reply(&self, ctx: &mut Context, Response { kind, fields }: &Response) {
-        ctx.reply_to(&self.client, &self.msg_id, kind, fields);
+    fn reply(&self, ctx: &mut Context, response: &Response) {
+        ctx.reply_to(&self.client, &self.msg_id, &response.kind, &response.fields);
     }
 }
 
@@ -65,10 +65,13 @@ impl<M: StateMachine> Primary<M> {
         if M::is_read_only(&record.command) {
             return self.machine.respond(&record.command);
         }
-        let known = record.call.as_ref().and_then(|id| self.responses.get(id));
-        if let Some(known) = known.filter(|_| !self.bugs.has(Bug::ExecutesTwice)) {
-            return known.clone();
+        if let Some(call) = &record.call
+            && let Some(response) = self.responses.get(call)
+            && !self.bugs.has(Bug::ExecutesTwice)
+        {
+            return response.clone();
         }
+
         ctx.store(&record);
         self.apply(record)
     }
@@ -94,13 +97,14 @@ impl<M: StateMachine> Node for Primary<M> {
             return Ok(());
         };
         let request = PendingRequest {
-            client: message.src.clone().into_owned(),
+            client: message.src.to_string(),
             msg_id: msg_id.to_owned(),
         };
         let record = Record {
             command: parse_command(message)?,
             call: None,
         };
+
         let primary = ctx.primary().to_owned();
         if primary == ctx.node_id() || self.bugs.has(Bug::NoGossip) {
             let response = self.execute(ctx, record);
@@ -114,11 +118,10 @@ impl<M: StateMachine> Node for Primary<M> {
 
     fn on_peer_message(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
         if message.kind == "forward" {
-            let id = message.msg_id.and_then(|id| id.get().parse().ok());
-            let record = Record {
-                call: id.map(|id| (message.src.clone().into_owned(), id)),
-                ..message.parse_body()?
-            };
+            let call_id = message.msg_id.and_then(|id| id.get().parse().ok());
+            let mut record: Record = message.parse_body()?;
+            record.call = call_id.map(|id| (message.src.to_string(), id));
+
             let response = self.execute(ctx, record);
             ctx.reply(message, "forward_ok", response);
         }
@@ -126,7 +129,10 @@ impl<M: StateMachine> Node for Primary<M> {
     }
 
     fn on_reply(&mut self, ctx: &mut Context, call: u64, reply: &Message) {
-        if let (Some(request), Ok(response)) = (self.pending.remove(&call), reply.parse_body()) {
+        let Some(request) = self.pending.remove(&call) else {
+            return;
+        };
+        if let Ok(response) = reply.parse_body() {
             request.reply(ctx, &response);
         }
     }

@@ -34,22 +34,36 @@ pub(super) enum InsertOutcome {
 
 /// Compares two vector clocks, treating missing entries as 0. Returns `None` if they are
 /// concurrent.
-pub(super) fn compare_clocks(a: &[u64], b: &[u64], bugs: InjectedBug) -> Option<Ordering> {
+pub(super) fn compare_clocks(left: &[u64], right: &[u64], bugs: InjectedBug) -> Option<Ordering> {
     if bugs.has(Bug::ComparesSums) {
-        let sum = |clock: &[u64]| clock.iter().map(|n| u128::from(*n)).sum::<u128>();
-        return Some(sum(a).cmp(&sum(b)));
+        return Some(clock_sum(left).cmp(&clock_sum(right)));
     }
-    let at = |clock: &[u64], i| clock.get(i).copied().unwrap_or(0);
+
     let mut order = Ordering::Equal;
-    for i in 0..a.len().max(b.len()) {
-        match (order, at(a, i).cmp(&at(b, i))) {
-            (_, Ordering::Equal) => {}
-            (Ordering::Equal, entry) => order = entry,
-            (order, entry) if order == entry => {}
-            _ => return None,
+    for index in 0..left.len().max(right.len()) {
+        let left_entry = left.get(index).unwrap_or(&0);
+        let right_entry = right.get(index).unwrap_or(&0);
+        let entry_order = left_entry.cmp(right_entry);
+        if order.is_eq() {
+            order = entry_order;
+        } else if entry_order == order.reverse() {
+            // Each clock is ahead of the other in some entry.
+            return None;
         }
     }
     Some(order)
+}
+
+/// Adds up the entries of a vector clock.
+fn clock_sum(clock: &[u64]) -> u128 {
+    clock.iter().copied().map(u128::from).sum()
+}
+
+impl Sibling {
+    /// Returns whether this value's clock is strictly less than that of `other`.
+    fn is_dominated_by(&self, other: &Self, bugs: InjectedBug) -> bool {
+        compare_clocks(&self.clock, &other.clock, bugs) == Some(Ordering::Less)
+    }
 }
 
 impl Siblings {
@@ -59,6 +73,7 @@ impl Siblings {
             self.0 = vec![new];
             return InsertOutcome::Inserted;
         }
+
         for old in &self.0 {
             match compare_clocks(&new.clock, &old.clock, bugs) {
                 Some(Ordering::Equal) if old.value == new.value => return InsertOutcome::Duplicate,
@@ -68,9 +83,9 @@ impl Siblings {
                 _ => {}
             }
         }
+
         if !bugs.has(Bug::KeepsDominated) {
-            self.0
-                .retain(|old| compare_clocks(&old.clock, &new.clock, bugs) != Some(Ordering::Less));
+            self.0.retain(|old| !old.is_dominated_by(&new, bugs));
         }
         self.0.push(new);
         InsertOutcome::Inserted
@@ -157,35 +172,49 @@ mod tests {
         assert_eq!(siblings.0, [sibling(2, &[0, 1]), sibling(4, &[2, 0])]);
     }
 
-    fn arb_siblings() -> impl Strategy<Value = Vec<Sibling>> {
-        let offer = (0u64..3, prop::collection::vec(0u64..3, 0..4));
-        prop::collection::vec(offer.prop_map(|(v, c)| sibling(v, &c)), 0..12)
+    /// Generates a list of writes, and a shuffled copy of it.
+    fn writes_in_two_orders() -> impl Strategy<Value = (Vec<Sibling>, Vec<Sibling>)> {
+        let values = 0u64..3;
+        let clocks = prop::collection::vec(0u64..3, 0..4);
+        let write = (values, clocks).prop_map(|(value, clock)| sibling(value, &clock));
+        prop::collection::vec(write, 0..12)
+            .prop_flat_map(|writes| (Just(writes.clone()), Just(writes).prop_shuffle()))
+    }
+
+    /// Merges `writes` in order, and returns the siblings that remain.
+    fn merge_all(writes: &[Sibling]) -> Vec<Sibling> {
+        let mut siblings = Siblings::default();
+        for write in writes {
+            siblings.merge(write.clone(), NO_BUGS);
+        }
+        siblings.0
+    }
+
+    /// Returns the JSON encodings of the values in ascending order.
+    fn sorted_values(siblings: &[Sibling]) -> Vec<String> {
+        let mut values: Vec<String> = siblings
+            .iter()
+            .map(|sibling| sibling.value.to_string())
+            .collect();
+        values.sort();
+        values
     }
 
     proptest! {
         #[test]
-        fn merge_keeps_maximal_clocks_in_any_order(
-            (a, b) in arb_siblings().prop_flat_map(|o| (Just(o.clone()), Just(o).prop_shuffle()))
-        ) {
-            let merged = |offers: &[Sibling]| {
-                let mut siblings = Siblings::default();
-                for offer in offers {
-                    siblings.merge(offer.clone(), NO_BUGS);
+        fn merge_keeps_maximal_clocks_in_any_order((writes, shuffled) in writes_in_two_orders()) {
+            let siblings = merge_all(&writes);
+            prop_assert_eq!(sorted_values(&siblings), sorted_values(&merge_all(&shuffled)));
+
+            for write in &writes {
+                if writes.iter().any(|other| write.is_dominated_by(other, NO_BUGS)) {
+                    continue;
                 }
-                let mut left: Vec<_> = siblings.0.iter().map(|s| s.value.to_string()).collect();
-                left.sort();
-                (siblings, left)
-            };
-            let ((left, a_values), (_, b_values)) = (merged(&a), merged(&b));
-            prop_assert_eq!(a_values, b_values);
-            let maximal = |s: &&Sibling| {
-                !a.iter().any(|o| compare_clocks(&s.clock,
-                    &o.clock, NO_BUGS) == Some(Ordering::Less))
-            };
-            for sibling in a.iter().filter(maximal) {
-                let same =
-                    |o: &&Sibling| compare_clocks(&o.clock, &sibling.clock, NO_BUGS).is_some();
-                prop_assert_eq!(left.0.iter().filter(same).count(), 1);
+                let comparable_count = siblings
+                    .iter()
+                    .filter_map(|sibling| compare_clocks(&sibling.clock, &write.clock, NO_BUGS))
+                    .count();
+                prop_assert_eq!(comparable_count, 1);
             }
         }
     }

@@ -27,8 +27,9 @@ pub(super) fn next_after(known: Option<&Number>, wall_ns: u64) -> Option<Number>
 /// Returns a number slightly greater than `known`, which must not be negative.
 fn successor(known: &Number) -> Option<Number> {
     if let Some(micros) = floor_micros(known.as_str()) {
-        return Some(from_micros(micros.checked_add(1)?));
+        return micros.checked_add(1).map(from_micros);
     }
+
     // The number has an exponent or is too large for `i128`, so try the next two floats.
     let mut float = known.as_f64()?;
     for _ in 0..2 {
@@ -44,14 +45,15 @@ fn successor(known: &Number) -> Option<Number> {
 /// Parses a decimal number of seconds without an exponent into microseconds, rounding down.
 fn floor_micros(text: &str) -> Option<i128> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let whole: i128 = whole.parse().ok()?;
-    if !fraction.bytes().all(|b| b.is_ascii_digit()) {
+    let seconds: i128 = whole.parse().ok()?;
+    if !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
+
+    // Pad or truncate the fraction to six digits.
     let digits: String = fraction.chars().chain("000000".chars()).take(6).collect();
-    whole
-        .checked_mul(MICROS_PER_SEC)?
-        .checked_add(digits.parse().ok()?)
+    let micros: i128 = digits.parse().ok()?;
+    seconds.checked_mul(MICROS_PER_SEC)?.checked_add(micros)
 }
 
 fn from_micros(micros: i128) -> Number {
@@ -67,7 +69,8 @@ mod tests {
 
     fn next(known: &str) -> Option<String> {
         let known: Number = serde_json::from_str(known).expect("the input is a JSON number");
-        next_after(Some(&known), 1_704_067_200_123_456_789).map(|n| n.to_string())
+        let wall_ns = 1_704_067_200_123_456_789;
+        next_after(Some(&known), wall_ns).map(|timestamp| timestamp.to_string())
     }
 
     #[test]
@@ -88,7 +91,11 @@ mod tests {
 
     proptest! {
         #[test]
-        fn next_timestamp_is_always_greater(whole in 0u64.., fraction in "[0-9]{1,20}", power in 0u32..40) {
+        fn next_timestamp_is_always_greater(
+            whole in 0u64..,
+            fraction in "[0-9]{1,20}",
+            power in 0u32..40,
+        ) {
             for text in [format!("{whole}.{fraction}"), format!("{whole}.{fraction}e{power}")] {
                 let known: Number = serde_json::from_str(&text).expect("a number");
                 let next = next_after(Some(&known), 0).expect("far from the limit");

@@ -10,8 +10,11 @@ use crate::runtime::context::Context;
 use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
 use crate::runtime::node::{HandlerResult, Node};
-use crate::runtime::outbox::Outbox;
+use crate::runtime::outbox::{Outbox, select_entries};
 use crate::state_machine::{MicroOp, parse_command, parse_micro_ops};
+
+/// `Bug::AbortsTooLate` reports an abort if the Lamport time is a multiple of this.
+const ABORT_PERIOD: u64 = 8;
 
 /// A node that executes each transaction immediately on its local replica and gossips the last
 /// write to each key. All writes of a transaction share one Lamport timestamp, greater than any the
@@ -58,22 +61,33 @@ impl Registers {
         for micro_op in txn {
             let key = micro_op.key();
             if micro_op.is_read() {
-                micro_op.2 = match writes.get(&key).or_else(|| self.versions.get(&key)) {
+                // A transaction sees its own writes.
+                let version = writes.get(&key).or_else(|| self.versions.get(&key));
+                let value = match version {
                     Some(version) => version.value.clone(),
                     None if self.bugs.has(Bug::MissingIsZero) => json!(0),
                     None => Value::Null,
                 };
-            } else if !(self.bugs.has(Bug::FirstWriteStays) && writes.contains_key(&key)) {
-                let (stamp, value) = ((self.clock + 1, node.to_owned()), micro_op.2.clone());
-                writes.insert(key, Version { stamp, value });
+                micro_op.set_value(value);
+            } else {
+                if self.bugs.has(Bug::FirstWriteStays) && writes.contains_key(&key) {
+                    continue;
+                }
+                let version = Version {
+                    stamp: (self.clock + 1, node.to_owned()),
+                    value: micro_op.value().clone(),
+                };
+                writes.insert(key, version);
             }
         }
         Writes { writes }
     }
 
-    fn merge(&mut self, Writes { writes }: Writes) {
-        for (key, version) in writes {
-            self.clock = self.clock.max(version.stamp.0);
+    fn merge(&mut self, batch: Writes) {
+        for (key, version) in batch.writes {
+            let (lamport_time, _) = version.stamp;
+            self.clock = self.clock.max(lamport_time);
+
             let current = self.versions.get(&key);
             let is_newer = current.is_none_or(|current| current.stamp < version.stamp);
             if is_newer || self.bugs.has(Bug::LastArrival) {
@@ -83,9 +97,8 @@ impl Registers {
     }
 
     fn flush(&mut self, ctx: &mut Context) {
-        let version = |key: &String| Some((key.clone(), self.versions.get(key)?.clone()));
         self.outbox.flush(ctx, "gossip", |keys| Writes {
-            writes: keys.iter().filter_map(version).collect(),
+            writes: select_entries(&self.versions, keys),
         });
     }
 }
@@ -106,16 +119,22 @@ impl Node for Registers {
         let command = parse_command(message)?;
         let mut txn = parse_micro_ops(&command, "w")?;
         let local = self.execute(ctx.node_id(), &mut txn);
+
         if !local.writes.is_empty() {
             ctx.store(&local);
-            local.writes.keys().for_each(|key| self.outbox.push(key));
+            for key in local.writes.keys() {
+                self.outbox.push(key);
+            }
             self.merge(local);
             self.flush(ctx);
-            if self.bugs.has(Bug::AbortsTooLate) && self.clock.is_multiple_of(8) {
+            if self.bugs.has(Bug::AbortsTooLate) && self.clock.is_multiple_of(ABORT_PERIOD) {
                 return Err(ErrorReply::abort("the page is full"));
             }
         }
-        txn.retain(|micro_op| micro_op.is_read() || !self.bugs.has(Bug::AnswersReadsOnly));
+
+        if self.bugs.has(Bug::AnswersReadsOnly) {
+            txn.retain(MicroOp::is_read);
+        }
         ctx.reply(message, "txn_ok", json!({ "txn": txn }));
         Ok(())
     }

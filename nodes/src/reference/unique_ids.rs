@@ -29,7 +29,10 @@ impl UniqueIds {
             Some(Bug::RestartsAtOne) => format!("{}-{count}", ctx.node_id()),
             Some(Bug::Milliseconds) => format!("{}", ctx.wall_ns() / 1_000_000),
             Some(Bug::FourDigits) => format!("{:04}", ctx.rng().random_range(0..10_000)),
-            _ => format!("{}-{}-{count}", ctx.node_id().to_owned(), ctx.incarnation()),
+            _ => {
+                let incarnation = ctx.incarnation();
+                format!("{}-{incarnation}-{count}", ctx.node_id())
+            }
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::runtime::context::Context;
 use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
 use crate::runtime::node::{HandlerResult, Node};
-use crate::runtime::outbox::Outbox;
+use crate::runtime::outbox::{Outbox, select_entries};
 
 /// A store that keeps and gossips every value whose client-supplied vector clock is not dominated.
 /// A duplicate put gets the same response as a new one.
@@ -51,15 +51,31 @@ impl VectorKv {
     fn put(&mut self, ctx: &mut Context, put: PutRequest) -> Value {
         let key = put.key.clone();
         let outcome = self.insert(ctx, put, self.bugs);
-        let siblings = self.keys.get(&key).map_or(0, |s| s.0.len());
-        match (outcome, siblings) {
-            (InsertOutcome::Stale, _) => json!({"status": "rejected"}),
-            (_, 1) => json!({"status": "written"}),
-            (_, n) if self.bugs.has(Bug::CountsOthers) => {
-                json!({"status": "conflict", "siblings": n - 1})
-            }
-            (_, n) => json!({"status": "conflict", "siblings": n}),
+        if outcome == InsertOutcome::Stale {
+            return json!({"status": "rejected"});
         }
+
+        let count = self.keys.get(&key).map_or(0, |siblings| siblings.0.len());
+        if count == 1 {
+            json!({"status": "written"})
+        } else if self.bugs.has(Bug::CountsOthers) {
+            json!({"status": "conflict", "siblings": count - 1})
+        } else {
+            json!({"status": "conflict", "siblings": count})
+        }
+    }
+
+    /// Returns the siblings for the reply to a `kv_get`.
+    fn get(&self, key: &str) -> Vec<Sibling> {
+        let Siblings(mut siblings) = self.keys.get(key).cloned().unwrap_or_default();
+        if !siblings.is_empty() {
+            match self.bugs.0 {
+                Some(Bug::TicksClocks) => siblings[0].clock[0] += 1,
+                Some(Bug::RepeatsSiblings) => siblings.push(siblings[0].clone()),
+                _ => {}
+            }
+        }
+        siblings
     }
 
     /// Adds a client's value to the siblings of its key. A new value is persisted and queued for
@@ -88,20 +104,16 @@ impl VectorKv {
     }
 
     fn flush(&mut self, ctx: &mut Context) {
-        let Self { keys, outbox, .. } = self;
-        outbox.flush(ctx, "gossip", |batch| Entries {
-            entries: batch
-                .iter()
-                .filter_map(|key| Some((key.clone(), keys.get(key)?.clone())))
-                .collect(),
+        self.outbox.flush(ctx, "gossip", |batch| Entries {
+            entries: select_entries(&self.keys, batch),
         });
     }
 }
 
 fn store(ctx: &mut Context, key: &str, sibling: Sibling) {
-    ctx.store(&Entries {
-        entries: BTreeMap::from([(key.to_owned(), Siblings(vec![sibling]))]),
-    });
+    let mut entries = BTreeMap::new();
+    entries.insert(key.to_owned(), Siblings(vec![sibling]));
+    ctx.store(&Entries { entries });
 }
 
 impl Node for VectorKv {
@@ -109,6 +121,7 @@ impl Node for VectorKv {
         let Ok(record) = serde_json::from_str::<Entries>(record) else {
             return;
         };
+
         for (key, stored) in record.entries {
             let siblings = self.keys.entry(key).or_default();
             for sibling in stored.0 {
@@ -133,14 +146,7 @@ impl Node for VectorKv {
             }
             "kv_get" => {
                 let GetRequest { key } = message.parse_body()?;
-                let mut values = self.keys.get(&key).cloned().unwrap_or_default();
-                match (self.bugs.0, values.0.first().cloned()) {
-                    (Some(Bug::TicksClocks), Some(first)) => {
-                        values.0[0].clock[0] = first.clock[0] + 1;
-                    }
-                    (Some(Bug::RepeatsSiblings), Some(first)) => values.0.push(first),
-                    _ => {}
-                }
+                let values = self.get(&key);
                 ctx.reply(message, "kv_get_ok", json!({ "values": values }));
             }
             "kv_resolve" => {

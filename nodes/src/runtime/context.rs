@@ -30,10 +30,9 @@ pub struct Outputs {
 impl Outputs {
     /// Returns the lines of `stdout` without their newlines.
     pub fn lines(&self) -> impl Iterator<Item = &[u8]> {
-        self.stdout.split_inclusive(|b| *b == b'\n').map(|line| {
-            let end = line.len() - usize::from(line.ends_with(b"\n"));
-            &line[..end]
-        })
+        self.stdout
+            .split_inclusive(|byte| *byte == b'\n')
+            .map(|line| line.strip_suffix(b"\n").unwrap_or(line))
     }
 }
 
@@ -90,8 +89,10 @@ impl Context {
 
     /// Returns the IDs of all other nodes.
     pub fn peers(&self) -> impl Iterator<Item = &str> {
-        let others = self.node_ids.iter().filter(|id| **id != self.node_id);
-        others.map(String::as_str)
+        self.node_ids
+            .iter()
+            .map(String::as_str)
+            .filter(|id| *id != self.node_id)
     }
 
     /// Returns the first node ID from `init`, which is the same on every node. It is empty before
@@ -126,11 +127,15 @@ impl Context {
         if let Some(incarnation) = self.incarnation {
             return incarnation;
         }
+
         self.out
             .stored
             .extend_from_slice(INCARNATION_MARKER.as_bytes());
         self.out.stored.push(b'\n');
-        *self.incarnation.insert(self.earlier_incarnations + 1)
+
+        let incarnation = self.earlier_incarnations + 1;
+        self.incarnation = Some(incarnation);
+        incarnation
     }
 
     /// Appends a record to storage. After a restart, it is passed to
@@ -174,9 +179,10 @@ impl Context {
     pub fn reply(&mut self, request: &Message, kind: &str, body: impl Serialize) {
         let Some(msg_id) = request.msg_id else { return };
         // Before `init`, only the envelope contains the node's id.
-        let node_id = match self.node_id.as_str() {
-            "" => request.dest.clone().into_owned(),
-            id => id.to_owned(),
+        let node_id = if self.node_id.is_empty() {
+            request.dest.to_string()
+        } else {
+            self.node_id.clone()
         };
         self.reply_from(&node_id, &request.src, msg_id, kind, body);
     }
@@ -211,8 +217,12 @@ impl Context {
             code: i64,
             text: &'a str,
         }
-        let ErrorReply { code, text } = error;
-        self.reply(request, "error", Body { code: *code, text });
+
+        let body = Body {
+            code: error.code,
+            text: &error.text,
+        };
+        self.reply(request, "error", body);
     }
 
     /// Sends an RPC to a peer, and resends it every `retry_ns` nanoseconds until the peer sends a
@@ -239,7 +249,9 @@ impl Context {
     fn send_request(&mut self, dest: &str, kind: &str, body: &impl Serialize) -> Vec<u8> {
         // The upper 32 bits of a call ID are the incarnation, so a reply to a call from before a
         // restart cannot match a new call.
-        self.last_call_id = self.last_call_id.max(self.incarnation() << 32) + 1;
+        let base_id = self.incarnation() << 32;
+        self.last_call_id = self.last_call_id.max(base_id) + 1;
+
         let head = BodyHeader {
             kind,
             msg_id: Some(self.last_call_id),
@@ -267,13 +279,31 @@ struct BodyHeader<'a> {
 /// Serializes a message as one line: the envelope, the header, and then the fields of `body`.
 /// Errors are ignored, because writing to memory cannot fail.
 fn write_line(out: &mut Vec<u8>, src: &str, dest: &str, head: &BodyHeader, body: &impl Serialize) {
-    let json = |out: &mut Vec<u8>, label: &str, text: &str| {
-        out.extend_from_slice(label.as_bytes());
-        let _ = serde_json::to_writer(out, text);
-    };
-    json(out, "{\"src\":", src);
-    json(out, ",\"dest\":", dest);
-    json(out, ",\"body\":{\"type\":", head.kind);
+    write_line_start(out, src, dest, head);
+
+    let body_start = out.len();
+    let _ = serde_json::to_writer(&mut *out, body);
+    let has_fields = out[body_start..].starts_with(b"{\"");
+    if has_fields {
+        // Replace the body's opening brace with a comma, to merge its fields with the header.
+        out[body_start] = b',';
+    } else {
+        out.truncate(body_start);
+        out.push(b'}');
+    }
+
+    out.extend_from_slice(b"}\n");
+}
+
+/// Serializes the envelope and the header of a message, and leaves both JSON objects open.
+fn write_line_start(out: &mut Vec<u8>, src: &str, dest: &str, head: &BodyHeader) {
+    out.extend_from_slice(b"{\"src\":");
+    let _ = serde_json::to_writer(&mut *out, src);
+    out.extend_from_slice(b",\"dest\":");
+    let _ = serde_json::to_writer(&mut *out, dest);
+
+    out.extend_from_slice(b",\"body\":{\"type\":");
+    let _ = serde_json::to_writer(&mut *out, head.kind);
     if let Some(id) = head.msg_id {
         out.extend_from_slice(b",\"msg_id\":");
         out.extend_from_slice(id.to_string().as_bytes());
@@ -282,17 +312,6 @@ fn write_line(out: &mut Vec<u8>, src: &str, dest: &str, head: &BodyHeader, body:
         out.extend_from_slice(b",\"in_reply_to\":");
         out.extend_from_slice(id.get().as_bytes());
     }
-    let body_start = out.len();
-    let _ = serde_json::to_writer(&mut *out, body);
-    match &out[body_start..] {
-        // Replace the body's opening brace with a comma, to merge its fields with the header.
-        [b'{', b'"', ..] => out[body_start] = b',',
-        _ => {
-            out.truncate(body_start);
-            out.push(b'}');
-        }
-    }
-    out.extend_from_slice(b"}\n");
 }
 
 #[cfg(test)]
@@ -320,9 +339,11 @@ mod tests {
         assert_eq!(
             stdout(&ctx),
             concat!(
-                r#"{"src":"n0","dest":"c1","body":{"type":"read_ok","msg_id":0,"in_reply_to":1.50,"value":3}}"#,
+                r#"{"src":"n0","dest":"c1","body":"#,
+                r#"{"type":"read_ok","msg_id":0,"in_reply_to":1.50,"value":3}}"#,
                 "\n",
-                r#"{"src":"n0","dest":"c1","body":{"type":"read_ok","msg_id":1,"in_reply_to":1.50}}"#,
+                r#"{"src":"n0","dest":"c1","body":"#,
+                r#"{"type":"read_ok","msg_id":1,"in_reply_to":1.50}}"#,
                 "\n"
             )
         );
@@ -330,15 +351,16 @@ mod tests {
 
     #[test]
     fn call_ids_are_unique_across_incarnations() {
-        let mut first = context();
-        let (a, b) = (
-            first.call("n1", "x", (), 1_000),
-            first.call("n1", "x", (), 1_000),
-        );
-        assert_eq!(first.out.stored, b"life\n");
-        let mut second = Context::new(1, 0, 1);
-        let c = second.call("n1", "x", (), 1_000);
-        assert!(a != b && a != c && b != c, "{a} {b} {c}");
+        let mut ctx = context();
+        let first_id = ctx.call("n1", "x", (), 1_000);
+        let second_id = ctx.call("n1", "x", (), 1_000);
+        assert_eq!(ctx.out.stored, b"life\n");
+        assert_ne!(first_id, second_id);
+
+        let mut restarted_ctx = Context::new(1, 0, 1);
+        let id_after_restart = restarted_ctx.call("n1", "x", (), 1_000);
+        assert_ne!(id_after_restart, first_id);
+        assert_ne!(id_after_restart, second_id);
     }
 
     #[test]

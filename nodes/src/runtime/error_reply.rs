@@ -54,7 +54,7 @@ impl ErrorReply {
         Self::new(22, format!("current value {actual} is not {from}"))
     }
 
-    /// Error 22: the account's balance is less than the amount of a transfer.
+    /// Creates error 22: the account's balance is less than the amount of a transfer.
     #[must_use]
     pub fn insufficient_funds() -> Self {
         Self::new(22, "insufficient funds".to_owned())
@@ -71,13 +71,14 @@ mod tests {
 
     #[test]
     fn codes_match_protocol_registry() {
-        let name = |f: ErrorReply| protocol::error_by_code(f.code).map(|e| e.name);
-        assert_eq!(name(ErrorReply::not_supported("x")), Some("not-supported"));
-        assert_eq!(name(ErrorReply::malformed("x")), Some("malformed-request"));
-        assert_eq!(name(ErrorReply::abort("x")), Some("abort"));
-        assert_eq!(
-            name(ErrorReply::key_does_not_exist()),
-            Some("key-does-not-exist")
-        );
+        for (error, name) in [
+            (ErrorReply::not_supported("x"), "not-supported"),
+            (ErrorReply::malformed("x"), "malformed-request"),
+            (ErrorReply::abort("x"), "abort"),
+            (ErrorReply::key_does_not_exist(), "key-does-not-exist"),
+        ] {
+            let definition = protocol::error_by_code(error.code).expect(name);
+            assert_eq!(definition.name, name);
+        }
     }
 }

@@ -4,7 +4,6 @@ use protocol::Service;
 use serde::Deserialize;
 
 use crate::runtime::context::{Context, INCARNATION_MARKER, Outputs};
-use crate::runtime::error_reply::ErrorReply;
 use crate::runtime::message::Message;
 use crate::runtime::node::Node;
 use crate::runtime::storage::SyncPolicy;
@@ -31,6 +30,13 @@ pub struct Instance {
     pub(crate) sync_policy: SyncPolicy,
 }
 
+/// The body of an `init` request.
+#[derive(Deserialize)]
+struct Init {
+    node_id: String,
+    node_ids: Vec<String>,
+}
+
 impl Instance {
     /// Creates an instance and recovers the node's state from storage. Use [`build`](crate::build)
     /// for a reference node.
@@ -43,6 +49,7 @@ impl Instance {
                 _ => node.recover(record),
             }
         }
+
         let ctx = Context::new(config.seed, config.wall_offset_ns, incarnations);
         Self {
             node,
@@ -54,9 +61,10 @@ impl Instance {
     /// Returns the point at which the records in the most recent [`Outputs`] must be synced.
     #[must_use]
     pub fn sync_policy(&self) -> SyncPolicy {
-        match self.ctx.syncs_after_sending {
-            true => SyncPolicy::AfterSending,
-            false => self.sync_policy,
+        if self.ctx.syncs_after_sending {
+            SyncPolicy::AfterSending
+        } else {
+            self.sync_policy
         }
     }
 
@@ -69,10 +77,12 @@ impl Instance {
     pub fn on_line(&mut self, now_ns: u64, line: &[u8]) -> Outputs {
         self.ctx.now_ns = now_ns;
         self.ctx.syncs_after_sending = false;
-        match Message::parse(line.trim_ascii()) {
+
+        let line = line.trim_ascii();
+        match Message::parse(line) {
             Ok(message) => self.on_message(&message),
-            Err(_) if line.trim_ascii().is_empty() => {}
-            Err(e) => self.ctx.log(&format!("Ignored a line on stdin: {e}.")),
+            Err(_) if line.is_empty() => {}
+            Err(error) => self.ctx.log(&format!("Ignored a line on stdin: {error}.")),
         }
         std::mem::take(&mut self.ctx.out)
     }
@@ -81,22 +91,29 @@ impl Instance {
     /// is scheduled.
     #[must_use]
     pub fn next_deadline_ns(&self) -> Option<u64> {
-        let timer = self.ctx.timers.values().min().copied();
-        timer
-            .into_iter()
-            .chain(self.ctx.calls.next_retry_ns())
-            .min()
+        let next_timer_ns = self.ctx.timers.values().min().copied();
+        let next_retry_ns = self.ctx.calls.next_retry_ns();
+        match (next_timer_ns, next_retry_ns) {
+            (Some(timer_ns), Some(retry_ns)) => Some(timer_ns.min(retry_ns)),
+            _ => next_timer_ns.or(next_retry_ns),
+        }
     }
 
     /// Runs all timers and retries that are due. Has no effect if none is due.
     pub fn on_timer(&mut self, now_ns: u64) -> Outputs {
         self.ctx.now_ns = now_ns;
         self.ctx.syncs_after_sending = false;
-        let timers = &self.ctx.timers;
-        let mut due: Vec<_> = timers.iter().filter(|t| *t.1 <= now_ns).collect();
-        due.sort_unstable_by_key(|t| (t.1, t.0));
-        let due: Vec<_> = due.into_iter().map(|t| *t.0).collect();
-        for name in due {
+
+        // Timers run in the order of their deadlines, and their names break ties.
+        let mut due_timers = Vec::new();
+        for (&name, &deadline_ns) in &self.ctx.timers {
+            if deadline_ns <= now_ns {
+                due_timers.push((deadline_ns, name));
+            }
+        }
+        due_timers.sort_unstable();
+
+        for (_, name) in due_timers {
             self.ctx.timers.remove(name);
             self.node.on_timer(&mut self.ctx, name);
         }
@@ -106,67 +123,82 @@ impl Instance {
 
     fn on_message(&mut self, message: &Message) {
         if message.kind == "init" {
-            return self.on_init(message);
+            self.on_init(message);
+        } else if let Some(call) = message.in_reply_to {
+            self.on_reply(call, message);
+        } else if self.ctx.node_ids.iter().any(|id| *id == message.src) {
+            self.on_peer_message(message);
+        } else {
+            self.on_request(message);
         }
-        if let Some(call) = message.in_reply_to {
-            // An error does not complete a call, because a peer that is not yet initialized replies
-            // with one.
-            let completes = message.kind != "error" && self.ctx.calls.complete(call, &message.src);
-            if completes || Service::from_address(&message.src).is_some() {
-                self.node.on_reply(&mut self.ctx, call, message);
+    }
+
+    /// Passes a reply to the node if it completes a pending call or comes from a service.
+    fn on_reply(&mut self, call: u64, reply: &Message) {
+        // An error does not complete a call, because a peer that is not yet initialized replies
+        // with one.
+        let mut has_completed = false;
+        if reply.kind != "error" {
+            has_completed = self.ctx.calls.complete(call, &reply.src);
+        }
+
+        if has_completed || Service::from_address(&reply.src).is_some() {
+            self.node.on_reply(&mut self.ctx, call, reply);
+        }
+    }
+
+    /// Passes a peer's message to the node, and logs any error.
+    fn on_peer_message(&mut self, message: &Message) {
+        if let Err(error) = self.node.on_peer_message(&mut self.ctx, message) {
+            let Message { kind, src, .. } = message;
+            let text = format!("Ignored {kind} from {src}: {}", error.text);
+            self.ctx.log(&text);
+        }
+    }
+
+    /// Passes a client's request to the node, and sends any error to the client.
+    fn on_request(&mut self, request: &Message) {
+        if let Err(error) = self.node.on_request(&mut self.ctx, request) {
+            self.ctx.reply_error(request, &error);
+        }
+    }
+
+    /// Stores the node IDs and starts the node. A repeated `init` is only acknowledged.
+    fn on_init(&mut self, message: &Message) {
+        let init: Init = match message.parse_body() {
+            Ok(init) => init,
+            Err(error) => {
+                self.ctx.reply_error(message, &error);
+                return;
             }
+        };
+
+        let is_initialized = !self.ctx.node_id.is_empty();
+        if is_initialized {
+            self.ctx.reply(message, "init_ok", ());
             return;
         }
-        if self.ctx.node_ids.iter().any(|id| *id == message.src) {
-            if let Err(error) = self.node.on_peer_message(&mut self.ctx, message) {
-                let Message { kind, src, .. } = message;
-                let text = format!("Ignored {kind} from {src}: {}", error.text);
-                self.ctx.log(&text);
-            }
-        } else if let Err(error) = self.node.on_request(&mut self.ctx, message) {
-            self.ctx.reply_error(message, &error);
-        }
-    }
 
-    fn on_init(&mut self, message: &Message) {
-        match self.set_ids(message) {
-            Err(error) => self.ctx.reply_error(message, &error),
-            Ok(first) => {
-                self.ctx.reply(message, "init_ok", ());
-                if first {
-                    self.node.on_start(&mut self.ctx);
-                }
-            }
-        }
-    }
-
-    /// Stores the node IDs from an `init` message. Returns `false` if they were already set.
-    fn set_ids(&mut self, message: &Message) -> Result<bool, ErrorReply> {
-        #[derive(Deserialize)]
-        struct Init {
-            node_id: String,
-            node_ids: Vec<String>,
-        }
-        let Init { node_id, node_ids } = message.parse_body()?;
-        let first = self.ctx.node_id.is_empty();
-        if first {
-            self.ctx.node_id = node_id;
-            self.ctx.node_ids = node_ids;
-        }
-        Ok(first)
+        self.ctx.node_id = init.node_id;
+        self.ctx.node_ids = init.node_ids;
+        self.ctx.reply(message, "init_ok", ());
+        self.node.on_start(&mut self.ctx);
     }
 }
 
 /// Returns the complete lines in `storage`. Skips a torn last line and lines that are not UTF-8.
 fn records(storage: &[u8]) -> impl Iterator<Item = &str> {
     storage
-        .split_inclusive(|b| *b == b'\n')
-        .filter_map(|line| std::str::from_utf8(line.strip_suffix(b"\n")?).ok())
+        .split_inclusive(|byte| *byte == b'\n')
+        .filter_map(|line| line.strip_suffix(b"\n"))
+        .filter_map(|line| std::str::from_utf8(line).ok())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::runtime::error_reply::ErrorReply;
+    use crate::runtime::node::HandlerResult;
     use serde_json::json;
 
     /// A node that calls n1 when a client sends `go`, and notifies the client of the reply.
@@ -181,11 +213,7 @@ mod tests {
             self.recovered_records += 1;
         }
 
-        fn on_request(
-            &mut self,
-            ctx: &mut Context,
-            message: &Message,
-        ) -> crate::runtime::node::HandlerResult {
+        fn on_request(&mut self, ctx: &mut Context, message: &Message) -> HandlerResult {
             if message.kind != "go" {
                 return Err(ErrorReply::not_supported(&message.kind));
             }
@@ -210,8 +238,9 @@ mod tests {
             ..InstanceConfig::default()
         };
         let mut instance = Instance::new(Box::new(Caller::default()), config);
-        let ids = json!({"type": "init", "msg_id": 1, "node_id": "n0", "node_ids": ["n0", "n1"]});
-        assert_eq!(send(&mut instance, 0, "c0", &ids).lines().count(), 1);
+        let init = json!({"type": "init", "msg_id": 1, "node_id": "n0", "node_ids": ["n0", "n1"]});
+        let outputs = send(&mut instance, 0, "c0", &init);
+        assert_eq!(outputs.lines().count(), 1);
         instance
     }
 
@@ -228,13 +257,16 @@ mod tests {
     fn retries_and_timers_follow_external_clock() {
         let mut instance = start(b"");
         assert_eq!(instance.next_deadline_ns(), None);
-        let first = stdout_text(&send(&mut instance, 10, "c1", &json!({"type": "go"})));
+
+        // The request sets a timer for 30 ns, and makes a call that is retried after 100 ns.
+        let call = stdout_text(&send(&mut instance, 10, "c1", &json!({"type": "go"})));
         assert_eq!(instance.next_deadline_ns(), Some(40));
         assert!(stdout_text(&instance.on_timer(40)).contains("tick"));
         assert_eq!(instance.next_deadline_ns(), Some(110));
         assert_eq!(stdout_text(&instance.on_timer(109)), "");
-        assert_eq!(stdout_text(&instance.on_timer(110)), first);
+        assert_eq!(stdout_text(&instance.on_timer(110)), call);
 
+        // Only the first reply that is not an error reaches the node.
         let id = (1_u64 << 32) + 1;
         let error = json!({"type": "error", "in_reply_to": id, "code": 11});
         assert_eq!(stdout_text(&send(&mut instance, 120, "n1", &error)), "");
@@ -251,10 +283,8 @@ mod tests {
         assert_eq!(outputs.stored, b"\"gone\"\nlife\n");
         let sent = stdout_text(&outputs);
         let id = (2_u64 << 32) + 1;
-        assert!(
-            sent.contains(r#""lives":2"#) && sent.contains(&format!(r#""msg_id":{id}"#)),
-            "{sent}"
-        );
+        assert!(sent.contains(r#""lives":2"#), "{sent}");
+        assert!(sent.contains(&format!(r#""msg_id":{id}"#)), "{sent}");
     }
 
     #[test]
@@ -268,19 +298,11 @@ mod tests {
                 .starts_with(b"Ignored a line on stdin: not JSON")
         );
         assert!(instance.on_line(0, b"\n").stderr.is_empty());
-        let refused = send(
-            &mut instance,
-            0,
-            "c1",
-            &json!({"type": "stop", "msg_id": 2}),
-        );
-        assert!(stdout_text(&refused).contains(r#""code":10"#));
-        let ignored = send(
-            &mut instance,
-            0,
-            "n1",
-            &json!({"type": "stop", "msg_id": 2}),
-        );
-        assert_eq!(stdout_text(&ignored), "");
+
+        let unknown = json!({"type": "stop", "msg_id": 2});
+        let to_client = send(&mut instance, 0, "c1", &unknown);
+        assert!(stdout_text(&to_client).contains(r#""code":10"#));
+        let to_peer = send(&mut instance, 0, "n1", &unknown);
+        assert_eq!(stdout_text(&to_peer), "");
     }
 }

@@ -49,7 +49,8 @@ impl<'a> Message<'a> {
     ///
     /// Returns [`ErrorReply::malformed`] if a field is missing or has the wrong type.
     pub fn parse_body<T: Deserialize<'a>>(&self) -> Result<T, ErrorReply> {
-        serde_json::from_str(self.body.get()).map_err(|e| ErrorReply::malformed(&e.to_string()))
+        serde_json::from_str(self.body.get())
+            .map_err(|error| ErrorReply::malformed(&error.to_string()))
     }
 }
 
@@ -69,10 +70,8 @@ mod tests {
         assert_eq!(message.parse_body::<Add>().expect("fields").delta, 5);
 
         let line = br#"{"src":"c1","dest":"n0","body":{"type":"add","msg_id":1}}"#;
-        let failure = Message::parse(line)
-            .expect("well-formed")
-            .parse_body::<Add>();
-        let failure = failure.err().expect("no delta");
+        let message = Message::parse(line).expect("well-formed");
+        let failure = message.parse_body::<Add>().err().expect("no delta");
         assert_eq!(failure.code, 12);
         assert!(failure.text.contains("delta"), "{}", failure.text);
     }

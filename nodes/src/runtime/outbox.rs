@@ -55,21 +55,26 @@ impl<T: Ord + Clone> Outbox<T> {
 
     /// Replaces the peers and queues `backlog` for each of them. Cancels all calls in flight.
     pub(crate) fn set_peers(&mut self, ctx: &mut Context, peers: &[String], backlog: &[T]) {
-        for call in self.queues.values().flat_map(|queue| &queue.in_flight) {
-            ctx.cancel_call(*call);
+        for queue in self.queues.values() {
+            for &call in &queue.in_flight {
+                ctx.cancel_call(call);
+            }
         }
-        let new_queue = || PeerQueue {
-            pending: match self.bugs.has(Bug::NoGossip) {
-                true => BTreeSet::new(),
-                false => backlog.iter().cloned().collect(),
-            },
-            in_flight: BTreeSet::new(),
-            next_send_ns: 0,
-        };
-        self.queues = peers
-            .iter()
-            .map(|peer| (peer.clone(), new_queue()))
-            .collect();
+        self.queues.clear();
+
+        for peer in peers {
+            let pending = if self.bugs.has(Bug::NoGossip) {
+                BTreeSet::new()
+            } else {
+                backlog.iter().cloned().collect()
+            };
+            let queue = PeerQueue {
+                pending,
+                in_flight: BTreeSet::new(),
+                next_send_ns: 0,
+            };
+            self.queues.insert(peer.clone(), queue);
+        }
     }
 
     /// Queues an item for every peer.
@@ -82,8 +87,11 @@ impl<T: Ord + Clone> Outbox<T> {
         if self.bugs.has(Bug::NoGossip) {
             return;
         }
-        for (_, queue) in self.queues.iter_mut().filter(|(peer, _)| predicate(peer)) {
-            queue.pending.insert(item.clone());
+
+        for (peer, queue) in &mut self.queues {
+            if predicate(peer) {
+                queue.pending.insert(item.clone());
+            }
         }
     }
 
@@ -122,11 +130,17 @@ impl<T: Ord + Clone> Outbox<T> {
                 queue.next_send_ns = now_ns + BATCH_INTERVAL_NS;
             }
         }
+
         // Queues that are empty or have `MAX_IN_FLIGHT` unacknowledged batches need no timer. The
         // node flushes again after the next item or reply.
-        let sendable = self.queues.values().filter(|queue| queue.can_send());
-        if let Some(at_ns) = sendable.map(|queue| queue.next_send_ns).min() {
-            ctx.set_timer(Self::FLUSH_TIMER, at_ns - now_ns);
+        let next_send_ns = self
+            .queues
+            .values()
+            .filter(|queue| queue.can_send())
+            .map(|queue| queue.next_send_ns)
+            .min();
+        if let Some(next_send_ns) = next_send_ns {
+            ctx.set_timer(Self::FLUSH_TIMER, next_send_ns - now_ns);
         }
     }
 }
@@ -148,11 +162,27 @@ impl<T: Ord> PeerQueue<T> {
     }
 }
 
+/// Copies the entries of `state` that a batch of `keys` names. Missing keys are skipped.
+pub(crate) fn select_entries<V: Clone>(
+    state: &BTreeMap<String, V>,
+    keys: &[String],
+) -> BTreeMap<String, V> {
+    let mut entries = BTreeMap::new();
+    for key in keys {
+        if let Some(value) = state.get(key) {
+            entries.insert(key.clone(), value.clone());
+        }
+    }
+    entries
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn take_stdout(ctx: &mut Context) -> String {
+    /// Flushes the outbox, and returns the messages that it sends.
+    fn flush(outbox: &mut Outbox<u64>, ctx: &mut Context) -> String {
+        outbox.flush(ctx, "gossip", |batch| serde_json::json!({"items": batch}));
         String::from_utf8(std::mem::take(&mut ctx.out.stdout)).expect("UTF-8")
     }
 
@@ -166,54 +196,53 @@ mod tests {
     fn idle_queue_sends_immediately_and_busy_queue_batches() {
         let mut ctx = Context::new(1, 0, 0);
         let mut outbox = outbox(&mut ctx, &[]);
-        let mut flush = |outbox: &mut Outbox<u64>, now_ns| {
-            ctx.now_ns = now_ns;
-            outbox.flush(&mut ctx, "gossip", |b| serde_json::json!({"items": b}));
-            (
-                take_stdout(&mut ctx),
-                ctx.timers.remove(Outbox::<u64>::FLUSH_TIMER),
-            )
-        };
+
         outbox.push(&1);
-        let (line, timer) = flush(&mut outbox, 0);
-        assert!(line.contains("[1]") && timer.is_none());
+        assert!(flush(&mut outbox, &mut ctx).contains("[1]"));
+        assert!(ctx.timers.is_empty());
+
+        ctx.now_ns = 10;
         outbox.push(&2);
-        let (line, timer) = flush(&mut outbox, 10);
-        assert_eq!((line.as_str(), timer), ("", Some(BATCH_INTERVAL_NS)));
+        assert_eq!(flush(&mut outbox, &mut ctx), "");
+        assert_eq!(ctx.timers[Outbox::<u64>::FLUSH_TIMER], BATCH_INTERVAL_NS);
+
         outbox.push(&3);
         outbox.mark_delivered("n1", &2);
         outbox.push(&4);
-        let (line, _) = flush(&mut outbox, BATCH_INTERVAL_NS);
-        assert!(line.contains("[3,4]"), "{line}");
+        ctx.now_ns = BATCH_INTERVAL_NS;
+        let sent = flush(&mut outbox, &mut ctx);
+        assert!(sent.contains("[3,4]"), "{sent}");
     }
 
     #[test]
     fn reply_reopens_full_window() {
         let mut ctx = Context::new(1, 0, 0);
         let mut outbox = outbox(&mut ctx, &[0]);
+
+        let mut sent = String::new();
         for step in 0..10 {
             ctx.now_ns = step * BATCH_INTERVAL_NS;
             outbox.push(&step);
-            outbox.flush(&mut ctx, "gossip", |_| ());
+            sent += &flush(&mut outbox, &mut ctx);
         }
-        assert_eq!(take_stdout(&mut ctx).lines().count(), MAX_IN_FLIGHT);
-        let first = (1 << 32) + 1;
-        outbox.on_reply(first);
-        outbox.flush(&mut ctx, "gossip", |b| serde_json::json!({"items": b}));
-        assert!(take_stdout(&mut ctx).contains("[4,5,6,7,8,9]"));
+        assert_eq!(sent.lines().count(), MAX_IN_FLIGHT);
+
+        let first_call = (1 << 32) + 1;
+        outbox.on_reply(first_call);
+        assert!(flush(&mut outbox, &mut ctx).contains("[4,5,6,7,8,9]"));
     }
 
     #[test]
     fn set_peers_queues_backlog_and_cancels_calls() {
         let mut ctx = Context::new(1, 0, 0);
         let mut outbox = outbox(&mut ctx, &[1]);
-        outbox.flush(&mut ctx, "gossip", |_| ());
+        flush(&mut outbox, &mut ctx);
         assert!(ctx.calls.next_retry_ns().is_some());
+
         outbox.set_peers(&mut ctx, &["n2".to_owned()], &[5, 6]);
         assert!(ctx.calls.next_retry_ns().is_none());
-        take_stdout(&mut ctx);
-        outbox.flush(&mut ctx, "gossip", |b| serde_json::json!({"items": b}));
-        let sent = take_stdout(&mut ctx);
+
+        let sent = flush(&mut outbox, &mut ctx);
         assert_eq!(sent.lines().count(), 1);
         assert!(sent.contains("\"n2\"") && sent.contains("[5,6]"), "{sent}");
     }

@@ -39,7 +39,10 @@ impl PendingCalls {
     /// or was sent to a different node.
     pub(crate) fn complete(&mut self, id: u64, src: &str) -> bool {
         let is_callee = self.by_id.get(&id).is_some_and(|call| call.dest == src);
-        is_callee && self.by_id.remove(&id).is_some()
+        if is_callee {
+            self.by_id.remove(&id);
+        }
+        is_callee
     }
 
     /// Cancels a call.
@@ -54,9 +57,11 @@ impl PendingCalls {
 
     /// Appends the lines of all calls that are due to `out`, and schedules their next retry.
     pub(crate) fn retry_due(&mut self, now_ns: u64, out: &mut Vec<u8>) {
-        for call in self.by_id.values_mut().filter(|c| c.due_ns <= now_ns) {
-            out.extend_from_slice(&call.line);
-            call.due_ns = now_ns + call.retry_ns;
+        for call in self.by_id.values_mut() {
+            if call.due_ns <= now_ns {
+                out.extend_from_slice(&call.line);
+                call.due_ns = now_ns + call.retry_ns;
+            }
         }
     }
 }
@@ -67,7 +72,8 @@ mod tests {
 
     #[test]
     fn retries_until_callee_replies() {
-        let (mut calls, mut out) = (PendingCalls::default(), Vec::new());
+        let mut calls = PendingCalls::default();
+        let mut out = Vec::new();
         calls.insert(7, "n1", b"hello\n".to_vec(), 100, 50);
         calls.retry_due(149, &mut out);
         assert!(out.is_empty());

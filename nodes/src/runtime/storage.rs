@@ -24,14 +24,16 @@ pub enum SyncPolicy {
 /// is written.
 pub(crate) fn open(path: &Path) -> io::Result<(Vec<u8>, Option<File>)> {
     let mut storage = match std::fs::read(path) {
-        Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok((Vec::new(), None)),
-        result => result?,
+        Ok(storage) => storage,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok((Vec::new(), None)),
+        Err(error) => return Err(error),
     };
-    let complete_len = storage
-        .iter()
-        .rposition(|b| *b == b'\n')
-        .map_or(0, |i| i + 1);
     let file = open_or_create(path)?;
+
+    let complete_len = match storage.iter().rposition(|byte| *byte == b'\n') {
+        Some(last_newline) => last_newline + 1,
+        None => 0,
+    };
     if complete_len < storage.len() {
         file.set_len(complete_len as u64)?;
         storage.truncate(complete_len);
@@ -47,8 +49,12 @@ pub(crate) fn open_or_create(path: &Path) -> io::Result<File> {
 /// Makes the contents and the name of the storage file at `path` durable.
 pub(crate) fn sync_with_directory(file: &File, path: &Path) -> io::Result<()> {
     file.sync_data()?;
-    let directory = path.parent().filter(|it| *it != Path::new(""));
-    File::open(directory.unwrap_or(Path::new(".")))?.sync_all()
+
+    let directory = match path.parent() {
+        Some(parent) if parent != Path::new("") => parent,
+        _ => Path::new("."),
+    };
+    File::open(directory)?.sync_all()
 }
 
 #[cfg(test)]
@@ -62,17 +68,16 @@ mod tests {
         let dir = std::env::temp_dir().join(format!("nodes-storage-{}", std::process::id()));
         std::fs::create_dir_all(&dir).expect("create the directory");
         let path = dir.join("storage");
-        assert!(
-            open(&path)
-                .expect("a missing file is not an error")
-                .1
-                .is_none()
-        );
+
+        let (_, file) = open(&path).expect("a missing file is not an error");
+        assert!(file.is_none());
+
         std::fs::write(&path, b"1\n2\n{\"tor").expect("write the file");
         let (storage, file) = open(&path).expect("open the file");
         assert_eq!(storage, b"1\n2\n");
         file.expect("open").write_all(b"3\n").expect("appended");
         assert_eq!(std::fs::read(&path).expect("read the file"), b"1\n2\n3\n");
+
         std::fs::remove_dir_all(&dir).expect("removed");
     }
 }

@@ -19,13 +19,32 @@ pub(super) struct EventualKv {
     replicas: [Replica; 2],
 }
 
-/// A Lamport timestamp, and the index of the writing replica, which breaks ties.
-type Timestamp = (u64, usize);
+/// A Lamport timestamp.
+#[derive(Debug, Clone, Copy, PartialEq, PartialOrd)]
+struct Timestamp {
+    clock: u64,
+    /// The index of the writing replica, which breaks ties.
+    replica: usize,
+}
+
+/// A value and the timestamp of its write.
+#[derive(Debug, Clone)]
+struct Entry {
+    timestamp: Timestamp,
+    value: Value,
+}
+
+impl Entry {
+    /// Returns whether this entry wins against the one that a replica has, if any.
+    fn supersedes(&self, current: Option<&Self>) -> bool {
+        current.is_none_or(|current| current.timestamp < self.timestamp)
+    }
+}
 
 #[derive(Debug, Default)]
 struct Replica {
     clock: u64,
-    entries: BTreeMap<String, (Timestamp, Value)>,
+    entries: BTreeMap<String, Entry>,
     /// The keys that were written here since the last merge into the other replica.
     unmerged: BTreeSet<String>,
 }
@@ -39,23 +58,57 @@ impl EventualKv {
     }
 
     pub(super) fn apply(&mut self, command: &Value) -> CommandOutcome {
-        let [from, to, at] = [(); 3].map(|()| usize::from(self.rng.random::<bool>()));
-        if let Ok([from, to]) = self.replicas.get_disjoint_mut([from, to]) {
-            to.merge(from);
-        }
+        self.merge_at_random();
+
+        let index = self.random_replica();
         let key = command_key(command);
-        let [local, other] = [at, 1 - at].map(|at| self.replicas[at].entries.get(&key));
-        let (result, written) = eval_register_command(local.map(|(_, value)| value), command);
-        let Some(value) = written else {
-            let newer = other.filter(|(stamp, _)| local.is_none_or(|(own, _)| own < stamp));
-            return (result, newer.map(|(_, value)| value.clone()));
+        let local = self.replicas[index].entries.get(&key);
+        let remote = self.replicas[1 - index].entries.get(&key);
+
+        let outcome = eval_register_command(local.map(|entry| &entry.value), command);
+        if let Some(value) = outcome.new_value {
+            self.write(index, key, value.clone());
+            return CommandOutcome::up_to_date(outcome.result);
+        }
+
+        let newest = match remote {
+            Some(remote) if remote.supersedes(local) => Some(remote.value.clone()),
+            _ => None,
         };
-        let replica = &mut self.replicas[at];
+        CommandOutcome {
+            result: outcome.result,
+            newest,
+        }
+    }
+
+    /// Returns the index of a random replica.
+    fn random_replica(&mut self) -> usize {
+        let is_second: bool = self.rng.random();
+        if is_second { 1 } else { 0 }
+    }
+
+    /// Merges one random replica into another. Does nothing if both are the same.
+    fn merge_at_random(&mut self) {
+        let source_index = self.random_replica();
+        let target_index = self.random_replica();
+        if let Ok([source, target]) = self.replicas.get_disjoint_mut([source_index, target_index]) {
+            target.merge(source);
+        }
+    }
+
+    /// Writes a value to the replica at `index`.
+    fn write(&mut self, index: usize, key: String, value: Value) {
+        let replica = &mut self.replicas[index];
         replica.clock += 1;
-        let entry = ((replica.clock, at), value.clone());
-        replica.entries.insert(key.clone(), entry);
+
+        let timestamp = Timestamp {
+            clock: replica.clock,
+            replica: index,
+        };
+        replica
+            .entries
+            .insert(key.clone(), Entry { timestamp, value });
         replica.unmerged.insert(key);
-        (result, None)
     }
 }
 
@@ -64,7 +117,7 @@ impl Replica {
         self.clock = self.clock.max(other.clock);
         for key in std::mem::take(&mut other.unmerged) {
             let theirs = &other.entries[&key];
-            if self.entries.get(&key).is_none_or(|own| own.0 < theirs.0) {
+            if theirs.supersedes(self.entries.get(&key)) {
                 self.entries.insert(key, theirs.clone());
             }
         }

@@ -40,8 +40,23 @@ pub struct ServiceReply {
     pub newest: Option<Value>,
 }
 
-/// The result of a command, and the latest value of its key if the command saw a stale one.
-type CommandOutcome = (Result<Value, ErrorReply>, Option<Value>);
+/// The outcome of a command that a service has executed.
+struct CommandOutcome {
+    /// The fields of the reply, or the error.
+    result: Result<Value, ErrorReply>,
+    /// The latest value of the key, if the command saw a stale one.
+    newest: Option<Value>,
+}
+
+impl CommandOutcome {
+    /// Creates an outcome that is not reported as stale.
+    fn up_to_date(result: Result<Value, ErrorReply>) -> Self {
+        Self {
+            result,
+            newest: None,
+        }
+    }
+}
 
 impl Services {
     /// Creates empty services whose random choices are determined by `seed`.
@@ -58,7 +73,8 @@ impl Services {
     /// Derives all further random choices from `seed`, and keeps the stored data.
     pub fn reseed(&mut self, seed: u64) {
         let fresh = Self::new(seed);
-        (self.seq_kv.rng, self.lww_kv.rng) = (fresh.seq_kv.rng, fresh.lww_kv.rng);
+        self.seq_kv.rng = fresh.seq_kv.rng;
+        self.lww_kv.rng = fresh.lww_kv.rng;
     }
 
     /// Executes the request `body`. `session` is the `src` of the request. Takes amortized
@@ -66,10 +82,10 @@ impl Services {
     pub fn execute(&mut self, service: Service, session: &str, body: &RawValue) -> ServiceReply {
         let command = parse_command(body);
         let outcome = match service {
-            Service::LinKv => (self.lin_kv.apply(&command), None),
+            Service::LinKv => CommandOutcome::up_to_date(self.lin_kv.apply(&command)),
             Service::SeqKv => self.seq_kv.apply(session, &command),
             Service::LwwKv => self.lww_kv.apply(&command),
-            Service::LinTso => (self.lin_tso.apply(&command), None),
+            Service::LinTso => CommandOutcome::up_to_date(self.lin_tso.apply(&command)),
         };
         build_reply(&command, outcome)
     }
@@ -77,7 +93,7 @@ impl Services {
     /// Builds an error reply to the request `body` without executing it.
     #[must_use]
     pub fn error_reply(body: &RawValue, error: ErrorReply) -> ServiceReply {
-        build_reply(&parse_command(body), (Err(error), None))
+        build_reply(&parse_command(body), CommandOutcome::up_to_date(Err(error)))
     }
 }
 
@@ -87,12 +103,13 @@ fn parse_command(body: &RawValue) -> Value {
     serde_json::from_str(body.get()).unwrap_or_default()
 }
 
-fn build_reply(command: &Value, (result, newest): CommandOutcome) -> ServiceReply {
-    let Response { kind, mut fields } = Response::new(command_type(command), result);
+fn build_reply(command: &Value, outcome: CommandOutcome) -> ServiceReply {
+    let Response { kind, mut fields } = Response::new(command_type(command), outcome.result);
     fields["type"] = json!(kind);
     fields["in_reply_to"] = command["msg_id"].clone();
+
     ServiceReply {
         body: serde_json::value::to_raw_value(&fields).expect("JSON values are serializable"),
-        newest,
+        newest: outcome.newest,
     }
 }

@@ -26,19 +26,34 @@ const VERSION_OVERHEAD_BYTES: usize = 100;
 #[derive(Debug)]
 pub(super) struct SequentialKv {
     pub(super) rng: ChaCha8Rng,
-    /// The versions of each key, oldest first, as `(first state that contains it, value)`. State i
-    /// is the store after i writes.
-    versions: BTreeMap<String, VecDeque<(u64, Value)>>,
+    /// The versions of each key, oldest first.
+    versions: BTreeMap<String, VecDeque<Version>>,
     /// The number of the last state that each session has seen.
     seen: BTreeMap<String, u64>,
     /// The number of the newest state, which equals the number of writes.
     newest: u64,
     /// The number of the oldest state from which no version has been evicted.
     oldest: u64,
-    /// The overwritten versions in eviction order, as `(state that overwrote it, key, size in
-    /// bytes)`.
-    overwritten: VecDeque<(u64, String, usize)>,
+    /// The overwritten versions in eviction order.
+    overwritten: VecDeque<OverwrittenVersion>,
     overwritten_bytes: usize,
+}
+
+/// One value of a key.
+#[derive(Debug)]
+struct Version {
+    /// The number of the first state that contains this value.
+    first_state: u64,
+    value: Value,
+}
+
+/// A version that is kept only for stale reads.
+#[derive(Debug)]
+struct OverwrittenVersion {
+    key: String,
+    /// The number of the state that overwrote this version.
+    overwritten_in: u64,
+    size_bytes: usize,
 }
 
 impl SequentialKv {
@@ -55,47 +70,76 @@ impl SequentialKv {
     }
 
     pub(super) fn apply(&mut self, session: &str, command: &Value) -> CommandOutcome {
+        let last_seen = self.seen.get(session).copied().unwrap_or(0);
+        let earliest_state = last_seen.max(self.oldest);
+        let state = self.rng.random_range(earliest_state..=self.newest);
+
         let key = command_key(command);
-        let last_seen = self.seen.get(session).map_or(0, |seen| *seen);
-        let state = self
-            .rng
-            .random_range(last_seen.max(self.oldest)..=self.newest);
-        let (past, current) = (self.value_at(&key, state), self.value_at(&key, self.newest));
-        let (result, written) = eval_register_command(past, command);
-        if written.is_none() || written == past {
-            let newest = current.filter(|_| current != past).cloned();
+        let past_value = self.value_at(&key, state);
+        let newest_value = self.value_at(&key, self.newest);
+
+        let trial = eval_register_command(past_value, command);
+        let changes_nothing = trial.new_value.is_none() || trial.new_value == past_value;
+        if changes_nothing {
+            let is_stale = past_value != newest_value;
+            let newest = if is_stale {
+                newest_value.cloned()
+            } else {
+                None
+            };
             self.seen.insert(session.to_owned(), state);
-            return (result, newest);
+            return CommandOutcome {
+                result: trial.result,
+                newest,
+            };
         }
-        let (result, written) = eval_register_command(current, command);
-        if let Some(value) = written {
+
+        let outcome = eval_register_command(newest_value, command);
+        if let Some(value) = outcome.new_value {
             self.write(key, value.clone());
         }
         self.seen.insert(session.to_owned(), self.newest);
-        (result, None)
+        CommandOutcome::up_to_date(outcome.result)
     }
 
     fn value_at(&self, key: &str, state: u64) -> Option<&Value> {
         let versions = self.versions.get(key)?;
-        let count = versions.partition_point(|(first, _)| *first <= state);
-        Some(&versions[count.checked_sub(1)?].1)
+        let visible_count = versions.partition_point(|version| version.first_state <= state);
+        let last_visible = visible_count.checked_sub(1)?;
+        Some(&versions[last_visible].value)
     }
 
     fn write(&mut self, key: String, value: Value) {
         self.newest += 1;
+
         let versions = self.versions.entry(key.clone()).or_default();
-        if let Some((_, old)) = versions.back() {
-            let bytes = VERSION_OVERHEAD_BYTES + key.len() + old.to_string().len();
-            self.overwritten_bytes += bytes;
-            self.overwritten.push_back((self.newest, key, bytes));
+        if let Some(previous) = versions.back() {
+            let size_bytes = VERSION_OVERHEAD_BYTES + key.len() + previous.value.to_string().len();
+            self.overwritten_bytes += size_bytes;
+            self.overwritten.push_back(OverwrittenVersion {
+                key,
+                overwritten_in: self.newest,
+                size_bytes,
+            });
         }
-        versions.push_back((self.newest, value));
+        versions.push_back(Version {
+            first_state: self.newest,
+            value,
+        });
+
+        self.evict_old_versions();
+    }
+
+    /// Discards overwritten versions until the rest fit in `MAX_OVERWRITTEN_BYTES`.
+    fn evict_old_versions(&mut self) {
         while self.overwritten_bytes > MAX_OVERWRITTEN_BYTES
-            && let Some((state, key, bytes)) = self.overwritten.pop_front()
+            && let Some(version) = self.overwritten.pop_front()
         {
-            self.versions.get_mut(&key).and_then(VecDeque::pop_front);
-            self.overwritten_bytes -= bytes;
-            self.oldest = state;
+            if let Some(versions) = self.versions.get_mut(&version.key) {
+                versions.pop_front();
+            }
+            self.overwritten_bytes -= version.size_bytes;
+            self.oldest = version.overwritten_in;
         }
     }
 }

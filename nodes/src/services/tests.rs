@@ -4,12 +4,22 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// Executes a request, and returns the reply body and whether it was based on a stale value.
-fn call(services: &mut Services, service: Service, session: &str, body: &Value) -> (Value, bool) {
-    let body = serde_json::value::to_raw_value(body).unwrap();
-    let reply = services.execute(service, session, &body);
-    let body = serde_json::from_str(reply.body.get()).unwrap();
-    (body, reply.newest.is_some())
+/// The parsed reply of a service.
+#[derive(PartialEq)]
+struct Reply {
+    body: Value,
+    /// Whether the reply was based on a stale value.
+    is_stale: bool,
+}
+
+/// Executes a request.
+fn call(services: &mut Services, service: Service, session: &str, request: &Value) -> Reply {
+    let raw_request = serde_json::value::to_raw_value(request).unwrap();
+    let reply = services.execute(service, session, &raw_request);
+    Reply {
+        body: serde_json::from_str(reply.body.get()).unwrap(),
+        is_stale: reply.newest.is_some(),
+    }
 }
 
 fn write(key: usize, value: impl Into<Value>) -> Value {
@@ -20,10 +30,14 @@ fn read(key: usize) -> Value {
     json!({"type": "read", "key": key})
 }
 
+/// Builds a compare-and-set of the key `[1]`.
+fn cas(from: u64, to: u64, creates: bool) -> Value {
+    json!({"type": "cas", "key": [1], "from": from, "to": to, "create_if_not_exists": creates})
+}
+
 #[test]
 fn replies_match_maelstrom() {
     let mut services = Services::new(1);
-    let cas = |from, to, creates| json!({"type": "cas", "key": [1], "from": from, "to": to, "create_if_not_exists": creates});
     let error = |code, text| json!({"type": "error", "code": code, "text": text});
     let get = json!({"type": "read", "key": [1]});
     for (service, mut request, mut expected) in [
@@ -60,9 +74,31 @@ fn replies_match_maelstrom() {
             error(10, "Requests of type \"read\" are not supported"),
         ),
     ] {
-        (request["msg_id"], expected["in_reply_to"]) = (json!(7), json!(7));
-        assert_eq!(call(&mut services, service, "n0", &request).0, expected);
+        request["msg_id"] = json!(7);
+        expected["in_reply_to"] = json!(7);
+        let reply = call(&mut services, service, "n0", &request);
+        assert_eq!(reply.body, expected);
     }
+}
+
+/// A step in which a session writes to one of two keys, and then reads the other.
+#[derive(Debug)]
+struct Step {
+    session: usize,
+    write_key: usize,
+    write_count: usize,
+}
+
+/// Generates a step of one of three sessions.
+fn arb_step() -> impl Strategy<Value = Step> {
+    let sessions = 0..3usize;
+    let keys = 0..2usize;
+    let write_counts = prop::option::of(1..50usize);
+    (sessions, keys, write_counts).prop_map(|(session, write_key, write_count)| Step {
+        session,
+        write_key,
+        write_count: write_count.unwrap_or(0),
+    })
 }
 
 proptest! {
@@ -72,57 +108,83 @@ proptest! {
     fn seq_kv_sessions_observe_states_in_order(
         seed: u64,
         is_large in prop::bool::weighted(0.03),
-        steps in prop::collection::vec((0..3usize, 0..2usize, prop::option::of(1..50usize)), 1..30),
+        steps in prop::collection::vec(arb_step(), 1..30),
     ) {
         let mut services = Services::new(seed);
-        let (mut states, mut seen) = (vec![[None; 2]], [0; 3]);
-        let padding = " ".repeat(usize::from(is_large) * sequential::MAX_OVERWRITTEN_BYTES / 100);
-        for (session, key, writes) in steps {
+        let padding_len = if is_large { sequential::MAX_OVERWRITTEN_BYTES / 100 } else { 0 };
+        let padding = " ".repeat(padding_len);
+        // The values of both keys after each write, and the state that each session has reached.
+        let mut states = vec![[None; 2]];
+        let mut seen = [0; 3];
+
+        for Step { session, write_key, write_count } in steps {
             let name = format!("n{session}");
-            for _ in 0..writes.unwrap_or(0) {
-                let mut state = states[states.len() - 1];
-                state[key] = Some(states.len() as u64);
-                let request = write(key, json!([states.len(), padding]));
+            for _ in 0..write_count {
+                let state_number = states.len();
+                let request = write(write_key, json!([state_number, padding]));
                 call(&mut services, Service::SeqKv, &name, &request);
-                seen[session] = states.len();
+
+                let mut state = states[state_number - 1];
+                state[write_key] = Some(state_number as u64);
                 states.push(state);
+                seen[session] = state_number;
             }
-            let (reply, is_stale) = call(&mut services, Service::SeqKv, &name, &read(1 - key));
-            let value = reply["value"][0].as_u64();
-            let later = states[seen[session]..].iter().position(|state| state[1 - key] == value);
-            prop_assert!(later.is_some(), "{name} went back to {value:?}");
-            seen[session] += later.unwrap();
-            prop_assert_eq!(is_stale, states[states.len() - 1][1 - key] != value);
+
+            let read_key = 1 - write_key;
+            let reply = call(&mut services, Service::SeqKv, &name, &read(read_key));
+            let value = reply.body["value"][0].as_u64();
+
+            let allowed_states = &states[seen[session]..];
+            let offset = allowed_states.iter().position(|state| state[read_key] == value);
+            prop_assert!(offset.is_some(), "{name} went back to {value:?}");
+            seen[session] += offset.unwrap();
+
+            let newest_value = states.last().unwrap()[read_key];
+            prop_assert_eq!(reply.is_stale, value != newest_value);
         }
     }
 }
 
 #[test]
 fn seq_kv_reads_can_be_stale_until_the_session_writes() {
-    let lags = (0..10).map(|seed| {
+    let mut max_lag = 0;
+    for seed in 0..10 {
         let mut services = Services::new(seed);
-        let mut send = |session, body| call(&mut services, Service::SeqKv, session, &body).0;
-        (0..=1000).for_each(|value| drop(send("n0", write(0, value))));
-        let lag = 1000 - send("n1", read(0))["value"].as_i64().unwrap_or(0);
+        let mut send = |session, body| call(&mut services, Service::SeqKv, session, &body).body;
+        for value in 0..=1000 {
+            send("n0", write(0, value));
+        }
+
+        let stale_value = send("n1", read(0))["value"].as_i64().unwrap_or(0);
+        max_lag = max_lag.max(1000 - stale_value);
+
         send("n1", write(1, "barrier"));
         assert_eq!(send("n1", read(0))["value"], 1000);
-        lag
-    });
-    assert!(lags.max() > Some(500));
+    }
+    assert!(max_lag > 500);
 }
 
 #[test]
 fn lww_kv_converges_and_loses_acknowledged_writes() {
-    let final_values = (0..100).map(|seed| {
+    let mut last_write_wins = 0;
+    for seed in 0..100 {
         let mut services = Services::new(seed);
         let mut send = |body| call(&mut services, Service::LwwKv, "n0", &body);
-        (1..=3).for_each(|value| drop(send(write(0, value))));
-        let reads: Vec<_> = (0..100).map(|_| send(read(0))).collect();
-        let last = reads[99].clone();
-        assert!(reads[80..].iter().all(|read| *read == last), "seed {seed}");
-        assert!(reads.iter().all(|read| read.1 == (read.0 != last.0)));
-        last.0["value"].as_i64()
-    });
-    let kept = final_values.filter(|end| *end == Some(3)).count();
-    assert!((30..95).contains(&kept), "{kept}");
+        for value in 1..=3 {
+            send(write(0, value));
+        }
+
+        let replies: Vec<Reply> = (0..100).map(|_| send(read(0))).collect();
+        let final_reply = replies.last().unwrap();
+        let has_converged = replies[80..].iter().all(|reply| reply == final_reply);
+        assert!(has_converged, "seed {seed}");
+        for reply in &replies {
+            assert_eq!(reply.is_stale, reply.body != final_reply.body);
+        }
+
+        if final_reply.body["value"] == 3 {
+            last_write_wins += 1;
+        }
+    }
+    assert!((30..95).contains(&last_write_wins), "{last_write_wins}");
 }

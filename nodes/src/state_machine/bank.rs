@@ -14,8 +14,15 @@ const INITIAL_BALANCES: [i64; 4] = [25; 4];
 pub(crate) struct Bank {
     bugs: InjectedBug,
     balances: [i64; 4],
-    /// The account and amount of a credit that `Bug::CreditsLater` has not applied yet.
-    delayed_credit: Option<(usize, i64)>,
+    /// The credit that `Bug::CreditsLater` has not applied yet.
+    delayed_credit: Option<Credit>,
+}
+
+/// The receiving half of a transfer.
+#[derive(Debug)]
+struct Credit {
+    account: usize,
+    amount: i64,
 }
 
 impl Bank {
@@ -28,8 +35,8 @@ impl Bank {
     }
 
     fn transfer(&mut self, command: &Value) -> Result<Value, ErrorReply> {
-        let (from, to): (usize, usize) =
-            (parse_field(command, "from")?, parse_field(command, "to")?);
+        let from: usize = parse_field(command, "from")?;
+        let to: usize = parse_field(command, "to")?;
         let amount = i64::from(parse_field::<u32>(command, "amount")?);
         if from.max(to) >= self.balances.len() {
             return Err(ErrorReply::malformed("there is no such account"));
@@ -37,12 +44,18 @@ impl Bank {
         if self.balances[from] < amount && !self.bugs.has(Bug::Overdraws) {
             return Err(ErrorReply::insufficient_funds());
         }
+
         self.balances[from] -= amount;
-        let credit = match self.bugs.has(Bug::CreditsLater) {
-            true => self.delayed_credit.replace((to, amount)),
-            false => Some((to, amount)),
-        };
-        if let Some((to, amount)) = credit {
+        if self.bugs.has(Bug::CreditsLater) {
+            // Each transfer applies the credit of the one before it.
+            if let Some(credit) = &self.delayed_credit {
+                self.balances[credit.account] += credit.amount;
+            }
+            self.delayed_credit = Some(Credit {
+                account: to,
+                amount,
+            });
+        } else {
             self.balances[to] += amount;
         }
         Ok(json!({}))

@@ -27,24 +27,61 @@ pub(crate) fn command_key(command: &Value) -> String {
     command["key"].to_string()
 }
 
-/// Evaluates a command against a register that holds `current`. Returns the reply fields and the
-/// value to write, if any.
+/// The effect of a command on a register.
+pub(crate) struct RegisterOutcome<'a> {
+    /// The fields of the reply, or the error.
+    pub(crate) result: Result<Value, ErrorReply>,
+    /// The value to write, if any.
+    pub(crate) new_value: Option<&'a Value>,
+}
+
+impl<'a> RegisterOutcome<'a> {
+    /// Creates the outcome of a read that returns `value`.
+    fn read(value: &Value) -> Self {
+        Self {
+            result: Ok(json!({ "value": value })),
+            new_value: None,
+        }
+    }
+
+    /// Creates the outcome of a command that writes `value`.
+    fn write(value: &'a Value) -> Self {
+        Self {
+            result: Ok(json!({})),
+            new_value: Some(value),
+        }
+    }
+
+    /// Creates the outcome of a command that fails.
+    fn error(error: ErrorReply) -> Self {
+        Self {
+            result: Err(error),
+            new_value: None,
+        }
+    }
+}
+
+/// Evaluates a command against a register that holds `current`.
 pub(crate) fn eval_register_command<'a>(
     current: Option<&Value>,
     command: &'a Value,
-) -> (Result<Value, ErrorReply>, Option<&'a Value>) {
-    let writes = |field: &str| (Ok(json!({})), Some(&command[field]));
+) -> RegisterOutcome<'a> {
     match (command_type(command), current) {
-        ("write", _) => writes("value"),
-        ("read", Some(current)) => (Ok(json!({ "value": current })), None),
-        ("cas", Some(current)) if number::json_eq(current, &command["from"]) => writes("to"),
-        ("cas", Some(current)) => (
-            Err(ErrorReply::precondition_failed(current, &command["from"])),
-            None,
-        ),
-        ("cas", None) if command["create_if_not_exists"] == true => writes("to"),
-        ("read" | "cas", None) => (Err(ErrorReply::key_does_not_exist()), None),
-        (other, _) => (Err(ErrorReply::not_supported(other)), None),
+        ("write", _) => RegisterOutcome::write(&command["value"]),
+        ("read", Some(current)) => RegisterOutcome::read(current),
+        ("cas", Some(current)) => {
+            let expected = &command["from"];
+            if number::json_eq(current, expected) {
+                RegisterOutcome::write(&command["to"])
+            } else {
+                RegisterOutcome::error(ErrorReply::precondition_failed(current, expected))
+            }
+        }
+        ("cas", None) if command["create_if_not_exists"] == true => {
+            RegisterOutcome::write(&command["to"])
+        }
+        ("read" | "cas", None) => RegisterOutcome::error(ErrorReply::key_does_not_exist()),
+        (other, _) => RegisterOutcome::error(ErrorReply::not_supported(other)),
     }
 }
 
@@ -55,23 +92,34 @@ impl Kv {
             ..Self::default()
         }
     }
+
+    /// Returns the value that `command` sees, which differs from the stored one only with an
+    /// injected bug.
+    fn visible_value<'a>(&'a self, key: &str, command: &'a Value) -> Option<&'a Value> {
+        let stored = self.entries.get(key);
+        let is_fifth_read = self.reads.is_multiple_of(5);
+        match (self.bugs.0, command_type(command)) {
+            (Some(Bug::IgnoresFrom), "cas") if stored.is_some() => Some(&command["from"]),
+            (Some(Bug::RefusesCas), "cas") if stored.is_some() => Some(&Value::Null),
+            (Some(Bug::ReadsNull), "read") if is_fifth_read => Some(&Value::Null),
+            (Some(Bug::MissesKeys), "read") if is_fifth_read => None,
+            _ => stored,
+        }
+    }
 }
 
 impl StateMachine for Kv {
     fn apply(&mut self, command: &Value) -> Result<Value, ErrorReply> {
+        if command_type(command) == "read" {
+            self.reads += 1;
+        }
+
         let key = command_key(command);
-        self.reads += u64::from(command_type(command) == "read");
-        let current = self.entries.get(&key);
-        let current = match (self.bugs.0, command_type(command)) {
-            (Some(Bug::IgnoresFrom), "cas") => current.map(|_| &command["from"]),
-            (Some(Bug::RefusesCas), "cas") => current.map(|_| &Value::Null),
-            (Some(Bug::ReadsNull), "read") if self.reads.is_multiple_of(5) => Some(&Value::Null),
-            (Some(Bug::MissesKeys), "read") if self.reads.is_multiple_of(5) => None,
-            _ => current,
-        };
-        let (result, written) = eval_register_command(current, command);
-        self.entries.extend(written.map(|new| (key, new.clone())));
-        result
+        let outcome = eval_register_command(self.visible_value(&key, command), command);
+        if let Some(value) = outcome.new_value {
+            self.entries.insert(key, value.clone());
+        }
+        outcome.result
     }
 
     fn is_read_only(command: &Value) -> bool {

@@ -10,6 +10,8 @@ use crate::runtime::error_reply::ErrorReply;
 
 /// The number of commits that a stale snapshot lacks.
 const SNAPSHOT_LAG: u64 = 3;
+/// The length of a list at which `Bug::AbortsTooLate` reports an abort.
+const PAGE_LEN: usize = 8;
 
 /// The list-append state machine, which executes transactions serially.
 #[derive(Debug, Default)]
@@ -23,10 +25,40 @@ pub(crate) struct Lists {
 
 #[derive(Debug, Default)]
 struct List {
-    /// Each element, with the number of commits before the one that appended it.
-    elements: Vec<(u64, Value)>,
+    elements: Vec<ListElement>,
     /// The length at the last read.
     read_len: usize,
+}
+
+/// A value in a list.
+#[derive(Debug)]
+struct ListElement {
+    /// The number of commits before the one that appended the value.
+    commit: u64,
+    value: Value,
+}
+
+/// A micro-operation that is scheduled for execution.
+struct Step {
+    /// The position of the micro-operation in its transaction.
+    index: usize,
+    /// The number of commits that it sees.
+    snapshot: u64,
+}
+
+impl List {
+    /// Returns the position at which `Bug::ReordersAppends` inserts an element of `commit`. It is
+    /// the first one after the elements that have been read and those of the same transaction.
+    fn earliest_position(&self, commit: u64) -> usize {
+        let last_own = self
+            .elements
+            .iter()
+            .rposition(|element| element.commit == commit);
+        match last_own {
+            Some(position) => self.read_len.max(position + 1),
+            None => self.read_len,
+        }
+    }
 }
 
 impl Lists {
@@ -39,22 +71,44 @@ impl Lists {
 
     /// Returns the number of commits that the step at `index` of `txn` sees. Only bugs miss any.
     fn snapshot(&self, txn: &[MicroOp<'_>], index: usize) -> u64 {
-        let stale = self.commits.saturating_sub(SNAPSHOT_LAG);
-        let mut written = txn.iter().filter(|micro_op| !micro_op.is_read());
-        let has_changed = |micro_op: &MicroOp<'_>| {
-            let last = self
-                .lists
-                .get(&micro_op.key())
-                .and_then(|list| list.elements.last());
-            last.is_some_and(|(commit, _)| *commit >= stale)
-        };
+        let stale_snapshot = self.commits.saturating_sub(SNAPSHOT_LAG);
         let is_stale = match self.bugs.0 {
-            Some(Bug::StaleSnapshots) => written.count() == 0,
-            Some(Bug::MixesSnapshots) => written.count() == 0 && index == 0,
-            Some(Bug::SnapshotIsolation) => !written.any(has_changed),
+            Some(Bug::StaleSnapshots) => txn.iter().all(MicroOp::is_read),
+            Some(Bug::MixesSnapshots) => index == 0 && txn.iter().all(MicroOp::is_read),
+            Some(Bug::SnapshotIsolation) => !self.has_write_conflict(txn, stale_snapshot),
             _ => false,
         };
-        if is_stale { stale } else { self.commits }
+        if is_stale {
+            stale_snapshot
+        } else {
+            self.commits
+        }
+    }
+
+    /// Returns whether `txn` appends to a list that has changed since `snapshot`.
+    fn has_write_conflict(&self, txn: &[MicroOp<'_>], snapshot: u64) -> bool {
+        txn.iter()
+            .filter(|micro_op| !micro_op.is_read())
+            .filter_map(|append| self.lists.get(&append.key()))
+            .filter_map(|list| list.elements.last())
+            .any(|element| element.commit >= snapshot)
+    }
+
+    /// Returns the steps of `txn` in the order of execution, which only bugs change.
+    fn schedule(&self, txn: &[MicroOp<'_>]) -> Vec<Step> {
+        let mut steps = Vec::with_capacity(txn.len());
+        for index in 0..txn.len() {
+            let snapshot = self.snapshot(txn, index);
+            steps.push(Step { index, snapshot });
+        }
+
+        let runs_last: fn(&MicroOp<'_>) -> bool = match self.bugs.0 {
+            Some(Bug::BuffersAppends) => |micro_op| !micro_op.is_read(),
+            Some(Bug::SharesLists) => |micro_op| micro_op.is_read(),
+            _ => return steps,
+        };
+        steps.sort_by_key(|step| runs_last(&txn[step.index]));
+        steps
     }
 
     fn read(&mut self, key: &str, snapshot: u64) -> Value {
@@ -62,57 +116,65 @@ impl Lists {
             return Value::Null;
         };
         list.read_len = list.elements.len();
-        let elements = list.elements.iter();
-        let visible = elements.filter(|(commit, _)| *commit < snapshot || *commit == self.commits);
-        visible.map(|(_, value)| value.clone()).collect()
+
+        // A transaction sees its snapshot and its own appends.
+        list.elements
+            .iter()
+            .filter(|element| element.commit < snapshot || element.commit == self.commits)
+            .map(|element| element.value.clone())
+            .collect()
     }
 
     /// Appends a value, and returns the new length.
     fn append(&mut self, key: String, value: Value) -> usize {
-        let is_reordered =
-            self.bugs.has(Bug::ReordersAppends) && key.ends_with(['1', '3', '5', '7', '9']);
-        let List { elements, read_len } = self.lists.entry(key).or_default();
-        let own = elements
-            .iter()
-            .rposition(|(commit, _)| *commit == self.commits);
-        let at = match is_reordered {
-            true => own.map_or(*read_len, |last| last + 1).max(*read_len),
-            false => elements.len(),
+        let is_odd_key = key.ends_with(['1', '3', '5', '7', '9']);
+        let list = self.lists.entry(key).or_default();
+        let element = ListElement {
+            commit: self.commits,
+            value,
         };
-        elements.insert(at, (self.commits, value));
-        elements.len()
+
+        if is_odd_key && self.bugs.has(Bug::ReordersAppends) {
+            let position = list.earliest_position(element.commit);
+            list.elements.insert(position, element);
+        } else {
+            list.elements.push(element);
+        }
+        list.elements.len()
     }
 }
 
 impl StateMachine for Lists {
     fn apply(&mut self, command: &Value) -> Result<Value, ErrorReply> {
         let mut txn = parse_micro_ops(command, "append")?;
-        let mut order: Vec<_> = (0..txn.len())
-            .map(|at| (at, self.snapshot(&txn, at)))
-            .collect();
-        match self.bugs.0 {
-            Some(Bug::BuffersAppends) => order.sort_by_key(|(at, _)| !txn[*at].is_read()),
-            Some(Bug::SharesLists) => order.sort_by_key(|(at, _)| txn[*at].is_read()),
-            _ => {}
-        }
-        let mut is_full = false;
-        for (at, snapshot) in order {
-            let micro_op = &mut txn[at];
+
+        let mut fills_page = false;
+        for step in self.schedule(&txn) {
+            let micro_op = &mut txn[step.index];
             if micro_op.is_read() {
-                micro_op.2 = self.read(&micro_op.key(), snapshot);
+                let list = self.read(&micro_op.key(), step.snapshot);
+                micro_op.set_value(list);
             } else {
-                is_full |= self.append(micro_op.key(), micro_op.2.clone()) == 8;
+                let new_len = self.append(micro_op.key(), micro_op.value().clone());
+                if new_len == PAGE_LEN {
+                    fills_page = true;
+                }
             }
         }
-        self.commits += u64::from(!Self::is_read_only(command));
-        if is_full && self.bugs.has(Bug::AbortsTooLate) {
+        if !Self::is_read_only(command) {
+            self.commits += 1;
+        }
+
+        if fills_page && self.bugs.has(Bug::AbortsTooLate) {
             return Err(ErrorReply::abort("the page is full"));
         }
         Ok(json!({ "txn": txn }))
     }
 
     fn is_read_only(command: &Value) -> bool {
-        let mut txn = command["txn"].as_array().into_iter().flatten();
-        txn.all(|micro_op| micro_op[0] == "r")
+        match command["txn"].as_array() {
+            Some(txn) => txn.iter().all(|micro_op| micro_op[0] == "r"),
+            None => true,
+        }
     }
 }

@@ -9,16 +9,31 @@ use crate::runtime::error_reply::ErrorReply;
 /// One step of a transaction, as `(function, key, value)`. For a read, the value is null in the
 /// request and holds the result in the response.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct MicroOp<'a>(&'a str, Value, pub(crate) Value);
+pub(crate) struct MicroOp<'a>(&'a str, Value, Value);
 
 impl MicroOp<'_> {
+    /// Returns the name of the function, such as `r` or `append`.
+    fn function(&self) -> &str {
+        self.0
+    }
+
     pub(crate) fn is_read(&self) -> bool {
-        self.0 == "r"
+        self.function() == "r"
     }
 
     /// Returns the JSON encoding of the key.
     pub(crate) fn key(&self) -> String {
         self.1.to_string()
+    }
+
+    /// Returns the value to write or append.
+    pub(crate) fn value(&self) -> &Value {
+        &self.2
+    }
+
+    /// Fills in the result of a read.
+    pub(crate) fn set_value(&mut self, value: Value) {
+        self.2 = value;
     }
 }
 
@@ -31,14 +46,13 @@ pub(crate) fn parse_micro_ops<'a>(
     if command_type(command) != "txn" {
         return Err(ErrorReply::not_supported(command_type(command)));
     }
+
     let txn: Vec<MicroOp<'a>> = parse_field(command, "txn")?;
-    match txn
-        .iter()
-        .find(|op| !op.is_read() && op.0 != write_function)
-    {
-        Some(MicroOp(other, ..)) => Err(ErrorReply::malformed(&format!(
-            "unknown function {other:?}"
-        ))),
-        None => Ok(txn),
+    for micro_op in &txn {
+        if !micro_op.is_read() && micro_op.function() != write_function {
+            let reason = format!("unknown function {:?}", micro_op.function());
+            return Err(ErrorReply::malformed(&reason));
+        }
     }
+    Ok(txn)
 }

@@ -52,11 +52,16 @@ pub(crate) struct Response {
 impl Response {
     /// Builds the `*_ok` or `error` response to a request of type `request_type`.
     pub(crate) fn new(request_type: &str, result: Result<Value, ErrorReply>) -> Self {
-        let (kind, fields) = match result {
-            Ok(fields) => (format!("{request_type}_ok"), fields),
-            Err(ErrorReply { code, text }) => ("error".into(), json!({"code": code, "text": text})),
-        };
-        Self { kind, fields }
+        match result {
+            Ok(fields) => Self {
+                kind: format!("{request_type}_ok"),
+                fields,
+            },
+            Err(ErrorReply { code, text }) => Self {
+                kind: "error".to_owned(),
+                fields: json!({"code": code, "text": text}),
+            },
+        }
     }
 }
 
@@ -74,8 +79,9 @@ pub(crate) fn command_type(command: &Value) -> &str {
 
 /// Returns the field `name` of a command, or a malformed-request error if it is missing.
 pub(crate) fn required_field<'a>(command: &'a Value, name: &str) -> Result<&'a Value, ErrorReply> {
-    let missing = || ErrorReply::malformed(&format!("`{name}` is missing"));
-    command.get(name).ok_or_else(missing)
+    command
+        .get(name)
+        .ok_or_else(|| ErrorReply::malformed(&format!("`{name}` is missing")))
 }
 
 /// Deserializes the required field `name` of a command.
@@ -83,6 +89,6 @@ pub(crate) fn parse_field<'a, T: Deserialize<'a>>(
     command: &'a Value,
     name: &str,
 ) -> Result<T, ErrorReply> {
-    T::deserialize(required_field(command, name)?)
-        .map_err(|error| ErrorReply::malformed(&format!("`{name}`: {error}")))
+    let value = required_field(command, name)?;
+    T::deserialize(value).map_err(|error| ErrorReply::malformed(&format!("`{name}`: {error}")))
 }

@@ -16,8 +16,10 @@ impl StateMachine for TimestampOracle {
         if command_type(command) != "ts" {
             return Err(ErrorReply::not_supported(command_type(command)));
         }
+
+        let timestamp = self.next;
         self.next += 1;
-        Ok(json!({ "ts": self.next - 1 }))
+        Ok(json!({ "ts": timestamp }))
     }
 
     fn is_read_only(_: &Value) -> bool {

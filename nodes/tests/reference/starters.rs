@@ -16,13 +16,16 @@ const DOCS: WorkloadDocs<'_> = WorkloadDocs {
     description: MESSAGES,
 };
 
-const INPUT: &str = r#"{"id":1,"src":"c0","dest":"n0","body":{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0","n1"]}}
+const INPUT: &str = concat!(
+    r#"{"id":1,"src":"c0","dest":"n0","body":"#,
+    r#"{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0","n1"]}}
 {"id":2,"src":"c1","dest":"n0","body":{"type":"echo","msg_id":2,"echo":"hi"}}
 {"id":3,"src":"n1","dest":"n0","body":{"type":"x_ok","in_reply_to":0}}
 {"id":4,"src":"n1","dest":"n0","body":{"type":"gossip"}}
 
 {"id":5,"src":"c1","dest":"n0","body":{"type":"echo","msg_id":7,"echo":"hi"}}
-"#;
+"#
+);
 
 /// A temporary directory, removed on drop.
 struct TempDir(PathBuf);
@@ -44,13 +47,8 @@ impl Drop for TempDir {
 
 fn write_starter(name: &str) -> TempDir {
     let temp_dir = TempDir::new(name);
-    let files = write(
-        find_language(name).expect("a known language"),
-        "echo",
-        DOCS,
-        &temp_dir.0,
-    )
-    .expect("failed to write the starter");
+    let language = find_language(name).expect("a known language");
+    let files = write(language, "echo", DOCS, &temp_dir.0).expect("failed to write the starter");
     assert!(files.iter().all(|file| file.is_file()));
     temp_dir
 }
@@ -67,6 +65,7 @@ fn check_command(command: &mut Command) {
         .stderr(Stdio::piped())
         .spawn()
         .expect("failed to start the node");
+
     child
         .stdin
         .take()
@@ -74,9 +73,11 @@ fn check_command(command: &mut Command) {
         .write_all(INPUT.as_bytes())
         .expect("failed to write to the node");
     let output = child.wait_with_output().expect("failed to wait");
+
     let log = String::from_utf8(output.stderr).expect("UTF-8");
     assert!(output.status.success(), "{log}");
     assert!(log.contains("Initialized n0, cluster: "), "{log}");
+
     let lines: Vec<Value> = String::from_utf8(output.stdout)
         .expect("UTF-8")
         .lines()
@@ -87,14 +88,15 @@ fn check_command(command: &mut Command) {
         3,
         "expected responses to init and two requests: {lines:?}"
     );
+
     let init_ok = json!({"src": "n0", "dest": "c0",
         "body": {"type": "init_ok", "in_reply_to": 1, "msg_id": 0}});
     assert_eq!(lines[0], init_ok);
-    for (line, request) in [(&lines[1], 2), (&lines[2], 7)] {
+    for (line, request_id) in [(&lines[1], 2), (&lines[2], 7)] {
         assert_eq!(line["dest"], "c1");
         assert_eq!(line["body"]["type"], "error");
         assert_eq!(line["body"]["code"], 10);
-        assert_eq!(line["body"]["in_reply_to"], request);
+        assert_eq!(line["body"]["in_reply_to"], request_id);
         assert_eq!(line["body"]["text"], "this node does not know echo");
     }
 }
@@ -161,13 +163,8 @@ fn build(dir: &TempDir, program: &str, args: &[&str]) {
 #[test]
 fn does_not_overwrite_existing_files() {
     let dir = write_starter("rust");
-    let error = write(
-        find_language("go").expect("a known language"),
-        "echo",
-        DOCS,
-        &dir.0,
-    )
-    .expect_err("README.md");
+    let go = find_language("go").expect("a known language");
+    let error = write(go, "echo", DOCS, &dir.0).expect_err("README.md");
     assert_eq!(error.kind(), io::ErrorKind::AlreadyExists);
     assert!(!dir.0.join("main.go").exists(), "nothing was written");
 }

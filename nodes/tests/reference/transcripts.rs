@@ -5,20 +5,23 @@ use nodes::{InstanceConfig, build};
 /// Sends `init` and `requests` to a single node, and asserts that it responds with `init_ok` and
 /// `replies`.
 fn assert_transcript(name: &str, requests: &[&str], replies: &[&str]) {
+    let init = r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#;
+    let init_ok = r#"{"type":"init_ok","msg_id":0,"in_reply_to":1}"#;
+
     let mut node = build(name, None, InstanceConfig::default()).expect("a reference node");
-    let mut lines = vec![r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#];
-    lines.extend(requests);
-    let mut written = Vec::new();
-    for (now_ns, body) in (0..).zip(lines) {
+    let mut stdout = Vec::new();
+    for (now_ns, body) in [init].iter().chain(requests).enumerate() {
         let line = format!(r#"{{"src":"c1","dest":"n1","body":{body}}}"#);
-        written.extend(node.on_line(now_ns, line.as_bytes()).stdout);
+        let outputs = node.on_line(now_ns as u64, line.as_bytes());
+        stdout.extend(outputs.stdout);
     }
-    let written = String::from_utf8(written).expect("UTF-8");
-    let mut expected = vec![r#"{"type":"init_ok","msg_id":0,"in_reply_to":1}"#];
-    expected.extend(replies);
-    let envelope = |body| format!("{{\"src\":\"n1\",\"dest\":\"c1\",\"body\":{body}}}\n");
-    let expected: String = expected.into_iter().map(envelope).collect();
-    assert_eq!(written, expected);
+
+    let mut expected = String::new();
+    for body in [init_ok].iter().chain(replies) {
+        expected.push_str(&format!(r#"{{"src":"n1","dest":"c1","body":{body}}}"#));
+        expected.push('\n');
+    }
+    assert_eq!(String::from_utf8(stdout).expect("UTF-8"), expected);
 }
 
 #[test]
@@ -37,11 +40,17 @@ fn lww_kv_matches_transcript() {
         ],
         &[
             r#"{"type":"write_ok","msg_id":1,"in_reply_to":2,"ts":0.000000}"#,
-            r#"{"type":"kv_read_ok","msg_id":2,"in_reply_to":3,"key":"x","ts":0.000000,"value":"hi"}"#,
+            concat!(
+                r#"{"type":"kv_read_ok","msg_id":2,"in_reply_to":3,"#,
+                r#""key":"x","ts":0.000000,"value":"hi"}"#,
+            ),
             r#"{"type":"kv_merge_ok","msg_id":3,"in_reply_to":4,"updated":1}"#,
             r#"{"type":"kv_merge_ok","msg_id":4,"in_reply_to":5,"updated":0}"#,
             r#"{"type":"kv_merge_ok","msg_id":5,"in_reply_to":6,"updated":0}"#,
-            r#"{"type":"kv_read_ok","msg_id":6,"in_reply_to":7,"key":"x","ts":1704067201.0,"value":"world"}"#,
+            concat!(
+                r#"{"type":"kv_read_ok","msg_id":6,"in_reply_to":7,"#,
+                r#""key":"x","ts":1704067201.0,"value":"world"}"#,
+            ),
             r#"{"type":"error","msg_id":7,"in_reply_to":8,"code":20,"text":"Key not found"}"#,
             r#"{"type":"write_ok","msg_id":8,"in_reply_to":9,"ts":1704067201.000001}"#,
         ],
@@ -65,10 +74,16 @@ fn vector_kv_matches_transcript() {
             r#"{"type":"kv_get_ok","msg_id":1,"in_reply_to":2,"values":[]}"#,
             r#"{"type":"kv_put_ok","msg_id":2,"in_reply_to":3,"status":"written"}"#,
             r#"{"type":"kv_put_ok","msg_id":3,"in_reply_to":4,"siblings":2,"status":"conflict"}"#,
-            r#"{"type":"kv_get_ok","msg_id":4,"in_reply_to":5,"values":[{"clock":[1,0],"value":"Alice"},{"clock":[0,1],"value":"Bob"}]}"#,
+            concat!(
+                r#"{"type":"kv_get_ok","msg_id":4,"in_reply_to":5,"#,
+                r#""values":[{"clock":[1,0],"value":"Alice"},{"clock":[0,1],"value":"Bob"}]}"#,
+            ),
             r#"{"type":"kv_resolve_ok","msg_id":5,"in_reply_to":6,"status":"resolved"}"#,
             r#"{"type":"kv_put_ok","msg_id":6,"in_reply_to":7,"status":"rejected"}"#,
-            r#"{"type":"kv_get_ok","msg_id":7,"in_reply_to":8,"values":[{"clock":[1,1],"value":"Alice+Bob"}]}"#,
+            concat!(
+                r#"{"type":"kv_get_ok","msg_id":7,"in_reply_to":8,"#,
+                r#""values":[{"clock":[1,1],"value":"Alice+Bob"}]}"#,
+            ),
         ],
     );
 }
@@ -87,7 +102,10 @@ fn g_counter_matches_transcript() {
             r#"{"type":"add_ok","msg_id":1,"in_reply_to":2}"#,
             r#"{"type":"add_ok","msg_id":2,"in_reply_to":3}"#,
             r#"{"type":"read_ok","msg_id":3,"in_reply_to":4,"value":5}"#,
-            r#"{"type":"error","msg_id":4,"in_reply_to":5,"code":12,"text":"Malformed request: this counter only grows"}"#,
+            concat!(
+                r#"{"type":"error","msg_id":4,"in_reply_to":5,"#,
+                r#""code":12,"text":"Malformed request: this counter only grows"}"#,
+            ),
         ],
     );
 }
@@ -100,16 +118,31 @@ fn anti_entropy_matches_transcript() {
             r#"{"type":"digest","msg_id":2}"#,
             r#"{"type":"broadcast","msg_id":3,"message":5}"#,
             r#"{"type":"broadcast","msg_id":4,"message":4}"#,
-            r#"{"type":"digest_sync","msg_id":5,"remote_digest":"xyz789","remote_messages":[1,2,3]}"#,
+            concat!(
+                r#"{"type":"digest_sync","msg_id":5,"#,
+                r#""remote_digest":"xyz789","remote_messages":[1,2,3]}"#,
+            ),
             r#"{"type":"digest","msg_id":6}"#,
-            r#"{"type":"digest_sync","msg_id":7,"remote_digest":"8a5e236726062dfa","remote_messages":null}"#,
+            concat!(
+                r#"{"type":"digest_sync","msg_id":7,"#,
+                r#""remote_digest":"8a5e236726062dfa","remote_messages":null}"#,
+            ),
         ],
         &[
-            r#"{"type":"digest_ok","msg_id":1,"in_reply_to":2,"count":0,"digest":"cbf29ce484222325"}"#,
+            concat!(
+                r#"{"type":"digest_ok","msg_id":1,"in_reply_to":2,"#,
+                r#""count":0,"digest":"cbf29ce484222325"}"#,
+            ),
             r#"{"type":"broadcast_ok","msg_id":2,"in_reply_to":3}"#,
             r#"{"type":"broadcast_ok","msg_id":3,"in_reply_to":4}"#,
-            r#"{"type":"digest_sync_ok","msg_id":4,"in_reply_to":5,"local_messages":[1,2,3,4,5],"match":false,"transferred":2}"#,
-            r#"{"type":"digest_ok","msg_id":5,"in_reply_to":6,"count":5,"digest":"8a5e236726062dfa"}"#,
+            concat!(
+                r#"{"type":"digest_sync_ok","msg_id":4,"in_reply_to":5,"#,
+                r#""local_messages":[1,2,3,4,5],"match":false,"transferred":2}"#,
+            ),
+            concat!(
+                r#"{"type":"digest_ok","msg_id":5,"in_reply_to":6,"#,
+                r#""count":5,"digest":"8a5e236726062dfa"}"#,
+            ),
             r#"{"type":"digest_sync_ok","msg_id":6,"in_reply_to":7,"match":true,"transferred":0}"#,
         ],
     );
@@ -125,7 +158,10 @@ fn echo_unique_ids_and_broadcast_match_transcripts() {
         ],
         &[
             r#"{"type":"echo_ok","msg_id":1,"in_reply_to":2,"echo":{"b":1.50, "a":[]}}"#,
-            r#"{"type":"error","msg_id":2,"in_reply_to":3,"code":10,"text":"Requests of type \"sing\" are not supported"}"#,
+            concat!(
+                r#"{"type":"error","msg_id":2,"in_reply_to":3,"#,
+                r#""code":10,"text":"Requests of type \"sing\" are not supported"}"#,
+            ),
         ],
     );
     assert_transcript(

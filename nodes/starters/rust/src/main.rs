@@ -17,8 +17,10 @@ impl Node {
     fn send(&mut self, dest: &Value, mut body: Value) -> io::Result<()> {
         body["msg_id"] = json!(self.next_msg_id);
         self.next_msg_id += 1;
+        let message = json!({"src": self.id, "dest": dest, "body": body});
+
         let mut out = io::stdout().lock();
-        writeln!(out, "{}", json!({"src": self.id, "dest": dest, "body": body}))?;
+        writeln!(out, "{message}")?;
         // Without flush, the message may stay in a buffer and never be sent.
         out.flush()
     }
@@ -56,7 +58,8 @@ fn main() -> io::Result<()> {
     for line in io::stdin().lock().lines() {
         let line = line?;
         if !line.trim().is_empty() {
-            node.handle(&serde_json::from_str(&line)?)?;
+            let message: Value = serde_json::from_str(&line)?;
+            node.handle(&message)?;
         }
     }
     Ok(())
