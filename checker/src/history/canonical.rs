@@ -5,7 +5,10 @@
 
 use std::fmt::Write;
 
-use serde_json::Value;
+use serde_json::{Map, Value};
+
+/// The exponent of the largest power of ten that fits in an `i128`.
+const MAX_I128_POWER: usize = 38;
 
 /// Serializes a JSON value in canonical form. Two values produce the same string exactly when they
 /// are equal.
@@ -24,14 +27,19 @@ pub fn json_integer(value: &Value) -> Option<i128> {
     if let Some(plain) = number.as_i128() {
         return Some(plain);
     }
-    let Decimal {
-        negative,
-        digits,
-        power,
-    } = Decimal::parse(&number.to_string());
-    let zeros = usize::try_from(power).ok().filter(|zeros| *zeros <= 38)?;
-    let magnitude: i128 = format!("{digits}{:0<zeros$}", "").parse().ok()?;
-    Some(if negative { -magnitude } else { magnitude })
+
+    let decimal = Decimal::parse(&number.to_string());
+    let zeros = usize::try_from(decimal.power).ok()?;
+    if zeros > MAX_I128_POWER {
+        return None;
+    }
+    let digits = decimal.digits + &"0".repeat(zeros);
+    let magnitude: i128 = digits.parse().ok()?;
+    Some(if decimal.negative {
+        -magnitude
+    } else {
+        magnitude
+    })
 }
 
 /// Returns the canonical form of a JSON number literal.
@@ -44,35 +52,39 @@ pub(super) fn canonical_number(json: &str) -> String {
 fn write_value(text: &mut String, value: &Value) {
     match value {
         Value::Number(number) => Decimal::parse(&number.to_string()).write(text),
-        Value::Array(items) => write_list(text, "[]", items.iter(), write_value),
-        Value::Object(fields) => {
-            let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
-            fields.sort_unstable_by_key(|(name, _)| *name);
-            write_list(text, "{}", fields.into_iter(), |text, (name, value)| {
-                write_scalar(text, &Value::from(name.as_str()));
-                text.push(':');
-                write_value(text, value);
-            });
-        }
+        Value::Array(items) => write_array(text, items),
+        Value::Object(fields) => write_object(text, fields),
         Value::Null | Value::Bool(_) | Value::String(_) => write_scalar(text, value),
     }
 }
 
-fn write_list<T>(
-    text: &mut String,
-    brackets: &str,
-    items: impl Iterator<Item = T>,
-    write_item: impl Fn(&mut String, T),
-) {
-    let (open, close) = brackets.split_at(1);
-    text.push_str(open);
-    for (n, item) in items.enumerate() {
-        if n > 0 {
+/// Writes an array without whitespace.
+fn write_array(text: &mut String, items: &[Value]) {
+    text.push('[');
+    for (index, item) in items.iter().enumerate() {
+        if index > 0 {
             text.push(',');
         }
-        write_item(text, item);
+        write_value(text, item);
     }
-    text.push_str(close);
+    text.push(']');
+}
+
+/// Writes an object with its fields sorted by name.
+fn write_object(text: &mut String, object: &Map<String, Value>) {
+    let mut fields: Vec<(&String, &Value)> = object.iter().collect();
+    fields.sort_unstable_by_key(|(name, _)| *name);
+
+    text.push('{');
+    for (index, (name, value)) in fields.into_iter().enumerate() {
+        if index > 0 {
+            text.push(',');
+        }
+        write_scalar(text, &Value::from(name.as_str()));
+        text.push(':');
+        write_value(text, value);
+    }
+    text.push('}');
 }
 
 fn write_scalar(text: &mut String, value: &Value) {
@@ -93,15 +105,13 @@ struct Decimal {
 
 impl Decimal {
     fn parse(text: &str) -> Self {
-        let (negative, text) = match text.strip_prefix('-') {
-            Some(rest) => (true, rest),
-            None => (false, text),
-        };
-        let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+        let unsigned = text.strip_prefix('-').unwrap_or(text);
+        let (mantissa, exponent) = unsigned.split_once(['e', 'E']).unwrap_or((unsigned, "0"));
         let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-        let all = [whole, fraction].concat();
-        let significant = all.trim_end_matches('0');
-        let digits = significant.trim_start_matches('0');
+
+        let all_digits = [whole, fraction].concat();
+        let without_trailing_zeros = all_digits.trim_end_matches('0');
+        let digits = without_trailing_zeros.trim_start_matches('0');
         if digits.is_empty() {
             return Self {
                 negative: false,
@@ -109,40 +119,40 @@ impl Decimal {
                 power: 0,
             };
         }
-        let zeros = all.len() - significant.len();
+
+        let trailing_zeros = all_digits.len() - without_trailing_zeros.len();
         Self {
-            negative,
+            negative: text.starts_with('-'),
             digits: digits.to_owned(),
             power: parse_exponent(exponent)
                 .saturating_sub(fraction.len() as i64)
-                .saturating_add(zeros as i64),
+                .saturating_add(trailing_zeros as i64),
         }
     }
 
     /// Writes the number in plain decimal notation, or with an exponent if that avoids a long run
     /// of zeros.
     fn write(&self, text: &mut String) {
-        text.push_str(if self.negative { "-" } else { "" });
+        if self.negative {
+            text.push('-');
+        }
+
         let digits = self.digits.as_str();
-        let before_point = self.power.saturating_add(digits.len() as i64);
-        match (self.power, usize::try_from(before_point)) {
-            (0, _) => text.push_str(digits),
-            (1.., Ok(length)) if length - digits.len() <= ZEROS.len() => {
-                text.push_str(digits);
-                text.push_str(&ZEROS[..length - digits.len()]);
-            }
-            (..0, Ok(point @ 1..)) => {
-                let (whole, fraction) = digits.split_at(point);
-                text.extend([whole, ".", fraction]);
-            }
-            (..0, _) if before_point >= -(ZEROS.len() as i64) => {
-                let missing = before_point.unsigned_abs() as usize;
-                text.extend(["0.", &ZEROS[..missing], digits]);
-            }
-            (power, _) => {
-                // Writing into a string cannot fail.
-                let _ = write!(text, "{digits}e{power}");
-            }
+        let power = self.power;
+        let max_zeros = ZEROS.len() as i64;
+        let digits_before_point = power.saturating_add(digits.len() as i64);
+        if (0..=max_zeros).contains(&power) {
+            text.push_str(digits);
+            text.push_str(&ZEROS[..power as usize]);
+        } else if power < 0 && digits_before_point > 0 {
+            let (whole, fraction) = digits.split_at(digits_before_point as usize);
+            text.extend([whole, ".", fraction]);
+        } else if power < 0 && digits_before_point >= -max_zeros {
+            let leading_zeros = digits_before_point.unsigned_abs() as usize;
+            text.extend(["0.", &ZEROS[..leading_zeros], digits]);
+        } else {
+            // Writing into a string cannot fail.
+            let _ = write!(text, "{digits}e{power}");
         }
     }
 }
@@ -212,7 +222,7 @@ mod tests {
     proptest! {
         #[test]
         fn integers_with_zero_fraction_round_trip(n: i64, zeros in 0usize..4) {
-            let text = format!("{n}.{:0<zeros$}0", "");
+            let text = format!("{n}.{}0", "0".repeat(zeros));
             prop_assert_eq!(json_integer(&parse_json(&text)), Some(i128::from(n)));
             prop_assert_eq!(canonical_json(&parse_json(&text)), canonical_json(&n.into()));
         }

@@ -17,8 +17,10 @@ struct FaultSpan {
     start: u32,
     /// The position of the first event after the fault, or [`NEVER`].
     end: u32,
-    /// The times of the start and the stop in nanoseconds, if the history records them.
-    times_ns: [Option<u64>; 2],
+    /// The time of the start, if the history records it.
+    start_ns: Option<u64>,
+    /// The time of the stop, if the history records it.
+    end_ns: Option<u64>,
 }
 
 /// The effect of a nemesis event on a fault.
@@ -39,22 +41,25 @@ impl FaultIntervals {
     /// The nemesis logs each action twice, as an invocation and a completion. A fault is active
     /// from the invocation of its start to the completion of its stop. Further stops are ignored.
     pub(super) fn record(&mut self, function: &str, position: u32, time_ns: Option<u64>) {
-        let just_closed = self.just_closed.take();
+        let previously_closed = self.just_closed.take();
         match self.parse(function) {
             Some(FaultChange::Start(fault)) if self.active_span(fault).is_none() => {
                 self.spans.push(FaultSpan {
                     fault: fault.into(),
                     start: position,
                     end: NEVER,
-                    times_ns: [time_ns, None],
+                    start_ns: time_ns,
+                    end_ns: None,
                 });
             }
             Some(FaultChange::Stop(fault)) => {
                 self.just_closed = self.active_span(fault);
-                let completed = just_closed.filter(|index| *self.spans[*index].fault == *fault);
-                if let Some(index) = self.just_closed.or(completed) {
+                // The completion of a stop extends the span that its invocation has closed.
+                let closed_by_invocation =
+                    previously_closed.filter(|&index| *self.spans[index].fault == *fault);
+                if let Some(index) = self.just_closed.or(closed_by_invocation) {
                     self.spans[index].end = position;
-                    self.spans[index].times_ns[1] = time_ns;
+                    self.spans[index].end_ns = time_ns;
                 }
             }
             _ => {}
@@ -65,7 +70,7 @@ impl FaultIntervals {
     /// restart if the history has had a `kill`, and otherwise starts the fault that `stop` ends.
     fn parse<'a>(&self, function: &'a str) -> Option<FaultChange<'a>> {
         let was_killed = || self.spans.iter().any(|span| *span.fault == *"kill");
-        Some(match function {
+        let change = match function {
             "kill" | "crash" => FaultChange::Start("kill"),
             "start" if was_killed() => FaultChange::Stop("kill"),
             "start" => FaultChange::Start(""),
@@ -76,22 +81,26 @@ impl FaultIntervals {
             "heal" => FaultChange::Stop("partition"),
             "bump" | "strobe" | "bump-clock" | "strobe-clock" => FaultChange::Start("clock"),
             "reset" | "reset-clock" => FaultChange::Stop("clock"),
-            _ => {
-                let on = function.strip_prefix("start-").map(FaultChange::Start);
-                return on.or_else(|| function.strip_prefix("stop-").map(FaultChange::Stop));
-            }
-        })
+            _ => match function.split_once('-')? {
+                ("start", fault) => FaultChange::Start(fault),
+                ("stop", fault) => FaultChange::Stop(fault),
+                _ => return None,
+            },
+        };
+        Some(change)
     }
 
     fn active_span(&self, fault: &str) -> Option<usize> {
-        let mut spans = self.spans.iter();
-        spans.position(|span| *span.fault == *fault && span.end == NEVER)
+        self.spans
+            .iter()
+            .position(|span| *span.fault == *fault && span.end == NEVER)
     }
 
     /// Recomputes the positions of the faults from their times, after the events were reordered.
     pub(super) fn reposition(&mut self, position_at: impl Fn(u64) -> u32) {
         for span in &mut self.spans {
-            [span.start, span.end] = span.times_ns.map(|time| time.map_or(NEVER, &position_at));
+            span.start = span.start_ns.map_or(NEVER, &position_at);
+            span.end = span.end_ns.map_or(NEVER, &position_at);
         }
         self.spans.sort_by_key(|span| span.start);
     }
@@ -99,8 +108,10 @@ impl FaultIntervals {
     /// Returns the name, start time and stop time of each fault whose start has a time. Times are
     /// in nanoseconds. The name is empty if the nemesis only logged `start` and `stop`.
     pub fn timed_spans(&self) -> impl Iterator<Item = (&str, u64, Option<u64>)> {
-        let spans = self.spans.iter();
-        spans.filter_map(|span| Some((&*span.fault, span.times_ns[0]?, span.times_ns[1])))
+        self.spans.iter().filter_map(|span| {
+            let start_ns = span.start_ns?;
+            Some((&*span.fault, start_ns, span.end_ns))
+        })
     }
 
     /// Returns the ranges of event positions during which any fault was active, sorted and merged.
@@ -108,15 +119,12 @@ impl FaultIntervals {
     #[must_use]
     pub fn merged_spans(&self) -> Vec<(u32, u32)> {
         let mut merged: Vec<(u32, u32)> = Vec::new();
-        for FaultSpan {
-            start: from,
-            end: to,
-            ..
-        } in &self.spans
-        {
+        for span in &self.spans {
             match merged.last_mut() {
-                Some((_, last_end)) if *from <= *last_end => *last_end = (*last_end).max(*to),
-                _ => merged.push((*from, *to)),
+                Some((_, last_end)) if span.start <= *last_end => {
+                    *last_end = span.end.max(*last_end);
+                }
+                _ => merged.push((span.start, span.end)),
             }
         }
         merged

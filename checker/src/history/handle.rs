@@ -23,12 +23,14 @@ pub(super) enum Decoded {
 
 // The low bit of an integer is 0. Other handles have a three-bit tag.
 const TAG_BITS: u32 = 3;
+const TAG_MASK: u64 = (1 << TAG_BITS) - 1;
 const JSON_TAG: u64 = 0b001;
 const LIST_TAG: u64 = 0b011;
 const REQUEST_TAG: u64 = 0b101;
 const RESPONSE_TAG: u64 = 0b111;
 /// The width of the length of a range. An event is at most 2^28 bytes long, so its lists fit.
 const LENGTH_BITS: u32 = 28;
+const LENGTH_MASK: u64 = (1 << LENGTH_BITS) - 1;
 
 /// Inline integers are ordered numerically. The order of other values is arbitrary.
 impl Ord for Val {
@@ -90,7 +92,8 @@ impl Val {
 
     fn from_range(range: Range<usize>, tag: u64) -> Self {
         debug_assert!(range.len() < 1 << LENGTH_BITS);
-        Self(((range.start as u64) << LENGTH_BITS | range.len() as u64) << TAG_BITS | tag)
+        let payload = (range.start as u64) << LENGTH_BITS | range.len() as u64;
+        Self(payload << TAG_BITS | tag)
     }
 
     pub(super) fn bits(self) -> u64 {
@@ -101,8 +104,9 @@ impl Val {
     pub(super) fn decode(self) -> Decoded {
         let payload = self.0 >> TAG_BITS;
         let start = (payload >> LENGTH_BITS) as usize;
-        let range = start..start + (payload & ((1 << LENGTH_BITS) - 1)) as usize;
-        match self.0 & ((1 << TAG_BITS) - 1) {
+        let length = (payload & LENGTH_MASK) as usize;
+        let range = start..start + length;
+        match self.0 & TAG_MASK {
             JSON_TAG => Decoded::Json(payload as usize),
             LIST_TAG => Decoded::List(range),
             REQUEST_TAG => Decoded::Request(range),

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use super::{CommonFunction, History, Op, Origin, Val};
+use super::{CommonFunction, Endpoint, History, Op, Origin, Val};
 use crate::history::event_kind::EventKind;
 use crate::history::timed_op::NEVER;
 
@@ -85,6 +85,7 @@ impl HistoryBuilder {
         if self.position >= NEVER - 1 {
             return Err(EventError::TooManyEvents);
         }
+
         let process = self.intern_process(event.process);
         match (event.kind, self.pending[process as usize]) {
             (EventKind::Invoke, None) if self.history.has_only_completions => {
@@ -105,6 +106,7 @@ impl HistoryBuilder {
             (_, None) => return Err(EventError::NotPending),
             (_, Some(pending)) => self.finish_op(event, process, pending)?,
         }
+
         self.history.has_untimed_events |= event.time_ns.is_none();
         self.position += 1;
         Ok(())
@@ -119,7 +121,8 @@ impl HistoryBuilder {
 
     /// Returns the pending operation of a process.
     pub(super) fn pending_op(&self, process: Val) -> Option<&Op> {
-        let pending = self.pending[*self.processes.get(&process)? as usize]?;
+        let process_index = *self.processes.get(&process)?;
+        let pending = self.pending[process_index as usize]?;
         Some(self.op(pending))
     }
 
@@ -143,11 +146,12 @@ impl HistoryBuilder {
         let index = self.history.ops.len();
         self.pending[process as usize] = Some(index as u32);
         self.history.keys.push(index, event.key);
-        self.history.pending.record(true);
+        self.history.pending.record(Endpoint::Call);
         if event.origin != Origin::default() {
             self.history.origins.resize(index, Origin::default());
             self.history.origins.push(event.origin);
         }
+
         self.history.ops.push(Op {
             process,
             function,
@@ -172,10 +176,11 @@ impl HistoryBuilder {
         process: u32,
         pending: u32,
     ) -> Result<(), EventError> {
-        let line = self.op(pending).call_line;
-        if *self.history.functions[usize::from(self.op(pending).function)] != *event.function {
-            return Err(EventError::FunctionMismatch(line));
+        let invocation = self.op(pending);
+        if self.history.function_name(invocation) != event.function {
+            return Err(EventError::FunctionMismatch(invocation.call_line));
         }
+
         let op = &mut self.history.ops[pending as usize];
         op.outcome = event.kind;
         op.ret_line = event.line;
@@ -183,24 +188,34 @@ impl HistoryBuilder {
         if event.kind != EventKind::Info {
             op.ret = self.position;
             op.response = event.value;
-            self.history.pending.record(false);
+            self.history.pending.record(Endpoint::Return);
         } else if self.history.values.list_items(event.value).is_some() {
             self.history
                 .partial_results
                 .insert((process, op.argument), event.value);
         }
-        if event.origin.is_final
-            || event.origin.is_unavailable
-            || event.origin.commit_ts != Val::NULL
-        {
-            let origins = &mut self.history.origins;
-            origins.resize(origins.len().max(pending as usize + 1), Origin::default());
-            origins[pending as usize].is_final |= event.origin.is_final;
-            origins[pending as usize].commit_ts = event.origin.commit_ts;
-            origins[pending as usize].is_unavailable = event.origin.is_unavailable;
-        }
+
+        self.complete_origin(pending as usize, &event.origin);
         self.pending[process as usize] = None;
         Ok(())
+    }
+
+    /// Adds what a completion reports to the origin of the operation at `index`.
+    fn complete_origin(&mut self, index: usize, completion: &Origin) {
+        let has_information =
+            completion.is_final || completion.is_unavailable || completion.commit_ts != Val::NULL;
+        if !has_information {
+            return;
+        }
+
+        let origins = &mut self.history.origins;
+        if origins.len() <= index {
+            origins.resize(index + 1, Origin::default());
+        }
+        let origin = &mut origins[index];
+        origin.is_final |= completion.is_final;
+        origin.commit_ts = completion.commit_ts;
+        origin.is_unavailable = completion.is_unavailable;
     }
 
     fn op(&self, index: u32) -> &Op {
@@ -209,15 +224,17 @@ impl HistoryBuilder {
 
     fn intern_function(&mut self, name: &str) -> Result<u16, EventError> {
         // Most histories have few functions, for which a linear scan is faster than hashing.
-        let mut first = (0..).zip(self.history.functions.iter().take(MAX_LINEAR_SCAN));
-        if let Some((known, _)) = first.find(|(_, known)| ***known == *name) {
-            return Ok(known);
+        let functions = &self.history.functions;
+        for (index, function) in (0..).zip(functions.iter().take(MAX_LINEAR_SCAN)) {
+            if **function == *name {
+                return Ok(index);
+            }
         }
-        if let Some(known) = self.functions.get(name) {
-            return Ok(*known);
+        if let Some(&index) = self.functions.get(name) {
+            return Ok(index);
         }
-        let index = u16::try_from(self.history.functions.len());
-        let index = index.map_err(|_| EventError::TooManyFunctions)?;
+
+        let index = u16::try_from(functions.len()).map_err(|_| EventError::TooManyFunctions)?;
         self.history.functions.push(name.into());
         self.common_functions.push(CommonFunction::from_name(name));
         self.functions.insert(name.into(), index);
@@ -229,9 +246,10 @@ impl HistoryBuilder {
     pub fn finish(mut self) -> History {
         self.history.keys.finish();
         if self.history.has_only_completions {
-            let ops = self.history.ops.iter_mut();
-            for op in ops.filter(|op| op.outcome != EventKind::Info) {
-                op.ret = op.call.saturating_add(self.position);
+            for op in &mut self.history.ops {
+                if op.outcome != EventKind::Info {
+                    op.ret = op.call.saturating_add(self.position);
+                }
             }
         }
         self.history
@@ -310,6 +328,8 @@ mod tests {
 
     #[test]
     fn recognizes_common_functions_and_aliases() {
+        use CommonFunction::{Cas, Other, Read, Write};
+
         let mut builder = HistoryBuilder::default();
         let names = ["read", "r", "write", "w", "cas", "c", "Read", ""];
         for (process, name) in (0..).zip(names) {
@@ -317,13 +337,6 @@ mod tests {
         }
         let history = builder.finish();
         let common: Vec<CommonFunction> = history.ops.iter().map(|op| op.common_function).collect();
-        let (read, write) = ([CommonFunction::Read; 2], [CommonFunction::Write; 2]);
-        let rest = [
-            CommonFunction::Cas,
-            CommonFunction::Other,
-            CommonFunction::Other,
-            CommonFunction::Other,
-        ];
-        assert_eq!(common, [&read[..], &write, &rest].concat());
+        assert_eq!(common, [Read, Read, Write, Write, Cas, Other, Other, Other]);
     }
 }

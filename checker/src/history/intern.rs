@@ -6,6 +6,8 @@ use rustc_hash::{FxHashMap, FxHasher};
 
 /// The sentinel ID that ends a collision chain.
 const NONE: u32 = u32::MAX;
+/// The approximate size of an entry in the hash table, including its overhead.
+const TABLE_ENTRY_BYTES: usize = size_of::<(u64, u32)>() + 4;
 
 /// A set of interned values, with IDs that count up from 0 in insertion order.
 ///
@@ -37,16 +39,19 @@ impl<T: Eq + Hash> Interner<T> {
     pub(crate) fn intern(&mut self, value: T) -> u32 {
         let mut hasher = CountingHasher::default();
         value.hash(&mut hasher);
+
         let head = self.heads.entry(hasher.finish()).or_insert(NONE);
-        let mut at = *head;
-        while at != NONE {
-            if self.values[at as usize] == value {
-                return at;
+        let mut candidate = *head;
+        while candidate != NONE {
+            if self.values[candidate as usize] == value {
+                return candidate;
             }
-            at = self.prev[at as usize];
+            candidate = self.prev[candidate as usize];
         }
+
         let id = self.values.len() as u32;
-        self.prev.push(std::mem::replace(head, id));
+        self.prev.push(*head);
+        *head = id;
         self.values.push(value);
         self.value_bytes += hasher.bytes;
         id
@@ -66,8 +71,9 @@ impl<T> Interner<T> {
 
     /// Returns the approximate memory use in bytes, including the heap data of the values.
     pub(crate) fn memory_bytes(&self) -> usize {
-        let table = self.heads.capacity() * (size_of::<(u64, u32)>() + 4);
-        self.value_bytes + table + self.values.capacity() * (size_of::<T>() + size_of::<u32>())
+        let table_bytes = self.heads.capacity() * TABLE_ENTRY_BYTES;
+        let vector_bytes = self.values.capacity() * (size_of::<T>() + size_of::<u32>());
+        self.value_bytes + table_bytes + vector_bytes
     }
 }
 
@@ -124,8 +130,10 @@ mod tests {
     #[test]
     fn memory_estimate_includes_heap_data() {
         let mut lists = Interner::default();
-        (0..100u8).for_each(|n| _ = lists.intern(vec![vec![u64::from(n); 1_000]]));
-        let held = 100 * 1_000 * 8;
-        assert!((held..held * 11 / 10).contains(&lists.memory_bytes()));
+        for number in 0..100_u64 {
+            lists.intern(vec![vec![number; 1_000]]);
+        }
+        let data_bytes = 100 * 1_000 * 8;
+        assert!((data_bytes..data_bytes * 11 / 10).contains(&lists.memory_bytes()));
     }
 }

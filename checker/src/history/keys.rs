@@ -30,12 +30,12 @@ pub(crate) struct KeyGroups {
 impl KeyIndex {
     /// Builds the index from the key of each operation, in history order.
     pub(crate) fn from_keys(keys: impl IntoIterator<Item = Val>) -> Self {
-        let mut all = Self::default();
-        keys.into_iter()
-            .enumerate()
-            .for_each(|(op_index, key)| all.push(op_index, key));
-        all.finish();
-        all
+        let mut index = Self::default();
+        for (op_index, key) in keys.into_iter().enumerate() {
+            index.push(op_index, key);
+        }
+        index.finish();
+        index
     }
 
     /// Records the key of the next operation, whose index is `op_index`.
@@ -56,6 +56,7 @@ impl KeyIndex {
         if key_id == next_id {
             self.counts.push(0);
             if next_id == 1 {
+                // All earlier operations have the first key.
                 self.op_key_ids.resize(op_index, 0);
             }
         }
@@ -79,22 +80,24 @@ impl KeyIndex {
 
     /// Groups the operations with a counting sort.
     fn build_groups(&self) -> KeyGroups {
-        let mut sum = 0;
-        let starts = self.counts.iter().map(|count| {
-            sum += count;
-            sum - count
-        });
-        let mut next: Vec<u32> = starts.collect();
+        let mut cursors = Vec::with_capacity(self.counts.len());
+        let mut start = 0;
+        for count in &self.counts {
+            cursors.push(start);
+            start += count;
+        }
+
         let mut op_indices = vec![0; self.op_key_ids.len()];
         for (op_index, key_id) in (0..).zip(&self.op_key_ids) {
-            let next = &mut next[*key_id as usize];
-            op_indices[*next as usize] = op_index;
-            *next += 1;
+            let cursor = &mut cursors[*key_id as usize];
+            op_indices[*cursor as usize] = op_index;
+            *cursor += 1;
         }
-        // `next` is now the end of each range.
+
+        // Each cursor is now at the end of its range.
         KeyGroups {
             op_indices,
-            ends: next,
+            ends: cursors,
         }
     }
 }

@@ -35,6 +35,7 @@ impl ListArena {
 
     /// Returns the handle of the list with these elements, in `O(n)` expected time.
     pub(super) fn intern(&mut self, items: &[Val]) -> Val {
+        // Hash the list, and keep the hashes of its longest proper prefixes.
         let (head, tail) = items.split_at(items.len().saturating_sub(MAX_GROWTH));
         let mut hash = head.iter().fold(1, extend_hash);
         let mut prefix_hashes = [0; MAX_GROWTH];
@@ -42,17 +43,23 @@ impl ListArena {
             *prefix_hash = hash;
             hash = extend_hash(hash, item);
         }
-        while let Some(known) = self.by_hash.get(&hash) {
-            if matches!(known.decode(), Decoded::List(range) if self.items[range.clone()] == *items)
+
+        while let Some(&candidate) = self.by_hash.get(&hash) {
+            if let Decoded::List(range) = candidate.decode()
+                && self.items[range.clone()] == *items
             {
-                return *known;
+                return candidate;
             }
             hash = hash.wrapping_add(1);
         }
-        let prefixes = (head.len()..items.len()).zip(prefix_hashes).rev();
-        let mut prefixes = prefixes.take_while(|(len, _)| *len >= MIN_SHARED_LEN);
-        let prefix = prefixes.find_map(|(_, hash)| self.by_hash.get(&hash).copied());
-        let start = self.store(items, prefix);
+
+        let prefix_lengths = head.len()..items.len();
+        let longest_prefix = prefix_lengths
+            .zip(prefix_hashes)
+            .rev()
+            .take_while(|(length, _)| *length >= MIN_SHARED_LEN)
+            .find_map(|(_, prefix_hash)| self.by_hash.get(&prefix_hash).copied());
+        let start = self.store(items, longest_prefix);
         let list = Val::list(start..start + items.len());
         self.by_hash.insert(hash, list);
         list
@@ -64,13 +71,15 @@ impl ListArena {
         let mut spare = 0;
         if let Some(Decoded::List(Range { start, .. })) = prefix.map(Val::decode) {
             let fits = |(slot, item): (&Val, &Val)| slot == item || *slot == Val::VACANT;
-            let slots = self.items.get_mut(start..start + items.len());
-            if let Some(slots) = slots.filter(|slots| slots.iter().zip(items).all(fits)) {
+            if let Some(slots) = self.items.get_mut(start..start + items.len())
+                && slots.iter().zip(items).all(fits)
+            {
                 slots.copy_from_slice(items);
                 return start;
             }
             spare = items.len() / 2 + MAX_GROWTH;
         }
+
         let start = self.items.len();
         self.items.extend_from_slice(items);
         self.items.resize(self.items.len() + spare, Val::VACANT);
@@ -103,13 +112,16 @@ mod tests {
         fn handles_are_equal_exactly_if_lists_are(
             steps in prop::collection::vec((0..3_usize, 0..3_i64), 0..60),
         ) {
-            let (mut arena, mut list, mut all) = (ListArena::default(), Vec::new(), Vec::new());
+            let mut arena = ListArena::default();
+            let mut list = Vec::new();
+            let mut interned_lists = Vec::new();
             for (removed, added) in steps {
                 list.truncate(list.len().saturating_sub(removed));
                 list.extend(integers(0..added + 1).iter().rev());
-                all.push((arena.intern(&list), list.clone()));
+                interned_lists.push((arena.intern(&list), list.clone()));
             }
-            for (handle, list) in &all {
+
+            for (handle, list) in &interned_lists {
                 let Decoded::List(range) = handle.decode() else { panic!("not a list") };
                 prop_assert_eq!(arena.items(range), Some(&list[..]));
                 prop_assert_eq!(arena.intern(list), *handle);

@@ -20,7 +20,7 @@ impl HistoryBuilder {
             ..Origin::default()
         };
         self.skip_to(op.index);
-        self.push_live(op, EventKind::Invoke, (&op.value, op.time_ns), origin)
+        self.push_live(op, EventKind::Invoke, &op.value, op.time_ns, origin)
     }
 
     /// Appends the completion of an operation.
@@ -30,22 +30,20 @@ impl HistoryBuilder {
     /// See [`push`](Self::push).
     pub fn complete(&mut self, op: &Operation) -> Result<(), EventError> {
         let completion = &op.completion;
-        self.skip_to(completion.index);
-        let value_and_time = (&completion.value, completion.time_ns);
+        let commit_ts = completion.commit_ts.and_then(Val::from_integer);
         let origin = Origin {
-            commit_ts: completion
-                .commit_ts
-                .and_then(Val::from_integer)
-                .unwrap_or_default(),
-            is_unavailable: completion.kind == EventKind::Fail
-                && op.invocation.f == "dequeue"
-                && completion
-                    .error
-                    .as_ref()
-                    .is_some_and(|it| !means_empty(&it.name) && !means_empty(&it.text)),
+            commit_ts: commit_ts.unwrap_or_default(),
+            is_unavailable: is_unavailable(op),
             ..Origin::default()
         };
-        self.push_live(&op.invocation, completion.kind, value_and_time, origin)
+        self.skip_to(completion.index);
+        self.push_live(
+            &op.invocation,
+            completion.kind,
+            &completion.value,
+            completion.time_ns,
+            origin,
+        )
     }
 
     /// Advances the position to `index`, the index of the next event in the run's full history.
@@ -59,7 +57,8 @@ impl HistoryBuilder {
         &mut self,
         op: &Invocation,
         kind: EventKind,
-        (value, time_ns): (&Value, u64),
+        value: &Value,
+        time_ns: u64,
         origin: Origin,
     ) -> Result<(), EventError> {
         // The event's line number in `history.jsonl`.
@@ -78,4 +77,13 @@ impl HistoryBuilder {
         };
         self.push(&event)
     }
+}
+
+/// Returns whether `op` is a dequeue that failed for a reason other than an empty queue.
+fn is_unavailable(op: &Operation) -> bool {
+    let Some(error) = &op.completion.error else {
+        return false;
+    };
+    let is_failed_dequeue = op.is_fail() && op.invocation.f == "dequeue";
+    is_failed_dequeue && !means_empty(&error.name) && !means_empty(&error.text)
 }

@@ -26,7 +26,9 @@ impl MicroFunction {
 
     #[inline]
     pub(super) fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|known| known.as_str() == name)
+        Self::ALL
+            .into_iter()
+            .find(|function| function.as_str() == name)
     }
 
     /// Parses a JSON string. It may hold an EDN keyword, which starts with a colon.
@@ -73,20 +75,22 @@ pub(super) struct MicroOpArena {
 impl MicroOpArena {
     fn get(&self, range: Range<usize>) -> impl Iterator<Item = MicroOp> {
         let functions = self.functions[range.clone()].iter().copied();
-        let all = functions.zip(self.keys_and_values[range].iter().copied());
-        all.map(|(function, (key, value))| MicroOp {
-            function,
-            key,
-            value,
-        })
+        let keys_and_values = self.keys_and_values[range].iter().copied();
+        functions
+            .zip(keys_and_values)
+            .map(|(function, (key, value))| MicroOp {
+                function,
+                key,
+                value,
+            })
     }
 
     fn push(&mut self, micro_ops: &[MicroOp]) -> Range<usize> {
         let start = self.functions.len();
-        let all = micro_ops.iter();
-        self.functions.extend(all.clone().map(|op| op.function));
+        self.functions
+            .extend(micro_ops.iter().map(|op| op.function));
         self.keys_and_values
-            .extend(all.map(|op| (op.key, op.value)));
+            .extend(micro_ops.iter().map(|op| (op.key, op.value)));
         start..self.functions.len()
     }
 
@@ -97,24 +101,24 @@ impl MicroOpArena {
 
     /// Stores the response to `request`.
     pub(super) fn push_response(&mut self, request: Val, micro_ops: &[MicroOp]) -> Val {
-        let returned = micro_ops.iter().map(|op| op.to_request());
         match request.decode() {
-            Decoded::Request(range)
-                if self
-                    .get(range.clone())
-                    .map(MicroOp::to_request)
-                    .eq(returned) =>
-            {
-                for (stored, op) in self.keys_and_values[range.clone()]
-                    .iter_mut()
-                    .zip(micro_ops)
-                {
-                    stored.1 = op.value;
+            Decoded::Request(range) if self.is_request_of(range.clone(), micro_ops) => {
+                let slots = &mut self.keys_and_values[range.clone()];
+                for ((_, value), op) in slots.iter_mut().zip(micro_ops) {
+                    *value = op.value;
                 }
                 Val::response(range)
             }
             _ => Val::response(self.push(micro_ops)),
         }
+    }
+
+    /// Returns whether `response` differs from the stored `request` only in the results of reads.
+    fn is_request_of(&self, request: Range<usize>, response: &[MicroOp]) -> bool {
+        let without_results = response.iter().map(|op| op.to_request());
+        self.get(request)
+            .map(MicroOp::to_request)
+            .eq(without_results)
     }
 }
 
@@ -129,23 +133,30 @@ impl ValueTable {
             }
             Decoded::Response(range) => micro_ops.extend(self.micro_ops.get(range)),
             _ => {
-                for triple in self.collection_items(value)? {
-                    let (function, key, value) = match *self.list_items(*triple)? {
-                        [function, key] => (function, key, None),
-                        [function, key, value] => (function, key, Some(value)),
-                        _ => return None,
-                    };
-                    let function = MicroFunction::from_json(self.json_text(function)?)?;
-                    let value = value.or((function == MicroFunction::Read).then_some(Val::NULL))?;
-                    micro_ops.push(MicroOp {
-                        function,
-                        key,
-                        value,
-                    });
+                for item in self.collection_items(value)? {
+                    micro_ops.push(self.parse_micro_op(*item)?);
                 }
             }
         }
         Some(())
+    }
+
+    /// Parses the list `[function, key, value]`. A read may omit its value.
+    fn parse_micro_op(&self, list: Val) -> Option<MicroOp> {
+        let [name, key, rest @ ..] = self.list_items(list)? else {
+            return None;
+        };
+        let function = MicroFunction::from_json(self.json_text(*name)?)?;
+        let value = match rest {
+            [value] => *value,
+            [] if function == MicroFunction::Read => Val::NULL,
+            _ => return None,
+        };
+        Some(MicroOp {
+            function,
+            key: *key,
+            value,
+        })
     }
 
     /// Returns whether `value` is a list of one or more micro-operations.

@@ -54,7 +54,7 @@ pub use operation::{Completion, HistoryLine, Invocation, Operation};
 pub use origin::Origin;
 pub(crate) use origin::Replicas;
 pub use time_order::TimeOrder;
-pub(crate) use timed_op::sort_by_call;
+pub(crate) use timed_op::{Endpoint, sort_by_call};
 pub use timed_op::{NEVER, TimedOp, assign_positions};
 pub use value::ValueTable;
 
@@ -101,25 +101,27 @@ pub(crate) struct PendingCount {
 impl PendingCount {
     /// Computes the counts after all events of `ops`.
     fn from_ops(ops: &[Op]) -> Self {
-        let calls = ops.iter().map(|op| (op.call, true));
-        let returns = ops.iter().map(|op| (op.ret, false));
-        let mut events: Vec<(u32, bool)> = calls.chain(returns).collect();
+        let calls = ops.iter().map(|op| (op.call, Endpoint::Call));
+        let returns = ops.iter().map(|op| (op.ret, Endpoint::Return));
+        let mut events: Vec<(u32, Endpoint)> = calls.chain(returns).collect();
         events.retain(|(position, _)| *position != NEVER);
         events.sort_unstable();
+
         let mut pending = Self::default();
-        events
-            .iter()
-            .for_each(|(_, is_invocation)| pending.record(*is_invocation));
+        for (_, endpoint) in events {
+            pending.record(endpoint);
+        }
         pending
     }
 
     /// Records an invocation or a completion.
-    pub(crate) fn record(&mut self, is_invocation: bool) {
-        if is_invocation {
-            self.current += 1;
-            self.peak = self.peak.max(self.current);
-        } else {
-            self.current -= 1;
+    pub(crate) fn record(&mut self, endpoint: Endpoint) {
+        match endpoint {
+            Endpoint::Call => {
+                self.current += 1;
+                self.peak = self.peak.max(self.current);
+            }
+            Endpoint::Return => self.current -= 1,
         }
     }
 }
@@ -141,7 +143,7 @@ impl History {
     /// at that point become indeterminate.
     #[must_use]
     pub fn prefix(&self, line: u32) -> Self {
-        let is_invoked = |number: &u32| self.ops[*number as usize].call_line < line;
+        let is_invoked = |op: &u32| self.ops[*op as usize].call_line < line;
         let mut prefix = self.subhistory((0..self.ops.len() as u32).filter(is_invoked));
         for op in &mut prefix.ops {
             if op.ret_line >= line {
@@ -181,8 +183,8 @@ impl History {
     /// Replaces the operations with those of `source` at `indices`. The interned values are not
     /// copied, so `self` must already be a subhistory of `source`.
     pub(crate) fn copy_ops_from(&mut self, source: &Self, indices: &[u32]) {
-        self.ops = indices.iter().map(|n| source.ops[*n as usize]).collect();
-        self.origins = indices.iter().map(|n| source.origin(*n)).collect();
+        self.ops = indices.iter().map(|&op| source.ops[op as usize]).collect();
+        self.origins = indices.iter().map(|&op| source.origin(op)).collect();
         self.keys = KeyIndex::from_keys(self.ops.iter().map(|op| op.key));
         self.pending = PendingCount::from_ops(&self.ops);
     }

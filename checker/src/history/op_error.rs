@@ -101,10 +101,12 @@ impl OpError {
         }
     }
 
-    /// Returns whether the error code is 0 (`timeout`) or 11 (`temporarily-unavailable`).
+    /// Returns whether the error code is 0 (`timeout`) or 11 (`temporarily-unavailable`), or an
+    /// HTTP status of 500 or more.
     #[must_use]
     pub fn is_temporary(&self) -> bool {
-        matches!(self.code, Some(0 | 11)) || self.name == "status" && self.code >= Some(500)
+        let is_server_error = self.name == "status" && matches!(self.code, Some(500..));
+        matches!(self.code, Some(0 | 11)) || is_server_error
     }
 
     /// Returns whether the request never reached a node.
@@ -143,12 +145,20 @@ impl OpError {
     }
 
     fn describe_http_response(&self, unmatched: &[(String, String)]) -> String {
-        let mut words = Vec::from_iter(self.code.map(|status| format!("status {status}")));
-        let body = Vec::from_iter(self.text.split_whitespace()).join(" ");
-        words.extend((!body.is_empty()).then(|| format!("`{body}`")));
-        let describe = |(path, pattern): &(_, _)| format!("without {pattern} in `{path}`");
-        words.extend(unmatched.iter().map(describe));
-        words.join(" ")
+        let mut parts = Vec::new();
+        if let Some(status) = self.code {
+            parts.push(format!("status {status}"));
+        }
+
+        let body_words: Vec<&str> = self.text.split_whitespace().collect();
+        if !body_words.is_empty() {
+            parts.push(format!("`{}`", body_words.join(" ")));
+        }
+
+        for (path, pattern) in unmatched {
+            parts.push(format!("without {pattern} in `{path}`"));
+        }
+        parts.join(" ")
     }
 }
 

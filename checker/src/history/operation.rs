@@ -83,17 +83,17 @@ impl Operation {
     pub fn has_non_transient_response(&self) -> bool {
         let error = self.completion.error.as_ref();
         let is_temporary = error.is_some_and(OpError::is_temporary);
-        self.is_ok() || self.completion.message.is_some() && !is_temporary
+        self.is_ok() || (self.completion.message.is_some() && !is_temporary)
     }
 
     /// Returns the ids of the request and response messages, omitting any that are unknown.
     #[must_use]
     pub fn messages(&self) -> Vec<u64> {
-        self.invocation
-            .message
-            .into_iter()
-            .chain(self.completion.message)
-            .collect()
+        match (self.invocation.message, self.completion.message) {
+            (Some(request), Some(response)) => vec![request, response],
+            (Some(message), None) | (None, Some(message)) => vec![message],
+            (None, None) => Vec::new(),
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use super::{History, Op, Val};
+use super::{History, Op, Val, ValueTable};
 use crate::history::timed_op::NEVER;
 
 /// The node and phase of an operation, if they were recorded.
@@ -24,9 +24,30 @@ pub(super) fn means_empty(error: &str) -> bool {
     // `refused` is a match of a `fail` pattern in a workload file.
     const NAMES: [&str; 3] = ["refused", "key-does-not-exist", "precondition-failed"];
     let error = error.to_ascii_lowercase();
-    ["nil", "null"].contains(&error.trim())
-        || ["empty", "exhausted"].iter().any(|it| error.contains(it))
-        || error.split('"').any(|it| NAMES.contains(&it))
+    matches!(error.trim(), "nil" | "null")
+        || error.contains("empty")
+        || error.contains("exhausted")
+        || error.split('"').any(|string| NAMES.contains(&string))
+}
+
+/// The identity of a replica.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum ReplicaId {
+    Node(Val),
+    /// The process of an operation whose node was not recorded.
+    Process(Val),
+}
+
+impl ReplicaId {
+    /// Returns the name for messages, such as `n1` or `process 3`.
+    fn name(self, values: &ValueTable) -> String {
+        match self {
+            Self::Node(node) => values.display(node).trim_matches('"').to_owned(),
+            Self::Process(process) => {
+                format!("process {}", values.display(process).trim_matches('"'))
+            }
+        }
+    }
 }
 
 /// The replicas of an object, and the replica that served each operation.
@@ -45,24 +66,22 @@ pub(crate) struct Replicas {
 impl Replicas {
     /// Assigns each operation to a replica, in `O(n)` time for n operations.
     pub(crate) fn from_history(history: &History, is_read: impl Fn(&Op) -> bool) -> Self {
-        let mut indices: FxHashMap<(Val, bool), u32> = FxHashMap::default();
-        let (mut names, mut replica_by_op, mut is_final) = (Vec::new(), Vec::new(), Vec::new());
+        let mut indices: FxHashMap<ReplicaId, u32> = FxHashMap::default();
+        let mut names = Vec::new();
+        let mut replica_by_op = Vec::new();
+        let mut is_final = Vec::new();
         for (index, op) in (0..).zip(&history.ops) {
             let origin = history.origin(index);
             is_final.push(origin.is_final && is_read(op));
-            let (name, is_process) = match origin.node {
-                Val::NULL => (history.processes[op.process as usize], true),
-                node => (node, false),
+
+            let id = match origin.node {
+                Val::NULL => ReplicaId::Process(history.processes[op.process as usize]),
+                node => ReplicaId::Node(node),
             };
             let next_index = names.len() as u32;
-            let replica = *indices.entry((name, is_process)).or_insert(next_index);
+            let replica = *indices.entry(id).or_insert(next_index);
             if replica == next_index {
-                let label = history.values.display(name);
-                let label = label.trim_matches('"');
-                names.push(match is_process {
-                    true => format!("process {label}"),
-                    false => label.to_owned(),
-                });
+                names.push(id.name(&history.values));
             }
             replica_by_op.push(replica);
         }
@@ -78,8 +97,10 @@ impl History {
     /// Returns the node and phase of the operation at `index`.
     #[must_use]
     pub fn origin(&self, index: u32) -> Origin {
-        let origin = self.origins.get(index as usize);
-        origin.copied().unwrap_or_default()
+        self.origins
+            .get(index as usize)
+            .copied()
+            .unwrap_or_default()
     }
 
     /// Returns an operation's label and node for use in messages: `op 7 on n1`.
@@ -108,11 +129,14 @@ impl History {
     /// Returns all events in history order as `(operation index, is_completion)`. `info`
     /// completions carry no information and are omitted.
     pub(crate) fn events(&self) -> impl Iterator<Item = (u32, bool)> + use<> {
-        let last = self.ops.iter().map(|op| match op.ret {
-            NEVER => op.call,
-            ret => ret,
-        });
-        let mut events = vec![None; last.max().map_or(0, |last| last as usize + 1)];
+        let last_position = self
+            .ops
+            .iter()
+            .map(|op| if op.ret == NEVER { op.call } else { op.ret })
+            .max();
+        let event_count = last_position.map_or(0, |position| position as usize + 1);
+
+        let mut events = vec![None; event_count];
         for (index, op) in (0..).zip(&self.ops) {
             events[op.call as usize] = Some((index, false));
             if op.ret != NEVER {
@@ -128,37 +152,38 @@ mod tests {
     use super::super::read_json_lines;
     use super::*;
 
-    /// Returns the replica name of each operation, and whether the operation is a final read.
-    fn replicas(lines: &[&str]) -> Vec<(String, bool)> {
+    /// Returns the replicas of the history that consists of `lines`.
+    fn read_replicas(lines: &[&str]) -> Replicas {
         let (history, error) = read_json_lines(lines.join("\n").as_bytes());
         assert_eq!(error, None);
-        let is_read = |op: &Op| *history.functions[usize::from(op.function)] == *"read";
-        let replicas = Replicas::from_history(&history, is_read);
-        let name = |replica: &u32| replicas.names[*replica as usize].clone();
-        let names = replicas.replica_by_op.iter().map(name);
-        names.zip(replicas.is_final.iter().copied()).collect()
+        Replicas::from_history(&history, |op| history.function_name(op) == "read")
     }
 
     #[test]
     fn replicas_follow_recorded_nodes_and_phases() {
-        let found = replicas(&[
+        let replicas = read_replicas(&[
             r#"{"process":0,"type":"invoke","f":"add","value":1,"node":"n1"}"#,
             r#"{"process":0,"type":"ok","f":"add","value":1,"node":"n1"}"#,
             r#"{"process":0,"type":"invoke","f":"read","value":null,"node":"n1"}"#,
-            r#"{"process":1,"type":"invoke","f":"read","value":null,"node":"n\u0032","final":true}"#,
+            concat!(
+                r#"{"process":1,"type":"invoke","f":"read","value":null,"#,
+                r#""node":"n\u0032","final":true}"#
+            ),
         ]);
-        let expected = [("n1", false), ("n1", false), ("n2", true)];
-        assert_eq!(found, expected.map(|(name, last)| (name.to_owned(), last)));
+        assert_eq!(replicas.names, ["n1", "n2"]);
+        assert_eq!(replicas.replica_by_op, [0, 0, 1]);
+        assert_eq!(replicas.is_final, [false, false, true]);
     }
 
     #[test]
     fn replicas_fall_back_to_processes() {
-        let found = replicas(&[
+        let replicas = read_replicas(&[
             r#"{"process":"c1","type":"invoke","f":"read","value":null,"final":"no"}"#,
             r#"{"process":"c1","type":"ok","f":"read","value":0,"node":null}"#,
             r#"{"process":7,"type":"invoke","f":"add","value":1}"#,
         ]);
-        let expected = [("process c1", false), ("process 7", false)];
-        assert_eq!(found, expected.map(|(name, last)| (name.to_owned(), last)));
+        assert_eq!(replicas.names, ["process c1", "process 7"]);
+        assert_eq!(replicas.replica_by_op, [0, 1]);
+        assert_eq!(replicas.is_final, [false, false]);
     }
 }

@@ -9,35 +9,45 @@ const ESCAPE_LEN: usize = 6;
 
 /// Canonicalizes a JSON string literal, keeping lone surrogates as lowercase escapes.
 pub(super) fn canonical_string(json: &str) -> Result<String, Error> {
-    let (mut text, mut from) = (String::from("\""), 1);
-    for surrogate in find_lone_surrogates(json)
-        .into_iter()
-        .chain([json.len() - 1])
-    {
-        let segment: Value = serde_json::from_str(&format!("\"{}\"", &json[from..surrogate]))?;
-        let segment = segment.to_string();
-        text += &segment[1..segment.len() - 1];
-        from = json.len().min(surrogate + ESCAPE_LEN);
-        text += &json[surrogate..from].to_lowercase();
+    let mut text = String::from('"');
+    let mut start = 1;
+    for surrogate in find_lone_surrogates(json) {
+        push_segment(&mut text, &json[start..surrogate])?;
+        start = surrogate + ESCAPE_LEN;
+        text += &json[surrogate..start].to_lowercase();
     }
+
+    let closing_quote = json.len() - 1;
+    push_segment(&mut text, &json[start..closing_quote])?;
+    text.push('"');
     Ok(text)
+}
+
+/// Appends the canonical form of a part of a string literal that has no lone surrogates.
+fn push_segment(text: &mut String, segment: &str) -> Result<(), Error> {
+    let string: Value = serde_json::from_str(&format!("\"{segment}\""))?;
+    let literal = string.to_string();
+    text.push_str(&literal[1..literal.len() - 1]);
+    Ok(())
 }
 
 /// Returns the byte offsets of all unpaired surrogate escapes.
 fn find_lone_surrogates(json: &str) -> Vec<usize> {
     let mut lone_surrogates = Vec::new();
-    let mut at = 0;
-    while let Some(found) = json.get(at..).and_then(|rest| rest.find('\\')) {
-        at += found;
-        at += match [at, at + ESCAPE_LEN].map(|at| parse_surrogate(json, at)) {
-            [Some(Surrogate::High), Some(Surrogate::Low)] => 2 * ESCAPE_LEN,
-            [Some(_), _] => {
-                lone_surrogates.push(at);
-                ESCAPE_LEN
+    let mut offset = 0;
+    while let Some(gap) = json.get(offset..).and_then(|rest| rest.find('\\')) {
+        offset += gap;
+        let first = parse_surrogate(json, offset);
+        let second = parse_surrogate(json, offset + ESCAPE_LEN);
+        match (first, second) {
+            (Some(Surrogate::High), Some(Surrogate::Low)) => offset += 2 * ESCAPE_LEN,
+            (Some(_), _) => {
+                lone_surrogates.push(offset);
+                offset += ESCAPE_LEN;
             }
             // Any other escape is at least two characters long.
-            [None, _] => 2,
-        };
+            (None, _) => offset += 2,
+        }
     }
     lone_surrogates
 }
@@ -47,8 +57,8 @@ enum Surrogate {
     Low,
 }
 
-fn parse_surrogate(json: &str, at: usize) -> Option<Surrogate> {
-    let digits = json.get(at..at + ESCAPE_LEN)?.strip_prefix("\\u")?;
+fn parse_surrogate(json: &str, offset: usize) -> Option<Surrogate> {
+    let digits = json.get(offset..offset + ESCAPE_LEN)?.strip_prefix("\\u")?;
     match u16::from_str_radix(digits, 16) {
         Ok(0xd800..0xdc00) => Some(Surrogate::High),
         Ok(0xdc00..0xe000) => Some(Surrogate::Low),

@@ -32,6 +32,13 @@ impl<O> TimedOp<O> {
     }
 }
 
+/// One end of an operation's interval. An invocation sorts before a return.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Endpoint {
+    Call,
+    Return,
+}
+
 /// Converts `(invocation time, completion time, operation)` triples to operations with positions,
 /// in O(n log n). Times may have any unit. A completion time of `None` marks an indeterminate
 /// operation.
@@ -43,13 +50,16 @@ pub fn assign_positions<O>(
     ops: impl IntoIterator<Item = (u64, Option<u64>, O)>,
 ) -> Vec<TimedOp<O>> {
     let ops: Vec<_> = ops.into_iter().collect();
-    let mut events: Vec<(u64, bool, usize)> = Vec::with_capacity(2 * ops.len());
-    for (index, (call, ret, _)) in ops.iter().enumerate() {
-        events.push((*call, false, index));
-        events.extend(ret.map(|ret| (ret, true, index)));
+    let mut events = Vec::with_capacity(2 * ops.len());
+    for (index, (call_time, return_time, _)) in ops.iter().enumerate() {
+        events.push((*call_time, Endpoint::Call, index));
+        if let Some(return_time) = return_time {
+            events.push((*return_time, Endpoint::Return, index));
+        }
     }
     events.sort_unstable();
-    let mut ranked: Vec<TimedOp<O>> = ops
+
+    let mut timed_ops: Vec<TimedOp<O>> = ops
         .into_iter()
         .map(|(_, _, op)| TimedOp {
             call: 0,
@@ -57,11 +67,13 @@ pub fn assign_positions<O>(
             op,
         })
         .collect();
-    for (position, (_, is_return, index)) in (0u32..).zip(events) {
-        let op = &mut ranked[index];
-        *(if is_return { &mut op.ret } else { &mut op.call }) = position;
+    for (position, (_, endpoint, index)) in (0..).zip(events) {
+        match endpoint {
+            Endpoint::Call => timed_ops[index].call = position,
+            Endpoint::Return => timed_ops[index].ret = position,
+        }
     }
-    ranked
+    timed_ops
 }
 
 /// Sorts operations by invocation position. Sorts indices rather than operations, so that the sort
@@ -70,9 +82,12 @@ pub(crate) fn sort_by_call<O>(ops: Vec<TimedOp<O>>) -> Vec<TimedOp<O>> {
     let calls = ops.iter().map(|timed| timed.call);
     let mut order: Vec<(u32, u32)> = calls.zip(0..).collect();
     order.sort_unstable();
-    let mut ops: Vec<Option<TimedOp<O>>> = ops.into_iter().map(Some).collect();
-    let sorted = order.iter().filter_map(|(_, at)| ops[*at as usize].take());
-    sorted.collect()
+
+    let mut slots: Vec<Option<TimedOp<O>>> = ops.into_iter().map(Some).collect();
+    order
+        .iter()
+        .filter_map(|&(_, index)| slots[index as usize].take())
+        .collect()
 }
 
 #[cfg(test)]

@@ -32,11 +32,18 @@ const HEAD_CHARS: usize = 24;
 /// The number of trailing characters kept when a value is truncated.
 const TAIL_CHARS: usize = 8;
 
-/// Joins `parts`, with `...` in place of each run of missing ones.
-fn join_with_gaps(parts: impl Iterator<Item = Option<String>>, separator: &str) -> String {
-    let mut parts = Vec::from_iter(parts);
-    parts.dedup_by(|one, other| one.is_none() && other.is_none());
-    Vec::from_iter(parts.iter().map(|it| it.as_deref().unwrap_or("..."))).join(separator)
+/// Marks an omitted part with `...`. Consecutive omissions share one mark.
+fn push_gap(parts: &mut Vec<String>) {
+    const GAP: &str = "...";
+    if parts.last().is_none_or(|last| last != GAP) {
+        parts.push(GAP.to_owned());
+    }
+}
+
+/// Parses a decimal integer that needs no entry in the table.
+#[inline]
+fn parse_inline_integer(text: &str) -> Option<Val> {
+    text.parse().ok().and_then(Val::from_integer)
 }
 
 /// A table of interned values. Integers of up to 63 bits are stored inline and need no entry.
@@ -57,8 +64,9 @@ impl Default for ValueTable {
             json_texts: Vec::new(),
             json_values: FxHashMap::default(),
         };
-        for known in [Value::Null, Value::Bool(true), Value::Bool(false)] {
-            values.intern_canonical(&canonical_json(&known));
+        // The order matches `Val::NULL`, `Val::TRUE` and `Val::FALSE`.
+        for constant in [Value::Null, Value::Bool(true), Value::Bool(false)] {
+            values.intern_canonical(&canonical_json(&constant));
         }
         values
     }
@@ -67,10 +75,13 @@ impl Default for ValueTable {
 impl ValueTable {
     /// Interns a JSON value.
     pub fn intern(&mut self, value: &Value) -> Val {
-        let small = json_integer(value).and_then(|n| i64::try_from(n).ok());
-        if let Some(small) = small.and_then(Val::from_integer) {
-            return small;
+        if let Some(integer) = json_integer(value)
+            && let Ok(integer) = i64::try_from(integer)
+            && let Some(handle) = Val::from_integer(integer)
+        {
+            return handle;
         }
+
         match value {
             Value::Array(items) => {
                 let items: Vec<Val> = items.iter().map(|item| self.intern(item)).collect();
@@ -92,37 +103,49 @@ impl ValueTable {
     /// Splits arrays and objects into their parts as text. Unlike a [`Value`], this keeps every
     /// digit of a number, and lone surrogates in strings.
     fn intern_json_with_depth(&mut self, json: &str, max_depth: u8) -> Result<Val, Error> {
-        if let Some(small) = json.parse().ok().and_then(Val::from_integer) {
-            return Ok(small);
+        if let Some(integer) = parse_inline_integer(json) {
+            return Ok(integer);
         }
-        let mut intern = |item: &RawValue| match max_depth.checked_sub(1) {
-            Some(depth) => self.intern_json_with_depth(item.get(), depth),
-            None => Err(Error::custom(TOO_DEEP)),
-        };
-        Ok(match json.as_bytes().first() {
+
+        let value = match json.as_bytes().first() {
             Some(b'"') if !json.contains('\\') => self.intern_canonical(json),
             Some(b'"') => self.intern_canonical(&canonical_string(json)?),
             Some(b'[') => {
-                let items = serde_json::from_str::<Vec<&RawValue>>(json)?.into_iter();
-                let items = items.map(intern).collect::<Result<Vec<_>, _>>()?;
+                let raw_items: Vec<&RawValue> = serde_json::from_str(json)?;
+                let items = raw_items
+                    .into_iter()
+                    .map(|item| self.intern_nested(item, max_depth))
+                    .collect::<Result<Vec<Val>, Error>>()?;
                 self.intern_list(items)
             }
             Some(b'{') => {
-                let fields = serde_json::from_str::<BTreeMap<String, &RawValue>>(json)?;
-                let fields = fields
-                    .into_iter()
-                    .map(|(name, item)| Ok((name, intern(item)?)));
-                let fields = fields.collect::<Result<_, Error>>()?;
+                let raw_fields: BTreeMap<String, &RawValue> = serde_json::from_str(json)?;
+                let mut fields = BTreeMap::new();
+                for (name, item) in raw_fields {
+                    fields.insert(name, self.intern_nested(item, max_depth)?);
+                }
                 self.intern_object(&fields)
             }
             Some(b'-' | b'0'..=b'9') => {
-                let number = canonical_number(serde_json::from_str::<&RawValue>(json)?.get());
-                let small = number.parse().ok().and_then(Val::from_integer);
-                small.unwrap_or_else(|| self.intern_canonical(&number))
+                let literal: &RawValue = serde_json::from_str(json)?;
+                let number = canonical_number(literal.get());
+                match parse_inline_integer(&number) {
+                    Some(integer) => integer,
+                    None => self.intern_canonical(&number),
+                }
             }
             _ if json == "null" => Val::NULL,
             _ => self.intern(&serde_json::from_str(json)?),
-        })
+        };
+        Ok(value)
+    }
+
+    /// Interns a part of an array or object that may be `max_depth` levels deep.
+    fn intern_nested(&mut self, item: &RawValue, max_depth: u8) -> Result<Val, Error> {
+        if max_depth == 0 {
+            return Err(Error::custom(TOO_DEEP));
+        }
+        self.intern_json_with_depth(item.get(), max_depth - 1)
     }
 
     /// Interns a string.
@@ -138,20 +161,25 @@ impl ValueTable {
     /// Interns an object.
     pub(super) fn intern_object(&mut self, fields: &BTreeMap<String, Val>) -> Val {
         let mut json = String::from("{");
-        for (n, (name, value)) in fields.iter().enumerate() {
-            json += if n > 0 { "," } else { "" };
+        for (index, (name, value)) in fields.iter().enumerate() {
+            if index > 0 {
+                json.push(',');
+            }
             json += &format!("{}:", Value::from(name.as_str()));
             self.write_json(&mut json, *value);
         }
-        self.intern_canonical(&(json + "}"))
+        json.push('}');
+        self.intern_canonical(&json)
     }
 
     /// Interns JSON text that is already canonical and is neither a list nor a small integer.
     fn intern_canonical(&mut self, json: &str) -> Val {
-        if let Some(known) = self.json_values.get(json) {
-            return *known;
+        if let Some(&value) = self.json_values.get(json) {
+            return value;
         }
-        let (value, json) = (Val::json(self.json_texts.len()), Arc::<str>::from(json));
+
+        let value = Val::json(self.json_texts.len());
+        let json = Arc::<str>::from(json);
         self.json_texts.push(json.clone());
         self.json_values.insert(json, value);
         value
@@ -187,9 +215,8 @@ impl ValueTable {
     /// Returns whether `value` is a JSON number, including floats and large integers.
     #[must_use]
     pub fn is_number(&self, value: Val) -> bool {
-        let starts_like_number =
-            |text: &str| text.starts_with(|c: char| c == '-' || c.is_ascii_digit());
-        value.as_integer().is_some() || starts_like_number(&self.to_json(value))
+        let starts_number = |first: char| first == '-' || first.is_ascii_digit();
+        value.as_integer().is_some() || self.to_json(value).starts_with(starts_number)
     }
 
     /// Formats `value` as JSON for reports. A long value is shortened to its start, its end and its
@@ -201,6 +228,7 @@ impl ValueTable {
         if char_count <= MAX_DISPLAY_CHARS {
             return json;
         }
+
         let head = json.chars().take(HEAD_CHARS);
         // Generated values often differ only at the end.
         let tail = json.chars().skip(char_count - TAIL_CHARS);
@@ -211,18 +239,23 @@ impl ValueTable {
         }
     }
 
-    /// Like [`Self::display`], but a long list keeps the elements around the index `at`.
-    pub(crate) fn display_near(&self, value: Val, at: usize) -> String {
-        let Some(items) = self
-            .list_items(value)
-            .filter(|_| self.to_json(value).len() > MAX_DISPLAY_CHARS)
-        else {
-            return self.display(value);
+    /// Like [`Self::display`], but a long list keeps the elements around the index `focus`.
+    pub(crate) fn display_near(&self, value: Val, focus: usize) -> String {
+        let items = match self.list_items(value) {
+            Some(items) if self.to_json(value).len() > MAX_DISPLAY_CHARS => items,
+            _ => return self.display(value),
         };
-        let at = at.min(items.len());
-        let parts = (0..items.len())
-            .map(|it| (it.abs_diff(at) <= CONTEXT_ITEMS).then(|| self.display(items[it])));
-        format!("[{}] ({} values)", join_with_gaps(parts, ","), items.len())
+
+        let focus = focus.min(items.len());
+        let mut parts = Vec::new();
+        for (index, item) in items.iter().enumerate() {
+            if index.abs_diff(focus) <= CONTEXT_ITEMS {
+                parts.push(self.display(*item));
+            } else {
+                push_gap(&mut parts);
+            }
+        }
+        format!("[{}] ({} values)", parts.join(","), items.len())
     }
 
     /// Formats the argument or result of an operation for reports. Unlike [`Self::display`], this
@@ -231,24 +264,27 @@ impl ValueTable {
     #[must_use]
     pub fn display_payload(&self, value: Val, keys: &[Val]) -> String {
         let mut micro_ops = Vec::new();
-        if self.read_micro_ops(value, &mut micro_ops).is_none() || micro_ops.is_empty() {
+        let has_micro_ops = self.read_micro_ops(value, &mut micro_ops).is_some();
+        if !has_micro_ops || micro_ops.is_empty() {
             return self.display(value);
         }
+
         let is_filtered =
             micro_ops.len() > SHORT_MICRO_OPS && micro_ops.iter().any(|op| keys.contains(&op.key));
-        let mut quota = 0..MAX_DISPLAY_MICRO_OPS;
-        let steps = micro_ops.iter().map(|op| {
-            let is_shown = (!is_filtered || keys.contains(&op.key)) && quota.next().is_some();
-            is_shown.then(|| {
-                format!(
-                    "{} {} {}",
-                    op.function.as_str(),
-                    self.display(op.key),
-                    self.display_near(op.value, usize::MAX)
-                )
-            })
-        });
-        format!("[{}]", join_with_gaps(steps, ", "))
+        let mut parts = Vec::new();
+        let mut shown_count = 0;
+        for op in &micro_ops {
+            let is_relevant = !is_filtered || keys.contains(&op.key);
+            if is_relevant && shown_count < MAX_DISPLAY_MICRO_OPS {
+                let key = self.display(op.key);
+                let operand = self.display_near(op.value, usize::MAX);
+                parts.push(format!("{} {key} {operand}", op.function.as_str()));
+                shown_count += 1;
+            } else {
+                push_gap(&mut parts);
+            }
+        }
+        format!("[{}]", parts.join(", "))
     }
 
     /// Formats `value` as JSON, without truncation.
@@ -264,24 +300,38 @@ impl ValueTable {
             // Writing into a string cannot fail.
             Decoded::Integer(integer) => _ = write!(text, "{integer}"),
             Decoded::Json(_) => text.push_str(self.json_text(value).unwrap_or("?")),
-            Decoded::List(_) => {
-                text.push('[');
-                for (n, item) in self.list_items(value).into_iter().flatten().enumerate() {
-                    text.push_str(if n > 0 { "," } else { "" });
-                    self.write_json(text, *item);
-                }
-                text.push(']');
-            }
-            Decoded::Request(_) | Decoded::Response(_) => {
-                let mut micro_ops = Vec::new();
-                self.read_micro_ops(value, &mut micro_ops);
-                let triples = micro_ops.iter().map(|op| {
-                    let [key, value] = [op.key, op.value].map(|part| self.to_json(part));
-                    format!("[\"{}\",{key},{value}]", op.function.as_str())
-                });
-                _ = write!(text, "[{}]", triples.collect::<Vec<_>>().join(","));
-            }
+            Decoded::List(_) => self.write_list(text, self.list_items(value).unwrap_or_default()),
+            Decoded::Request(_) | Decoded::Response(_) => self.write_transaction(text, value),
         }
+    }
+
+    /// Writes a list as a JSON array.
+    fn write_list(&self, text: &mut String, items: &[Val]) {
+        text.push('[');
+        for (index, item) in items.iter().enumerate() {
+            if index > 0 {
+                text.push(',');
+            }
+            self.write_json(text, *item);
+        }
+        text.push(']');
+    }
+
+    /// Writes a transaction as a JSON array of `[function, key, value]` arrays.
+    fn write_transaction(&self, text: &mut String, transaction: Val) {
+        let mut micro_ops = Vec::new();
+        self.read_micro_ops(transaction, &mut micro_ops);
+
+        text.push('[');
+        for (index, op) in micro_ops.iter().enumerate() {
+            if index > 0 {
+                text.push(',');
+            }
+            let key = self.to_json(op.key);
+            let value = self.to_json(op.value);
+            text.push_str(&format!("[\"{}\",{key},{value}]", op.function.as_str()));
+        }
+        text.push(']');
     }
 }
 
@@ -323,7 +373,9 @@ mod tests {
                 .expect("the test input is valid JSON");
             assert_eq!(interned, values.intern(&parsed), "{json}");
         }
-        let [plain, escaped] = [r#""a""#, r#""\u0061""#].map(|json| values.intern_json(json).ok());
+
+        let plain = values.intern_json(r#""a""#).ok();
+        let escaped = values.intern_json(r#""\u0061""#).ok();
         assert_eq!(plain, escaped);
     }
 

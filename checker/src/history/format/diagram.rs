@@ -12,7 +12,7 @@
 
 use super::error::format_excerpt;
 use crate::history::event_kind::EventKind;
-use crate::history::{Event, HistoryBuilder, Origin, ParsedHistory, ReadError, Val};
+use crate::history::{Event, HistoryBuilder, Origin, ParsedHistory, ReadError, Val, ValueTable};
 
 /// Parses a history from an ASCII diagram.
 ///
@@ -27,10 +27,11 @@ pub fn read_diagram(text: &str) -> ParsedHistory {
             continue;
         }
         match parse_marks(number, line) {
-            Ok(found) => marks.extend(found),
+            Ok(line_marks) => marks.extend(line_marks),
             Err(error) => return (builder.finish(), Some(error)),
         }
     }
+
     // Within a column, invocations come before completions, so operations that touch are
     // concurrent.
     marks.sort_by_key(|mark| (mark.column, mark.kind != EventKind::Invoke));
@@ -54,28 +55,18 @@ struct Mark<'a> {
 
 impl Mark<'_> {
     fn add_to(&self, builder: &mut HistoryBuilder) -> Result<(), ReadError> {
-        let error = |message: String| ReadError {
-            line: self.line,
-            column: Some(self.column as u32 + 1),
-            excerpt: format!("{} {}", self.function, self.value),
-            message,
+        let values = builder.values_mut();
+        let (argument_json, response_json) = match self.value.split_once('=') {
+            Some(sides) => sides,
+            None if self.function == "read" => ("", self.value),
+            None => (self.value, self.value),
         };
-        let mut intern = |text: &str| match text.trim() {
-            "" => Ok(Val::NULL),
-            text => {
-                let value = serde_json::from_str(text).map_err(|e| error(format!("{e}.")))?;
-                Ok(builder.values_mut().intern(&value))
-            }
-        };
-        let (argument, response) = match self.value.split_once('=') {
-            Some((argument, response)) => (intern(argument)?, intern(response)?),
-            None if self.function == "read" => (Val::NULL, intern(self.value)?),
-            None => [intern(self.value)?; 2].into(),
-        };
-        let process = builder.values_mut().intern(&self.process.into());
+        let argument = self.intern(argument_json, values)?;
+        let response = self.intern(response_json, values)?;
+
         let event = Event {
             line: self.line,
-            process,
+            process: values.intern(&self.process.into()),
             kind: self.kind,
             function: self.function,
             key: Val::NULL,
@@ -89,7 +80,27 @@ impl Mark<'_> {
         };
         builder
             .push(&event)
-            .map_err(|cause| error(cause.to_string()))
+            .map_err(|cause| self.error(cause.to_string()))
+    }
+
+    /// Interns an argument or a response. An omitted one is null.
+    fn intern(&self, json: &str, values: &mut ValueTable) -> Result<Val, ReadError> {
+        let json = json.trim();
+        if json.is_empty() {
+            return Ok(Val::NULL);
+        }
+        let value = serde_json::from_str(json).map_err(|cause| self.error(format!("{cause}.")))?;
+        Ok(values.intern(&value))
+    }
+
+    /// Creates an error that points to this mark.
+    fn error(&self, message: String) -> ReadError {
+        ReadError {
+            line: self.line,
+            column: Some(self.column as u32 + 1),
+            excerpt: format!("{} {}", self.function, self.value),
+            message,
+        }
     }
 }
 
@@ -100,32 +111,29 @@ fn parse_marks(line_number: u32, line: &str) -> Result<Vec<Mark<'_>>, ReadError>
         excerpt: format_excerpt(line.as_bytes()),
         message: message.to_owned(),
     };
-    let (process, rest) = line
-        .split_once(':')
-        .ok_or_else(|| error_at(0, "Expected `process: operations`."))?;
-    let process = process.trim().parse();
-    let process = process.map_err(|_| error_at(0, "The process must be a number."))?;
+    let Some((label, timeline)) = line.split_once(':') else {
+        return Err(error_at(0, "Expected `process: operations`."));
+    };
+    let Ok(process) = label.trim().parse() else {
+        return Err(error_at(0, "The process must be a number."));
+    };
+
     let mut marks = Vec::new();
-    let mut at = line.len() - rest.len();
-    while let Some(start) = line[at..].find('|').map(|found| at + found) {
+    let mut cursor = line.len() - timeline.len();
+    while let Some(gap) = line[cursor..].find('|') {
+        let start = cursor + gap;
         let body = &line[start + 1..];
-        let end = ["|", "...", "x"].iter().filter_map(|mark| {
-            let terminator = if *mark == "x" { "-x" } else { mark };
-            let found = body.find(terminator)? + terminator.len() - mark.len();
-            Some((found, *mark))
-        });
-        let (length, mark) = end
-            .min()
-            .ok_or_else(|| error_at(start, "This operation must end with `|`, `...` or `-x`."))?;
-        let words = body[..length].trim_matches(['-', ' ']);
-        let (function, value) = words.split_once(' ').unwrap_or((words, ""));
-        let kind = match mark {
-            "|" => EventKind::Ok,
-            "x" => EventKind::Fail,
-            _ => EventKind::Info,
+        let Some((length, outcome)) = find_completion(body) else {
+            return Err(error_at(
+                start,
+                "This operation must end with `|`, `...` or `-x`.",
+            ));
         };
         let end = start + 1 + length;
-        for (column, kind) in [(start, EventKind::Invoke), (end, kind)] {
+
+        let words = body[..length].trim_matches(['-', ' ']);
+        let (function, value) = words.split_once(' ').unwrap_or((words, ""));
+        for (column, kind) in [(start, EventKind::Invoke), (end, outcome)] {
             marks.push(Mark {
                 line: line_number,
                 column,
@@ -135,9 +143,22 @@ fn parse_marks(line_number: u32, line: &str) -> Result<Vec<Mark<'_>>, ReadError>
                 value: value.trim(),
             });
         }
-        at = end + mark.len();
+        cursor = end + 1;
     }
     Ok(marks)
+}
+
+/// Returns the offset and the type of the first mark in `text` that ends an operation.
+fn find_completion(text: &str) -> Option<(usize, EventKind)> {
+    for offset in 0..text.len() {
+        match text.as_bytes()[offset..] {
+            [b'|', ..] => return Some((offset, EventKind::Ok)),
+            [b'.', b'.', b'.', ..] => return Some((offset, EventKind::Info)),
+            [b'-', b'x', ..] => return Some((offset + 1, EventKind::Fail)),
+            _ => {}
+        }
+    }
+    None
 }
 
 #[cfg(test)]
@@ -158,9 +179,8 @@ mod tests {
             .ops
             .iter()
             .map(|op| {
-                let function = &history.functions[usize::from(op.function)];
                 let value = history.values.display(op.argument);
-                (op.process, &**function, value, op.outcome)
+                (op.process, history.function_name(op), value, op.outcome)
             })
             .collect();
         assert_eq!(
@@ -190,10 +210,8 @@ mod tests {
     #[test]
     fn errors_report_location() {
         let error = |text: &str| {
-            read_diagram(text)
-                .1
-                .expect("the diagram is invalid")
-                .to_string()
+            let (_, error) = read_diagram(text);
+            error.expect("the diagram is invalid").to_string()
         };
         assert!(error("write 1").contains("Expected `process: operations`."));
         insta::assert_snapshot!(

@@ -19,17 +19,23 @@ pub(super) fn parse_event<'a>(
     lexer: &mut Lexer<'a>,
     tokens: &mut Tokens<'a>,
 ) -> Result<ParsedEvent<'a>> {
-    let (mut event, mut kind) = (ParsedEvent::default(), None);
+    let mut event = ParsedEvent::default();
+    let mut kind = None;
     loop {
         if parse_common_field(lexer, &mut event, &mut kind) {
             continue;
         }
+
         let name = match lexer.next()? {
             Lexeme::Close(b'}') => break,
             Lexeme::Atom(name) => name,
-            other => lexer.skip_rest(other).map(|()| &[][..])?,
+            other => {
+                // No field that the checker uses has a string or a collection as its key.
+                lexer.skip_rest(other)?;
+                b""
+            }
         };
-        let value_start = lexer.at;
+        let value_start = lexer.offset;
         match (name, lexer.next()?) {
             (_, Lexeme::Close(b'}')) => return Err(MISSING_VALUE),
             (_, Lexeme::Close(_)) => return Err(UNMATCHED),
@@ -37,14 +43,16 @@ pub(super) fn parse_event<'a>(
                 event.process = Some(FieldValue::Json(NEMESIS));
             }
             (b":process", first) => event.process = Some(lexer.value(first, tokens)?),
-            (b":type", Lexeme::Atom(name)) => kind = parse_kind(name),
-            (b":f", Lexeme::Atom(name) | Lexeme::Text(name)) if name != b"nil" => {
-                let name = name.strip_prefix(b":").unwrap_or(name);
-                event.f = Some(Cow::Borrowed(decode_utf8(name)?));
+            (b":type", Lexeme::Atom(keyword)) => kind = parse_kind(keyword),
+            (b":f", Lexeme::Atom(text) | Lexeme::Text(text)) if text != b"nil" => {
+                let function = text.strip_prefix(b":").unwrap_or(text);
+                event.f = Some(Cow::Borrowed(decode_utf8(function)?));
             }
             (b":time", first) => event.time = parse_time(lexer.value(first, tokens)?)?,
             (b":index", Lexeme::Atom(text)) => {
-                event.index = str::from_utf8(text).ok().and_then(|it| it.parse().ok());
+                event.index = str::from_utf8(text)
+                    .ok()
+                    .and_then(|digits| digits.parse().ok());
             }
             (b":value", first) => event.value = lexer.value(first, tokens)?,
             (b":key", first) => event.key = lexer.value(first, tokens)?,
@@ -53,11 +61,13 @@ pub(super) fn parse_event<'a>(
             (b":final" | b":final?", Lexeme::Atom(b"true")) => event.is_final = true,
             (b":error", first) => {
                 lexer.skip_rest(first)?;
-                event.error = Some(&lexer.input[value_start..lexer.at]);
+                event.error = Some(&lexer.input[value_start..lexer.offset]);
             }
             (_, first) => lexer.skip_rest(first)?,
         }
     }
+
+    // Only the events of clients need a type.
     match (kind, event.process) {
         (Some(kind), _) => event.kind = kind,
         (None, Some(FieldValue::Json(NEMESIS) | FieldValue::Inline(Val::NULL))) => {}
@@ -74,35 +84,37 @@ fn parse_common_field(
     event: &mut ParsedEvent<'_>,
     kind: &mut Option<EventKind>,
 ) -> bool {
-    let start = lexer.at;
+    let start = lexer.offset;
     lexer.eat(b", ");
-    let parsed = if lexer.eat(b":index ") {
-        lexer
-            .eat_integer()
-            .map(|index| event.index = index.as_integer())
+
+    if lexer.eat(b":index ") {
+        if let Some(index) = lexer.eat_integer() {
+            event.index = index.as_integer();
+            return true;
+        }
     } else if lexer.eat(b":time ") {
-        let time = lexer
-            .eat_integer()
-            .and_then(|it| u64::try_from(it.as_integer()?).ok());
-        time.map(|time| event.time = Some(time))
+        if let Some(time_ns @ 0..) = lexer.eat_integer().and_then(Val::as_integer) {
+            event.time = Some(time_ns.cast_unsigned());
+            return true;
+        }
     } else if lexer.eat(b":process ") {
-        lexer
-            .eat_integer()
-            .map(|process| event.process = Some(FieldValue::Inline(process)))
-    } else if lexer.eat(b":type :invoke,") || lexer.eat(b":type :ok,") {
+        if let Some(process) = lexer.eat_integer() {
+            event.process = Some(FieldValue::Inline(process));
+            return true;
+        }
+    } else if lexer.eat(b":type :invoke,") {
         // The comma shows that the keyword has ended, and belongs to the next field.
-        lexer.at -= 1;
-        *kind = Some(if lexer.input[lexer.at - 1] == b'k' {
-            EventKind::Ok
-        } else {
-            EventKind::Invoke
-        });
-        Some(())
-    } else {
-        None
-    };
-    lexer.at = if parsed.is_some() { lexer.at } else { start };
-    parsed.is_some()
+        lexer.offset -= 1;
+        *kind = Some(EventKind::Invoke);
+        return true;
+    } else if lexer.eat(b":type :ok,") {
+        lexer.offset -= 1;
+        *kind = Some(EventKind::Ok);
+        return true;
+    }
+
+    lexer.offset = start;
+    false
 }
 
 fn parse_kind(keyword: &[u8]) -> Option<EventKind> {

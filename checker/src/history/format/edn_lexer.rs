@@ -39,11 +39,12 @@ const MAX_SKIPPED_DEPTH: usize = 10_000;
 
 /// For each byte, whether it ends an atom.
 static IS_DELIMITER: [bool; 256] = {
-    let (mut table, mut at) = ([false; 256], 0);
     let delimiters = b" \t\r\n\x0c,;\"()[]{}";
-    while at < delimiters.len() {
-        table[delimiters[at] as usize] = true;
-        at += 1;
+    let mut table = [false; 256];
+    let mut index = 0;
+    while index < delimiters.len() {
+        table[delimiters[index] as usize] = true;
+        index += 1;
     }
     table
 };
@@ -51,7 +52,7 @@ static IS_DELIMITER: [bool; 256] = {
 /// A position in a block of input.
 pub(super) struct Lexer<'a> {
     pub(super) input: &'a [u8],
-    pub(super) at: usize,
+    pub(super) offset: usize,
 }
 
 impl<'a> Lexer<'a> {
@@ -59,11 +60,11 @@ impl<'a> Lexer<'a> {
     #[inline(always)]
     pub(super) fn peek(&mut self) -> Result<u8> {
         loop {
-            match *self.input.get(self.at).ok_or(SyntaxError::Incomplete)? {
-                b' ' | b',' | b'\n' | b'\t' | b'\r' | b'\x0c' => self.at += 1,
+            match *self.input.get(self.offset).ok_or(SyntaxError::Incomplete)? {
+                b' ' | b',' | b'\n' | b'\t' | b'\r' | b'\x0c' => self.offset += 1,
                 b';' => {
-                    let length = memchr::memchr(b'\n', &self.input[self.at..]);
-                    self.at += length.ok_or(SyntaxError::Incomplete)?;
+                    let length = memchr::memchr(b'\n', &self.input[self.offset..]);
+                    self.offset += length.ok_or(SyntaxError::Incomplete)?;
                 }
                 byte => return Ok(byte),
             }
@@ -75,14 +76,14 @@ impl<'a> Lexer<'a> {
     pub(super) fn next(&mut self) -> Result<Lexeme<'a>> {
         let byte = self.peek()?;
         match byte {
-            b':' | b'0'..=b'9' | b'a'..=b'z' => self.atom(self.at, self.at + 1),
-            b'[' | b'{' | b']' | b'}' => {
-                self.at += 1;
-                Ok(if matches!(byte, b'[' | b'{') {
-                    Lexeme::Open(byte)
-                } else {
-                    Lexeme::Close(byte)
-                })
+            b':' | b'0'..=b'9' | b'a'..=b'z' => self.atom(self.offset, self.offset + 1),
+            b'[' | b'{' => {
+                self.offset += 1;
+                Ok(Lexeme::Open(byte))
+            }
+            b']' | b'}' => {
+                self.offset += 1;
+                Ok(Lexeme::Close(byte))
             }
             _ => self.next_uncommon(),
         }
@@ -91,31 +92,37 @@ impl<'a> Lexer<'a> {
     /// Consumes `text` if the input continues with it.
     #[inline(always)]
     pub(super) fn eat(&mut self, text: &[u8]) -> bool {
-        let is_match = self.input[self.at..].starts_with(text);
-        self.at += if is_match { text.len() } else { 0 };
+        let is_match = self.input[self.offset..].starts_with(text);
+        if is_match {
+            self.offset += text.len();
+        }
         is_match
     }
 
     /// Consumes the next form if it is a small integer, with no whitespace before it.
     #[inline(always)]
     pub(super) fn eat_integer(&mut self) -> Option<Val> {
-        let rest = &self.input[self.at..];
+        let rest = &self.input[self.offset..];
         let (integer, length) = parse_small_integer(rest)?;
-        self.at += IS_DELIMITER[usize::from(*rest.get(length)?)].then_some(length)?;
+        let next_byte = *rest.get(length)?;
+        if !IS_DELIMITER[usize::from(next_byte)] {
+            return None;
+        }
+        self.offset += length;
         Some(integer)
     }
 
     #[inline(never)]
     fn next_uncommon(&mut self) -> Result<Lexeme<'a>> {
-        let mut discarded = 0;
+        let mut forms_to_skip = 0_usize;
         loop {
             match self.next_or_discard()? {
-                Some(lexeme) if discarded == 0 => return Ok(lexeme),
+                Some(lexeme) if forms_to_skip == 0 => return Ok(lexeme),
                 Some(lexeme) => {
                     self.skip_rest(lexeme)?;
-                    discarded -= 1;
+                    forms_to_skip -= 1;
                 }
-                None => discarded += 1_usize,
+                None => forms_to_skip += 1,
             }
         }
     }
@@ -145,18 +152,18 @@ impl<'a> Lexer<'a> {
     fn next_or_discard(&mut self) -> Result<Option<Lexeme<'a>>> {
         loop {
             let byte = self.peek()?;
-            self.at += 1;
-            return Ok(Some(match byte {
+            self.offset += 1;
+            let lexeme = match byte {
                 b'[' | b'(' | b'{' => Lexeme::Open(byte),
                 b']' | b')' | b'}' => Lexeme::Close(byte),
                 b'"' => self.text()?,
                 b'^' => return Ok(None),
                 b'\'' | b'@' | b'`' | b'~' => continue,
                 // The character after the backslash may be a delimiter, as in `\[`.
-                b'\\' => self.atom(self.at - 1, self.at + 1)?,
+                b'\\' => self.atom(self.offset - 1, self.offset + 1)?,
                 b'#' => {
-                    let second = *self.input.get(self.at).ok_or(SyntaxError::Incomplete)?;
-                    self.at += 1;
+                    let second = *self.input.get(self.offset).ok_or(SyntaxError::Incomplete)?;
+                    self.offset += 1;
                     match second {
                         b'{' => Lexeme::Open(b'#'),
                         b'(' => Lexeme::Open(b'('),
@@ -166,52 +173,62 @@ impl<'a> Lexer<'a> {
                         b'\'' | b'=' => continue,
                         // `##NaN` is a number, and a lone `#` stands for a form that is too deep.
                         _ if second == b'#' || IS_DELIMITER[usize::from(second)] => {
-                            self.atom(self.at - 2, self.at - 1)?
+                            self.atom(self.offset - 2, self.offset - 1)?
                         }
                         // A tag such as `#inst`, a record name or the namespace of a map.
                         _ => {
-                            self.atom(self.at, self.at)?;
+                            self.atom(self.offset, self.offset)?;
                             continue;
                         }
                     }
                 }
-                _ => self.atom(self.at - 1, self.at)?,
-            }));
+                _ => self.atom(self.offset - 1, self.offset)?,
+            };
+            return Ok(Some(lexeme));
         }
     }
 
     /// Consumes the atom that starts at `start` and ends at the first delimiter from `from` on.
     #[inline(always)]
     fn atom(&mut self, start: usize, from: usize) -> Result<Lexeme<'a>> {
-        let mut rest = self.input.get(from..).unwrap_or_default().iter();
-        let length = rest.position(|byte| IS_DELIMITER[usize::from(*byte)]);
-        self.at = from + length.ok_or(SyntaxError::Incomplete)?;
-        Ok(Lexeme::Atom(&self.input[start..self.at]))
+        let rest = self.input.get(from..).unwrap_or_default();
+        let length = rest
+            .iter()
+            .position(|byte| IS_DELIMITER[usize::from(*byte)]);
+        self.offset = from + length.ok_or(SyntaxError::Incomplete)?;
+        Ok(Lexeme::Atom(&self.input[start..self.offset]))
     }
 
     /// Consumes a string, after its opening quote.
     fn text(&mut self) -> Result<Lexeme<'a>> {
-        let start = self.at;
+        let start = self.offset;
         loop {
-            let rest = self.input.get(self.at..).unwrap_or_default();
+            let rest = self.input.get(self.offset..).unwrap_or_default();
             let length = memchr::memchr2(b'"', b'\\', rest).ok_or(SyntaxError::Incomplete)?;
-            self.at += length + 1;
+            self.offset += length + 1;
             if rest[length] == b'"' {
-                return Ok(Lexeme::Text(&self.input[start..self.at - 1]));
+                return Ok(Lexeme::Text(&self.input[start..self.offset - 1]));
             }
-            self.at += 1;
+            // Skip the escaped character.
+            self.offset += 1;
         }
     }
 
     /// Consumes `#<Class text>`, which is how Clojure printed Java objects before version 1.7.
     fn unreadable(&mut self) -> Result<Lexeme<'a>> {
-        let (start, mut depth) = (self.at - 2, 1_usize);
-        for pair in self.input[self.at - 1..].windows(2) {
-            self.at += 1;
-            depth += usize::from(pair[1] == b'<');
-            depth -= usize::from(pair[1] == b'>' && !b"-=".contains(&pair[0]));
+        let start = self.offset - 2;
+        let mut depth = 1_usize;
+        for pair in self.input[self.offset - 1..].windows(2) {
+            self.offset += 1;
+            match pair {
+                // An arrow is not a closing bracket.
+                b"->" | b"=>" => {}
+                [_, b'<'] => depth += 1,
+                [_, b'>'] => depth -= 1,
+                _ => {}
+            }
             if depth == 0 {
-                return Ok(Lexeme::Atom(&self.input[start..self.at]));
+                return Ok(Lexeme::Atom(&self.input[start..self.offset]));
             }
         }
         Err(SyntaxError::Incomplete)

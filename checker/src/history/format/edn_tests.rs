@@ -1,6 +1,6 @@
 //! Tests of the EDN and JSON array reader.
 
-use crate::history::{FormReader, History, read, read_edn, read_json_lines};
+use crate::history::{FormReader, History, NEVER, read, read_edn, read_json_lines};
 
 fn format_ops(history: &History) -> Vec<String> {
     let show = |value| history.values.display(value);
@@ -8,7 +8,7 @@ fn format_ops(history: &History) -> Vec<String> {
         format!(
             "{} {} {} {}-{} {:?}",
             show(history.processes[op.process as usize]),
-            history.functions[usize::from(op.function)],
+            history.function_name(op),
             show(op.argument) + &show(op.response),
             op.call_line,
             op.ret_line,
@@ -36,11 +36,10 @@ fn parses_events_with_and_without_outer_vector() {
     let (history, error) = read_edn(LINES.as_bytes());
     assert_eq!(error, None);
     assert_eq!(format_ops(&history), expected);
-    assert_eq!((history.ops[0].call_ns, history.ops[0].ret_ns), (5, 9));
-    assert_eq!(
-        history.faults.merged_spans(),
-        [(1, crate::history::timed_op::NEVER)]
-    );
+    assert_eq!(history.ops[0].call_ns, 5);
+    assert_eq!(history.ops[0].ret_ns, 9);
+    assert_eq!(history.faults.merged_spans(), [(1, NEVER)]);
+
     let (history, error) = read_edn(format!("[{LINES}\n]").as_bytes());
     assert_eq!(error, None);
     assert_eq!(format_ops(&history), expected);
@@ -52,10 +51,9 @@ fn edn_and_json_parse_to_same_history() {
                {:process 0 :type :fail :f :cas :value [1 2]}";
     let json = "{\"process\":0,\"type\":\"invoke\",\"f\":\"cas\",\"value\":[1,2]}
                {\"process\":0,\"type\":\"fail\",\"f\":\"cas\",\"value\":[1,2]}";
-    assert_eq!(
-        format_ops(&read_edn(edn.as_bytes()).0),
-        format_ops(&read_json_lines(json.as_bytes()).0)
-    );
+    let (from_edn, _) = read_edn(edn.as_bytes());
+    let (from_json, _) = read_json_lines(json.as_bytes());
+    assert_eq!(format_ops(&from_edn), format_ops(&from_json));
 }
 
 #[test]
@@ -100,24 +98,24 @@ fn errors_report_location() {
         let message = error(&text);
         assert!(message.starts_with(expected), "{message}");
     }
+
     let mut bytes = invocation.as_bytes().to_vec();
     bytes.extend(b"{:process 0,\n :f \"\xff\"}");
     let (history, error) = read_edn(&bytes);
-    assert_eq!(
-        (history.ops.len(), error.map(|error| error.line)),
-        (1, Some(3))
-    );
-    assert_eq!(
-        read_edn(format!("{invocation}oops").as_bytes()).0.ops.len(),
-        1
-    );
+    assert_eq!(history.ops.len(), 1);
+    assert_eq!(error.map(|error| error.line), Some(3));
+
+    let (history, _) = read_edn(format!("{invocation}oops").as_bytes());
+    assert_eq!(history.ops.len(), 1);
 }
 
 /// Returns the JSON form of an EDN value. Also asserts that the value can be skipped.
 fn to_json(edn: &str) -> String {
     let text = format!("{{:error {edn} :process 0 :type :invoke :f :write :value {edn}}}");
     let mut reader = FormReader::default();
-    text.bytes().for_each(|byte| reader.feed(&[byte]));
+    for byte in text.bytes() {
+        reader.feed(&[byte]);
+    }
     let (history, error) = reader.finish();
     assert_eq!(error, None, "{edn}");
     history.values.to_json(history.ops[0].argument)
@@ -160,7 +158,8 @@ fn reads_every_form_that_clojure_prints() {
 fn unused_fields_need_not_be_readable() {
     let text = "{:process 0 :type :invoke :f :read :error {:odd key 1} [1] 2 :final? true}";
     let (history, error) = read_edn(text.as_bytes());
-    assert_eq!((error, history.origin(0).is_final), (None, true));
+    assert_eq!(error, None);
+    assert!(history.origin(0).is_final);
 }
 
 #[test]
@@ -175,11 +174,16 @@ fn reads_json_arrays_in_any_layout() {
         (format!("{events:#}"), [2, 14]),
     ] {
         let (history, error) = read(text.as_bytes()).expect("no I/O");
-        assert_eq!((error, history.origin(1).is_final), (None, true));
+        assert_eq!(error, None);
+        assert!(history.origin(1).is_final);
         assert!(history.ops.iter().map(|op| op.call_line).eq(lines));
-        for damaged in [format!("{text} {text}"), text[..text.len() - 1].to_owned()] {
-            let (history, error) = read(damaged.as_bytes()).expect("no I/O");
-            assert!(history.ops.len() == 2 && error.is_some(), "{damaged}");
+
+        let repeated = format!("{text} {text}");
+        let truncated = text[..text.len() - 1].to_owned();
+        for input in [repeated, truncated] {
+            let (history, error) = read(input.as_bytes()).expect("no I/O");
+            assert_eq!(history.ops.len(), 2, "{input}");
+            assert!(error.is_some(), "{input}");
         }
     }
 }
@@ -196,7 +200,8 @@ fn only_transactions_may_omit_process_function_and_invocation() {
         "{:type :invoke :process 0 :value 1}",
         "{:type :ok :process 0 :f :read :value 1}",
     ] {
-        assert!(read_edn(text.as_bytes()).1.is_some(), "{text}");
+        let (_, error) = read_edn(text.as_bytes());
+        assert!(error.is_some(), "{text}");
     }
 }
 
@@ -206,11 +211,8 @@ fn response_of_transaction_does_not_change_its_request() {
                 {:process 0 :type :ok :f :txn :value [[:r :x [1]] [:append :x 2]]}";
     let (history, _) = read_edn(text.as_bytes());
     let op = history.ops[0];
-    assert_eq!(
-        [op.argument, op.response].map(|value| history.values.to_json(value)),
-        [
-            r#"[["r",":x",null],["append",":x",2]]"#,
-            r#"[["r",":x",[1]],["append",":x",2]]"#
-        ]
-    );
+    let request = history.values.to_json(op.argument);
+    let response = history.values.to_json(op.response);
+    assert_eq!(request, r#"[["r",":x",null],["append",":x",2]]"#);
+    assert_eq!(response, r#"[["r",":x",[1]],["append",":x",2]]"#);
 }

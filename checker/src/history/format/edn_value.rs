@@ -49,22 +49,12 @@ impl<'a> Lexer<'a> {
             },
             Lexeme::Text(text) => string_token(&unescape(decode_utf8(text)?)),
             Lexeme::Close(_) => return Err(UNMATCHED),
-            Lexeme::Open(b'[') if self.push_integer_vector(tokens) => return Ok(()),
             Lexeme::Open(open) => {
-                let (max_depth, mut count) = (max_depth.checked_sub(1).ok_or(TOO_DEEP)?, 0);
-                loop {
-                    self.eat(b" ");
-                    if let Some(integer) = self.eat_integer() {
-                        tokens.all.push(Token::Inline(integer));
-                        count += 1;
-                        continue;
-                    }
-                    match self.next()? {
-                        Lexeme::Close(close) if is_closing(open, close) => break,
-                        item => self.push_form(item, tokens, max_depth)?,
-                    }
-                    count += 1;
+                if open == b'[' && self.push_integer_vector(tokens) {
+                    return Ok(());
                 }
+                let item_depth = max_depth.checked_sub(1).ok_or(TOO_DEEP)?;
+                let count = self.push_items(open, tokens, item_depth)?;
                 match open {
                     b'{' if count % 2 == 1 => return Err(MISSING_VALUE),
                     b'{' => Token::Map(count),
@@ -77,16 +67,35 @@ impl<'a> Lexer<'a> {
         Ok(())
     }
 
+    /// Parses the rest of the collection that starts with `open`, and returns its number of forms.
+    #[inline(always)]
+    fn push_items(&mut self, open: u8, tokens: &mut Tokens<'a>, max_depth: u8) -> Result<u32> {
+        let mut count = 0;
+        loop {
+            self.eat(b" ");
+            if let Some(integer) = self.eat_integer() {
+                tokens.all.push(Token::Inline(integer));
+            } else {
+                match self.next()? {
+                    Lexeme::Close(close) if is_closing(open, close) => return Ok(count),
+                    item => self.push_form(item, tokens, max_depth)?,
+                }
+            }
+            count += 1;
+        }
+    }
+
     /// Parses the rest of a vector if it holds only small integers, as most long vectors do.
     /// Otherwise, consumes nothing and returns `false`.
     fn push_integer_vector(&mut self, tokens: &mut Tokens<'a>) -> bool {
-        let (start, mut rest) = (tokens.integers.len(), &self.input[self.at..]);
+        let start = tokens.integers.len();
+        let mut rest = &self.input[self.offset..];
         while let Some((integer, length)) = parse_small_integer(rest) {
             tokens.integers.push(integer);
             match &rest[length..] {
                 [b' ', after @ ..] => rest = after,
                 [b']', after @ ..] => {
-                    self.at = self.input.len() - after.len();
+                    self.offset = self.input.len() - after.len();
                     tokens.push_integers_since(start);
                     return true;
                 }
@@ -94,12 +103,12 @@ impl<'a> Lexer<'a> {
             }
         }
         tokens.integers.truncate(start);
-        if self.input.get(self.at) != Some(&b']') {
-            return false;
+
+        let is_empty = self.eat(b"]");
+        if is_empty {
+            tokens.push_integers_since(start);
         }
-        self.at += 1;
-        tokens.push_integers_since(start);
-        true
+        is_empty
     }
 }
 
@@ -109,9 +118,10 @@ fn inline_value(atom: &[u8]) -> Option<Val> {
         b"nil" => Some(Val::NULL),
         b"true" => Some(Val::TRUE),
         b"false" => Some(Val::FALSE),
-        _ => parse_small_integer(atom)
-            .filter(|(_, length)| *length == atom.len())
-            .map(|(integer, _)| integer),
+        _ => {
+            let (integer, length) = parse_small_integer(atom)?;
+            (length == atom.len()).then_some(integer)
+        }
     }
 }
 
@@ -124,13 +134,17 @@ fn atom_token(atom: &str) -> Token<'_> {
     if atom.starts_with(':') {
         return Token::Keyword(atom);
     }
+
     // `N` marks a big integer and `M` a big decimal.
     let number = atom.strip_suffix(['N', 'M']).unwrap_or(atom);
     let number = number.strip_prefix('+').unwrap_or(number);
     let is_number = number.starts_with(|first: char| first == '-' || first.is_ascii_digit())
         && serde_json::from_str::<&RawValue>(number).is_ok();
+    if is_number {
+        return Token::Json(number.into());
+    }
+
     match atom.strip_prefix('\\') {
-        _ if is_number => Token::Json(number.into()),
         Some("newline") => string_token("\n"),
         Some("space") => string_token(" "),
         Some("tab") => string_token("\t"),
@@ -148,11 +162,20 @@ fn unescape(text: &str) -> Cow<'_, str> {
     if !text.contains('\\') {
         return text.into();
     }
+
     // Clojure and JSON have the same escapes, but JSON forbids literal control characters.
-    let escape = |character: char| match character {
-        ..' ' => format!("\\u{:04x}", u32::from(character)),
-        _ => character.to_string(),
-    };
-    let json = format!("\"{}\"", text.chars().map(escape).collect::<String>());
-    serde_json::from_str::<String>(&json).map_or(text.into(), Cow::Owned)
+    let mut json = String::from('"');
+    for character in text.chars() {
+        if character < ' ' {
+            json += &format!("\\u{:04x}", u32::from(character));
+        } else {
+            json.push(character);
+        }
+    }
+    json.push('"');
+
+    match serde_json::from_str(&json) {
+        Ok(unescaped) => Cow::Owned(unescaped),
+        Err(_) => Cow::Borrowed(text),
+    }
 }

@@ -44,18 +44,19 @@ pub(super) fn explain_line_error(text: &[u8], error: &Error) -> Box<LineError> {
             message: message.to_owned(),
         });
     }
-    let cause = match strip_location(&error.to_string()) {
-        time if time.ends_with("expected u64") => {
-            "`time` must be an integer number of nanoseconds, from 0 to 2^64 - 1".to_owned()
-        }
-        other => other.to_owned(),
-    };
+
+    let parser_message = error.to_string();
+    let mut cause = strip_location(&parser_message);
+    if cause.ends_with("expected u64") {
+        cause = "`time` must be an integer number of nanoseconds, from 0 to 2^64 - 1";
+    }
+
     let message = if error.is_data() && cause != TOO_DEEP {
         format!(
             "{cause}. An event needs the fields `process` (a number or a name), `type` (invoke, \
              ok, fail or info), `f` and `value`, and may have `key` and `time`."
         )
-    } else if let Some(hint) = syntax_hint(&String::from_utf8_lossy(text), &cause) {
+    } else if let Some(hint) = syntax_hint(&String::from_utf8_lossy(text), cause) {
         hint.to_owned()
     } else {
         format!("Invalid JSON: {cause}. Each line must contain one JSON object.")
@@ -71,16 +72,19 @@ pub(super) fn explain_line_error(text: &[u8], error: &Error) -> Box<LineError> {
 
 /// Recognizes UTF-16 and compressed files by their magic bytes, and returns a hint.
 fn file_format_hint(text: &[u8]) -> Option<&'static str> {
-    let starts_with_any =
-        |prefixes: &[&[u8]]| prefixes.iter().any(|prefix| text.starts_with(prefix));
-    if starts_with_any(&[&[0xff, 0xfe], &[0xfe, 0xff]]) {
+    const UTF16_LE_BOM: &[u8] = &[0xff, 0xfe];
+    const UTF16_BE_BOM: &[u8] = &[0xfe, 0xff];
+    const ZSTD_MAGIC: &[u8] = &[0x28, 0xb5, 0x2f, 0xfd];
+    const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
+
+    if text.starts_with(UTF16_LE_BOM) || text.starts_with(UTF16_BE_BOM) {
         Some(
             "This file is UTF-16 (the default for `>` in PowerShell). Convert it to UTF-8 with \
              `iconv -f UTF-16 -t UTF-8 FILE`.",
         )
-    } else if starts_with_any(&[&[0x28, 0xb5, 0x2f, 0xfd]]) {
+    } else if text.starts_with(ZSTD_MAGIC) {
         Some("This file is compressed. Decompress it with `zstd -dc FILE`.")
-    } else if starts_with_any(&[&[0x1f, 0x8b]]) {
+    } else if text.starts_with(GZIP_MAGIC) {
         Some("This file is compressed. Decompress it with `gzip -dc FILE`.")
     } else {
         None
@@ -108,11 +112,11 @@ fn syntax_hint(text: &str, parser_message: &str) -> Option<&'static str> {
              in a field name.",
         );
     }
-    let is_python = |marker: &str| text.contains(marker);
+
     let python_markers = [
         "{'", ":None", ": None", ":True", ": True", ":False", ": False",
     ];
-    if python_markers.into_iter().any(is_python) {
+    if python_markers.iter().any(|marker| text.contains(marker)) {
         Some("This looks like a Python dictionary, not JSON. Print `json.dumps(event)` instead.")
     } else if parser_message == "trailing comma" {
         Some("Remove the trailing comma before the closing brace.")
@@ -141,10 +145,12 @@ fn strip_location(message: &str) -> &str {
 pub(super) fn format_excerpt(text: &[u8]) -> String {
     const MAX_CHARS: usize = 120;
     // A UTF-8 character is at most four bytes long.
-    let text = String::from_utf8_lossy(&text[..text.len().min(4 * (MAX_CHARS + 1))]);
+    const MAX_BYTES: usize = 4 * (MAX_CHARS + 1);
+
+    let head = String::from_utf8_lossy(&text[..text.len().min(MAX_BYTES)]);
     // Control characters could inject terminal escape sequences.
-    let text = text.replace(|c: char| c.is_control() && c != '\t', "\u{fffd}");
-    crate::formatting::truncate(&text, MAX_CHARS)
+    let is_unsafe = |character: char| character.is_control() && character != '\t';
+    crate::formatting::truncate(&head.replace(is_unsafe, "\u{fffd}"), MAX_CHARS)
 }
 
 #[cfg(test)]

@@ -45,6 +45,17 @@ impl Default for ParsedEvent<'_> {
     }
 }
 
+impl ParsedEvent<'_> {
+    /// Returns whether this is a dequeue that failed for a reason other than an empty queue.
+    fn is_unavailable(&self) -> bool {
+        if self.kind != EventKind::Fail || self.f.as_deref() != Some("dequeue") {
+            return false;
+        }
+        self.error
+            .is_some_and(|error| !means_empty(&String::from_utf8_lossy(error)))
+    }
+}
+
 /// The `process` of the events that record faults.
 pub(super) const NEMESIS: &str = r#""nemesis""#;
 
@@ -76,14 +87,17 @@ impl EventSink {
             self.builder.push_nemesis(function, event.time);
             return Ok(());
         }
+
         let intern = |sink: &mut Self, field| {
-            let result = tokens.intern(field, sink.builder.values_mut());
-            result.map_err(|error| explain_value_error(text, &error))
+            tokens
+                .intern(field, sink.builder.values_mut())
+                .map_err(|error| explain_value_error(text, &error))
         };
         let process = intern(self, event.process.unwrap_or(FieldValue::NULL))?;
         if process == Val::NULL && event.process.is_some() {
             return Ok(());
         }
+
         let function = event.f.as_deref().unwrap_or(TXN);
         let value = match self.store_transaction(event, tokens, function, process) {
             Some(transaction) => transaction,
@@ -93,6 +107,7 @@ impl EventSink {
             self.validate_omitted_fields(event, process, value)
                 .map_err(|message| LineError::new(text, message))?;
         }
+
         let origin = Origin {
             node: match event.kind {
                 EventKind::Invoke => intern(self, event.node)?,
@@ -100,19 +115,14 @@ impl EventSink {
             },
             is_final: event.is_final,
             commit_ts: intern(self, event.commit_ts)?,
-            is_unavailable: event.kind == EventKind::Fail
-                && function == "dequeue"
-                && event
-                    .error
-                    .is_some_and(|it| !means_empty(&String::from_utf8_lossy(it))),
+            is_unavailable: event.is_unavailable(),
         };
         if let Some(index) = event.index {
-            self.builder
-                .history
-                .numbering
-                .push(self.builder.position, index);
+            let position = self.builder.position;
+            self.builder.history.numbering.push(position, index);
         }
-        let event = Event {
+
+        let interned_event = Event {
             line,
             process,
             kind: event.kind,
@@ -122,8 +132,9 @@ impl EventSink {
             time_ns: event.time,
             origin,
         };
-        let result = self.builder.push(&event);
-        result.map_err(|error| LineError::new(text, error.to_string()))
+        self.builder
+            .push(&interned_event)
+            .map_err(|error| LineError::new(text, error.to_string()))
     }
 
     /// Stores the value of the event compactly, if it is a transaction.
@@ -154,13 +165,11 @@ impl EventSink {
     ) -> Result<(), String> {
         let values = &self.builder.history().values;
         let request = self.builder.pending_op(process).map(|op| op.argument);
-        if request
-            .into_iter()
-            .chain([value])
-            .any(|it| values.is_transaction(it))
-        {
+        let completes_transaction = request.is_some_and(|request| values.is_transaction(request));
+        if completes_transaction || values.is_transaction(value) {
             return Ok(());
         }
+
         let field = if event.process.is_none() {
             "process"
         } else {

@@ -21,25 +21,29 @@ const MAX_DEPTH: u8 = 8;
 /// `None` if it has a leading zero or too many digits.
 #[inline(always)]
 pub(super) fn parse_small_integer(bytes: &[u8]) -> Option<(Val, usize)> {
-    let sign_len = usize::from(bytes.first() == Some(&b'-'));
-    let (mut integer, mut end) = (0_i64, sign_len);
+    let is_negative = bytes.first() == Some(&b'-');
+    let start = if is_negative { 1 } else { 0 };
+
+    let mut magnitude = 0_i64;
+    let mut end = start;
     while let Some(digit @ b'0'..=b'9') = bytes.get(end) {
-        integer = integer
+        magnitude = magnitude
             .wrapping_mul(10)
             .wrapping_add(i64::from(digit - b'0'));
         end += 1;
     }
-    let is_supported = match end - sign_len {
-        1 => sign_len == 0 || integer != 0,
-        2..=MAX_DIGITS => bytes[sign_len] != b'0',
+
+    let is_supported = match end - start {
+        1 => !is_negative || magnitude != 0,
+        2..=MAX_DIGITS => bytes[start] != b'0',
         _ => false,
     };
-    let integer = if sign_len == 1 {
-        integer.wrapping_neg()
-    } else {
-        integer
-    };
-    Some((Val::from_integer(integer).filter(|_| is_supported)?, end))
+    if !is_supported {
+        return None;
+    }
+
+    let integer = if is_negative { -magnitude } else { magnitude };
+    Val::from_integer(integer).map(|value| (value, end))
 }
 
 /// Parses an event, or returns `None` if the line needs the general JSON parser.
@@ -47,81 +51,80 @@ pub(super) fn parse_line_fast<'a>(
     text: &'a str,
     tokens: &mut Tokens<'a>,
 ) -> Option<ParsedEvent<'a>> {
-    let mut cursor = Cursor(text);
-    let (mut process, mut kind, mut f, mut time) = (None, None, None, None);
-    let (mut key, mut value) = (None, None);
-    let (mut node, mut is_final, mut index) = (None, None, None);
+    let mut cursor = Cursor { rest: text };
+    let mut fields = Fields::default();
     cursor.expect("{")?;
     loop {
-        // A duplicate field is an error. Fall back so that `serde_json` reports it.
-        let is_first = if cursor.eat_field_name("\"process\":") {
-            process.replace(cursor.parse_integer()?).is_none()
-        } else if cursor.eat_field_name("\"type\":") {
-            kind.replace(cursor.parse_kind()?).is_none()
-        } else if cursor.eat_field_name("\"f\":") {
-            f.replace(cursor.parse_string()?).is_none()
-        } else if cursor.eat_field_name("\"key\":") {
-            key.replace(cursor.parse_value(tokens)?).is_none()
-        } else if cursor.eat_field_name("\"value\":") {
-            value.replace(cursor.parse_value(tokens)?).is_none()
-        } else if cursor.eat_field_name("\"time\":") {
-            time.replace(u64::try_from(cursor.parse_integer()?.as_integer()?).ok()?)
-                .is_none()
-        } else if cursor.eat_field_name("\"node\":") {
-            node.replace(cursor.parse_value(tokens)?).is_none()
-        } else if cursor.eat_field_name("\"final\":") {
-            is_final.replace(cursor.expect("true")?).is_none()
-        } else if cursor.eat_field_name("\"index\":") {
-            index
-                .replace(cursor.parse_integer()?.as_integer()?)
-                .is_none()
-        } else {
-            let name = cursor.parse_string()?;
-            let is_ignored = !matches!(name, "final?" | "commit_ts" | "commit-ts" | "commitTs")
-                && !name.starts_with(|it: char| it.is_ascii_uppercase());
-            cursor.expect(":")?;
-            cursor.eat(" ");
-            cursor.parse_value(tokens)?;
-            is_ignored
-        };
-        if !is_first {
-            return None;
-        }
+        cursor.parse_field(&mut fields, tokens)?;
         if !cursor.eat(",") {
             break;
         }
         cursor.eat(" ");
     }
     cursor.expect("}")?;
-    let null = FieldValue::NULL;
+
     // Only the general parser reads the reason why a dequeue failed.
-    let needs_error = kind == Some(EventKind::Fail) && f == Some("dequeue");
-    (cursor.0.is_empty() && !needs_error).then_some(ParsedEvent {
-        process: Some(FieldValue::Inline(process?)),
-        kind: kind?,
-        f: f.map(Cow::Borrowed),
-        key: key.unwrap_or(null),
-        value: value.unwrap_or(null),
-        time,
-        index,
-        node: node.unwrap_or(null),
-        is_final: is_final.is_some(),
-        commit_ts: null,
+    let needs_error = fields.kind == Some(EventKind::Fail) && fields.f == Some("dequeue");
+    if needs_error || !cursor.rest.is_empty() {
+        return None;
+    }
+
+    let process = fields.process?;
+    let kind = fields.kind?;
+    Some(ParsedEvent {
+        process: Some(FieldValue::Inline(process)),
+        kind,
+        f: fields.f.map(Cow::Borrowed),
+        key: fields.key.unwrap_or(FieldValue::NULL),
+        value: fields.value.unwrap_or(FieldValue::NULL),
+        time: fields.time,
+        index: fields.index,
+        node: fields.node.unwrap_or(FieldValue::NULL),
+        is_final: fields.is_final.unwrap_or(false),
+        commit_ts: FieldValue::NULL,
         error: None,
     })
 }
 
+/// The fields of a line that have been parsed so far.
+#[derive(Default)]
+struct Fields<'a> {
+    process: Option<Val>,
+    kind: Option<EventKind>,
+    f: Option<&'a str>,
+    key: Option<FieldValue<'a>>,
+    value: Option<FieldValue<'a>>,
+    time: Option<u64>,
+    node: Option<FieldValue<'a>>,
+    is_final: Option<bool>,
+    index: Option<i64>,
+}
+
+/// Sets a field. Returns `None` for a duplicate, which is an error that `serde_json` reports.
+#[inline(always)]
+fn set_once<T>(field: &mut Option<T>, value: T) -> Option<()> {
+    if field.is_some() {
+        return None;
+    }
+    *field = Some(value);
+    Some(())
+}
+
 /// The unparsed remainder of a line.
-struct Cursor<'a>(&'a str);
+struct Cursor<'a> {
+    rest: &'a str,
+}
 
 // The methods are inlined because a function call per token would be slow.
 impl<'a> Cursor<'a> {
     /// Consumes `token` if the input starts with it. Returns whether it did.
     #[inline(always)]
     fn eat(&mut self, token: &str) -> bool {
-        let rest = self.0.strip_prefix(token);
-        self.0 = rest.unwrap_or(self.0);
-        rest.is_some()
+        let Some(rest) = self.rest.strip_prefix(token) else {
+            return false;
+        };
+        self.rest = rest;
+        true
     }
 
     #[inline(always)]
@@ -138,10 +141,54 @@ impl<'a> Cursor<'a> {
         is_match
     }
 
+    /// Parses a name and its value into `fields`.
+    #[inline(always)]
+    fn parse_field(&mut self, fields: &mut Fields<'a>, tokens: &mut Tokens<'a>) -> Option<()> {
+        if self.eat_field_name("\"process\":") {
+            set_once(&mut fields.process, self.parse_integer()?)
+        } else if self.eat_field_name("\"type\":") {
+            set_once(&mut fields.kind, self.parse_kind()?)
+        } else if self.eat_field_name("\"f\":") {
+            set_once(&mut fields.f, self.parse_string()?)
+        } else if self.eat_field_name("\"key\":") {
+            set_once(&mut fields.key, self.parse_value(tokens)?)
+        } else if self.eat_field_name("\"value\":") {
+            set_once(&mut fields.value, self.parse_value(tokens)?)
+        } else if self.eat_field_name("\"time\":") {
+            let time = self.parse_integer()?.as_integer()?;
+            set_once(&mut fields.time, u64::try_from(time).ok()?)
+        } else if self.eat_field_name("\"node\":") {
+            set_once(&mut fields.node, self.parse_value(tokens)?)
+        } else if self.eat_field_name("\"final\":") {
+            self.expect("true")?;
+            set_once(&mut fields.is_final, true)
+        } else if self.eat_field_name("\"index\":") {
+            set_once(&mut fields.index, self.parse_integer()?.as_integer()?)
+        } else {
+            self.skip_field(tokens)
+        }
+    }
+
+    /// Skips a name and its value. Returns `None` if the general parser may use the field.
+    #[inline(always)]
+    fn skip_field(&mut self, tokens: &mut Tokens<'a>) -> Option<()> {
+        let name = self.parse_string()?;
+        let may_be_used = matches!(name, "final?" | "commit_ts" | "commit-ts" | "commitTs")
+            || name.starts_with(|first: char| first.is_ascii_uppercase());
+        if may_be_used {
+            return None;
+        }
+
+        self.expect(":")?;
+        self.eat(" ");
+        self.parse_value(tokens)?;
+        Some(())
+    }
+
     #[inline(always)]
     fn parse_integer(&mut self) -> Option<Val> {
-        let (integer, length) = parse_small_integer(self.0.as_bytes())?;
-        self.0 = self.0.get(length..)?;
+        let (integer, length) = parse_small_integer(self.rest.as_bytes())?;
+        self.rest = self.rest.get(length..)?;
         Some(integer)
     }
 
@@ -149,23 +196,28 @@ impl<'a> Cursor<'a> {
     #[inline(always)]
     fn parse_string(&mut self) -> Option<&'a str> {
         self.expect("\"")?;
-        let mut bytes = self.0.bytes();
-        let end = bytes.position(|byte| matches!(byte, b'"' | b'\\' | 0..b' '))?;
-        let (text, rest) = self.0.split_at_checked(end)?;
-        self.0 = rest.strip_prefix('"')?;
+        let end = self
+            .rest
+            .bytes()
+            .position(|byte| matches!(byte, b'"' | b'\\' | 0..b' '))?;
+        let (text, rest) = self.rest.split_at_checked(end)?;
+        self.rest = rest.strip_prefix('"')?;
         Some(text)
     }
 
     #[inline(always)]
     fn parse_kind(&mut self) -> Option<EventKind> {
-        let kinds = [
-            ("\"invoke\"", EventKind::Invoke),
-            ("\"ok\"", EventKind::Ok),
-            ("\"info\"", EventKind::Info),
-            ("\"fail\"", EventKind::Fail),
-        ];
-        let mut kinds = kinds.into_iter();
-        kinds.find_map(|(token, kind)| self.eat(token).then_some(kind))
+        if self.eat("\"invoke\"") {
+            Some(EventKind::Invoke)
+        } else if self.eat("\"ok\"") {
+            Some(EventKind::Ok)
+        } else if self.eat("\"info\"") {
+            Some(EventKind::Info)
+        } else if self.eat("\"fail\"") {
+            Some(EventKind::Fail)
+        } else {
+            None
+        }
     }
 
     #[inline(always)]
@@ -183,10 +235,10 @@ impl<'a> Cursor<'a> {
         if self.eat("null") {
             return Some(FieldValue::NULL);
         }
-        if self.0.starts_with('"') {
-            let from = self.0;
-            let length = self.parse_string()?.len() + 2;
-            return from.get(..length).map(FieldValue::Json);
+        if self.rest.starts_with('"') {
+            let input = self.rest;
+            let length_with_quotes = self.parse_string()?.len() + 2;
+            return input.get(..length_with_quotes).map(FieldValue::Json);
         }
         self.parse_integer().map(FieldValue::Inline)
     }
@@ -196,15 +248,17 @@ impl<'a> Cursor<'a> {
         if self.push_integer_array(tokens).is_some() {
             return Some(());
         }
+
         for count in 1.. {
             if self.eat("[") {
                 self.push_array(tokens, max_depth.checked_sub(1)?)?;
             } else {
-                tokens.all.push(match self.parse_scalar()? {
+                let token = match self.parse_scalar()? {
                     FieldValue::Inline(value) => Token::Inline(value),
                     FieldValue::Json(json) => Token::Json(json.into()),
                     FieldValue::Tokens(..) => return None,
-                });
+                };
+                tokens.all.push(token);
             }
             if !self.eat(",") {
                 tokens.all.push(Token::List(count));
@@ -217,7 +271,8 @@ impl<'a> Cursor<'a> {
 
     /// Parses the rest of an array if it holds only integers. Otherwise, consumes nothing.
     fn push_integer_array(&mut self, tokens: &mut Tokens<'a>) -> Option<()> {
-        let (start, mut rest) = (tokens.integers.len(), self.0.as_bytes());
+        let start = tokens.integers.len();
+        let mut rest = self.rest.as_bytes();
         while let Some((integer, length)) = parse_small_integer(rest) {
             tokens.integers.push(integer);
             rest = &rest[length..];
@@ -227,11 +282,12 @@ impl<'a> Cursor<'a> {
                 _ => break,
             }
         }
+
         let Some(after) = rest.strip_prefix(b"]") else {
             tokens.integers.truncate(start);
             return None;
         };
-        self.0 = self.0.get(self.0.len() - after.len()..)?;
+        self.rest = self.rest.get(self.rest.len() - after.len()..)?;
         tokens.push_integers_since(start);
         Some(())
     }
@@ -245,29 +301,6 @@ mod tests {
     use crate::history::ValueTable;
     use crate::history::format::json_event::parse_line;
 
-    /// Returns the fields of an event in a comparable form, with interned values.
-    fn comparable_fields(
-        line: &ParsedEvent<'_>,
-        tokens: &Tokens<'_>,
-        values: &mut ValueTable,
-    ) -> impl PartialEq + std::fmt::Debug + use<> {
-        let mut intern = |field| {
-            tokens
-                .intern(field, values)
-                .expect("the field is valid JSON")
-        };
-        let process = line.process.map(&mut intern);
-        let (key, value) = (intern(line.key), intern(line.value));
-        (
-            process,
-            line.kind,
-            line.f.as_deref().map(str::to_owned),
-            key,
-            value,
-            line.time,
-        )
-    }
-
     /// Returns whether the fast parser accepts `line`. If it does, asserts that `serde_json`
     /// produces the same event.
     fn fast_parser_accepts(line: &str) -> bool {
@@ -275,21 +308,35 @@ mod tests {
         let Some(fast) = parse_line_fast(line, &mut tokens) else {
             return false;
         };
-        let general = parse_line(line.as_bytes(), Some(line));
-        let general = general.unwrap_or_else(|error| panic!("{line}: {error}"));
+        let general = parse_line(line.as_bytes(), Some(line))
+            .unwrap_or_else(|error| panic!("{line}: {error}"));
+        assert_eq!(fast.kind, general.kind, "{line}");
+        assert_eq!(fast.f, general.f, "{line}");
+        assert_eq!(fast.time, general.time, "{line}");
+
         let mut values = ValueTable::default();
+        let mut intern = |field| {
+            tokens
+                .intern(field, &mut values)
+                .expect("the field is valid JSON")
+        };
         assert_eq!(
-            comparable_fields(&fast, &tokens, &mut values),
-            comparable_fields(&general, &tokens, &mut values),
+            fast.process.map(&mut intern),
+            general.process.map(&mut intern),
             "{line}"
         );
+        assert_eq!(intern(fast.key), intern(general.key), "{line}");
+        assert_eq!(intern(fast.value), intern(general.value), "{line}");
         true
     }
 
     #[test]
     fn accepts_typical_lines() {
         for line in [
-            r#"{"index":0,"time":1250000,"process":0,"type":"invoke","f":"write","key":"x","value":3}"#,
+            concat!(
+                r#"{"index":0,"time":1250000,"process":0,"type":"invoke","#,
+                r#""f":"write","key":"x","value":3}"#
+            ),
             r#"{"process": 12, "type": "ok", "f": "read", "value": null, "node": "n1"}"#,
             r#"{"type":"info","f":"enqueue","value":-7,"process":999999999999999999}"#,
             r#"{"type":"fail","f":"add","value":"é","key":10,"process":-1}"#,
@@ -370,7 +417,14 @@ mod tests {
         ]
     }
 
-    fn arb_line() -> impl Strategy<Value = String> {
+    /// Generates the `expected` punctuation, or rarely something else.
+    fn arb_punctuation(expected: &'static str) -> impl Strategy<Value = &'static str> {
+        let unusual = prop::sample::select(vec![" , ", " : ", ",, ", "", "\t", "}"]);
+        prop_oneof![29 => Just(expected), 1 => unusual]
+    }
+
+    /// Generates a field and the comma after it.
+    fn arb_field() -> impl Strategy<Value = String> {
         let name = prop::sample::select(vec![
             "process",
             "type",
@@ -383,28 +437,29 @@ mod tests {
             "processes",
             "",
         ]);
-        let punctuation = |usual| {
-            prop_oneof![29 => Just(usual), 1 => prop::sample::select(vec![
-                " , ", " : ", ",, ", "", "\t", "}",
-            ])]
-        };
         let whitespace = prop::sample::select(vec!["", "", "", " ", " ", "  "]);
-        let field = (
+        let parts = (
             name,
-            punctuation(":"),
+            arb_punctuation(":"),
             whitespace.clone(),
             arb_value(),
-            punctuation(","),
+            arb_punctuation(","),
             whitespace,
         );
-        let known = r#""process":3,"type":"ok","f":"read""#;
-        let rest = prop::collection::vec(field, 0..4);
-        (rest, any::<bool>(), punctuation("}")).prop_map(move |(fields, is_complete, end)| {
-            let mut line = String::from("{");
-            for (name, colon, before, value, comma, after) in fields {
-                line += &format!("\"{name}\"{colon}{before}{value}{comma}{after}");
-            }
-            line + if is_complete { known } else { "\"a\":1" } + end
+        parts.prop_map(|(name, colon, before, value, comma, after)| {
+            format!("\"{name}\"{colon}{before}{value}{comma}{after}")
+        })
+    }
+
+    fn arb_line() -> impl Strategy<Value = String> {
+        let fields = prop::collection::vec(arb_field(), 0..4);
+        (fields, any::<bool>(), arb_punctuation("}")).prop_map(|(fields, is_complete, end)| {
+            let last_fields = if is_complete {
+                r#""process":3,"type":"ok","f":"read""#
+            } else {
+                r#""a":1"#
+            };
+            format!("{{{}{last_fields}{end}", fields.concat())
         })
     }
 

@@ -10,6 +10,8 @@ use crate::history::{History, MAX_EVENT_BYTES, ParsedHistory, ReadError, ValueTa
 
 /// The size from which an incomplete event is parsed again only when its size has doubled.
 const LARGE_EVENT_BYTES: usize = 1 << 20;
+/// The assumed size of an event, for reserving the capacity of a batch.
+const TYPICAL_EVENT_BYTES: usize = 64;
 
 /// An incremental reader for EDN or a JSON array. It accepts input in blocks of any size.
 ///
@@ -71,7 +73,8 @@ impl FormReader {
 
     /// Returns whether further input is ignored, after an error or the end of an EDN vector.
     pub(super) fn is_done(&self) -> bool {
-        self.error.is_some() || self.state.outer_list == OuterList::Closed && !self.state.is_json
+        let is_edn_closed = !self.state.is_json && self.state.outer_list == OuterList::Closed;
+        self.error.is_some() || is_edn_closed
     }
 
     /// Returns the value table, so that callers can intern more values.
@@ -91,9 +94,13 @@ impl FormReader {
         self.retry_len = 0;
         // The newline ends a trailing comment or atom.
         self.feed(b"\n");
-        if !self.is_done() && (self.state.outer_list == OuterList::Open || !self.buffer.is_empty())
-        {
-            self.state.line_count -= u32::from(self.buffer.is_empty());
+
+        let is_incomplete = self.state.outer_list == OuterList::Open || !self.buffer.is_empty();
+        if is_incomplete && !self.is_done() {
+            if self.buffer.is_empty() {
+                // The added newline was counted, but is not part of the file.
+                self.state.line_count -= 1;
+            }
             self.fail("Unexpected end of file. The history may have been truncated.");
         }
         (self.sink.builder.finish(), self.error)
@@ -104,16 +111,18 @@ impl FormReader {
         let mut scanner = Scanner {
             lexer: Lexer {
                 input: &buffer,
-                at: 0,
+                offset: 0,
             },
             consumed: 0,
             state: self.state,
         };
+
         let mut batch = scanner.next_batch();
         while !batch.is_last && self.error.is_none() {
             ((), batch) = rayon::join(|| self.push_all(batch), || scanner.next_batch());
         }
         self.push_all(batch);
+
         self.state = scanner.state;
         buffer.drain(..scanner.consumed);
         self.buffer = buffer;
@@ -130,7 +139,7 @@ impl FormReader {
         if self.error.is_some() {
             return;
         }
-        for (line, text, event) in &batch.events {
+        for ScannedEvent { line, text, event } in &batch.events {
             self.last_number = self.last_number.saturating_add(1).max(*line);
             if let Err(error) = self.sink.push(event, &batch.tokens, self.last_number, text) {
                 self.error = Some(error.to_read_error(*line));
@@ -148,10 +157,17 @@ impl FormReader {
     }
 }
 
-/// Consecutive events, each with its first line and its source text.
+/// An event with its first line and its source text.
+struct ScannedEvent<'a> {
+    line: u32,
+    text: &'a [u8],
+    event: ParsedEvent<'a>,
+}
+
+/// Consecutive events.
 #[derive(Default)]
 struct Batch<'a> {
-    events: Vec<(u32, &'a [u8], ParsedEvent<'a>)>,
+    events: Vec<ScannedEvent<'a>>,
     tokens: Tokens<'a>,
     /// The error that follows the events.
     error: Option<ReadError>,
@@ -169,10 +185,11 @@ struct Scanner<'a> {
 
 impl<'a> Scanner<'a> {
     fn next_batch(&mut self) -> Batch<'a> {
-        let (mut batch, end) = (Batch::default(), self.consumed + CHUNK_BYTES);
-        batch
-            .events
-            .reserve((self.lexer.input.len() - self.consumed).min(CHUNK_BYTES) / 64);
+        let mut batch = Batch::default();
+        let batch_bytes = CHUNK_BYTES.min(self.lexer.input.len() - self.consumed);
+        batch.events.reserve(batch_bytes / TYPICAL_EVENT_BYTES);
+
+        let end = self.consumed + CHUNK_BYTES;
         while self.consumed < end && !batch.is_last {
             if let Err(error) = self.scan_form(&mut batch) {
                 batch.is_last = true;
@@ -186,9 +203,11 @@ impl<'a> Scanner<'a> {
 
     /// Parses one event, or one bracket of the outer list.
     fn scan_form(&mut self, batch: &mut Batch<'a>) -> Result<(), SyntaxError> {
-        let next = self.lexer.peek();
+        // Consume the whitespace even if the buffer ends after it.
+        let next_byte = self.lexer.peek();
         self.consume();
-        next?;
+        next_byte?;
+
         let first = self.lexer.next()?;
         self.state.outer_list = match (self.state.outer_list, first) {
             (OuterList::Unknown, Lexeme::Open(b'[' | b'(')) => OuterList::Open,
@@ -222,45 +241,53 @@ impl<'a> Scanner<'a> {
 
     /// Parses the rest of an event, after its opening brace.
     fn scan_event(&mut self, batch: &mut Batch<'a>) -> Result<(), SyntaxError> {
-        let (start, input) = (self.lexer.at - 1, self.lexer.input);
+        let input = self.lexer.input;
+        let start = self.lexer.offset - 1;
         let skipped_lines = count_lines(&input[self.consumed..start]);
         let line = self.state.line_count.saturating_add(skipped_lines + 1);
-        let event = if self.state.is_json {
+
+        let result = if self.state.is_json {
             self.lexer.skip_rest(Lexeme::Open(b'{'))?;
-            let text = &input[start..self.lexer.at];
+            let text = &input[start..self.lexer.offset];
             json_lines::parse_event(text, std::str::from_utf8(text).ok(), &mut batch.tokens)
         } else {
             Ok(edn_event::parse_event(&mut self.lexer, &mut batch.tokens)?)
         };
-        match event {
-            Ok(event) => batch
-                .events
-                .push((line, &input[start..self.lexer.at], event)),
-            Err(error) => (batch.error, batch.is_last) = (Some(error.to_read_error(line)), true),
+
+        match result {
+            Ok(event) => {
+                let text = &input[start..self.lexer.offset];
+                batch.events.push(ScannedEvent { line, text, event });
+            }
+            Err(error) => {
+                batch.error = Some(error.to_read_error(line));
+                batch.is_last = true;
+            }
         }
         Ok(())
     }
 
     fn consume(&mut self) {
-        let lines = count_lines(&self.lexer.input[self.consumed..self.lexer.at]);
+        let lines = count_lines(&self.lexer.input[self.consumed..self.lexer.offset]);
         self.state.line_count = self.state.line_count.saturating_add(lines);
-        self.consumed = self.lexer.at;
+        self.consumed = self.lexer.offset;
     }
 
     /// Creates an error about the byte that the lexer consumed last.
     fn locate(&self, message: &str) -> ReadError {
-        let (before, after) = self.lexer.input.split_at(self.lexer.at - 1);
-        let current = before.get(self.consumed..).unwrap_or_default();
-        let line_start = memchr::memrchr(b'\n', current).map(|at| self.consumed + at + 1);
+        let (before, after) = self.lexer.input.split_at(self.lexer.offset - 1);
+        let current_form = before.get(self.consumed..).unwrap_or_default();
+        let line_start = match memchr::memrchr(b'\n', current_form) {
+            Some(newline) => self.consumed + newline + 1,
+            None => self.consumed,
+        };
         let line_end = before.len() + memchr::memchr(b'\n', after).unwrap_or(after.len());
-        let excerpt = &self.lexer.input[line_start.unwrap_or(self.consumed)..line_end];
+        let line_in_form = count_lines(current_form) + 1;
+
         ReadError {
-            line: self
-                .state
-                .line_count
-                .saturating_add(count_lines(current) + 1),
+            line: self.state.line_count.saturating_add(line_in_form),
             column: None,
-            excerpt: format_excerpt(excerpt),
+            excerpt: format_excerpt(&self.lexer.input[line_start..line_end]),
             message: message.to_owned(),
         }
     }
@@ -268,8 +295,8 @@ impl<'a> Scanner<'a> {
 
 fn count_lines(text: &[u8]) -> u32 {
     match text {
-        [] => 0,
-        [byte] => u32::from(*byte == b'\n'),
+        [b'\n'] => 1,
+        [] | [_] => 0,
         _ => memchr::memchr_iter(b'\n', text).count() as u32,
     }
 }

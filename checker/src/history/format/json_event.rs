@@ -70,7 +70,7 @@ impl<'a> From<RawEvent<'a>> for ParsedEvent<'a> {
             key: FieldValue::Json(raw.key.get()),
             value: FieldValue::Json(raw.value.get()),
             time: raw.time,
-            index: raw.index.and_then(|it| it.get().parse().ok()),
+            index: raw.index.and_then(|index| index.get().parse().ok()),
             node: FieldValue::Json(raw.node.get()),
             is_final: raw.is_final.get().trim_matches('"') == "true",
             commit_ts: FieldValue::Json(raw.commit_ts.get()),
@@ -86,8 +86,8 @@ pub(super) fn parse_line<'a>(
     text: Option<&'a str>,
 ) -> Result<ParsedEvent<'a>, Error> {
     let line: RawEvent<'a> = match text {
-        Some(text) => serde_json::from_str(text),
-        None => serde_json::from_slice(bytes),
-    }?;
+        Some(text) => serde_json::from_str(text)?,
+        None => serde_json::from_slice(bytes)?,
+    };
     Ok(line.into())
 }

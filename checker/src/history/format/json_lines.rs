@@ -33,26 +33,28 @@ impl JsonLinesReader {
         if self.is_done() {
             return;
         }
+
         if !self.partial_line.is_empty() {
-            let end = memchr(b'\n', block);
-            let (head, rest) = block.split_at(end.map_or(block.len(), |end| end + 1));
+            let first_newline = memchr(b'\n', block);
+            let head_len = first_newline.map_or(block.len(), |newline| newline + 1);
+            let (head, rest) = block.split_at(head_len);
             self.partial_line.extend_from_slice(head);
             if self.partial_line.len() > MAX_EVENT_BYTES {
-                let partial_line = std::mem::take(&mut self.partial_line);
-                return self.fail(
-                    &partial_line,
-                    "This line is longer than the limit of 256 MB.",
-                );
-            }
-            if end.is_none() {
+                let line = std::mem::take(&mut self.partial_line);
+                self.fail(&line, "This line is longer than the limit of 256 MB.");
                 return;
             }
-            block = rest;
+            if first_newline.is_none() {
+                return;
+            }
+
             let line = std::mem::take(&mut self.partial_line);
             self.process_lines(&line);
+            block = rest;
         }
-        let last_newline = memrchr(b'\n', block);
-        let (lines, partial_line) = block.split_at(last_newline.map_or(0, |end| end + 1));
+
+        let complete_len = memrchr(b'\n', block).map_or(0, |newline| newline + 1);
+        let (lines, partial_line) = block.split_at(complete_len);
         self.process_lines(lines);
         self.partial_line.extend_from_slice(partial_line);
     }
@@ -93,21 +95,25 @@ impl JsonLinesReader {
         self.push_all(parsed);
     }
 
-    fn push_all(&mut self, (lines, tokens): ParsedChunk<'_>) {
-        for ParsedLine { text, event } in lines {
+    fn push_all(&mut self, chunk: ParsedChunk<'_>) {
+        for ParsedLine { text, event } in chunk.lines {
             if self.is_done() {
                 return;
             }
             if self.line_count == u32::MAX {
-                return self.fail(text, "The history has more than 4 billion lines.");
+                self.fail(text, "The history has more than 4 billion lines.");
+                return;
             }
+
             self.line_count += 1;
-            let error = match event {
-                Some(Ok(event)) => self.sink.push(&event, &tokens, self.line_count, text).err(),
-                Some(Err(error)) => Some(error),
-                None => None,
+            let result = match event {
+                Some(Ok(event)) => self.sink.push(&event, &chunk.tokens, self.line_count, text),
+                Some(Err(error)) => Err(error),
+                None => Ok(()),
             };
-            self.error = error.map(|error| error.to_read_error(self.line_count));
+            if let Err(error) = result {
+                self.error = Some(error.to_read_error(self.line_count));
+            }
         }
     }
 
@@ -122,9 +128,9 @@ impl JsonLinesReader {
 #[must_use]
 pub fn read_json_lines(bytes: &[u8]) -> ParsedHistory {
     let mut reader = JsonLinesReader::default();
-    super::strip_bom(bytes)
-        .chunks(16 * CHUNK_BYTES)
-        .for_each(|block| reader.feed(block));
+    for block in super::strip_bom(bytes).chunks(16 * CHUNK_BYTES) {
+        reader.feed(block);
+    }
     reader.finish()
 }
 
@@ -132,9 +138,10 @@ pub fn read_json_lines(bytes: &[u8]) -> ParsedHistory {
 fn split_chunks(mut lines: &[u8]) -> Vec<&[u8]> {
     let mut chunks = Vec::new();
     while lines.len() > 2 * CHUNK_BYTES {
-        let end = memchr(b'\n', &lines[CHUNK_BYTES..lines.len() - 1]);
-        let Some(end) = end else { break };
-        let (chunk, rest) = lines.split_at(CHUNK_BYTES + end + 1);
+        let Some(newline) = memchr(b'\n', &lines[CHUNK_BYTES..lines.len() - 1]) else {
+            break;
+        };
+        let (chunk, rest) = lines.split_at(CHUNK_BYTES + newline + 1);
         chunks.push(chunk);
         lines = rest;
     }
@@ -148,23 +155,33 @@ struct ParsedLine<'a> {
     event: Option<Result<ParsedEvent<'a>, Box<LineError>>>,
 }
 
-type ParsedChunk<'a> = (Vec<ParsedLine<'a>>, Tokens<'a>);
+/// Consecutive lines, and the tokens that their events refer to.
+#[derive(Default)]
+struct ParsedChunk<'a> {
+    lines: Vec<ParsedLine<'a>>,
+    tokens: Tokens<'a>,
+}
 
 fn parse_chunk(chunk: &[u8]) -> ParsedChunk<'_> {
     let chunk = chunk.strip_suffix(b"\n").unwrap_or(chunk);
     // Validating UTF-8 once per chunk is faster than once per line.
-    let text = std::str::from_utf8(chunk).ok();
-    let (mut from, mut tokens) = (0, Tokens::default());
+    let chunk_utf8 = std::str::from_utf8(chunk).ok();
+
+    let mut tokens = Tokens::default();
     let mut lines = Vec::with_capacity(memchr_iter(b'\n', chunk).count() + 1);
+    let mut start = 0;
     for end in memchr_iter(b'\n', chunk).chain([chunk.len()]) {
-        let (line, text) = (&chunk[from..end], text.and_then(|text| text.get(from..end)));
-        lines.push(ParsedLine {
-            text: line,
-            event: (!line.trim_ascii().is_empty()).then(|| parse_event(line, text, &mut tokens)),
-        });
-        from = end + 1;
+        let text = &chunk[start..end];
+        let line_utf8 = chunk_utf8.and_then(|utf8| utf8.get(start..end));
+        let event = if text.trim_ascii().is_empty() {
+            None
+        } else {
+            Some(parse_event(text, line_utf8, &mut tokens))
+        };
+        lines.push(ParsedLine { text, event });
+        start = end + 1;
     }
-    (lines, tokens)
+    ParsedChunk { lines, tokens }
 }
 
 /// Parses a JSON object, trying the fast parser first. `text` holds the same bytes if they are
@@ -199,7 +216,10 @@ mod tests {
             "{INVOCATION}\n\n{}\n{}\n{}",
             r#"{"process":"nemesis","type":"info","f":"kill","value":null}"#,
             r#"{"index":7,"process":1,"type":"invoke","f":"read","key":"x","time":5,"value":null}"#,
-            r#"{"process":1,"type":"ok","f":"read","key":"x","time":9,"value":[1,"a"],"node":"n1"}"#,
+            concat!(
+                r#"{"process":1,"type":"ok","f":"read","key":"x","time":9,"#,
+                r#""value":[1,"a"],"node":"n1"}"#
+            ),
         );
         let (history, error) = read_json_lines(text.as_bytes());
         assert_eq!(error, None);
@@ -207,9 +227,12 @@ mod tests {
             panic!("{history:?}");
         };
         assert!(write.is_indeterminate());
-        assert_eq!((read.call, read.ret), (1, 2));
-        assert_eq!((read.call_line, read.ret_line), (4, 5));
-        assert_eq!((read.call_ns, read.ret_ns), (5, 9));
+        assert_eq!(read.call, 1);
+        assert_eq!(read.ret, 2);
+        assert_eq!(read.call_line, 4);
+        assert_eq!(read.ret_line, 5);
+        assert_eq!(read.call_ns, 5);
+        assert_eq!(read.ret_ns, 9);
         assert_eq!(history.values.display(read.response), r#"[1,"a"]"#);
         assert_eq!(history.values.display(read.key), r#""x""#);
     }
@@ -219,7 +242,8 @@ mod tests {
         let plain = r#"{"process":3,"type":"invoke","f":"write","key":"x","time":5,"value":1}
             {"process":3,"type":"ok","f":"write","key":"x","time":9,"value":1}"#;
         let (expected, error) = read_json_lines(plain.as_bytes());
-        assert_eq!((expected.ops.len(), error), (1, None));
+        assert_eq!(expected.ops.len(), 1);
+        assert_eq!(error, None);
         for (from, to) in [
             ("write", r"\u0077rite"),
             ("invoke", r"i\u006evoke"),
@@ -228,7 +252,8 @@ mod tests {
             (r#""time":5,"#, r#""time":5,"nodes":["n\"1",{}],"#),
         ] {
             let (history, error) = read_json_lines(plain.replace(from, to).as_bytes());
-            assert_eq!((history.ops, error), (expected.ops.clone(), None), "{to}");
+            assert_eq!(history.ops, expected.ops, "{to}");
+            assert_eq!(error, None, "{to}");
             assert_eq!(history.functions, expected.functions, "{to}");
         }
     }
@@ -257,11 +282,9 @@ mod tests {
     fn result_is_independent_of_block_size() {
         let op = |process: u32| {
             let event = |kind: &str| {
-                format!(
-                    "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"write\",\"value\":{process}}}\n"
-                )
+                format!(r#"{{"process":{process},"type":"{kind}","f":"write","value":{process}}}"#)
             };
-            event("invoke") + &event("ok")
+            format!("{}\n{}\n", event("invoke"), event("ok"))
         };
         let text: String = (0..20_000).map(op).collect();
         assert!(text.len() > 4 * CHUNK_BYTES);
@@ -269,29 +292,26 @@ mod tests {
         assert_eq!(error.map(|error| error.line), Some(40_001));
         assert_eq!(whole.ops.len(), 20_000);
         for size in [1, 7, 1000, 3 * CHUNK_BYTES + 5] {
-            let mut lines = JsonLinesReader::default();
-            text.as_bytes()
-                .chunks(size)
-                .for_each(|block| lines.feed(block));
-            let (history, error) = lines.finish();
-            assert_eq!((history.ops, error), (whole.ops.clone(), None), "{size}");
+            let mut reader = JsonLinesReader::default();
+            for block in text.as_bytes().chunks(size) {
+                reader.feed(block);
+            }
+            let (history, error) = reader.finish();
+            assert_eq!(history.ops, whole.ops, "{size}");
+            assert_eq!(error, None, "{size}");
         }
     }
 
     #[test]
     fn everything_after_an_error_is_ignored() {
         let event = |process: u32| INVOCATION.replace(":0,", &format!(":{process},"));
-        let lines = (0..10_000).map(|n| match n {
-            100 => "oops".to_owned(),
-            n => event(n),
-        });
-        let text = lines.collect::<Vec<String>>().join("\n");
+        let mut lines: Vec<String> = (0..10_000).map(event).collect();
+        lines[100] = "oops".to_owned();
+        let text = lines.join("\n");
         assert!(text.len() > 4 * CHUNK_BYTES);
         let (history, error) = read_json_lines(text.as_bytes());
-        assert_eq!(
-            (history.ops.len(), error.map(|error| error.line)),
-            (100, Some(101))
-        );
+        assert_eq!(history.ops.len(), 100);
+        assert_eq!(error.map(|error| error.line), Some(101));
     }
 
     #[test]

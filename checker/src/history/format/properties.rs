@@ -1,6 +1,7 @@
 //! Property tests for the history readers: any input yields a history or an error with a location.
 
 use proptest::prelude::*;
+use proptest::sample::Index;
 use rand::SeedableRng;
 use serde_json::Value;
 
@@ -21,51 +22,44 @@ fn random_events(seed: u64) -> Vec<GeneratedEvent> {
     generate_events(kind, &mut SeededRng::seed_from_u64(seed))
 }
 
-fn kind_name(kind: EventKind) -> String {
-    format!("{kind:?}").to_lowercase()
-}
-
 fn to_json_lines(events: &[GeneratedEvent]) -> String {
-    let line = |(time, event): (usize, &GeneratedEvent)| {
+    let mut text = String::new();
+    for (time, event) in (1..).zip(events) {
         let GeneratedEvent {
             process,
             kind,
             function,
             value,
         } = event;
-        let kind = kind_name(*kind);
-        format!(
+        text += &format!(
             "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{function}\",\
-             \"value\":{value},\"time\":{}}}\n",
-            time + 1
-        )
-    };
-    events.iter().enumerate().map(line).collect()
+             \"value\":{value},\"time\":{time}}}\n"
+        );
+    }
+    text
 }
 
 fn to_edn(events: &[GeneratedEvent]) -> String {
-    let line = |(time, event): (usize, &GeneratedEvent)| {
+    let mut text = String::new();
+    for (time, event) in (1..).zip(events) {
         let value = match &event.value {
             Value::Null => "nil".to_owned(),
             value => value.to_string(),
         };
-        format!(
-            "{{:process {}, :type :{}, :f :{}, :value {value}, :time {}}}\n",
-            event.process,
-            kind_name(event.kind),
-            event.function,
-            time + 1
-        )
-    };
-    events.iter().enumerate().map(line).collect()
+        text += &format!(
+            "{{:process {}, :type :{}, :f :{}, :value {value}, :time {time}}}\n",
+            event.process, event.kind, event.function
+        );
+    }
+    text
 }
 
 /// Formats each operation as a string, because different readers may intern values in a different
 /// order.
 fn format_ops(history: &History) -> Vec<String> {
-    let op = |op: &Op| {
+    let format_op = |op: &Op| {
         let show = |value| history.values.display(value);
-        let function = &history.functions[usize::from(op.function)];
+        let function = history.function_name(op);
         let process = history.processes[op.process as usize];
         format!(
             "{}: {function} {} {} {:?} {} {} {} {} {} {}",
@@ -81,14 +75,17 @@ fn format_ops(history: &History) -> Vec<String> {
             op.ret_ns,
         )
     };
-    history.ops.iter().map(op).collect()
+    history.ops.iter().map(format_op).collect()
 }
 
 /// Runs every reader on `bytes` and checks the invariants of the results.
 fn check_all_readers(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     let mut reader = HistoryReader::default();
-    bytes.chunks(3).for_each(|block| reader.feed(block));
+    for block in bytes.chunks(3) {
+        reader.feed(block);
+    }
+
     let results = [
         read_json_lines(bytes),
         read_edn(bytes),
@@ -126,13 +123,13 @@ fn arb_corruption() -> impl Strategy<Value = Corruption> {
     ]
 }
 
-fn corrupt(text: &str, at: prop::sample::Index, corruption: &Corruption) -> Vec<u8> {
+fn corrupt(text: &str, location: Index, corruption: &Corruption) -> Vec<u8> {
     let mut bytes = text.as_bytes().to_vec();
-    let at = at.index(bytes.len());
+    let offset = location.index(bytes.len());
     match corruption {
-        Corruption::Replace(byte) => bytes[at] = *byte,
-        Corruption::Insert(byte) => bytes.insert(at, *byte),
-        Corruption::Truncate => bytes.truncate(at),
+        Corruption::Replace(byte) => bytes[offset] = *byte,
+        Corruption::Insert(byte) => bytes.insert(offset, *byte),
+        Corruption::Truncate => bytes.truncate(offset),
     }
     bytes
 }
@@ -166,9 +163,9 @@ proptest! {
 
     #[test]
     fn corrupt_json_keeps_earlier_events(
-        seed in any::<u64>(), at in any::<prop::sample::Index>(), damage in arb_corruption(),
+        seed in any::<u64>(), location in any::<Index>(), damage in arb_corruption(),
     ) {
-        let bytes = corrupt(&to_json_lines(&random_events(seed)), at, &damage);
+        let bytes = corrupt(&to_json_lines(&random_events(seed)), location, &damage);
         check_all_readers(&bytes);
         let (history, error) = read_json_lines(&bytes);
         if let Some(error) = error {
@@ -182,12 +179,13 @@ proptest! {
 
     #[test]
     fn corrupt_history_yields_verdict_or_located_error(
-        seed in any::<u64>(), at in any::<prop::sample::Index>(), damage in arb_corruption(),
+        seed in any::<u64>(), location in any::<Index>(), damage in arb_corruption(),
         model in prop::sample::select(ModelKind::ALL),
     ) {
         let budget = Budget::new(1 << 20, &|| false);
         for text in [to_json_lines(&random_events(seed)), to_edn(&random_events(seed))] {
-            let (history, _) = read(&corrupt(&text, at, &damage)[..]).expect("reading from a slice cannot fail");
+            let bytes = corrupt(&text, location, &damage);
+            let (history, _) = read(&bytes[..]).expect("reading from a slice cannot fail");
             let result = model.check(&Settings::default(), &history, &budget);
             if let Err(error) = result {
                 let before = history.prefix(error.line);
@@ -198,18 +196,24 @@ proptest! {
 
     #[test]
     fn corrupt_edn_keeps_earlier_events(
-        seed in any::<u64>(), at in any::<prop::sample::Index>(), damage in arb_corruption(),
+        seed in any::<u64>(), location in any::<Index>(), damage in arb_corruption(),
     ) {
         let events = random_events(seed);
         let text = to_edn(&events);
-        let bytes = corrupt(&text, at, &damage);
+        let bytes = corrupt(&text, location, &damage);
         check_all_readers(&bytes);
+
         // Every event before the corruption must be read.
-        let intact = bytes.iter().zip(text.as_bytes());
-        let intact: Vec<u8> = intact.take_while(|(a, b)| a == b).map(|(a, _)| *a).collect();
-        let lines = intact.iter().filter(|byte| **byte == b'\n').count();
+        let intact_lines = text
+            .bytes()
+            .zip(&bytes)
+            .take_while(|(original, actual)| original == *actual)
+            .filter(|(byte, _)| *byte == b'\n')
+            .count();
+        let invocations = events[..intact_lines]
+            .iter()
+            .filter(|event| event.kind == EventKind::Invoke);
         let (history, _) = read_edn(&bytes);
-        let invocations = events[..lines].iter().filter(|e| e.kind == EventKind::Invoke);
         prop_assert!(history.ops.len() >= invocations.count());
     }
 }

@@ -1,6 +1,6 @@
 //! Reads histories in JSON Lines, EDN or a JSON array, detecting the format automatically.
 
-use std::io;
+use std::io::{self, Read as _};
 
 use super::strip_bom;
 use crate::history::{
@@ -60,15 +60,18 @@ pub fn read(input: impl io::Read + Send) -> io::Result<ParsedHistory> {
 
 fn read_pipelined(mut input: impl io::Read + Send) -> io::Result<ParsedHistory> {
     let mut reader = HistoryReader::default();
-    let (mut block, mut next) = (Vec::new(), Vec::new());
+    let mut block = Vec::new();
+    let mut next_block = Vec::new();
     read_block(&mut input, &mut block)?;
+
     // Stop at the first parse error, because the input may be infinite.
     while !block.is_empty() && !reader.is_done() {
-        let read_result;
-        ((), read_result) =
-            rayon::join(|| reader.feed(&block), || read_block(&mut input, &mut next));
+        let ((), read_result) = rayon::join(
+            || reader.feed(&block),
+            || read_block(&mut input, &mut next_block),
+        );
         read_result?;
-        std::mem::swap(&mut block, &mut next);
+        std::mem::swap(&mut block, &mut next_block);
     }
     Ok(reader.finish())
 }
@@ -76,7 +79,7 @@ fn read_pipelined(mut input: impl io::Read + Send) -> io::Result<ParsedHistory> 
 /// Reads the next block into `block`, which is left empty at the end of the input.
 fn read_block(input: &mut impl io::Read, block: &mut Vec<u8>) -> io::Result<()> {
     block.clear();
-    io::Read::read_to_end(&mut io::Read::take(input, BLOCK_BYTES), block)?;
+    input.take(BLOCK_BYTES).read_to_end(block)?;
     Ok(())
 }
 
@@ -106,23 +109,23 @@ impl HistoryReader {
             Self::Detecting(bytes) => {
                 bytes.extend_from_slice(block);
                 let text = strip_bom(bytes);
-                *self = match is_edn(text) {
-                    None if text.len() < MAX_DETECTION_BYTES => return,
-                    Some(is_edn) if is_edn || text.trim_ascii_start().starts_with(b"[") => {
-                        let mut forms = match is_edn {
-                            true => FormReader::default(),
-                            false => FormReader::json_array(),
-                        };
-                        forms.feed(text);
-                        Self::Forms(Box::new(forms))
-                    }
-                    _ => {
-                        let mut lines = JsonLinesReader::default();
-                        lines.feed(text);
-                        Self::JsonLines(Box::new(lines))
-                    }
-                };
+                if let Some(mut reader) = Self::detect(text) {
+                    reader.feed(text);
+                    *self = reader;
+                }
             }
+        }
+    }
+
+    /// Creates an empty reader for the format of `text`, or returns `None` if more input is needed.
+    fn detect(text: &[u8]) -> Option<Self> {
+        match is_edn(text) {
+            None if text.len() < MAX_DETECTION_BYTES => None,
+            Some(true) => Some(Self::Forms(Box::default())),
+            Some(false) if text.trim_ascii_start().starts_with(b"[") => {
+                Some(Self::Forms(Box::new(FormReader::json_array())))
+            }
+            _ => Some(Self::JsonLines(Box::default())),
         }
     }
 
@@ -180,12 +183,15 @@ fn is_edn(bytes: &[u8]) -> Option<bool> {
             return Some(true);
         }
     }
-    Some(match first {
-        b'{' => !matches!(chars.next()?, b'"' | b'\'' | b'}'),
+
+    let second = chars.next();
+    match first {
+        b'{' => second.map(|byte| !matches!(byte, b'"' | b'\'' | b'}')),
         // The zstd magic number also starts with `(`, but its second byte is not ASCII.
-        b'(' => chars.next()?.is_ascii(),
-        other => matches!(other, b'#' | b';'),
-    })
+        b'(' => second.map(u8::is_ascii),
+        b'#' | b';' => Some(true),
+        _ => Some(false),
+    }
 }
 
 #[cfg(test)]
@@ -227,12 +233,19 @@ mod tests {
 
     #[test]
     fn reads_both_formats_byte_by_byte() {
-        let with_bom = [JSON_LINES, EDN].map(|text| format!("\u{feff}{}", text.trim_start()));
-        assert_eq!(read_json_lines(with_bom[0].as_bytes()).1, None);
-        assert_eq!(crate::history::read_edn(with_bom[1].as_bytes()).1, None);
-        for text in [JSON_LINES, EDN, &with_bom[0], &with_bom[1]] {
+        let json_with_bom = format!("\u{feff}{}", JSON_LINES.trim_start());
+        let (_, error) = read_json_lines(json_with_bom.as_bytes());
+        assert_eq!(error, None);
+
+        let edn_with_bom = format!("\u{feff}{}", EDN.trim_start());
+        let (_, error) = crate::history::read_edn(edn_with_bom.as_bytes());
+        assert_eq!(error, None);
+
+        for text in [JSON_LINES, EDN, &json_with_bom, &edn_with_bom] {
             let mut reader = HistoryReader::default();
-            text.bytes().for_each(|byte| reader.feed(&[byte]));
+            for byte in text.bytes() {
+                reader.feed(&[byte]);
+            }
             let (history, error) = reader.finish();
             assert_eq!(error, None, "{text}");
             let ops: Vec<_> = history
@@ -243,7 +256,8 @@ mod tests {
             assert_eq!(ops, [Some(1)], "{text}");
         }
         let (history, error) = HistoryReader::default().finish();
-        assert_eq!((history.ops.len(), error), (0, None));
+        assert_eq!(history.ops.len(), 0);
+        assert_eq!(error, None);
     }
 
     #[test]
@@ -251,12 +265,13 @@ mod tests {
         for text in [JSON_LINES, EDN] {
             let mut reader = HistoryReader::default();
             assert!(reader.history().is_none() && reader.values_mut().is_none());
+
             reader.feed(text.as_bytes());
-            assert_eq!(reader.history().map(|history| history.ops.len()), Some(1));
-            let text = reader.values_mut().map(|values| values.intern_str("x"));
-            let formatted = text.zip(reader.history());
-            let formatted = formatted.map(|(text, history)| history.values.display(text));
-            assert_eq!(formatted.as_deref(), Some("\"x\""));
+            let values = reader.values_mut().expect("the format is known");
+            let value = values.intern_str("x");
+            let history = reader.history().expect("the format is known");
+            assert_eq!(history.ops.len(), 1);
+            assert_eq!(history.values.display(value), "\"x\"");
         }
     }
 
@@ -272,11 +287,9 @@ mod tests {
                 .remaining
                 .checked_sub(block.len())
                 .expect("the reader should stop at the first error");
-            let bytes = self.bytes.iter().cycle();
-            block
-                .iter_mut()
-                .zip(bytes)
-                .for_each(|(to, from)| *to = *from);
+            for (slot, byte) in block.iter_mut().zip(self.bytes.iter().cycle()) {
+                *slot = *byte;
+            }
             Ok(block.len())
         }
     }
@@ -287,10 +300,8 @@ mod tests {
             let remaining = 16 * BLOCK_BYTES as usize;
             let (history, error) =
                 read(InfiniteInput { bytes, remaining }).expect("the input has no I/O errors");
-            assert_eq!(
-                (history.ops.len(), error.map(|error| error.line)),
-                (0, Some(1))
-            );
+            assert_eq!(history.ops.len(), 0);
+            assert_eq!(error.map(|error| error.line), Some(1));
         }
     }
 }

@@ -108,6 +108,7 @@ impl<'a> Tokens<'a> {
                 stack.push(self.intern_tokens(std::slice::from_ref(token), values)?);
                 continue;
             };
+
             let start = stack.len() - *count as usize;
             let items = &mut stack[start..];
             if matches!(token, Token::Set(_)) {
@@ -135,36 +136,44 @@ impl<'a> Tokens<'a> {
         let FieldValue::Tokens(start, end) = field else {
             return None;
         };
-        let (triples, [Token::List(count)]) = self.all[start as usize..end as usize].as_chunks()
-        else {
+        // Each micro-operation has four tokens, and the list of all of them follows.
+        let (chunks, remainder) = self.all[start as usize..end as usize].as_chunks::<4>();
+        let [Token::List(count)] = remainder else {
             return None;
         };
+
         micro_ops.clear();
-        for triple in triples {
-            let [function, key, value, Token::List(3)] = triple else {
+        for chunk in chunks {
+            let [name, key, value, Token::List(3)] = chunk else {
                 return None;
             };
-            let mut intern = |token: &Token<'_>| match token {
-                Token::List(_) | Token::Set(_) | Token::Map(_) => None,
-                _ => self.intern_tokens(std::slice::from_ref(token), values).ok(),
+            let function = match name {
+                Token::Json(json) => MicroFunction::from_json(json)?,
+                Token::Keyword(keyword) => MicroFunction::from_name(&keyword[1..])?,
+                _ => return None,
             };
             micro_ops.push(MicroOp {
-                function: match function {
-                    Token::Json(json) => MicroFunction::from_json(json)?,
-                    Token::Keyword(name) => MicroFunction::from_name(&name[1..])?,
-                    _ => return None,
-                },
-                key: intern(key)?,
-                value: intern(value)?,
+                function,
+                key: self.intern_single(key, values)?,
+                value: self.intern_single(value, values)?,
             });
         }
-        (triples.len() == *count as usize).then_some(())
+        (chunks.len() == *count as usize).then_some(())
+    }
+
+    /// Interns a token, unless it is a collection of the tokens before it.
+    #[inline]
+    fn intern_single(&self, token: &Token<'_>, values: &mut ValueTable) -> Option<Val> {
+        match token {
+            Token::List(_) | Token::Set(_) | Token::Map(_) => None,
+            _ => self.intern_tokens(std::slice::from_ref(token), values).ok(),
+        }
     }
 }
 
 /// Interns an EDN map as a JSON object. A key that is not a string is replaced by its JSON text.
 fn intern_map(keys_and_values: &[Val], values: &mut ValueTable) -> Val {
-    let field = |[key, value]: &[Val; 2]| {
+    let to_field = |[key, value]: &[Val; 2]| {
         let json = values.to_json(*key);
         let name = match serde_json::from_str(&json) {
             Ok(Value::String(name)) => name,
@@ -172,6 +181,7 @@ fn intern_map(keys_and_values: &[Val], values: &mut ValueTable) -> Val {
         };
         (name, *value)
     };
-    let fields = keys_and_values.as_chunks().0.iter().map(field).collect();
+    let (pairs, _) = keys_and_values.as_chunks();
+    let fields = pairs.iter().map(to_field).collect();
     values.intern_object(&fields)
 }

@@ -31,20 +31,24 @@ impl History {
     #[must_use]
     pub fn has_key_tuples(&self) -> bool {
         let mut has_placeholder = false;
-        let all_are_tuples = self.ops.iter().all(|op| {
+        for op in &self.ops {
             let Some(&[key, argument]) = self.values.list_items(op.argument) else {
                 return false;
             };
-            has_placeholder |= argument == Val::NULL && op.common_function != CommonFunction::Cas;
             let repeats_key = match self.values.list_items(op.response) {
-                Some(&[returned, _]) => returned == key,
+                Some(&[returned_key, _]) => returned_key == key,
                 _ => op.response == Val::NULL,
             };
-            op.key == Val::NULL
+            let is_tuple = op.key == Val::NULL
                 && (repeats_key || op.outcome != EventKind::Ok)
-                && !self.values.is_transaction(op.argument)
-        });
-        all_are_tuples && has_placeholder
+                && !self.values.is_transaction(op.argument);
+            if !is_tuple {
+                return false;
+            }
+
+            has_placeholder |= argument == Val::NULL && op.common_function != CommonFunction::Cas;
+        }
+        has_placeholder
     }
 
     /// Splits each `[key, value]` pair into the operation's key and value.
@@ -64,22 +68,23 @@ impl History {
 
     fn split_each_tuple(&mut self) -> Result<(), NotAPairError> {
         for op in &mut self.ops {
-            let pair = |value: Val| {
-                let items = self.values.list_items(value).unwrap_or_default();
-                <[Val; 2]>::try_from(items).map_err(|_| NotAPairError {
-                    line: op.call_line,
-                    value: self.values.display(value),
-                })
+            let not_a_pair = |value: Val| NotAPairError {
+                line: op.call_line,
+                value: self.values.display(value),
             };
-            let [key, argument] = pair(op.argument)?;
-            let response = match op.response {
-                Val::NULL => Val::NULL,
-                response if op.outcome != EventKind::Ok => {
-                    pair(response).map_or(argument, |it| it[1])
-                }
-                response => pair(response)?[1],
+            let Some(&[key, argument]) = self.values.list_items(op.argument) else {
+                return Err(not_a_pair(op.argument));
             };
-            (op.key, op.argument, op.response) = (key, argument, response);
+            let response = match self.values.list_items(op.response) {
+                Some(&[_, response]) => response,
+                _ if op.response == Val::NULL => Val::NULL,
+                _ if op.outcome != EventKind::Ok => argument,
+                _ => return Err(not_a_pair(op.response)),
+            };
+
+            op.key = key;
+            op.argument = argument;
+            op.response = response;
         }
         Ok(())
     }
@@ -94,11 +99,9 @@ mod tests {
         let (mut history, _) = read_diagram(r#"0: |- write ["x",1] -|"#);
         history.split_key_tuples().expect("the value is a pair");
         let op = history.ops[0];
-        let show = |value| history.values.display(value);
-        assert_eq!(
-            [show(op.key), show(op.argument), show(op.response)],
-            [r#""x""#, "1", "1"]
-        );
+        assert_eq!(history.values.display(op.key), r#""x""#);
+        assert_eq!(history.values.display(op.argument), "1");
+        assert_eq!(history.values.display(op.response), "1");
     }
 
     #[test]
@@ -107,9 +110,9 @@ mod tests {
             read_diagram(r#"0: |- write ["x",1] -|  |- write ["y",1] -|  |- write ["x",2] -|"#);
         assert_eq!(history.keys.groups(), None, "no operation has a key yet");
         history.split_key_tuples().expect("all values are pairs");
-        let sorted = history.keys.groups();
-        let sorted = sorted.map(|sorted| (sorted.op_indices.clone(), sorted.ends.clone()));
-        assert_eq!(sorted, Some((vec![0, 2, 1], vec![2, 3])));
+        let groups = history.keys.groups().expect("there are two keys");
+        assert_eq!(groups.op_indices, [0, 2, 1]);
+        assert_eq!(groups.ends, [2, 3]);
     }
 
     #[test]
@@ -118,10 +121,12 @@ mod tests {
             format!("{{:process 0 :type :{kind} :f :{f} :value {value}}}")
         };
         let detects = |ops: &[(&str, &str, &str)]| {
-            let ops = ops.iter().map(|(f, argument, result)| {
-                event("invoke", f, argument) + &event("ok", f, result)
-            });
-            let (history, _) = read_edn(ops.collect::<String>().as_bytes());
+            let mut text = String::new();
+            for (function, argument, result) in ops {
+                text += &event("invoke", function, argument);
+                text += &event("ok", function, result);
+            }
+            let (history, _) = read_edn(text.as_bytes());
             history.has_key_tuples()
         };
         let write = ("write", "[7 1]", "[7 1]");
