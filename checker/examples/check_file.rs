@@ -9,10 +9,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     if history.has_key_tuples() {
         history.split_key_tuples()?;
     }
+
     let guarantee = Guarantee::detect(&history).ok_or("the model is ambiguous")?;
-    println!(
-        "{}",
-        guarantee.check(&Settings::default(), &history, &Budget::DEFAULT)?
-    );
+    let report = guarantee.check(&Settings::default(), &history, &Budget::DEFAULT)?;
+    println!("{report}");
     Ok(())
 }

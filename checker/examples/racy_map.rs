@@ -27,13 +27,16 @@ impl Model for Counter {
     }
 
     fn step(&self, count: &u32, op: &Increment) -> Option<u32> {
-        Some(count + 1).filter(|next| op.result.is_none_or(|result| result == *next))
+        let next = count + 1;
+        let is_legal = op.result.is_none_or(|result| result == next);
+        is_legal.then_some(next)
     }
 }
 
 fn main() {
     let map = Mutex::new(BTreeMap::from([("a", 0), ("b", 0)]));
-    let (recorder, both_have_read) = (Recorder::new(), Barrier::new(2));
+    let recorder = Recorder::new();
+    let both_have_read = Barrier::new(2);
     let increment = |key| {
         let call = recorder.invoke(Increment { key, result: None });
         let next = map.lock().expect("no thread panics")[key] + 1;
@@ -44,13 +47,19 @@ fn main() {
             result: Some(next),
         });
     };
+
     std::thread::scope(|scope| {
-        scope.spawn(|| ["a", "a"].map(increment));
-        scope.spawn(|| ["b", "a"].map(increment));
+        scope.spawn(|| {
+            increment("a");
+            increment("a");
+        });
+        scope.spawn(|| {
+            increment("b");
+            increment("a");
+        });
     });
+
     let ops = recorder.into_ops();
-    println!(
-        "{}",
-        check_partitioned(&Counter, &ops, |op| op.key, &Budget::DEFAULT)
-    );
+    let report = check_partitioned(&Counter, &ops, |op| op.key, &Budget::DEFAULT);
+    println!("{report}");
 }

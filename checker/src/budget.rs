@@ -85,23 +85,34 @@ impl<'a> Budget<'a> {
     #[must_use]
     pub fn spend(&self, steps: u64, bytes: usize) -> Option<Exhausted> {
         // Each counter passes on to its parent only the steps that it could deduct itself.
-        let all = std::iter::successors(self.steps, |steps| steps.parent);
-        let taken = all.fold(steps, |steps, limited| limited.take(steps));
-        if taken < steps {
+        let mut deducted_steps = steps;
+        for counter in self.counters() {
+            deducted_steps = counter.take(deducted_steps);
+        }
+
+        if deducted_steps < steps {
             Some(Exhausted::Steps)
         } else if bytes > self.memory_bytes {
             Some(Exhausted::Memory)
+        } else if (self.is_timed_out)() {
+            Some(Exhausted::Time)
         } else {
-            (self.is_timed_out)().then_some(Exhausted::Time)
+            None
         }
     }
 
     /// Returns the number of remaining steps, or `u64::MAX` if there is no step limit.
     #[must_use]
     pub fn remaining_steps(&self) -> u64 {
-        let all = std::iter::successors(self.steps, |steps| steps.parent);
-        let remaining = all.map(|steps| steps.remaining.load(Relaxed));
-        remaining.min().unwrap_or(u64::MAX)
+        self.counters()
+            .map(|counter| counter.remaining.load(Relaxed))
+            .min()
+            .unwrap_or(u64::MAX)
+    }
+
+    /// Returns the step counters of this budget and of those around it, innermost first.
+    fn counters(&self) -> impl Iterator<Item = &'a StepCounter<'a>> {
+        std::iter::successors(self.steps, |counter| counter.parent)
     }
 
     /// Runs `work` as a trial: one of many attempts, such as the checks during witness
@@ -118,12 +129,12 @@ impl<'a> Budget<'a> {
     /// Runs `work` with a nested budget of at most `steps` steps. The steps that it spends also
     /// count against this budget.
     pub fn with_step_limit<T>(&self, steps: u64, work: impl FnOnce(&Budget<'_>) -> T) -> T {
-        let steps = StepCounter {
+        let counter = StepCounter {
             remaining: AtomicU64::new(steps),
             parent: self.steps,
         };
         work(&Budget {
-            steps: Some(&steps),
+            steps: Some(&counter),
             ..*self
         })
     }

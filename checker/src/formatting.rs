@@ -16,9 +16,12 @@ pub fn format_list(items: &[String]) -> String {
 /// Joins the first `max` items into an English list and counts the rest: "a, b and 3 more".
 #[must_use]
 pub fn format_truncated_list(items: impl ExactSizeIterator<Item = String>, max: usize) -> String {
-    let more = items.len().saturating_sub(max);
-    let rest = (more > 0).then(|| format!("{more} more"));
-    format_list(&items.take(max).chain(rest).collect::<Vec<_>>())
+    let omitted_count = items.len().saturating_sub(max);
+    let mut parts: Vec<String> = items.take(max).collect();
+    if omitted_count > 0 {
+        parts.push(format!("{omitted_count} more"));
+    }
+    format_list(&parts)
 }
 
 /// Formats a number of occurrences: "once", "twice", or "3 times".
@@ -35,7 +38,8 @@ pub(crate) fn format_times(count: usize) -> String {
 #[must_use]
 pub fn pluralize(count: impl Display, noun: &str) -> String {
     let count = count.to_string();
-    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+    let suffix = if count == "1" { "" } else { "s" };
+    format!("{count} {noun}{suffix}")
 }
 
 /// Keeps the first `max_chars` characters of `text`, and appends "..." if there are more.
@@ -67,7 +71,7 @@ mod tests {
     #[test]
     fn formats_english_lists() {
         let list = |items: &[&str]| {
-            let items: Vec<String> = items.iter().map(|s| (*s).to_owned()).collect();
+            let items: Vec<String> = items.iter().map(ToString::to_string).collect();
             format_list(&items)
         };
         assert_eq!(list(&["a"]), "a");
@@ -77,16 +81,16 @@ mod tests {
 
     #[test]
     fn only_one_is_singular() {
-        assert_eq!(
-            [0, 1, 2].map(|n| pluralize(n, "add")),
-            ["0 adds", "1 add", "2 adds"]
-        );
+        assert_eq!(pluralize(0, "add"), "0 adds");
+        assert_eq!(pluralize(1, "add"), "1 add");
+        assert_eq!(pluralize(2, "add"), "2 adds");
     }
 
     #[test]
     fn long_lists_end_with_a_count() {
         let list = |count: u8| format_truncated_list((0..count).map(|n| n.to_string()), 2);
-        assert_eq!([list(2), list(5)], ["0 and 1", "0, 1 and 3 more"]);
+        assert_eq!(list(2), "0 and 1");
+        assert_eq!(list(5), "0, 1 and 3 more");
     }
 
     #[test]

@@ -52,6 +52,7 @@ macro_rules! levels {
         static DEFS: [LevelDef; Level::ALL.len()] = [$($(LevelDef {
             name: $name,
             aliases: &[$($($alias),+)?],
+            // The adjective if the row has one, and otherwise the name.
             adjective: [$($adjective,)? $name][0],
             description: $description,
             definition: $definition,
@@ -340,7 +341,8 @@ levels! {
         Bounded = "bounded" {
             adjective: "within its bounds",
             implies: [],
-            description: "each read of a counter lies between its least and greatest possible total",
+            description: "each read of a counter lies between its least and greatest possible \
+                total",
             definition: "A read of a counter includes every add that completed before it started, \
                 and may include any add that started before it completed. Reads may disagree about \
                 adds in progress. This is Jepsen's counter checker.",
@@ -349,9 +351,9 @@ levels! {
             adjective: "consistent with at-least-once delivery",
             implies: [],
             description: "a queue delivers every acknowledged value, perhaps twice or out of order",
-            definition: "Every value whose enqueue was acknowledged is dequeued, and no other value \
-                is invented. Duplicates and reordering are allowed. This is Jepsen's total-queue \
-                checker.",
+            definition: "Every value whose enqueue was acknowledged is dequeued, and no other \
+                value is invented. Duplicates and reordering are allowed. This is Jepsen's \
+                total-queue checker.",
         }
         Balanced = "balanced" {
             implies: [],
@@ -465,9 +467,10 @@ mod tests {
         assert!(Level::Linearizable.implies(Level::WritesFollowReads));
         assert!(Level::StrictSerializable.implies(Level::ReadUncommitted));
         assert!(!Level::Causal.implies(Level::MonotonicReads));
-        for a in Level::CONSISTENCY {
-            for b in Level::ISOLATION {
-                assert!(!a.implies(b) && !b.implies(a), "{a:?} {b:?}");
+        for level in Level::CONSISTENCY {
+            for isolation in Level::ISOLATION {
+                assert!(!level.implies(isolation), "{level:?} {isolation:?}");
+                assert!(!isolation.implies(level), "{isolation:?} {level:?}");
             }
         }
     }
@@ -487,8 +490,8 @@ mod tests {
         let mut isolation = Level::ISOLATION;
         isolation.reverse();
         for levels in [&Level::CONSISTENCY[..], &isolation] {
-            for (at, level) in levels.iter().enumerate() {
-                assert!(!levels[..at].iter().any(|before| level.implies(*before)));
+            for (index, level) in levels.iter().enumerate() {
+                assert!(!levels[..index].iter().any(|before| level.implies(*before)));
             }
         }
     }

@@ -190,6 +190,7 @@ impl Anomaly<u32> {
             // A value that is nested too deeply for `serde_json` is kept as text.
             serde_json::from_str(&json).unwrap_or(Value::String(json))
         };
+
         let mut prefix = self.kind.label().to_owned();
         if key != Val::NULL {
             self.key = Some(to_value(key));
@@ -198,11 +199,13 @@ impl Anomaly<u32> {
         if element != Val::NULL {
             self.element = Some(to_value(element));
             let element = history.values.display(element);
-            prefix += &match key {
-                Val::NULL => format!(" (element {element})"),
-                _ => format!(", element {element}"),
-            };
+            if key == Val::NULL {
+                prefix += &format!(" (element {element})");
+            } else {
+                prefix += &format!(", element {element}");
+            }
         }
+
         self.summary = format!("{prefix}: {}", self.summary);
         self
     }
@@ -237,6 +240,7 @@ mod tests {
         }
         let (history, error) = read_json_lines(lines.as_bytes());
         assert_eq!(error, None);
+
         let edge = |from, relation, to| Edge { from, relation, to };
         for (level, expected) in [
             (Level::Linearizable, edge(4, Relation::RealTime, 8)),
@@ -253,12 +257,16 @@ mod tests {
             assert_eq!(anomaly.kind, AnomalyKind::StaleRead);
             assert_eq!(anomaly.key, Some("x".into()));
             assert!(anomaly.witness.contains(&8), "{anomaly:?}");
-            let mut steps = anomaly.steps.iter();
+            let steps = &anomaly.steps;
             assert!(
-                steps.clone().any(|step| step.edge == Some(expected)),
+                steps.iter().any(|step| step.edge == Some(expected)),
                 "{anomaly:?}"
             );
-            assert!(!steps.any(|step| anomaly.summary.contains(&step.text)));
+            assert!(
+                !steps
+                    .iter()
+                    .any(|step| anomaly.summary.contains(&step.text))
+            );
         }
     }
 }

@@ -70,11 +70,13 @@ impl<T> AnomalyCollector<T> {
     /// Returns the anomalies to report. Each kind gets a minimum share, and the remaining capacity
     /// goes to the most informative kinds.
     pub(crate) fn into_vec(self) -> Vec<T> {
-        let shares = self
+        let reserved_count: usize = self
             .groups
             .iter()
-            .map(|group| group.len().min(MIN_KEPT_PER_KIND));
-        let mut capacity = CheckResult::MAX_ANOMALIES.saturating_sub(shares.sum());
+            .map(|group| group.len().min(MIN_KEPT_PER_KIND))
+            .sum();
+        let mut capacity = CheckResult::MAX_ANOMALIES.saturating_sub(reserved_count);
+
         let mut kept = Vec::new();
         for mut group in self.groups {
             let extra = group.len().saturating_sub(MIN_KEPT_PER_KIND).min(capacity);
@@ -135,7 +137,7 @@ impl AnomalyCollector {
         let summary = match count {
             1 => first.summary.clone(),
             2 => format!("{} (1 more anomaly)", first.summary),
-            n => format!("{} ({} more anomalies)", first.summary, n - 1),
+            _ => format!("{} ({} more anomalies)", first.summary, count - 1),
         };
         CheckResult::invalid(name, summary, kept)
     }
@@ -164,6 +166,15 @@ mod tests {
     };
     use crate::report::verdict::Verdict;
 
+    /// Returns the number of reported anomalies of one kind.
+    fn count_kind(result: &CheckResult, kind: AnomalyKind) -> usize {
+        result
+            .anomalies
+            .iter()
+            .filter(|anomaly| anomaly.kind == kind)
+            .count()
+    }
+
     #[test]
     fn counts_all_anomalies_but_keeps_a_limited_number() {
         let mut collector = AnomalyCollector::new();
@@ -185,7 +196,10 @@ mod tests {
         let result = collector.into_result("odds", "none");
         assert_eq!(result.summary, "number 0 (50 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
-        assert_eq!(result.anomalies.last().map(|a| a.kind), Some(LongFork));
+        assert_eq!(
+            result.anomalies.last().map(|anomaly| anomaly.kind),
+            Some(LongFork)
+        );
     }
 
     #[test]
@@ -195,25 +209,20 @@ mod tests {
             collector.extend((0..count).map(|_| Anomaly::new(kind, "")));
         }
         let result = collector.into_result("odds", "none");
-        let count_kind =
-            |kind: AnomalyKind| result.anomalies.iter().filter(|a| a.kind == kind).count();
-        assert_eq!(
-            (
-                count_kind(LostAdd),
-                count_kind(Diverged),
-                count_kind(NoOrder)
-            ),
-            (10, 9, 1)
-        );
+        assert_eq!(count_kind(&result, LostAdd), 10);
+        assert_eq!(count_kind(&result, Diverged), 9);
+        assert_eq!(count_kind(&result, NoOrder), 1);
     }
 
     #[test]
     fn from_anomalies_sets_verdict_and_summary() {
         let result =
             CheckResult::from_anomalies("odds", vec![Anomaly::new(StaleRead, "3")], "none");
-        assert_eq!((result.verdict, &*result.summary), (Verdict::Invalid, "3"));
+        assert_eq!(result.verdict, Verdict::Invalid);
+        assert_eq!(result.summary, "3");
         let result = CheckResult::from_anomalies("odds", Vec::new(), "none");
-        assert_eq!((result.verdict, &*result.summary), (Verdict::Valid, "none"));
+        assert_eq!(result.verdict, Verdict::Valid);
+        assert_eq!(result.summary, "none");
     }
 
     #[test]
@@ -224,25 +233,20 @@ mod tests {
 
     #[test]
     fn chained_collectors_each_keep_their_share() {
-        let many = |kind: AnomalyKind, n: u64| {
+        let many = |kind: AnomalyKind, count: u64| {
             let mut collector = AnomalyCollector::new();
-            (0..n).for_each(|_| collector.push_with(|| Anomaly::new(kind, "")));
+            for _ in 0..count {
+                collector.push_with(|| Anomaly::new(kind, ""));
+            }
             collector
         };
         let collector = many(LostAdd, 90)
             .chain(many(StaleRead, 1))
             .chain(many(TooSlow, 90));
         let result = collector.into_result("odds", "none");
-        let kinds: Vec<AnomalyKind> = result.anomalies.iter().map(|a| a.kind).collect();
-        assert_eq!(kinds.len(), CheckResult::MAX_ANOMALIES);
-        let count_kind = |kind: AnomalyKind| kinds.iter().filter(|k| **k == kind).count();
-        assert_eq!(
-            (
-                count_kind(LostAdd),
-                count_kind(StaleRead),
-                count_kind(TooSlow)
-            ),
-            (16, 1, 3)
-        );
+        assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
+        assert_eq!(count_kind(&result, LostAdd), 16);
+        assert_eq!(count_kind(&result, StaleRead), 1);
+        assert_eq!(count_kind(&result, TooSlow), 3);
     }
 }

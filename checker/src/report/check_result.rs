@@ -88,16 +88,23 @@ impl Score {
     /// only if every check passes.
     #[must_use]
     pub fn total(checks: &[CheckResult]) -> (u32, u32) {
-        let (mut points, mut max_points, mut is_void) = (0u32, 0u32, false);
+        let mut points = 0_u32;
+        let mut max_points = 0_u32;
+        let mut misses_required_check = false;
         for check in checks {
-            let own = check.score.map_or(0, |score| score.max_points);
-            max_points = max_points.saturating_add(own);
-            match check.verdict {
-                Verdict::Valid => points = points.saturating_add(own),
-                _ => is_void |= check.score.is_none_or(|score| score.is_required),
+            let check_points = check.score.map_or(0, |score| score.max_points);
+            max_points = max_points.saturating_add(check_points);
+            if check.verdict == Verdict::Valid {
+                points = points.saturating_add(check_points);
+            } else if check.score.is_none_or(|score| score.is_required) {
+                misses_required_check = true;
             }
         }
-        (if is_void { 0 } else { points }, max_points)
+
+        if misses_required_check {
+            points = 0;
+        }
+        (points, max_points)
     }
 }
 

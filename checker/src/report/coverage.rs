@@ -28,15 +28,19 @@ impl Coverage {
 
     /// Like [`Self::from_history`], and also counts the successful operations that overlap another.
     pub(crate) fn of_single_object(history: &History) -> Self {
-        let (ops, mut last_return) = (&history.ops, 0);
-        let overlapping = ops.iter().enumerate().filter(|(at, op)| {
-            let overlaps_earlier = op.call < last_return;
+        let mut overlapping = 0;
+        let mut last_return = 0;
+        for (index, op) in history.ops.iter().enumerate() {
+            let next_op = history.ops.get(index + 1);
+            let overlaps = op.call < last_return || next_op.is_some_and(|next| next.call < op.ret);
+            if overlaps && op.outcome == EventKind::Ok {
+                overlapping += 1;
+            }
             last_return = last_return.max(op.ret);
-            op.outcome == EventKind::Ok
-                && (overlaps_earlier || ops.get(at + 1).is_some_and(|next| next.call < op.ret))
-        });
+        }
+
         Self {
-            overlapping: overlapping.count(),
+            overlapping,
             ..Self::from_history(history)
         }
     }
@@ -44,20 +48,28 @@ impl Coverage {
     /// Computes the statistics that apply to the history as a whole. Scans the operations only if
     /// the history records faults.
     pub(crate) fn from_history(history: &History) -> Self {
-        let faults = history.faults.merged_spans();
-        let overlaps_fault = |op: &&Op| {
-            let next = faults.partition_point(|(_, to)| *to <= op.call);
-            faults.get(next).is_some_and(|(from, _)| *from <= op.ret)
-        };
-        let during_faults = || history.ops.iter().filter(overlaps_fault).count();
         Self {
             max_pending: history.pending.peak,
             // Operations that are still pending at the end are indeterminate.
             indeterminate: history.pending.current,
-            during_faults: history.faults.has_faults().then(during_faults),
+            during_faults: count_ops_during_faults(history),
             ..Self::default()
         }
     }
+}
+
+/// Returns the number of operations that overlap a fault, if the history records faults.
+fn count_ops_during_faults(history: &History) -> Option<usize> {
+    if !history.faults.has_faults() {
+        return None;
+    }
+
+    let spans = history.faults.merged_spans();
+    let overlaps_fault = |op: &Op| {
+        let next = spans.partition_point(|&(_, end)| end <= op.call);
+        spans.get(next).is_some_and(|&(start, _)| start <= op.ret)
+    };
+    Some(history.ops.iter().filter(|op| overlaps_fault(op)).count())
 }
 
 #[cfg(test)]
@@ -86,8 +98,10 @@ mod tests {
         let (history, _) = read_diagram("0: |- write 1 -|  |- read 1 -|  |- write 2 -|");
         let report = ModelKind::Register.check(&settings, &history, &Budget::DEFAULT);
         let coverage = report.expect("a valid register history").coverage;
-        assert_eq!((coverage.overlapping, coverage.max_pending), (0, 1));
-        assert_eq!((coverage.exposed_reads, coverage.indeterminate), (1, 0));
+        assert_eq!(coverage.overlapping, 0);
+        assert_eq!(coverage.max_pending, 1);
+        assert_eq!(coverage.exposed_reads, 1);
+        assert_eq!(coverage.indeterminate, 0);
         assert_eq!(
             coverage.during_faults, None,
             "the history records no faults"
@@ -100,24 +114,27 @@ mod tests {
             format!(r#"{{"process":{process},"type":"{kind}","f":"{f}","value":1}}"#)
         };
         let nemesis = |f: &str| event(r#""nemesis""#, "info", f);
-        let write = |process: &str| {
-            [
-                event(process, "invoke", "write"),
-                event(process, "ok", "write"),
-            ]
-        };
-        let [invocation, completion] = write("0");
+        let invoke = |process: &str| event(process, "invoke", "write");
+        let complete = |process: &str| event(process, "ok", "write");
+
         // Five writes: before the fault, across its start, during it, across its end, and after it.
         let lines = [
-            &write("1")[..],
-            &[invocation, nemesis("start-partition"), completion],
-            &write("2"),
-            &[event("3", "invoke", "write"), nemesis("stop-partition")],
-            &[event("3", "ok", "write")],
-            &write("4"),
+            invoke("1"),
+            complete("1"),
+            invoke("0"),
+            nemesis("start-partition"),
+            complete("0"),
+            invoke("2"),
+            complete("2"),
+            invoke("3"),
+            nemesis("stop-partition"),
+            complete("3"),
+            invoke("4"),
+            complete("4"),
         ];
-        let (history, error) = read_json_lines(lines.concat().join("\n").as_bytes());
-        assert_eq!((history.ops.len(), error), (5, None));
+        let (history, error) = read_json_lines(lines.join("\n").as_bytes());
+        assert_eq!(history.ops.len(), 5);
+        assert_eq!(error, None);
         let report = ModelKind::Register.check(&Settings::default(), &history, &Budget::DEFAULT);
         let coverage = report.expect("a valid register history").coverage;
         assert_eq!(coverage.during_faults, Some(3));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use petgraph::dot::{Config, Dot};
+use petgraph::dot::Dot;
 use petgraph::graph::DiGraph;
 
 use super::{Anomaly, Relation};
@@ -13,20 +13,23 @@ pub fn to_dot<'a>(
     anomalies: impl IntoIterator<Item = &'a Anomaly<u32>>,
     label: impl Fn(u32) -> String,
 ) -> String {
-    let (mut graph, mut nodes) = (DiGraph::<String, Relation>::new(), BTreeMap::new());
+    let mut graph = DiGraph::<String, Relation>::new();
+    let mut nodes = BTreeMap::new();
     let steps = anomalies.into_iter().flat_map(|anomaly| &anomaly.steps);
     for edge in steps.filter_map(|step| step.edge) {
-        let [from, to] = [edge.from, edge.to]
-            .map(|op| *nodes.entry(op).or_insert_with(|| graph.add_node(label(op))));
-        if graph
+        let mut node_of = |op| *nodes.entry(op).or_insert_with(|| graph.add_node(label(op)));
+        let from = node_of(edge.from);
+        let to = node_of(edge.to);
+
+        let is_duplicate = graph
             .edges_connecting(from, to)
-            .all(|known| *known.weight() != edge.relation)
-        {
+            .any(|other| *other.weight() == edge.relation);
+        if !is_duplicate {
             graph.add_edge(from, to, edge.relation);
         }
     }
-    let dot = Dot::with_attr_getters(&graph, &[] as &[Config], &|_, _| String::new(), &|_, _| {
-        "shape = box ".to_owned()
-    });
-    dot.to_string()
+
+    let edge_attributes = |_, _| String::new();
+    let node_attributes = |_, _| "shape = box ".to_owned();
+    Dot::with_attr_getters(&graph, &[], &edge_attributes, &node_attributes).to_string()
 }

@@ -36,6 +36,7 @@ macro_rules! anomaly_kinds {
         static DEFS: &[KindDef] = &[
             $(KindDef {
                 id: $id,
+                // The label if the row has one, and otherwise the id.
                 label: [$($label,)? $id][0],
                 meaning: $meaning,
                 example: concat!($($example)?),
@@ -108,7 +109,10 @@ impl AnomalyKind {
     /// node have none.
     #[must_use]
     pub fn example(self) -> Option<&'static str> {
-        Some(self.def().example).filter(|example| !example.is_empty())
+        match self.def().example {
+            "" => None,
+            example => Some(example),
+        }
     }
 
     /// Returns advice on how to fix a node's problem, or an empty string.
@@ -171,30 +175,28 @@ mod tests {
 
     /// Returns the kinds that any model or consistency level finds in `history`.
     fn kinds_found(history: &History) -> Vec<AnomalyKind> {
-        let (settings, budget) = (Settings::default(), Budget::DEFAULT);
-        let check = |model: ModelKind| model.check(&settings, history, &budget).ok();
-        let reports = ModelKind::ALL.iter().copied().filter_map(check);
-        let levels = build_level_report(history, &settings, None, &budget).unwrap_or_default();
-        reports
-            .flat_map(|report| report.violations)
-            .chain(
-                levels
-                    .levels
-                    .into_iter()
-                    .filter_map(|level| level.violation),
-            )
-            .map(|anomaly| anomaly.kind)
-            .collect()
+        let settings = Settings::default();
+        let mut anomalies = Vec::new();
+        for model in ModelKind::ALL {
+            if let Ok(report) = model.check(&settings, history, &Budget::DEFAULT) {
+                anomalies.extend(report.violations);
+            }
+        }
+
+        let report = build_level_report(history, &settings, None, &Budget::DEFAULT);
+        let levels = report.unwrap_or_default().levels;
+        anomalies.extend(levels.into_iter().filter_map(|level| level.violation));
+        anomalies.iter().map(|anomaly| anomaly.kind).collect()
     }
 
     #[test]
     fn every_history_example_triggers_its_anomaly() {
         let history_kinds = AnomalyKind::ThinAirRead..=AnomalyKind::Disagreement;
         assert!(!history_kinds.is_empty());
-        for kind in AnomalyKind::ALL
-            .iter()
-            .filter(|kind| history_kinds.contains(kind))
-        {
+        for kind in AnomalyKind::ALL {
+            if !history_kinds.contains(kind) {
+                continue;
+            }
             let (history, error) = read_diagram(kind.example().expect("an example"));
             assert_eq!(error, None, "{kind}");
             let found = kinds_found(&history);

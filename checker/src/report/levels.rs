@@ -40,11 +40,15 @@ impl LevelResult {
             unknown_reason: Some(error.to_string()),
             ..Report::default()
         });
-        let verdict = Some(report.verdict()).filter(|verdict| *verdict != Verdict::Unknown);
+        let holds = match report.verdict() {
+            Verdict::Valid => Some(true),
+            Verdict::Invalid => Some(false),
+            Verdict::Unknown => None,
+        };
         Self {
             level,
-            holds: verdict.map(|verdict| verdict == Verdict::Valid),
-            unknown_reason: verdict.is_none().then(|| report.summary()),
+            holds,
+            unknown_reason: holds.is_none().then(|| report.summary()),
             violation: report.violations.into_iter().next(),
         }
     }
@@ -68,17 +72,24 @@ impl LevelReport {
     }
 
     /// Returns the levels with the given result, except those that another such level `covers`.
-    fn frontier(&self, holds: bool, covers: impl Fn(Level, Level) -> bool) -> Vec<Level> {
-        let results = self
+    fn frontier(&self, holds: bool, covers: fn(Level, Level) -> bool) -> Vec<Level> {
+        let levels: Vec<Level> = self
             .levels
             .iter()
-            .filter(|result| result.holds == Some(holds));
-        let all = results.map(|result| result.level);
-        let is_covered = |level| {
-            all.clone()
-                .any(|other| other != level && covers(other, level))
-        };
-        all.clone().filter(|level| !is_covered(*level)).collect()
+            .filter(|result| result.holds == Some(holds))
+            .map(|result| result.level)
+            .collect();
+
+        let mut frontier = Vec::new();
+        for &level in &levels {
+            let is_covered = levels
+                .iter()
+                .any(|&other| other != level && covers(other, level));
+            if !is_covered {
+                frontier.push(level);
+            }
+        }
+        frontier
     }
 
     /// Returns the result for `level`, if it was checked.
@@ -93,17 +104,8 @@ impl LevelReport {
         let result = self.level(level);
         let holds = result.and_then(|result| result.holds);
         let violation = result.and_then(|result| result.violation.clone());
-        let unknown = result.and_then(|result| result.unknown_reason.as_ref());
-        let unknown_message = || {
-            let reason = unknown.or(self.unknown_reason.as_ref());
-            let reason = reason.map_or_else(String::new, |why| format!(": {why}"));
-            format!(
-                "Could not determine whether the history is {}{reason}.",
-                level.adjective()
-            )
-        };
-        let unknown_reason =
-            (holds.is_none() && linearizable.checked_ops > 0).then(unknown_message);
+        let is_undecided = holds.is_none() && linearizable.checked_ops > 0;
+        let unknown_reason = is_undecided.then(|| self.explain_unknown(level));
         Report {
             object_count: 1,
             violations: violation.into_iter().collect(),
@@ -112,6 +114,19 @@ impl LevelReport {
             unknown_reason,
             levels: Some(self),
             ..linearizable
+        }
+    }
+
+    /// Returns a sentence that says why the result for `level` is unknown.
+    fn explain_unknown(&self, level: Level) -> String {
+        let adjective = level.adjective();
+        let problem = format!("Could not determine whether the history is {adjective}");
+        let own_reason = self
+            .level(level)
+            .and_then(|result| result.unknown_reason.as_ref());
+        match own_reason.or(self.unknown_reason.as_ref()) {
+            Some(reason) => format!("{problem}: {reason}."),
+            None => format!("{problem}."),
         }
     }
 }

@@ -126,17 +126,25 @@ impl Report {
     /// Returns a one-sentence summary of the verdict.
     #[must_use]
     pub fn summary(&self) -> String {
-        let (objects, level) = (self.object_count, self.level.adjective());
-        let all = match self.noun {
-            noun if noun.ends_with('x') && objects != 1 => format!("{objects} {noun}es"),
-            noun => pluralize(objects, noun),
-        };
         let verdict = self.verdict();
-        match (verdict, &self.unknown_reason, &self.valid_summary) {
-            (Verdict::Unknown, Some(reason), _) => return reason.clone(),
-            (Verdict::Valid, _, Some(summary)) => return summary.clone(),
-            _ => {}
-        }
+        let specific_summary = match verdict {
+            Verdict::Valid => self.valid_summary.clone(),
+            Verdict::Unknown => self.unknown_reason.clone(),
+            Verdict::Invalid => None,
+        };
+        specific_summary.unwrap_or_else(|| self.default_summary(verdict))
+    }
+
+    /// Returns the summary for a check that has supplied none.
+    fn default_summary(&self, verdict: Verdict) -> String {
+        let objects = self.object_count;
+        let level = self.level.adjective();
+        let all = if self.noun.ends_with('x') && objects != 1 {
+            format!("{objects} {}es", self.noun)
+        } else {
+            pluralize(objects, self.noun)
+        };
+
         match verdict {
             Verdict::Valid if objects == 1 => format!("The history is {level}."),
             Verdict::Valid => format!("All {all} are {level}."),
@@ -168,8 +176,13 @@ impl Report {
     /// history that was checked.
     #[must_use]
     pub fn into_check_result(self, name: &str, history: &History) -> CheckResult {
-        let (verdict, mut summary) = (self.verdict(), self.summary());
-        summary.extend(self.notes.iter().map(|note| format!(" {note}")));
+        let verdict = self.verdict();
+        let mut summary = self.summary();
+        for note in &self.notes {
+            summary.push(' ');
+            summary.push_str(note);
+        }
+
         let anomalies: Vec<Anomaly> = self
             .violations
             .into_iter()
@@ -181,10 +194,10 @@ impl Report {
             Verdict::Unknown => CheckResult::unknown(name, summary),
             _ => AnomalyCollector::from_sample(anomalies, count).into_result(name, &summary),
         };
-        let stats = self.stats.into_iter();
-        result
-            .stats
-            .extend(stats.map(|(name, value)| (name.to_owned(), value)));
+
+        for (stat, value) in self.stats {
+            result.stats.insert(stat.to_owned(), value);
+        }
         result
     }
 }
@@ -199,7 +212,10 @@ impl std::fmt::Display for Report {
                 write!(f, "\n  {}", step.text)?;
             }
         }
-        self.notes.iter().try_for_each(|note| write!(f, "\n{note}"))
+        for note in &self.notes {
+            write!(f, "\n{note}")?;
+        }
+        Ok(())
     }
 }
 

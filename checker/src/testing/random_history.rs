@@ -39,80 +39,205 @@ struct PendingOp {
     response: Option<(EventKind, Value)>,
 }
 
+/// A client and its pending operation, if any.
+struct Client {
+    process: i64,
+    pending: Option<PendingOp>,
+}
+
+/// Simulates the clients of one object, and records their events.
+struct Generator {
+    kind: ObjectKind,
+    has_unique_values: bool,
+    has_wrong_responses: bool,
+    /// The values that the object holds.
+    contents: Vec<i64>,
+    invoked_count: i64,
+    next_process: i64,
+    events: Vec<GeneratedEvent>,
+}
+
 /// Generates a history of at least ten operations by two to four concurrent processes. Some
 /// operations are indeterminate. Half of the histories may contain incorrect responses.
 pub(crate) fn generate_events(kind: ObjectKind, rng: &mut SeededRng) -> Vec<GeneratedEvent> {
-    let count = rng.random_range(10..=max_ops(kind));
-    let mut pending: Vec<Option<PendingOp>> = Vec::new();
-    pending.resize_with(rng.random_range(2..=4), || None);
-    let mut process_ids: Vec<i64> = (0..pending.len() as i64).collect();
-    let mut next_process_id = 10;
-    let is_unique = one_in(rng, 2);
-    let has_wrong_responses = one_in(rng, 2);
-    let (mut started, mut object) = (0, Vec::new());
-    let mut events = Vec::new();
-    while started < count || pending.iter().any(Option::is_some) {
-        let at = rng.random_range(0..pending.len());
-        let mut record = |kind, function, value| {
-            events.push(GeneratedEvent {
-                process: process_ids[at],
-                kind,
-                function,
-                value,
-            });
-        };
-        match pending[at].take() {
-            None if started == count => {}
-            None => {
-                started += 1;
-                let fresh = if is_unique {
-                    started
-                } else {
-                    rng.random_range(1..4)
-                };
-                let (function, arg) = sample_invocation(kind, fresh, rng);
-                record(EventKind::Invoke, function, arg.clone());
-                let response = None;
-                pending[at] = Some(PendingOp {
-                    function,
-                    arg,
-                    response,
-                });
-            }
-            Some(op) if one_in(rng, 20) => {
-                // The operation stays indeterminate, so the process continues under a new ID.
-                if op.response.is_none() && one_in(rng, 2) {
-                    apply(kind, &mut object, (op.function, &op.arg), rng);
-                }
-                if one_in(rng, 2) {
-                    record(EventKind::Info, op.function, Value::Null);
-                }
-                process_ids[at] = next_process_id;
-                next_process_id += 1;
-            }
-            Some(mut op) => match op.response.take() {
-                None => {
-                    op.response = Some(apply(kind, &mut object, (op.function, &op.arg), rng));
-                    pending[at] = Some(op);
-                }
-                Some((end, response)) => {
-                    let is_informative = op.arg.is_null()
-                        || matches!(
-                            kind,
-                            ObjectKind::Set | ObjectKind::WholeSet | ObjectKind::Log
-                        );
-                    let is_wrong = has_wrong_responses && is_informative && one_in(rng, 15);
-                    let response = if is_wrong {
-                        sample_wrong_response(kind, op.function, rng)
-                    } else {
-                        response
-                    };
-                    record(end, op.function, response);
-                }
-            },
+    let op_count = rng.random_range(10..=max_ops(kind));
+    let client_count: usize = rng.random_range(2..=4);
+    let mut clients: Vec<Client> = (0..client_count as i64)
+        .map(|process| Client {
+            process,
+            pending: None,
+        })
+        .collect();
+    let mut generator = Generator {
+        kind,
+        has_unique_values: one_in(rng, 2),
+        has_wrong_responses: one_in(rng, 2),
+        contents: Vec::new(),
+        invoked_count: 0,
+        next_process: 10,
+        events: Vec::new(),
+    };
+
+    let is_busy = |client: &Client| client.pending.is_some();
+    while generator.invoked_count < op_count || clients.iter().any(is_busy) {
+        let client = &mut clients[rng.random_range(0..client_count)];
+        match client.pending.take() {
+            None if generator.invoked_count == op_count => {}
+            None => generator.invoke(client, rng),
+            Some(op) if one_in(rng, 20) => generator.abandon(client, &op, rng),
+            Some(op) => generator.advance(client, op, rng),
         }
     }
-    events
+    generator.events
+}
+
+impl Generator {
+    /// Starts a random operation.
+    fn invoke(&mut self, client: &mut Client, rng: &mut SeededRng) {
+        self.invoked_count += 1;
+        let fresh = if self.has_unique_values {
+            self.invoked_count
+        } else {
+            rng.random_range(1..4)
+        };
+
+        let (function, arg) = sample_invocation(self.kind, fresh, rng);
+        self.record(client, EventKind::Invoke, function, arg.clone());
+        client.pending = Some(PendingOp {
+            function,
+            arg,
+            response: None,
+        });
+    }
+
+    /// Leaves an operation indeterminate. The client continues as a new process.
+    fn abandon(&mut self, client: &mut Client, op: &PendingOp, rng: &mut SeededRng) {
+        if op.response.is_none() && one_in(rng, 2) {
+            self.apply(op, rng);
+        }
+        if one_in(rng, 2) {
+            self.record(client, EventKind::Info, op.function, Value::Null);
+        }
+        client.process = self.next_process;
+        self.next_process += 1;
+    }
+
+    /// Lets an operation take effect, or completes it if it already has.
+    fn advance(&mut self, client: &mut Client, mut op: PendingOp, rng: &mut SeededRng) {
+        let Some((outcome, mut response)) = op.response.take() else {
+            op.response = Some(self.apply(&op, rng));
+            client.pending = Some(op);
+            return;
+        };
+
+        let is_informative = op.arg.is_null()
+            || matches!(
+                self.kind,
+                ObjectKind::Set | ObjectKind::WholeSet | ObjectKind::Log
+            );
+        if self.has_wrong_responses && is_informative && one_in(rng, 15) {
+            response = sample_wrong_response(self.kind, op.function, rng);
+        }
+        self.record(client, outcome, op.function, response);
+    }
+
+    /// Appends an event.
+    fn record(&mut self, client: &Client, kind: EventKind, function: &'static str, value: Value) {
+        self.events.push(GeneratedEvent {
+            process: client.process,
+            kind,
+            function,
+            value,
+        });
+    }
+
+    /// Applies an operation and returns its completion.
+    fn apply(&mut self, op: &PendingOp, rng: &mut SeededRng) -> (EventKind, Value) {
+        let contents = &mut self.contents;
+        let number = op.arg.as_i64().unwrap_or_default();
+        let response = match (self.kind, op.function) {
+            (ObjectKind::Register | ObjectKind::Cas, "read") => json!(contents.first()),
+            (ObjectKind::Counter, "read") => json!(contents.iter().sum::<i64>()),
+            (_, "read") => json!(contents),
+            (_, "contains") => json!(contents.contains(&number)),
+            (_, "poll") => json!(contents.get(number as usize)),
+            (_, "write") => {
+                *contents = vec![number];
+                op.arg.clone()
+            }
+            (_, "cas") => {
+                let from = op.arg[0].as_i64().expect("an integer");
+                let to = op.arg[1].as_i64().expect("an integer");
+                if *contents != [from] {
+                    return (EventKind::Fail, op.arg.clone());
+                }
+                *contents = vec![to];
+                op.arg.clone()
+            }
+            (ObjectKind::GSet, _) => {
+                update_set(contents, op.function, number);
+                op.arg.clone()
+            }
+            (ObjectKind::Set | ObjectKind::WholeSet, _) => {
+                let has_changed = update_set(contents, op.function, number);
+                if one_in(rng, 3) {
+                    op.arg.clone()
+                } else {
+                    json!(has_changed)
+                }
+            }
+            (_, "append") => {
+                contents.push(number);
+                if one_in(rng, 2) {
+                    Value::Null
+                } else {
+                    json!(contents.len() - 1)
+                }
+            }
+            (_, "add" | "enqueue") => {
+                contents.push(number);
+                op.arg.clone()
+            }
+            _ => json!(self.peek_or_dequeue(op.function, rng)),
+        };
+        (EventKind::Ok, response)
+    }
+
+    /// Returns the next value of a container, and removes it unless `function` is `peek`.
+    fn peek_or_dequeue(&mut self, function: &str, rng: &mut SeededRng) -> Option<i64> {
+        if self.contents.is_empty() {
+            return None;
+        }
+        if self.kind == ObjectKind::PriorityQueue {
+            self.contents.sort_unstable();
+        }
+
+        let index = match self.kind {
+            ObjectKind::Stack | ObjectKind::PriorityQueue => self.contents.len() - 1,
+            ObjectKind::Bag => rng.random_range(0..self.contents.len()),
+            _ => 0,
+        };
+        if function == "peek" {
+            Some(self.contents[index])
+        } else {
+            Some(self.contents.remove(index))
+        }
+    }
+}
+
+/// Applies `add` or `remove` to a sorted set, and returns whether that changed it.
+fn update_set(set: &mut Vec<i64>, function: &str, element: i64) -> bool {
+    match (function, set.binary_search(&element)) {
+        ("add", Err(index)) => {
+            set.insert(index, element);
+            true
+        }
+        ("remove", Ok(index)) => {
+            set.remove(index);
+            true
+        }
+        _ => false,
+    }
 }
 
 /// Returns the maximum history length. It is lower for bags and logs, which are slow to search.
@@ -156,90 +281,11 @@ fn sample_invocation(kind: ObjectKind, fresh: i64, rng: &mut SeededRng) -> (&'st
     }
 }
 
-/// Applies an operation and returns its completion.
-fn apply(
-    kind: ObjectKind,
-    object: &mut Vec<i64>,
-    (function, arg): (&str, &Value),
-    rng: &mut SeededRng,
-) -> (EventKind, Value) {
-    let ok = |value: Value| (EventKind::Ok, value);
-    let number = arg.as_i64().unwrap_or_default();
-    let position = object.iter().position(|held| *held == number);
-    match (kind, function) {
-        (ObjectKind::Register | ObjectKind::Cas, "read") => ok(json!(object.first())),
-        (ObjectKind::Register | ObjectKind::Cas, "write") => {
-            *object = vec![number];
-            ok(arg.clone())
-        }
-        (_, "cas") => {
-            if object.first().map(|held| json!(held)).as_ref() != arg.get(0) {
-                return (EventKind::Fail, arg.clone());
-            }
-            *object = arg[1].as_i64().into_iter().collect();
-            ok(arg.clone())
-        }
-        (ObjectKind::Counter, "read") => ok(json!(object.iter().sum::<i64>())),
-        (ObjectKind::GSet | ObjectKind::WholeSet | ObjectKind::Log, "read") => ok(json!(object)),
-        (ObjectKind::Set | ObjectKind::WholeSet, "contains") => ok(json!(position.is_some())),
-        (ObjectKind::Set | ObjectKind::WholeSet, _) => {
-            match (function, position) {
-                ("add", None) => object.push(number),
-                ("remove", Some(at)) => drop(object.remove(at)),
-                _ => {}
-            }
-            object.sort_unstable();
-            let was_present = position.is_some();
-            match one_in(rng, 3) {
-                true => ok(arg.clone()),
-                false => ok(json!(was_present == (function == "remove"))),
-            }
-        }
-        (ObjectKind::Log, "poll") => ok(json!(object.get(number as usize))),
-        (ObjectKind::Log, _) => {
-            object.push(number);
-            match one_in(rng, 2) {
-                true => ok(Value::Null),
-                false => ok(json!(object.len() - 1)),
-            }
-        }
-        (ObjectKind::GSet, _) => {
-            object.push(number);
-            object.sort_unstable();
-            object.dedup();
-            ok(arg.clone())
-        }
-        (_, "add" | "enqueue") => {
-            object.push(number);
-            ok(arg.clone())
-        }
-        _ if object.is_empty() => ok(Value::Null),
-        _ => {
-            if kind == ObjectKind::PriorityQueue {
-                object.sort_unstable();
-            }
-            let at = match kind {
-                ObjectKind::Stack | ObjectKind::PriorityQueue => object.len() - 1,
-                ObjectKind::Bag => rng.random_range(0..object.len()),
-                _ => 0,
-            };
-            match function {
-                "peek" => ok(json!(object[at])),
-                _ => ok(json!(object.remove(at))),
-            }
-        }
-    }
-}
-
 fn sample_wrong_response(kind: ObjectKind, function: &str, rng: &mut SeededRng) -> Value {
     let number = rng.random_range(1..12);
     match kind {
         ObjectKind::Set | ObjectKind::WholeSet if function != "read" => json!(one_in(rng, 2)),
-        _ if matches!(
-            kind,
-            ObjectKind::GSet | ObjectKind::WholeSet | ObjectKind::Log
-        ) && function == "read" =>
-        {
+        ObjectKind::GSet | ObjectKind::WholeSet | ObjectKind::Log if function == "read" => {
             json!([number])
         }
         _ if one_in(rng, 5) => match kind {

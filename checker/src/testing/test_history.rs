@@ -21,6 +21,9 @@ use crate::level::Level;
 use crate::models::{ModelKind, Settings};
 use crate::report::CheckResult;
 
+/// The time between two events.
+const EVENT_INTERVAL_NS: u64 = 1_000_000;
+
 /// A history under construction. Events are one millisecond apart. Operations that are still
 /// pending at the end complete as `info`.
 #[derive(Debug, Default)]
@@ -114,7 +117,7 @@ impl TestHistory {
         let index = self.events.len() as u64;
         let invocation = Invocation {
             index,
-            time_ns: index * 1_000_000,
+            time_ns: index * EVENT_INTERVAL_NS,
             process: self.pending.len() as u64,
             f: f.to_owned(),
             key: None,
@@ -164,8 +167,8 @@ impl TestHistory {
     /// Completes all pending operations as `info` and returns the events.
     #[must_use]
     pub fn into_events(mut self) -> Vec<TestEvent> {
-        for n in 0..self.pending.len() {
-            self.complete(OpHandle(n), EventKind::Info, None);
+        for index in 0..self.pending.len() {
+            self.complete_info(OpHandle(index));
         }
         self.events
     }
@@ -201,23 +204,21 @@ impl TestHistory {
         let Some(invocation) = self.pending.get_mut(handle.0).and_then(Option::take) else {
             return;
         };
+
+        let error = match kind {
+            EventKind::Ok => None,
+            EventKind::Fail => Some(OpError::new(None, "node-down", "")),
+            _ => Some(OpError::new(None, "timeout", "")),
+        };
         let index = self.events.len() as u64;
         let completion = Completion {
             commit_ts: None,
             index,
-            time_ns: index * 1_000_000,
+            time_ns: index * EVENT_INTERVAL_NS,
             kind,
             value: response.unwrap_or_else(|| invocation.value.clone()),
             message: (kind == EventKind::Ok).then_some(index),
-            error: (kind != EventKind::Ok).then(|| OpError {
-                code: None,
-                name: match kind {
-                    EventKind::Fail => "node-down".to_owned(),
-                    _ => "timeout".to_owned(),
-                },
-                text: String::new(),
-                cause: None,
-            }),
+            error,
         };
         self.events.push(TestEvent::Complete(Operation {
             invocation,

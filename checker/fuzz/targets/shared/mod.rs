@@ -16,13 +16,18 @@ use written::FuzzCase;
 /// result.
 pub(crate) fn fuzz_json_lines(bytes: &[u8]) {
     let whole = read_json_lines(bytes);
-    let mut reader = HistoryReader::default();
-    bytes.chunks(7).for_each(|block| reader.feed(block));
-    if matches!(reader, HistoryReader::JsonLines(_)) {
-        let (history, error) = reader.finish();
-        assert_eq!((history.ops(), &error), (whole.0.ops(), &whole.1));
-    }
     assert_well_formed(&whole);
+
+    let mut reader = HistoryReader::default();
+    for block in bytes.chunks(7) {
+        reader.feed(block);
+    }
+    if matches!(reader, HistoryReader::JsonLines(_)) {
+        let (expected_history, expected_error) = whole;
+        let (history, error) = reader.finish();
+        assert_eq!(history.ops(), expected_history.ops());
+        assert_eq!(error, expected_error);
+    }
 }
 
 /// Fuzzes the EDN reader.
@@ -39,7 +44,8 @@ pub(crate) fn fuzz_diagram(bytes: &[u8]) {
 fn assert_well_formed((history, error): &ParsedHistory) {
     assert!(history.ops().is_sorted_by_key(|op| op.call));
     for op in history.ops() {
-        assert!(op.call < op.ret && (op.ret_line == 0 || op.call_line <= op.ret_line));
+        assert!(op.call < op.ret);
+        assert!(op.ret_line == 0 || op.call_line <= op.ret_line);
         assert!(history.processes.len() > op.process as usize);
         assert!(history.functions.len() > usize::from(op.function));
     }
@@ -53,37 +59,38 @@ fn assert_well_formed((history, error): &ParsedHistory) {
 pub(crate) fn fuzz_checker(bytes: &[u8]) {
     let case = FuzzCase::from_bytes(bytes);
     let history = case.to_history();
-    let (Ok(plain), Ok(verified)) = (check_history(&case, &history), case.cross_check(&history))
-    else {
+    let plain_result = check_history(&case, &history);
+    let Ok(search_report) = case.cross_check(&history) else {
+        return;
+    };
+    let Ok(plain_report) = plain_result else {
         return;
     };
     let text = &case.text;
-    assert_eq!(plain.verdict(), verified.verdict(), "{text}");
-    let levels = Guarantee::supported_levels(case.model);
-    for level in [
-        case.model.default_level(),
-        levels[bytes.len() % levels.len()],
-    ] {
-        let guarantee = Guarantee {
-            model: case.model,
-            level,
-        };
-        let report = guarantee
+    assert_eq!(plain_report.verdict(), search_report.verdict(), "{text}");
+
+    let model = case.model;
+    let levels = Guarantee::supported_levels(model);
+    let sampled_level = levels[bytes.len() % levels.len()];
+    for level in [model.default_level(), sampled_level] {
+        let guarantee = Guarantee { model, level };
+        let mut violations = guarantee
             .check(&case.settings, &history, &Budget::DEFAULT)
-            .unwrap_or_default();
-        let searched = verified
-            .violations
-            .iter()
-            .filter(|_| level == case.model.default_level());
-        for violation in report.violations.iter().chain(searched) {
+            .unwrap_or_default()
+            .violations;
+        if level == model.default_level() {
+            violations.extend_from_slice(&search_report.violations);
+        }
+        for violation in &violations {
             let result = verifier::verify(violation, &history, guarantee, &case.settings);
             assert_eq!(result, Ok(()), "{guarantee:?} {violation:?}\n{text}");
         }
     }
-    for (_, order) in &verified.linearizations {
-        let ops = order.iter().map(|op| history.ops()[*op as usize]);
+
+    for (_, order) in &search_report.linearizations {
         let mut last_call = 0;
-        for op in ops {
+        for &index in order {
+            let op = history.ops()[index as usize];
             assert!(op.ret >= last_call, "{order:?}\n{text}");
             last_call = last_call.max(op.call);
         }

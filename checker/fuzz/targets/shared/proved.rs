@@ -18,7 +18,7 @@ use super::written::FuzzCase;
 impl FuzzCase {
     /// Checks the history by search, and asserts that the fast path of each object agrees.
     pub(crate) fn cross_check(&self, history: &History) -> Result<Report, UnsupportedOp> {
-        let Self { settings, .. } = self;
+        let settings = &self.settings;
         let registers = Registers::new(settings.initial, settings.failed_cas);
         let containers = |discipline| self.cross_check_object(history, Containers::new(discipline));
         match self.model {
@@ -63,13 +63,11 @@ impl FuzzCase {
         history: &History,
         object: O,
     ) -> Result<Report, UnsupportedOp> {
-        let text = &self.text;
-        check_linearizability(
-            &CrossChecker { object, text },
-            history,
-            &Budget::DEFAULT,
-            true,
-        )
+        let checker = CrossChecker {
+            object,
+            text: &self.text,
+        };
+        check_linearizability(&checker, history, &Budget::DEFAULT, true)
     }
 }
 
@@ -111,33 +109,27 @@ impl<O: Object> Object for CrossChecker<'_, O> {
         ops: &[TimedOp<ObjectOp<O>>],
         _: bool,
     ) -> Option<FastPathResult<ObjectOp<O>>> {
-        let result = search(self.model(), ops, &Budget::DEFAULT, true);
+        let text = self.text;
+        let model = self.model();
+        let result = search(model, ops, &Budget::DEFAULT, true);
         if let SearchResult::Linearizable(order) = &result {
-            assert_eq!(verify(self.model(), ops, order), Ok(()), "{}", self.text);
+            assert_eq!(verify(model, ops, order), Ok(()), "{text}");
         }
+
         let is_linearizable = matches!(result, SearchResult::Linearizable(_));
         for with_order in [true, false] {
             match self.object.fast_path(ops, with_order)? {
                 FastPathResult::Linearizable(order) => {
-                    assert!(is_linearizable, "{}", self.text);
-                    let has_order = with_order || !order.is_empty();
-                    let verification = has_order.then(|| verify(self.model(), ops, &order));
-                    assert!(
-                        matches!(verification, None | Some(Ok(()))),
-                        "{verification:?}\n{}",
-                        self.text
-                    );
+                    assert!(is_linearizable, "{text}");
+                    if with_order || !order.is_empty() {
+                        assert_eq!(verify(model, ops, &order), Ok(()), "{text}");
+                    }
                 }
                 FastPathResult::NotLinearizable(witness) => {
-                    let recheck =
-                        search(self.model(), &witness.subhistory, &Budget::DEFAULT, false);
+                    assert!(!is_linearizable, "{:?}\n{text}", witness.kind);
+                    let recheck = search(model, &witness.subhistory, &Budget::DEFAULT, false);
                     let is_valid_witness = matches!(recheck, SearchResult::NotLinearizable { .. });
-                    assert!(
-                        !is_linearizable && is_valid_witness,
-                        "{:?}\n{}",
-                        witness.kind,
-                        self.text
-                    );
+                    assert!(is_valid_witness, "{:?}\n{text}", witness.kind);
                 }
             }
         }

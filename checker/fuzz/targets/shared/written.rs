@@ -1,12 +1,10 @@
 //! Decodes fuzzer input into a model and a small history.
 
-use std::fmt::Write;
-
 use splitbrain_checker::Verdict;
 use splitbrain_checker::history::{History, read_json_lines};
 use splitbrain_checker::models::{FailedCas, ModelKind, Settings};
 
-use super::calls::{FunctionSpec, function_specs};
+use super::calls::function_specs;
 
 /// A small generated history with the model and settings to check it against.
 pub(crate) struct FuzzCase {
@@ -21,14 +19,63 @@ const MAX_OPS: usize = 12;
 /// Number of concurrent processes.
 const PROCESSES: usize = 4;
 
+/// The options that the second byte of the input selects.
+struct Flags {
+    failed_cas_is_mismatch: bool,
+    has_two_permits: bool,
+    with_linearizations: bool,
+    /// Most fast paths require unique written values.
+    has_unique_values: bool,
+    has_keys: bool,
+    has_final_reads: bool,
+}
+
+impl Flags {
+    /// Decodes one flag from each of the low bits.
+    fn from_byte(byte: u8) -> Self {
+        let is_set = |bit: u8| byte & (1 << bit) != 0;
+        Self {
+            failed_cas_is_mismatch: is_set(0),
+            has_two_permits: is_set(1),
+            with_linearizations: is_set(2),
+            has_unique_values: is_set(3),
+            has_keys: is_set(4),
+            has_final_reads: is_set(5),
+        }
+    }
+
+    /// Returns the settings of the check.
+    fn settings(&self) -> Settings {
+        Settings {
+            failed_cas: if self.failed_cas_is_mismatch {
+                FailedCas::Mismatch
+            } else {
+                FailedCas::NoEffect
+            },
+            permits: if self.has_two_permits { 2 } else { 1 },
+            with_linearizations: self.with_linearizations,
+            ..Settings::default()
+        }
+    }
+}
+
+/// The three bytes of input that encode an event.
+struct EventBytes {
+    /// Selects the process and the key.
+    target: usize,
+    /// Selects the function of an invocation, or the type of a completion.
+    choice: usize,
+    /// Selects the argument or the result.
+    value: usize,
+}
+
 /// A process and its pending operation, if any.
-#[derive(Clone)]
 struct Process {
     id: usize,
     pending: Option<PendingOp>,
 }
 
-#[derive(Clone)]
+/// An operation that has been invoked.
 struct PendingOp {
     function: &'static str,
     results: &'static [&'static str],
@@ -37,57 +84,66 @@ struct PendingOp {
     is_final: bool,
 }
 
+impl PendingOp {
+    /// Decodes an invocation. `op_number` counts the operations from 1.
+    fn decode(event: &EventBytes, op_number: usize, model: ModelKind, flags: &Flags) -> Self {
+        let functions = function_specs(model);
+        let final_read = if flags.has_final_reads && op_number > MAX_OPS / 2 {
+            functions.iter().find(|function| function.name == "read")
+        } else {
+            None
+        };
+        let function = final_read.unwrap_or(pick(&functions, event.choice));
+
+        let key = if flags.has_keys {
+            *pick(&["1", "2"], event.target / PROCESSES)
+        } else {
+            "null"
+        };
+        let value = if flags.has_unique_values {
+            op_number
+        } else {
+            1 + event.value / 8 % 4
+        };
+        Self {
+            function: function.name,
+            results: function.results,
+            key,
+            argument: pick(function.arguments, event.value).replace('#', &value.to_string()),
+            is_final: final_read.is_some(),
+        }
+    }
+}
+
 impl FuzzCase {
     /// Decodes fuzzer input. The first two bytes select the model and settings, and each following
     /// group of three bytes encodes one event.
     pub(crate) fn from_bytes(bytes: &[u8]) -> Self {
-        let (head, events) = bytes.split_at(bytes.len().min(2));
-        let byte = |at: usize| head.get(at).copied().unwrap_or(0);
-        let model = ModelKind::ALL[usize::from(byte(0)) % ModelKind::ALL.len()];
-        let flag = |bit: u8| byte(1) >> bit & 1 == 1;
-        let settings = Settings {
-            failed_cas: [FailedCas::NoEffect, FailedCas::Mismatch][usize::from(flag(0))],
-            permits: 1 + u32::from(flag(1)),
-            with_linearizations: flag(2),
-            ..Settings::default()
-        };
+        let (header, events) = bytes.split_at(bytes.len().min(2));
+        let header_byte = |index: usize| header.get(index).copied().unwrap_or(0);
+        let model = ModelKind::ALL[usize::from(header_byte(0)) % ModelKind::ALL.len()];
+        let flags = Flags::from_byte(header_byte(1));
         let mut case = Self {
             model,
-            settings,
+            settings: flags.settings(),
             text: String::new(),
         };
-        // Most fast paths require unique written values.
-        let (is_unique, has_keys) = (flag(3), flag(4));
-        let mut processes = [0, 1, 2, 3].map(|id| Process { id, pending: None });
-        let mut started = 0;
-        for event in events.chunks_exact(3) {
-            let [at, choice, value] = [event[0], event[1], event[2]].map(usize::from);
-            let process = &mut processes[at % PROCESSES];
-            if process.pending.is_some() {
-                case.complete(process, choice, value);
-            } else if started < MAX_OPS {
-                started += 1;
-                let number = if is_unique {
-                    started
-                } else {
-                    1 + value / 8 % 4
-                };
-                let final_read = function_specs(model)
-                    .iter()
-                    .find(|it| it.0 == "read" && flag(5) && started > MAX_OPS / 2);
-                let FunctionSpec(function, arguments, results) =
-                    final_read.unwrap_or(pick(function_specs(model), choice));
-                let pending = PendingOp {
-                    function,
-                    results,
-                    key: if has_keys {
-                        ["1", "2"][at / PROCESSES % 2]
-                    } else {
-                        "null"
-                    },
-                    is_final: final_read.is_some(),
-                    argument: pick(arguments, value).replace('#', &number.to_string()),
-                };
+
+        let mut processes: [Process; PROCESSES] =
+            std::array::from_fn(|id| Process { id, pending: None });
+        let mut op_count = 0;
+        for chunk in events.chunks_exact(3) {
+            let event = EventBytes {
+                target: chunk[0].into(),
+                choice: chunk[1].into(),
+                value: chunk[2].into(),
+            };
+            let process = &mut processes[event.target % PROCESSES];
+            if let Some(pending) = process.pending.take() {
+                case.complete(process, &pending, &event);
+            } else if op_count < MAX_OPS {
+                op_count += 1;
+                let pending = PendingOp::decode(&event, op_count, model, &flags);
                 case.text += &format_event(process.id, "invoke", &pending, &pending.argument);
                 process.pending = Some(pending);
             }
@@ -97,28 +153,26 @@ impl FuzzCase {
 
     /// Completes the pending operation of `process`, usually with a result that keeps the history
     /// valid.
-    fn complete(&mut self, process: &mut Process, choice: usize, value: usize) {
-        let Some(pending) = process.pending.take() else {
-            return;
-        };
-        let all = pending.results;
-        let results =
-            (0..all.len()).map(|at| pick(all, at + value).replace('#', &pending.argument));
-        // Skip appends that return their own value, which could be either an echo or an offset.
-        let results =
-            results.filter(|result| pending.function != "append" || *result != pending.argument);
-        let mut lines = results.map(|result| format_event(process.id, "ok", &pending, &result));
-        let failed = format_event(process.id, "fail", &pending, &pending.argument);
-        let completion = match choice % 16 {
-            0 => format_event(process.id, "info", &pending, "null"),
+    fn complete(&mut self, process: &mut Process, pending: &PendingOp, event: &EventBytes) {
+        let mut ok_lines = (0..pending.results.len())
+            .map(|offset| pick(pending.results, event.value + offset))
+            .map(|template| template.replace('#', &pending.argument))
+            // Skip appends that return their own value, which could be either an echo or an offset.
+            .filter(|result| pending.function != "append" || *result != pending.argument)
+            .map(|result| format_event(process.id, "ok", pending, &result));
+        let fail_line = format_event(process.id, "fail", pending, &pending.argument);
+
+        let choice = event.choice % 16;
+        let completion = match choice {
+            0 => format_event(process.id, "info", pending, "null"),
             1 => String::new(),
-            2 => failed,
-            3 | 4 => lines.next().unwrap_or(failed),
-            _ => lines
+            2 => fail_line,
+            3 | 4 => ok_lines.next().unwrap_or(fail_line),
+            _ => ok_lines
                 .find(|line| self.is_valid_with(line))
-                .unwrap_or(failed),
+                .unwrap_or(fail_line),
         };
-        if choice % 16 < 2 {
+        if choice < 2 {
             // The operation is indeterminate, so the process continues under a new ID.
             process.id += PROCESSES;
         }
@@ -147,16 +201,12 @@ fn format_event(process: usize, kind: &str, pending: &PendingOp, value: &str) ->
         is_final,
         ..
     } = pending;
-    let mut line = String::new();
-    // Writing into a string cannot fail.
-    let _ = writeln!(
-        line,
+    format!(
         "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{function}\",\"key\":{key},\
-         \"final\":{is_final},\"value\":{value}}}"
-    );
-    line
+         \"final\":{is_final},\"value\":{value}}}\n"
+    )
 }
 
-fn pick<T>(items: &[T], at: usize) -> &T {
-    &items[at % items.len()]
+fn pick<T>(items: &[T], choice: usize) -> &T {
+    &items[choice % items.len()]
 }
