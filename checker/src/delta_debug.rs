@@ -17,15 +17,25 @@ const STEPS_PER_ITEM: u64 = 16;
 /// starts at the end of the list. This keeps the earliest failure, and removes a read before the
 /// write that it depends on.
 pub fn delta_debug<T: Clone>(
-    mut kept: Vec<T>,
+    kept: Vec<T>,
     budget: &Budget<'_>,
     mut fails: impl FnMut(&[T]) -> bool,
 ) -> Vec<T> {
-    let mut length = kept.len();
-    while length > 0 {
-        let (before, mut end) = (kept.len(), kept.len());
+    remove_chunks(kept, budget, &mut fails)
+}
+
+/// Implements [`delta_debug`]. It takes a trait object, so that it is not compiled for each caller.
+fn remove_chunks<T: Clone>(
+    mut kept: Vec<T>,
+    budget: &Budget<'_>,
+    fails: &mut dyn FnMut(&[T]) -> bool,
+) -> Vec<T> {
+    let mut chunk_len = kept.len();
+    while chunk_len > 0 {
+        let len_before_pass = kept.len();
+        let mut end = kept.len();
         while end > 0 {
-            let start = end.saturating_sub(length);
+            let start = end.saturating_sub(chunk_len);
             let candidate = [&kept[..start], &kept[end..]].concat();
             if !budget.try_spend(STEPS_PER_ITEM * candidate.len() as u64) {
                 return kept;
@@ -35,11 +45,12 @@ pub fn delta_debug<T: Clone>(
             }
             end = start;
         }
-        length = match length {
+
+        chunk_len = match chunk_len {
             // Removing one item may have made others unnecessary, so make another pass.
-            1 if kept.len() < before => 1,
+            1 if kept.len() < len_before_pass => 1,
             1 => 0,
-            _ => length.min(kept.len()).div_ceil(2),
+            _ => chunk_len.min(kept.len()).div_ceil(2),
         };
     }
     kept
@@ -84,7 +95,7 @@ mod tests {
             n in 1..400u32,
             planted in prop::collection::btree_set(0..400u32, 0..5),
         ) {
-            let planted: Vec<u32> = planted.into_iter().filter(|i| *i < n).collect();
+            let planted: Vec<u32> = planted.into_iter().filter(|item| *item < n).collect();
             let mut trials = 0;
             let found = delta_debug((0..n).collect(), &Budget::DEFAULT, |kept| {
                 trials += 1;
@@ -102,15 +113,17 @@ mod tests {
         #[test]
         fn result_is_one_minimal(n in 1..12u32, table in any::<u64>()) {
             let fails = |kept: &[u32]| {
-                let set = kept.iter().fold(0u64, |set, item| set | 1 << item);
-                kept.len() as u32 == n || table.rotate_left((set % 64) as u32) & 1 == 1
+                let subset: u64 = kept.iter().map(|item| 1_u64 << item).sum();
+                let fails_by_table = table.rotate_left((subset % 64) as u32) & 1 == 1;
+                kept.len() as u32 == n || fails_by_table
             };
-            let left = delta_debug((0..n).collect(), &Budget::DEFAULT, fails);
-            prop_assert!(fails(&left));
-            for at in 0..left.len() {
-                let mut without = left.clone();
-                without.remove(at);
-                prop_assert!(!fails(&without), "{:?} without {}", left, at);
+
+            let minimal = delta_debug((0..n).collect(), &Budget::DEFAULT, fails);
+            prop_assert!(fails(&minimal));
+            for index in 0..minimal.len() {
+                let mut smaller = minimal.clone();
+                smaller.remove(index);
+                prop_assert!(!fails(&smaller), "{:?} without {}", minimal, index);
             }
         }
     }

@@ -42,7 +42,9 @@ pub mod testing;
 mod txn;
 
 pub use budget::{Budget, Exhausted};
-pub use custom::{Call, ModelChannel, ProgramModel, Recorder, check, check_partitioned};
+pub use custom::{
+    Call, ChannelError, ModelChannel, ModelError, ProgramModel, Recorder, check, check_partitioned,
+};
 pub use guarantee::{Guarantee, UnsupportedLevel};
 #[doc(inline)]
 pub use history::{

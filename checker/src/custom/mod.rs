@@ -3,13 +3,16 @@
 //! - `native`: a [`Model`](crate::Model) written in Rust.
 //! - `recorder`: records the operations of concurrent threads for such a model.
 //! - `program`: a model in any language, which answers requests in JSON.
+//! - `channel`: the connection to such a program, and its errors.
 
+mod channel;
 mod native;
 mod program;
 mod recorder;
 #[cfg(test)]
 mod tests;
 
+pub use channel::{ChannelError, ModelChannel, ModelError};
 pub use native::{check, check_partitioned};
-pub use program::{ModelChannel, ProgramModel};
+pub use program::ProgramModel;
 pub use recorder::{Call, Recorder};

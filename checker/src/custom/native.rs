@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 
 use crate::budget::Budget;
 use crate::history::{
-    Event, EventKind, History, HistoryBuilder, Op, Origin, TimedOp, Val, ValueTable,
+    Endpoint, Event, EventKind, History, HistoryBuilder, Op, Origin, TimedOp, Val, ValueTable,
 };
 use crate::linearizability::{Model, Object, OpSink, check_linearizability};
 use crate::report::Report;
@@ -24,7 +24,7 @@ pub fn check<M>(model: &M, ops: &[TimedOp<M::Op>]) -> Report
 where
     M: Model<Op: Debug + Send + Sync, State: Debug + Send> + Sync,
 {
-    check_objects(model, ops, |_, _| Val::NULL, &Budget::DEFAULT)
+    check_objects(model, ops, &mut |_, _| Val::NULL, &Budget::DEFAULT)
 }
 
 /// Like [`check`], for operations on several independent objects. `key` returns the object of an
@@ -40,83 +40,98 @@ where
     M: Model<Op: Debug + Send + Sync, State: Debug + Send> + Sync,
     K: Debug + Eq + Hash,
 {
-    let (mut handles, mut uses) = (FxHashMap::default(), FxHashMap::<String, usize>::default());
-    let intern = |op: &M::Op, values: &mut ValueTable| {
-        *handles.entry(key(op)).or_insert_with_key(|key| {
-            // Different keys must get different names, even if they print alike.
-            let name = format!("{key:?}").replace('"', "");
-            let count = uses
-                .entry(name.clone())
-                .and_modify(|count| *count += 1)
-                .or_insert(1);
-            match count {
-                1 => values.intern_str(&name),
-                _ => {
-                    let parts = [values.intern_str(&name), values.intern(&(*count).into())];
-                    values.intern_list(parts)
-                }
-            }
-        })
+    let mut handles = FxHashMap::default();
+    let mut names = KeyNames::default();
+    let mut intern_key = |index: usize, values: &mut ValueTable| {
+        let entry = handles.entry(key(&ops[index].op));
+        *entry.or_insert_with_key(|new_key| names.intern(new_key, values))
     };
-    check_objects(model, ops, intern, budget)
+    check_objects(model, ops, &mut intern_key, budget)
 }
+
+/// Gives different names to different keys, even if they print alike.
+#[derive(Default)]
+struct KeyNames {
+    /// The number of keys that print as each string.
+    counts: FxHashMap<String, usize>,
+}
+
+impl KeyNames {
+    /// Interns the name of a key that has none yet.
+    fn intern(&mut self, key: &dyn Debug, values: &mut ValueTable) -> Val {
+        let text = format!("{key:?}").replace('"', "");
+        let name = values.intern_str(&text);
+
+        let count = self.counts.entry(text).or_default();
+        *count += 1;
+        if *count == 1 {
+            return name;
+        }
+        let suffix = values.intern(&(*count).into());
+        values.intern_list([name, suffix])
+    }
+}
+
+/// A callback that interns the key of the operation with the given index.
+type InternKey<'a> = &'a mut dyn FnMut(usize, &mut ValueTable) -> Val;
 
 fn check_objects<M>(
     model: &M,
     ops: &[TimedOp<M::Op>],
-    key: impl FnMut(&M::Op, &mut ValueTable) -> Val,
+    intern_key: InternKey<'_>,
     budget: &Budget<'_>,
 ) -> Report
 where
     M: Model<Op: Debug + Send + Sync, State: Debug + Send> + Sync,
 {
-    let history = build_history(ops, key);
+    let history = build_history(ops, intern_key);
     let mut report = check_linearizability(&NativeObject { model, ops }, &history, budget, false)
         .expect("`NativeObject` supports every operation");
-    let index = |op: u32| history.ops[op as usize].call_line;
+
+    let index_in_ops = |op: u32| history.ops[op as usize].call_line;
     for violation in &mut report.violations {
-        *violation = violation.clone().map_ops(index);
-        let lines = violation.witness.iter().map(|op| {
-            let TimedOp {
-                call,
-                ret,
-                op: value,
-            } = &ops[*op as usize];
-            let end = if ops[*op as usize].is_indeterminate() {
-                String::new()
-            } else {
-                ret.to_string()
-            };
-            format!("Op {op} ran at {call}..{end}: {value:?}").into()
-        });
-        violation.steps.extend(lines);
+        *violation = violation.clone().map_ops(index_in_ops);
+        for &index in &violation.witness {
+            let text = describe_timing(index, &ops[index as usize]);
+            violation.steps.push(text.into());
+        }
     }
     report
 }
 
+/// States when an operation ran, such as `Op 3 ran at 4..7: Add(1)`.
+fn describe_timing<O: Debug>(index: u32, timed: &TimedOp<O>) -> String {
+    let TimedOp { call, ret, op } = timed;
+    if timed.is_indeterminate() {
+        format!("Op {index} ran at {call}..: {op:?}")
+    } else {
+        format!("Op {index} ran at {call}..{ret}: {op:?}")
+    }
+}
+
 /// Builds a history in which the line and the process of each operation are its index in `ops`.
-fn build_history<O>(
-    ops: &[TimedOp<O>],
-    mut key: impl FnMut(&O, &mut ValueTable) -> Val,
-) -> History {
+fn build_history<O>(ops: &[TimedOp<O>], intern_key: InternKey<'_>) -> History {
+    let mut events = Vec::with_capacity(2 * ops.len());
+    for (index, timed) in (0_u32..).zip(ops) {
+        events.push((timed.call, Endpoint::Call, index));
+        if !timed.is_indeterminate() {
+            events.push((timed.ret.max(timed.call), Endpoint::Return, index));
+        }
+    }
     // At equal positions, invocations come first, so that the operations count as concurrent.
-    let calls = (0..).zip(ops).map(|(index, op)| (op.call, false, index));
-    let completed = (0..).zip(ops).filter(|(_, op)| !op.is_indeterminate());
-    let returns = completed.map(|(index, op)| (op.ret.max(op.call), true, index));
-    let mut events: Vec<(u32, bool, u32)> = calls.chain(returns).collect();
     events.sort_unstable();
+
     let mut builder = HistoryBuilder::default();
-    for (_, is_return, index) in events {
+    for (_, endpoint, index) in events {
         let event = Event {
             line: index,
             process: Val::from_integer(index.into()).unwrap_or_default(),
-            kind: if is_return {
-                EventKind::Ok
-            } else {
-                EventKind::Invoke
+            kind: match endpoint {
+                Endpoint::Call => EventKind::Invoke,
+                Endpoint::Return => EventKind::Ok,
             },
             function: "",
-            key: key(&ops[index as usize].op, builder.values_mut()),
+            key: intern_key(index as usize, builder.values_mut()),
             value: Val::NULL,
             time_ns: None,
             origin: Origin::default(),
@@ -139,16 +154,14 @@ where
 {
     type Model = M;
 
+    const IS_CUSTOM: bool = true;
+
     fn type_name(&self) -> &'static str {
         "object"
     }
 
     fn model(&self) -> &M {
         self.model
-    }
-
-    fn is_custom(&self) -> bool {
-        true
     }
 
     fn parse(

@@ -12,9 +12,9 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use rustc_hash::FxHashMap;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::channel::{MAX_QUOTED_CHARS, ModelChannel, ModelError, exchange};
 use crate::budget::{Budget, Exhausted};
 use crate::formatting::truncate;
 use crate::history::{EventKind, History, Op, Val, ValueTable, canonical_json};
@@ -27,23 +27,10 @@ const STEPS_PER_REQUEST: u64 = 1_000;
 /// The number of requests that are sent without waiting for a response.
 const MAX_BATCH: usize = 32;
 
-/// The length at which a request or response is cut off in an error message.
-const MAX_QUOTED_CHARS: usize = 200;
-
-/// The connection to a model's program. This crate starts no processes, so the caller provides it.
-pub trait ModelChannel: Send {
-    /// Sends one line and returns the response line, both without a newline.
-    ///
-    /// # Errors
-    ///
-    /// Returns a description, phrased to follow "the model", if the program exits or does not
-    /// respond.
-    fn request(&mut self, line: &str) -> Result<String, String>;
-
-    /// Announces the line of a future request. Announced lines are requested next, in the same
-    /// order, so they can be sent at once.
-    fn announce(&mut self, _line: &str) {}
-}
+/// The approximate size of a cached transition, without its next states.
+const TRANSITION_OVERHEAD_BYTES: usize = 96;
+/// The approximate size of a cached state, without its text.
+const STATE_OVERHEAD_BYTES: usize = 48;
 
 /// A state, as canonical JSON.
 type State = Arc<str>;
@@ -53,11 +40,12 @@ pub struct ProgramModel {
     init: Init,
     connection: Mutex<Connection>,
     /// The first error. The model accepts no further steps after it.
-    error: OnceLock<String>,
+    error: OnceLock<ModelError>,
 }
 
 struct Connection {
     channel: Box<dyn ModelChannel>,
+    /// The next states, by state and [`ProgramOp::fields`].
     transitions: FxHashMap<(State, Arc<str>), Vec<State>>,
     /// The approximate size of `transitions`.
     bytes: usize,
@@ -85,35 +73,13 @@ struct Successors {
     states: Vec<Value>,
 }
 
-/// Sends a request and parses the response. `expected` is an example of a valid one.
-fn exchange<T: DeserializeOwned>(
-    channel: &mut dyn ModelChannel,
-    request: &str,
-    expected: &str,
-) -> Result<T, String> {
-    let quote = |text: &str| truncate(text.trim(), MAX_QUOTED_CHARS);
-    let response = channel.request(request).and_then(|line| {
-        // Serde would also accept an array for a struct.
-        let parsed = serde_json::from_str(&line)
-            .ok()
-            .filter(|_| line.trim_start().starts_with('{'));
-        parsed.ok_or_else(|| {
-            format!(
-                "responded with `{}`, expected a line such as {expected}",
-                quote(&line)
-            )
-        })
-    });
-    response.map_err(|error| format!("The model {error}. The request was `{}`.", quote(request)))
-}
-
 impl ProgramModel {
     /// Asks the program for its initial state.
     ///
     /// # Errors
     ///
-    /// Returns a sentence that describes the problem if the program does not respond correctly.
-    pub fn new(mut channel: Box<dyn ModelChannel>) -> Result<Self, String> {
+    /// Fails if the program does not respond correctly.
+    pub fn new(mut channel: Box<dyn ModelChannel>) -> Result<Self, ModelError> {
         Ok(Self {
             init: exchange(&mut *channel, r#"{"type":"init"}"#, r#"{"state": 0}"#)?,
             connection: Mutex::new(Connection {
@@ -143,13 +109,12 @@ impl ProgramModel {
         };
         let mut report = check_linearizability(&session, history, &budget, with_linearizations)
             .expect("a session supports every operation");
-        let exhausted = session
-            .exhausted
-            .get()
-            .map(|it| format!("The check did not finish: {}.", it.reason()));
-        if let Some(reason) = self.error.get().cloned().or(exhausted) {
-            (report.violations, report.undecided) = (Vec::new(), Vec::new());
-            (report.violation_count, report.unknown_reason) = (0, Some(reason));
+
+        if let Some(reason) = session.failure_reason() {
+            report.violations.clear();
+            report.undecided.clear();
+            report.violation_count = 0;
+            report.unknown_reason = Some(reason);
         } else if !history.ops.iter().any(|op| op.outcome == EventKind::Ok) {
             report.checked_ops = 0;
         }
@@ -184,6 +149,27 @@ impl ProgramOp {
     fn request(&self, state: &State) -> String {
         format!(r#"{{"type":"step","state":{state},{}}}"#, self.fields)
     }
+
+    /// Asks the program for the states to which this operation can lead from `state`.
+    fn fetch_next_states(
+        &self,
+        channel: &mut dyn ModelChannel,
+        state: &State,
+    ) -> Result<Vec<State>, ModelError> {
+        let request = self.request(state);
+        let response: Successors = exchange(channel, &request, r#"{"states": [1]}"#)?;
+        let next_states: Vec<State> = response
+            .states
+            .iter()
+            .map(|json| canonical_json(json).into())
+            .collect();
+
+        if self.role == Role::Observer && next_states.iter().any(|next| next != state) {
+            let function = self.function.to_string();
+            return Err(ModelError::NotReadOnly { request, function });
+        }
+        Ok(next_states)
+    }
 }
 
 /// The use of a model by one check.
@@ -205,6 +191,21 @@ impl<'a> Session<'a> {
         }
     }
 
+    /// Returns whether the program has failed or the budget has run out.
+    fn has_failed(&self) -> bool {
+        self.exhausted.get().is_some() || self.model.error.get().is_some()
+    }
+
+    /// Describes why the session has failed, if it has.
+    fn failure_reason(&self) -> Option<String> {
+        if let Some(error) = self.model.error.get() {
+            return Some(error.to_string());
+        }
+        let resource = self.exhausted.get()?;
+        Some(format!("The check did not finish: {}.", resource.reason()))
+    }
+
+    /// Returns the next states from the cache or the program, or `None` if the session fails.
     fn try_step(
         &self,
         connection: &mut Connection,
@@ -212,34 +213,36 @@ impl<'a> Session<'a> {
         op: &ProgramOp,
     ) -> Option<Vec<State>> {
         let key = (state.clone(), op.fields.clone());
-        if let Some(known) = connection.transitions.get(&key) {
-            return Some(known.clone());
+        if let Some(next_states) = connection.transitions.get(&key) {
+            return Some(next_states.clone());
         }
+
         if self.model.error.get().is_some() {
             return None;
         }
         if let Some(resource) = self.budget.spend(STEPS_PER_REQUEST, connection.bytes) {
             self.exhausted.get_or_init(|| resource);
             // The response to an announced request must still be read.
-            (connection.announced > 0).then_some(())?;
-        }
-        connection.announced = connection.announced.saturating_sub(1);
-        let request = op.request(state);
-        let response = exchange(&mut *connection.channel, &request, r#"{"states": [1]}"#);
-        let next = response.and_then(|Successors { states }| {
-            let next: Vec<State> = states.iter().map(|it| canonical_json(it).into()).collect();
-            if op.role == Role::Observer && next.iter().any(|it| it != state) {
-                let (f, request) = (&op.function, truncate(&request, MAX_QUOTED_CHARS));
-                return Err(format!(
-                    "The model lists `{f}` as read-only, but changed the state for `{request}`."
-                ));
+            if connection.announced == 0 {
+                return None;
             }
-            Ok(next)
-        });
-        let next = next.map_err(|error| self.model.error.set(error)).ok()?;
-        connection.bytes += 96 + next.iter().map(|it| 48 + it.len()).sum::<usize>();
-        connection.transitions.insert(key, next.clone());
-        Some(next)
+        }
+
+        connection.announced = connection.announced.saturating_sub(1);
+        let next_states = match op.fetch_next_states(&mut *connection.channel, state) {
+            Ok(next_states) => next_states,
+            Err(error) => {
+                self.model.error.get_or_init(|| error);
+                return None;
+            }
+        };
+
+        connection.bytes += TRANSITION_OVERHEAD_BYTES;
+        for next in &next_states {
+            connection.bytes += STATE_OVERHEAD_BYTES + next.len();
+        }
+        connection.transitions.insert(key, next_states.clone());
+        Some(next_states)
     }
 }
 
@@ -254,29 +257,33 @@ impl Model for Session<'_> {
 
     fn step(&self, state: &State, op: &ProgramOp) -> Vec<State> {
         let next = self.try_step(&mut self.model.lock(), state, op);
-        self.is_stopped.fetch_or(next.is_none(), Relaxed);
+        if next.is_none() {
+            self.is_stopped.store(true, Relaxed);
+        }
         next.unwrap_or_default()
     }
 
     fn prefetch(&self, state: &State, ops: &mut dyn Iterator<Item = &ProgramOp>) {
-        let (mut connection, mut batch) = (self.model.lock(), Vec::new());
-        for op in ops
-            .take(MAX_BATCH)
-            .filter(|_| self.exhausted.get().is_none() && self.model.error.get().is_none())
-        {
-            if !connection
-                .transitions
-                .contains_key(&(state.clone(), op.fields.clone()))
-                && batch.iter().all(|it: &&ProgramOp| it.fields != op.fields)
-            {
+        let mut connection = self.model.lock();
+        let mut batch: Vec<&ProgramOp> = Vec::new();
+        for op in ops.take(MAX_BATCH) {
+            if self.has_failed() {
+                break;
+            }
+            let key = (state.clone(), op.fields.clone());
+            let is_new = !connection.transitions.contains_key(&key)
+                && batch.iter().all(|earlier| earlier.fields != op.fields);
+            if is_new {
                 connection.channel.announce(&op.request(state));
                 batch.push(op);
             }
         }
+
+        // Read the responses into the cache.
         connection.announced = batch.len();
-        batch
-            .into_iter()
-            .for_each(|op| _ = self.try_step(&mut connection, state, op));
+        for op in batch {
+            self.try_step(&mut connection, state, op);
+        }
     }
 
     fn role(&self, op: &ProgramOp) -> Role {
@@ -287,6 +294,8 @@ impl Model for Session<'_> {
 impl Object for Session<'_> {
     type Model = Self;
 
+    const IS_CUSTOM: bool = true;
+
     fn type_name(&self) -> &'static str {
         "object"
     }
@@ -295,44 +304,33 @@ impl Object for Session<'_> {
         self
     }
 
-    fn is_custom(&self) -> bool {
-        true
-    }
-
     fn parse(
         &self,
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ProgramOp>,
     ) -> Result<(), String> {
-        let (function, json) = (history.function_name(recorded), |value| {
-            history.values.to_json(value)
-        });
-        let is_read_only = self
-            .model
-            .init
-            .read_only
-            .iter()
-            .any(|name| name == function);
+        let init = &self.model.init;
+        let function = history.function_name(recorded);
+        let is_read_only = init.read_only.iter().any(|name| name == function);
         let result = match recorded.outcome {
             EventKind::Ok => Some(recorded.response),
             EventKind::Info if !is_read_only => None,
             _ => return Ok(()),
         };
-        let mut fields = format!(
-            r#""f":{},"value":{},"#,
-            Value::from(function),
-            json(recorded.argument)
-        );
-        fields += &result.map_or(r#""indeterminate":true"#.to_owned(), |it| {
-            format!(r#""result":{}"#, json(it))
-        });
-        if self.model.init.uses_process {
-            fields += &format!(
-                r#","process":{}"#,
-                json(history.processes[recorded.process as usize])
-            );
+
+        let values = &history.values;
+        let argument = values.to_json(recorded.argument);
+        let mut fields = format!(r#""f":{},"value":{argument},"#, Value::from(function));
+        match result {
+            Some(result) => fields += &format!(r#""result":{}"#, values.to_json(result)),
+            None => fields += r#""indeterminate":true"#,
         }
+        if init.uses_process {
+            let process = history.processes[recorded.process as usize];
+            fields += &format!(r#","process":{}"#, values.to_json(process));
+        }
+
         sink.push(ProgramOp {
             fields: fields.into(),
             function: function.into(),
@@ -348,16 +346,14 @@ impl Object for Session<'_> {
     }
 
     fn describe_op(&self, op: &ProgramOp, values: &ValueTable) -> String {
-        let argument = (op.argument != Val::NULL).then(|| values.display(op.argument));
-        let result = op
-            .result
-            .map(|result| format!(" and got {}", values.display(result)));
-        format!(
-            "called {}({}){}",
-            op.function,
-            argument.unwrap_or_default(),
-            result.unwrap_or_default()
-        )
+        let call = match op.argument {
+            Val::NULL => format!("called {}()", op.function),
+            argument => format!("called {}({})", op.function, values.display(argument)),
+        };
+        match op.result {
+            Some(result) => format!("{call} and got {}", values.display(result)),
+            None => call,
+        }
     }
 
     fn describe_state(&self, state: &State, _: &ValueTable) -> Option<String> {

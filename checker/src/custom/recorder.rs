@@ -52,7 +52,8 @@ impl<O> Recorder<O> {
     /// Panics after 2^32 - 1 events.
     pub fn invoke(&self, op: O) -> Call<'_, O> {
         let mut log = self.lock();
-        let (call, index) = (log.next_position(), log.ops.len());
+        let call = log.next_position();
+        let index = log.ops.len();
         log.ops.push(Some(TimedOp {
             call,
             ret: NEVER,
@@ -93,7 +94,8 @@ impl<O> Call<'_, O> {
         let mut log = self.recorder.lock();
         let ret = log.next_position();
         if let Some(timed) = &mut log.ops[self.index] {
-            (timed.ret, timed.op) = (ret, op);
+            timed.ret = ret;
+            timed.op = op;
         }
     }
 

@@ -17,10 +17,13 @@ fn counter_history(random: &mut SeededRng) -> Vec<TimedOp<CounterOp>> {
     let mut total = 0;
     HistoryShape::generate(random).build_history(random, |random, is_known, has_effect| {
         if is_known && one_in(random, 2) {
-            return CounterOp::Read(total + i64::from(one_in(random, 5)));
+            let is_wrong = one_in(random, 5);
+            return CounterOp::Read(if is_wrong { total + 1 } else { total });
         }
         let delta = random.random_range(1..=3);
-        total += if has_effect { delta } else { 0 };
+        if has_effect {
+            total += delta;
+        }
         CounterOp::Add(delta)
     })
 }
@@ -56,11 +59,13 @@ fn witness_in_a_long_history_is_small() {
         let add = recorder.invoke(CounterOp::Add(1));
         recorder.invoke(CounterOp::Add(7)).fail();
         add.complete(CounterOp::Add(1));
-        let stale = i64::from(total == 1_500);
-        recorder
-            .invoke(CounterOp::Read(0))
-            .complete(CounterOp::Read(total - stale));
+
+        let is_stale = total == 1_500;
+        let result = if is_stale { total - 1 } else { total };
+        let read = recorder.invoke(CounterOp::Read(0));
+        read.complete(CounterOp::Read(result));
     }
+
     let report = check(&Counter, &recorder.into_ops());
     assert!(report.violations[0].witness.len() <= 4, "{report}");
     insta::assert_snapshot!(report);
@@ -75,7 +80,10 @@ fn keys_are_independent_and_dropped_calls_are_indeterminate() {
     }
     let ops = recorder.into_ops();
     assert_eq!(ops[0].ret, NEVER);
-    let is_even = |(CounterOp::Add(number) | CounterOp::Read(number)): &CounterOp| number % 2 == 0;
+
+    let is_even = |op: &CounterOp| match op {
+        CounterOp::Add(number) | CounterOp::Read(number) => number % 2 == 0,
+    };
     assert_eq!(
         check_partitioned(&Counter, &ops, is_even, &Budget::DEFAULT).verdict(),
         Verdict::Valid
@@ -86,14 +94,13 @@ fn keys_are_independent_and_dropped_calls_are_indeterminate() {
 /// A model's program, as a function from a request to a response.
 struct Scripted<F>(F);
 
-impl<F: FnMut(Value) -> Result<String, String> + Send> ModelChannel for Scripted<F> {
-    fn request(&mut self, line: &str) -> Result<String, String> {
-        match serde_json::from_str::<Value>(line).expect("a request is JSON") {
-            request if request["type"] == "init" => {
-                Ok(r#"{"state":null,"read_only":["read"]}"#.to_owned())
-            }
-            request => (self.0)(request),
+impl<F: FnMut(Value) -> Result<String, ChannelError> + Send> ModelChannel for Scripted<F> {
+    fn request(&mut self, line: &str) -> Result<String, ChannelError> {
+        let request: Value = serde_json::from_str(line).expect("a request is JSON");
+        if request["type"] == "init" {
+            return Ok(r#"{"state":null,"read_only":["read"]}"#.to_owned());
         }
+        (self.0)(request)
     }
 }
 
@@ -107,10 +114,14 @@ fn register(request: &Value) -> String {
 }
 
 fn stale_read() -> History {
-    read_diagram("0: |- write 1 -| |- write 2 -| |- read 1 -|\n1: |- write 3 --...").0
+    let diagram = "0: |- write 1 -| |- write 2 -| |- read 1 -|\n1: |- write 3 --...";
+    let (history, _) = read_diagram(diagram);
+    history
 }
 
-fn check_scripted(step: impl FnMut(Value) -> Result<String, String> + Send + 'static) -> Report {
+fn check_scripted(
+    step: impl FnMut(Value) -> Result<String, ChannelError> + Send + 'static,
+) -> Report {
     let model = ProgramModel::new(Box::new(Scripted(step))).expect("init succeeds");
     model.check(&stale_read(), &Budget::DEFAULT, false)
 }
@@ -129,12 +140,13 @@ fn program_is_asked_for_each_transition_once() {
 
 #[test]
 fn failure_of_the_program_at_any_request_is_unknown() {
-    let total = Arc::new(AtomicUsize::new(0));
-    let counter = Arc::clone(&total);
-    let _ = check_scripted(move |request| {
+    let total_requests = Arc::new(AtomicUsize::new(0));
+    let counter = Arc::clone(&total_requests);
+    check_scripted(move |request| {
         counter.fetch_add(1, Relaxed);
         Ok(register(&request))
     });
+
     let faults = [
         Err("exited"),
         Ok("hello"),
@@ -142,19 +154,22 @@ fn failure_of_the_program_at_any_request_is_unknown() {
         Ok("{}"),
         Ok(r#"{"states":null}"#),
     ];
-    for (fault, mut remaining) in faults
-        .into_iter()
-        .flat_map(|it| (1..=total.load(Relaxed)).map(move |n| (it, n)))
-    {
-        let report = check_scripted(move |request| {
-            remaining -= 1;
-            match remaining {
-                0 => fault.map(str::to_owned).map_err(str::to_owned),
-                _ => Ok(register(&request)),
-            }
-        });
-        assert_eq!(report.verdict(), Verdict::Unknown, "{fault:?}");
+    for fault in faults {
+        for failing_request in 1..=total_requests.load(Relaxed) {
+            let mut requests = 0;
+            let report = check_scripted(move |request| {
+                requests += 1;
+                assert!(requests <= failing_request, "a request follows the failure");
+                if requests == failing_request {
+                    fault.map(str::to_owned).map_err(ChannelError::from)
+                } else {
+                    Ok(register(&request))
+                }
+            });
+            assert_eq!(report.verdict(), Verdict::Unknown, "{fault:?}");
+        }
     }
+
     let changes_on_read = check_scripted(|_| Ok(r#"{"states":[8,9]}"#.to_owned()));
     assert_eq!(changes_on_read.verdict(), Verdict::Unknown);
 }

@@ -46,14 +46,15 @@ impl<'a> OpsByKey<'a> {
         let Some(sorted) = &self.sorted else {
             return vec![KeyOps::All(self.count)];
         };
-        let KeyGroups {
-            op_indices: numbers,
-            ends,
-        } = &**sorted;
-        let starts = [0].iter().chain(ends);
-        let ranges = starts.zip(ends);
-        let key_ops = |(start, end): (&u32, &u32)| &numbers[*start as usize..*end as usize];
-        ranges.map(key_ops).map(KeyOps::Indices).collect()
+
+        let mut groups = Vec::with_capacity(sorted.ends.len());
+        let mut start = 0;
+        for &end in &sorted.ends {
+            let indices = &sorted.op_indices[start as usize..end as usize];
+            groups.push(KeyOps::Indices(indices));
+            start = end;
+        }
+        groups
     }
 }
 
@@ -72,27 +73,35 @@ pub(crate) fn parse_parts<O: Object>(
     history: &History,
     key_ops: KeyOps<'_>,
 ) -> Result<Subhistories<ObjectOp<O>>, UnsupportedOp> {
-    let numbers = match key_ops {
-        KeyOps::Indices(numbers) => numbers,
+    match key_ops {
         KeyOps::All(count) => {
             let mut parts = Subhistories::with_capacity(count as usize);
-            for (number, recorded) in (0..).zip(&history.ops) {
-                parse_into(object, history, number, recorded, &mut parts)?;
+            for (index, recorded) in (0..).zip(&history.ops) {
+                parse_into(object, history, index, recorded, &mut parts)?;
             }
-            return Ok(parts);
+            Ok(parts)
         }
-    };
-    let mut parts = Subhistories::with_capacity(numbers.len());
-    for numbers in numbers.chunks(PREFETCH_BATCH_SIZE) {
-        // Prefetch the batch by reading one field of each operation.
-        let call = |number: &u32| history.ops[*number as usize].call;
-        black_box(numbers.iter().map(call).fold(0, |all, call| all ^ call));
-        for number in numbers {
-            let recorded = &history.ops[*number as usize];
-            parse_into(object, history, *number, recorded, &mut parts)?;
+        KeyOps::Indices(indices) => {
+            let mut parts = Subhistories::with_capacity(indices.len());
+            for batch in indices.chunks(PREFETCH_BATCH_SIZE) {
+                prefetch(history, batch);
+                for &index in batch {
+                    let recorded = &history.ops[index as usize];
+                    parse_into(object, history, index, recorded, &mut parts)?;
+                }
+            }
+            Ok(parts)
         }
     }
-    Ok(parts)
+}
+
+/// Loads operations into the CPU cache by reading one field of each.
+fn prefetch(history: &History, indices: &[u32]) {
+    let mut checksum = 0;
+    for &index in indices {
+        checksum ^= history.ops[index as usize].call;
+    }
+    black_box(checksum);
 }
 
 /// Parses one operation and adds it to the parts that it affects.
@@ -107,16 +116,24 @@ pub(crate) fn parse_into<O: Object>(
     recorded: &Op,
     parts: &mut Subhistories<ObjectOp<O>>,
 ) -> Result<(), UnsupportedOp> {
-    let result = object.parse(history, recorded, &mut parts.sink(op_index, recorded));
-    result.map_err(|message| UnsupportedOp {
+    object
+        .parse(history, recorded, &mut parts.sink(op_index, recorded))
+        .map_err(|error| unsupported_op(history, recorded, error))
+}
+
+/// Builds the error for an operation that an object could not parse.
+#[cold]
+fn unsupported_op(history: &History, recorded: &Op, error: String) -> UnsupportedOp {
+    const NO_TRANSACTIONS: &str = "this model does not support transactions (`txn`). Use the \
+                                   list-append or rw-register model";
+    let message = match history.function_name(recorded) {
+        "txn" => NO_TRANSACTIONS.to_owned(),
+        _ => error,
+    };
+    UnsupportedOp {
         line: recorded.call_line,
-        message: match &*history.functions[usize::from(recorded.function)] {
-            "txn" => "this model does not support transactions (`txn`). Use the list-append or \
-                 rw-register model"
-                .to_owned(),
-            _ => message,
-        },
-    })
+        message,
+    }
 }
 
 #[cfg(test)]
@@ -130,26 +147,27 @@ mod tests {
     fn sequential_history(ops: impl IntoIterator<Item = (i64, &'static str)>) -> History {
         let mut lines = String::new();
         for (key, f) in ops {
-            for (kind, value) in [("invoke", "null"), ("ok", "null")] {
+            for kind in ["invoke", "ok"] {
                 lines += &format!(
-                    r#"{{"process":0,"type":"{kind}","f":"{f}","key":{key},"value":{value}}}"#
+                    r#"{{"process":0,"type":"{kind}","f":"{f}","key":{key},"value":null}}"#
                 );
                 lines.push('\n');
             }
         }
-        read_json_lines(lines.as_bytes()).0
+        let (history, _) = read_json_lines(lines.as_bytes());
+        history
     }
 
     #[test]
     fn groups_ops_by_key_in_invocation_order() {
-        let numbers = |key_ops: KeyOps<'_>| match key_ops {
+        let to_vec = |key_ops: KeyOps<'_>| match key_ops {
             KeyOps::All(count) => (0..count).collect(),
-            KeyOps::Indices(numbers) => numbers.to_vec(),
+            KeyOps::Indices(indices) => indices.to_vec(),
         };
         let groups = |keys: &[i64]| -> Vec<Vec<u32>> {
             let history = sequential_history(keys.iter().map(|key| (*key, "read")));
             let by_key = OpsByKey::new(&history);
-            by_key.groups().into_iter().map(numbers).collect()
+            by_key.groups().into_iter().map(to_vec).collect()
         };
         assert_eq!(groups(&[7, 7, 7]), [[0, 1, 2]]);
         assert_eq!(groups(&[7, 4]), [[0], [1]]);
@@ -164,22 +182,23 @@ mod tests {
         let history = sequential_history((0..1_000).map(|n| (n % 3, "read")));
         let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
         for key_ops in OpsByKey::new(&history).groups() {
-            let KeyOps::Indices(numbers) = key_ops else {
+            let KeyOps::Indices(indices) = key_ops else {
                 panic!("there are three keys");
             };
             let parts =
                 parse_parts(&registers, &history, key_ops).expect("registers support reads");
             assert_eq!(parts.all.len(), 1);
-            assert_eq!(parts.all[0].op_indices, numbers);
+            assert_eq!(parts.all[0].op_indices, indices);
             let calls = parts.all[0].ops.iter().map(|timed| timed.call / 2);
-            assert_eq!(calls.collect::<Vec<_>>(), numbers);
+            assert_eq!(calls.collect::<Vec<_>>(), indices);
         }
     }
 
     #[test]
     fn reports_first_unsupported_op() {
         let history = sequential_history([(7, "read"), (4, "push"), (7, "push")]);
-        let error = ModelKind::Kv.check(&Settings::default(), &history, &Budget::DEFAULT);
-        assert_eq!(error.map_err(|error| error.line).err(), Some(3));
+        let result = ModelKind::Kv.check(&Settings::default(), &history, &Budget::DEFAULT);
+        let error = result.expect_err("registers do not support `push`");
+        assert_eq!(error.line, 3);
     }
 }

@@ -8,16 +8,20 @@ impl Coverage {
     /// Computes the per-object statistics in `O(n)` time. `ops` must be sorted by invocation.
     pub(super) fn from_ops<M: Model>(model: &M, ops: &[TimedOp<M::Op>]) -> Self {
         let mut coverage = Self::default();
-        let (mut last_ret, mut first_update_ret) = (0, u32::MAX);
+        let mut last_ret = 0;
+        let mut first_update_ret = u32::MAX;
         let next_calls = ops.iter().skip(1).map(|next| next.call).chain([u32::MAX]);
         for (timed, next_call) in ops.iter().zip(next_calls) {
             let overlaps = last_ret > timed.call || next_call < timed.ret;
             coverage.overlapping += usize::from(overlaps);
             last_ret = last_ret.max(timed.ret);
+
             // Branchless, because the mix of reads and updates is unpredictable.
-            let observes = model.role(&timed.op) == Role::Observer;
-            coverage.exposed_reads += usize::from(observes & (first_update_ret < timed.call));
-            first_update_ret = first_update_ret.min(if observes { u32::MAX } else { timed.ret });
+            let is_read = model.role(&timed.op) == Role::Observer;
+            let follows_update = first_update_ret < timed.call;
+            coverage.exposed_reads += usize::from(is_read & follows_update);
+            let update_ret = if is_read { u32::MAX } else { timed.ret };
+            first_update_ret = first_update_ret.min(update_ret);
         }
         coverage
     }

@@ -14,7 +14,7 @@ use super::window;
 use crate::budget::{Budget, Exhausted};
 use crate::formatting::pluralize;
 use crate::history::{History, Val};
-use crate::linearizability::by_key::{OpsByKey, parse_parts};
+use crate::linearizability::by_key::{KeyOps, OpsByKey, parse_parts};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::search::{SearchProgress, SearchResult, search};
 use crate::report::{Anomaly, Coverage, Report, UndecidedObject, UnsupportedOp};
@@ -25,8 +25,10 @@ const MAX_EXPLAIN_STEPS: u64 = 50_000_000;
 /// get a useful witness.
 const MIN_EXPLAIN_STEPS: u64 = MAX_EXPLAIN_STEPS / 10;
 
-/// The step limit of each object in the first round: a fixed part, and one for each operation.
-const FIRST_STEPS: [u64; 2] = [1_000_000, 2_000];
+/// The fixed part of an object's step limit in the first round.
+const FIRST_ROUND_BASE_STEPS: u64 = 1_000_000;
+/// The steps that each operation adds to that limit.
+const FIRST_ROUND_STEPS_PER_OP: u64 = 2_000;
 
 /// The factor by which the step limit grows in each round.
 const GROWTH: u64 = 16;
@@ -47,91 +49,159 @@ pub fn check_linearizability<O: Object>(
     budget: &Budget<'_>,
     with_linearizations: bool,
 ) -> Result<Report, UnsupportedOp> {
+    let check_key = |key_ops: KeyOps<'_>, round: &Round<'_>| {
+        let parts = Arc::new(parse_parts(object, history, key_ops)?.all);
+        let check = |index| check_part(object, history, &parts, index, round, with_linearizations);
+        Ok(par_map(parts.len(), &check))
+    };
+    let results = check_in_rounds(history, budget, &check_key);
+    build_report(object.type_name(), history, results, budget)
+}
+
+/// Checks the part at `index` within the limits of one round. `parts` are those of one key.
+fn check_part<'a, O: Object>(
+    object: &'a O,
+    history: &'a History,
+    parts: &Arc<Vec<Subhistory<ObjectOp<O>>>>,
+    index: usize,
+    round: &Round<'_>,
+    with_linearizations: bool,
+) -> PartResult<'a> {
+    let part = &parts[index];
+    let limits = round.part_limits(parts.len(), part.ops.len());
+    let (method, decision) = limits.budget.with_step_limit(limits.steps, |budget| {
+        decide(object, part, budget, with_linearizations)
+    });
+
+    let mut wants_more = false;
+    let outcome = match decision {
+        Decision::Linearizable(mut order) if with_linearizations => {
+            for op in &mut order {
+                *op = part.op_indices[*op as usize];
+            }
+            PartOutcome::Linearizable(Some((part.key, order)))
+        }
+        Decision::Linearizable(_) => PartOutcome::Linearizable(None),
+        Decision::Contradiction(contradiction) => {
+            let parts = Arc::clone(parts);
+            PartOutcome::NotLinearizable(Box::new(move |budget| {
+                explain(object, history, &parts[index], &contradiction, budget)
+            }))
+        }
+        Decision::Undecided(progress) => {
+            wants_more = limits.can_grow && progress.exhausted == Exhausted::Steps;
+            let evidence = EvidenceBuilder::new(object, history, part);
+            PartOutcome::Undecided(evidence.explain_undecided(progress))
+        }
+    };
+    PartResult {
+        method,
+        wants_more,
+        checked_ops: part.ops.len(),
+        coverage: Coverage::from_ops(object.model(), &part.ops),
+        outcome,
+    }
+}
+
+/// The limits of one round of searches.
+struct Round<'a> {
+    budget: Budget<'a>,
+    key_count: usize,
+    /// The most steps that a key can get in any round.
+    steps_per_key: u64,
+    /// The ratio of this round's step limits to those of the first round.
+    step_factor: u64,
+}
+
+/// The limits of the search of one part in one round.
+struct PartLimits<'a> {
+    /// The budget, with this part's share of the memory.
+    budget: Budget<'a>,
+    steps: u64,
+    /// Whether a later round would allow more steps.
+    can_grow: bool,
+}
+
+impl<'a> Round<'a> {
+    /// Returns the limits for a part with `op_count` operations, whose key has `part_count` parts.
+    fn part_limits(&self, part_count: usize, op_count: usize) -> PartLimits<'a> {
+        // Split the memory among the searches that can run concurrently.
+        let concurrency = rayon::current_num_threads().min(part_count.max(self.key_count));
+        let budget = Budget {
+            memory_bytes: self.budget.memory_bytes / concurrency.max(1),
+            ..self.budget
+        };
+
+        let max_steps = self.steps_per_key / (part_count as u64).max(1);
+        let first_round_steps = FIRST_ROUND_BASE_STEPS + FIRST_ROUND_STEPS_PER_OP * op_count as u64;
+        let round_steps = first_round_steps.saturating_mul(self.step_factor);
+        PartLimits {
+            budget,
+            steps: round_steps.min(max_steps),
+            can_grow: round_steps < max_steps,
+        }
+    }
+}
+
+/// The results for all parts of one key.
+type KeyResult<'a> = Result<Vec<PartResult<'a>>, UnsupportedOp>;
+
+/// Calls `check_key` for each key with growing step limits, until no key wants more.
+fn check_in_rounds<'a>(
+    history: &History,
+    budget: &Budget<'_>,
+    check_key: &(dyn Fn(KeyOps<'_>, &Round<'_>) -> KeyResult<'a> + Sync),
+) -> Vec<KeyResult<'a>> {
     let by_key = OpsByKey::new(history);
     let keys = by_key.groups();
     // Split the steps evenly, so that thread scheduling cannot change which objects are decided.
     let steps_per_key = budget.remaining_steps() / (keys.len() as u64).max(1);
-    let check_key = |key: usize, factor: u64| {
-        let parts = Arc::new(parse_parts(object, history, keys[key])?.all);
-        let steps_per_part = steps_per_key / (parts.len() as u64).max(1);
-        // Split the memory among the searches that can run concurrently.
-        let concurrency = rayon::current_num_threads().min(parts.len().max(keys.len()));
-        let budget = Budget {
-            memory_bytes: budget.memory_bytes / concurrency.max(1),
-            ..*budget
-        };
-        let check_part = |at: usize| {
-            let part = &parts[at];
-            let run = |budget: &Budget<'_>| decide(object, part, budget, with_linearizations);
-            let steps =
-                (FIRST_STEPS[0] + FIRST_STEPS[1] * part.ops.len() as u64).saturating_mul(factor);
-            let (method, decision) = budget.with_step_limit(steps.min(steps_per_part), run);
-            let wants_more = steps < steps_per_part
-                && matches!(decision, Decision::Undecided(it) if it.exhausted == Exhausted::Steps);
-            let outcome = match decision {
-                Decision::Linearizable(order) => {
-                    let numbers = order.iter().map(|op| part.op_indices[*op as usize]);
-                    PartOutcome::Linearizable(
-                        with_linearizations.then(|| (part.key, numbers.collect())),
-                    )
-                }
-                Decision::Contradiction(contradiction) => {
-                    let parts = Arc::clone(&parts);
-                    let explain = move |budget: &Budget<'_>| {
-                        explain(object, history, &parts[at], &contradiction, budget)
-                    };
-                    PartOutcome::NotLinearizable(Box::new(explain))
-                }
-                Decision::Undecided(stopped) => PartOutcome::Undecided(
-                    EvidenceBuilder::new(object, history, part).explain_undecided(stopped),
-                ),
-            };
-            PartResult {
-                method,
-                wants_more,
-                checked_ops: part.ops.len(),
-                coverage: Coverage::from_ops(object.model(), &part.ops),
-                outcome,
-            }
-        };
-        Ok(par_map(parts.len(), &check_part))
+    let mut round = Round {
+        budget: *budget,
+        key_count: keys.len(),
+        steps_per_key,
+        step_factor: 1,
     };
-    let results = check_in_rounds(keys.len(), &check_key);
-    let report = Report {
-        noun: object.type_name(),
-        coverage: Coverage::from_history(history),
-        ..Report::default()
-    };
-    report.with_results(results, budget)
-}
 
-type KeyResult<'a> = Result<Vec<PartResult<'a>>, UnsupportedOp>;
-
-/// Calls `check_key` with each key and a factor for its step limit, until no key wants more.
-fn check_in_rounds<'a>(
-    count: usize,
-    check_key: &(dyn Fn(usize, u64) -> KeyResult<'a> + Sync),
-) -> Vec<KeyResult<'a>> {
-    let mut results = Vec::from_iter((0..count).map(|_| Ok(Vec::new())));
-    let (mut open, mut factor) = (Vec::from_iter(0..count), 1);
-    while !open.is_empty() {
-        factor = if open.len() == 1 { u64::MAX } else { factor };
-        for (key, result) in open
-            .iter()
-            .zip(par_map(open.len(), &|at| check_key(open[at], factor)))
-        {
-            results[*key] = result;
+    let mut results: Vec<KeyResult<'a>> = keys.iter().map(|_| Ok(Vec::new())).collect();
+    let mut open_keys: Vec<usize> = (0..keys.len()).collect();
+    while !open_keys.is_empty() {
+        // A single key has no other key to take turns with.
+        if open_keys.len() == 1 {
+            round.step_factor = u64::MAX;
         }
-        let is_over = results.iter().any(Result::is_err)
-            || results
-                .iter()
-                .flatten()
-                .flatten()
-                .any(|it| matches!(it.outcome, PartOutcome::NotLinearizable(_)));
-        open.retain(|key| !is_over && results[*key].iter().flatten().any(|it| it.wants_more));
-        factor = factor.saturating_mul(GROWTH);
+        let round_results = par_map(open_keys.len(), &|index| {
+            check_key(keys[open_keys[index]], &round)
+        });
+        for (&key, result) in open_keys.iter().zip(round_results) {
+            results[key] = result;
+        }
+        if results.iter().any(ends_check) {
+            break;
+        }
+
+        open_keys.retain(|&key| count_unfinished(&results[key]) > 0);
+        round.step_factor = round.step_factor.saturating_mul(GROWTH);
     }
     results
+}
+
+/// Returns whether a key has a violation or an unsupported operation.
+fn ends_check(result: &KeyResult<'_>) -> bool {
+    match result {
+        Ok(parts) => parts
+            .iter()
+            .any(|part| matches!(part.outcome, PartOutcome::NotLinearizable(_))),
+        Err(_) => true,
+    }
+}
+
+/// Returns the number of a key's parts that want another round.
+fn count_unfinished(result: &KeyResult<'_>) -> usize {
+    match result {
+        Ok(parts) => parts.iter().filter(|part| part.wants_more).count(),
+        Err(_) => 0,
+    }
 }
 
 /// Calls `f` on each index in `0..count` in parallel. Takes a trait object, so that the rayon code
@@ -162,80 +232,82 @@ enum PartOutcome<'a> {
 /// A closure that builds a violation. It runs only after all verdicts are known.
 type ExplainFn<'a> = Box<dyn Fn(&Budget<'_>) -> Anomaly<u32> + Send + Sync + 'a>;
 
-impl Report {
-    /// Adds the results of all keys to the report, and explains their violations.
-    fn with_results(
-        mut self,
-        results: Vec<KeyResult<'_>>,
-        budget: &Budget<'_>,
-    ) -> Result<Self, UnsupportedOp> {
-        let (mut errors, mut violations) = (Vec::new(), Vec::new());
-        let skipped = results
-            .iter()
-            .flatten()
-            .flatten()
-            .filter(|it| it.wants_more)
-            .count();
-        self.notes.extend((skipped > 0).then(|| {
-            format!(
-                "The search stopped early for {}.",
-                pluralize(skipped, "other object")
-            )
-        }));
-        for results in results {
-            match results {
-                Ok(results) => {
-                    let explanations = results
-                        .into_iter()
-                        .filter_map(|result| self.add_result(result));
-                    violations.extend(explanations);
-                }
-                Err(error) => errors.push(error),
-            }
-        }
-        // Report the error that comes first in the file, regardless of its key.
-        if let Some(error) = errors.into_iter().min_by_key(|error| error.line) {
-            return Err(error);
-        }
-        self.violations = explain_all(&violations, budget);
-        self.violation_count = self.violations.len() as u64;
-        Ok(self)
+/// Builds the report from the results of all keys, and explains their violations.
+fn build_report(
+    noun: &'static str,
+    history: &History,
+    results: Vec<KeyResult<'_>>,
+    budget: &Budget<'_>,
+) -> Result<Report, UnsupportedOp> {
+    // Report the error that comes first in the file, regardless of its key.
+    let first_error = results
+        .iter()
+        .filter_map(|result| result.as_ref().err())
+        .min_by_key(|error| error.line);
+    if let Some(error) = first_error {
+        return Err(error.clone());
     }
 
-    /// Adds the result for one object. If the object is not linearizable, returns the closure that
-    /// explains the violation.
-    fn add_result<'a>(&mut self, result: PartResult<'a>) -> Option<ExplainFn<'a>> {
+    let mut report = Report {
+        noun,
+        coverage: Coverage::from_history(history),
+        ..Report::default()
+    };
+    let unfinished_count: usize = results.iter().map(count_unfinished).sum();
+    if unfinished_count > 0 {
+        let objects = pluralize(unfinished_count, "other object");
+        report
+            .notes
+            .push(format!("The search stopped early for {objects}."));
+    }
+
+    let mut violations = Vec::new();
+    for key_result in results {
+        for part_result in key_result? {
+            report.add_result(part_result, &mut violations);
+        }
+    }
+    report.violations = explain_all(&violations, budget);
+    report.violation_count = report.violations.len() as u64;
+    Ok(report)
+}
+
+impl Report {
+    /// Adds the result for one object. If the object is not linearizable, appends the closure that
+    /// explains this to `violations`.
+    fn add_result<'a>(&mut self, result: PartResult<'a>, violations: &mut Vec<ExplainFn<'a>>) {
         self.object_count += 1;
         self.checked_ops += result.checked_ops;
         *self.methods.entry(result.method).or_default() += 1;
         self.coverage.merge(result.coverage);
+
         match result.outcome {
-            PartOutcome::Linearizable(order) => self.linearizations.extend(order),
-            PartOutcome::NotLinearizable(explain) => return Some(explain),
+            PartOutcome::Linearizable(Some(order)) => self.linearizations.push(order),
+            PartOutcome::Linearizable(None) => {}
+            PartOutcome::NotLinearizable(explain) => violations.push(explain),
             PartOutcome::Undecided(_) if result.wants_more => {}
             PartOutcome::Undecided(undecided) => self.undecided.push(undecided),
         }
-        None
     }
 }
 
 /// Explains all violations in parallel, giving each an equal share of the step budget.
 fn explain_all(violations: &[ExplainFn<'_>], budget: &Budget<'_>) -> Vec<Anomaly<u32>> {
     let count = (violations.len() as u64).max(1);
-    let steps = MAX_EXPLAIN_STEPS.min(budget.remaining_steps()) / count;
-    let explain = |at: usize| {
-        budget.with_step_limit(steps, |share| {
-            let is_timed_out = || {
-                (budget.is_timed_out)()
-                    && steps - share.remaining_steps() >= MIN_EXPLAIN_STEPS / count
-            };
-            violations[at](&Budget {
+    let max_steps = MAX_EXPLAIN_STEPS.min(budget.remaining_steps()) / count;
+    let min_steps = MIN_EXPLAIN_STEPS / count;
+
+    par_map(violations.len(), &|index| {
+        let explain = &violations[index];
+        budget.with_step_limit(max_steps, |share| {
+            let spent_steps = || max_steps - share.remaining_steps();
+            let is_timed_out = || (budget.is_timed_out)() && spent_steps() >= min_steps;
+            explain(&Budget {
                 is_timed_out: &is_timed_out,
                 ..*share
             })
         })
-    };
-    par_map(violations.len(), &explain)
+    })
 }
 
 /// The result of a fast path, a precheck or a search.
@@ -270,15 +342,17 @@ fn decide<O: Object>(
         };
         return (object.fast_path_name(), decision);
     }
+
     if let Some((condition, witness)) = run_prechecks(object, &part.ops) {
         return (condition, contradiction(witness));
     }
+
     let decision = match search(object.model(), &part.ops, budget, with_linearizations) {
         SearchResult::Linearizable(order) => Decision::Linearizable(order),
         SearchResult::NotLinearizable { op: stuck } => {
             Decision::Contradiction(Contradiction::Stuck(stuck))
         }
-        SearchResult::Undecided(stopped) => Decision::Undecided(stopped),
+        SearchResult::Undecided(progress) => Decision::Undecided(progress),
     };
     ("search", decision)
 }
@@ -296,9 +370,10 @@ fn explain<O: Object>(
     match contradiction {
         Contradiction::Witness(witness) => evidence.explain_witness(witness, budget),
         Contradiction::Stuck(stuck) => {
-            let window = match object.is_custom() {
-                true => window::extract_by_probing(object.model(), &part.ops, *stuck, budget),
-                false => window::extract(object.model(), &part.ops, *stuck, budget),
+            let window = if O::IS_CUSTOM {
+                window::extract_by_probing(object.model(), &part.ops, *stuck, budget)
+            } else {
+                window::extract(object.model(), &part.ops, *stuck, budget)
             };
             let window = minimize(object, &window, *stuck, budget);
             evidence.explain_stuck_op(*stuck, &window)
@@ -313,7 +388,8 @@ pub(crate) fn find_violation<O: Object>(
     part: &Subhistory<ObjectOp<O>>,
     budget: &Budget<'_>,
 ) -> Option<Anomaly<u32>> {
-    let Decision::Contradiction(contradiction) = decide(object, part, budget, false).1 else {
+    let (_, decision) = decide(object, part, budget, false);
+    let Decision::Contradiction(contradiction) = decision else {
         return None;
     };
     let explain = |budget: &Budget<'_>| explain(object, history, part, &contradiction, budget);
@@ -332,8 +408,8 @@ mod tests {
         // The value 1 is written twice, so no fast path applies.
         let (history, _) = read_diagram("0: |- write 1 -|  |- write 1 -|  |- read 7 -|");
         let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
-        let report = check_linearizability(&registers, &history, &Budget::DEFAULT, false);
-        let report = report.expect("the history has only register operations");
+        let report = check_linearizability(&registers, &history, &Budget::DEFAULT, false)
+            .expect("the history has only register operations");
         let kinds: Vec<_> = report
             .violations
             .iter()

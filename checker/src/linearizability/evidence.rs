@@ -17,6 +17,16 @@ use crate::linearizability::model::Model;
 use crate::linearizability::search::SearchProgress;
 use crate::report::{Anomaly, AnomalyKind, Edge, Relation, Step, UndecidedObject};
 
+/// A read of a value that only failed operations wrote.
+struct ReadOfFailedWrite<'a, O> {
+    /// The index of the read in its object's subhistory.
+    reader: u32,
+    /// The index of the first such write in the history.
+    writer: u32,
+    /// That write as a model operation.
+    write_op: &'a O,
+}
+
 /// Builds the report entry for one object that is not linearizable or is undecided.
 pub(super) struct EvidenceBuilder<'a, O: Object> {
     object: &'a O,
@@ -48,21 +58,21 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         budget: &Budget<'_>,
     ) -> Anomaly<u32> {
         let (summary, mut steps) = self.object.explain(&self.explainer, witness);
-        if let Some((reader, writer, write_op)) = self.find_failed_writer(witness) {
-            if self.history.ops[writer as usize].call < self.explainer.history_op(reader).ret {
-                return self.explain_aborted_read(reader, writer, write_op);
+        if let Some(read) = self.find_read_of_failed_write(witness) {
+            let write_call = self.history.ops[read.writer as usize].call;
+            if write_call < self.explainer.history_op(read.reader).ret {
+                return self.explain_aborted_read(&read);
             }
             // A failed write that started after the read completed cannot be the source of the
             // value.
-            let writer = self.history.op_label(writer);
+            let writer = self.history.op_label(read.writer);
             let text = format!(
                 "The value appears in {writer}, but that operation started later and failed."
             );
             steps = vec![text.into()];
         }
-        let mut involved = witness.ops.clone();
-        involved.sort_unstable_by_key(|op| self.explainer.op(*op).call);
-        involved.dedup();
+
+        let involved = self.explainer.sorted_by_call(&witness.ops);
         let witness_ops = self.witness_ops(witness, &involved, budget);
         Anomaly {
             steps,
@@ -89,114 +99,89 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         let check_window = |window: &ObjectWindow<O>| {
             budget.run_trial(|budget| is_linearizable(self.object, &window.timed_ops, budget))
         };
+        let fails = |window: &ObjectWindow<O>| check_window(window) == Some(false);
+
         let mut calls: Vec<u32> = witness.subhistory.iter().map(|timed| timed.call).collect();
         calls.sort_unstable();
-        let subset = whole.filter(|at| calls.binary_search(&ops[at].call).is_ok());
+        let subset = whole.filter(|_, timed| calls.binary_search(&timed.call).is_ok());
+
         // A fast path may build its witness from weakened operations, such as a log read with some
         // values left out. If the recorded versions of those operations are linearizable, minimize
         // the whole history instead.
         if check_window(&subset) == Some(true) {
             return delta_debug(whole.op_indices.clone(), budget, |kept| {
-                check_window(&whole.filter(|at| kept.binary_search(&(at as u32)).is_ok()))
-                    == Some(false)
+                fails(&whole.subset(kept))
             });
         }
         if subset.op_indices.len() < ops.len() {
             return subset.op_indices;
         }
+
         // Some fast paths return the whole history as their witness, so shrink it.
-        remove_unrelated(self.object, &whole, involved, budget, |window| {
-            check_window(window) == Some(false)
-        })
-        .op_indices
+        remove_unrelated(self.object, &whole, involved, budget, &fails).op_indices
     }
 
-    /// Detects a read of a value that only failed operations wrote. Returns the index of the read
-    /// in `self.part.ops`, the index of the first such write in the history, and that write as a
-    /// model operation.
-    fn find_failed_writer(
+    /// Detects whether the witness is a read of a value that only failed operations wrote.
+    fn find_read_of_failed_write(
         &self,
         witness: &Witness<ObjectOp<O>>,
-    ) -> Option<(u32, u32, &ObjectOp<O>)> {
-        let (AnomalyKind::ThinAirRead | AnomalyKind::UnexpectedValue, [op, ..]) =
-            (witness.kind, &witness.ops[..])
-        else {
+    ) -> Option<ReadOfFailedWrite<'a, ObjectOp<O>>> {
+        if !matches!(
+            witness.kind,
+            AnomalyKind::ThinAirRead | AnomalyKind::UnexpectedValue
+        ) {
             return None;
-        };
-        let seen = self.object.read_values(&self.explainer.op(*op).op).iter();
-        let mut unwritten: FxHashSet<Val> = seen.copied().collect();
-        let written = self.part.ops.iter();
-        for value in written.filter_map(|timed| self.object.written_value(&timed.op)) {
-            unwritten.remove(&value);
         }
-        let wrote = |failed: &&(u32, ObjectOp<O>)| {
-            let written = self.object.written_value(&failed.1);
-            written.is_some_and(|value| unwritten.contains(&value))
-        };
-        let (writer, write_op) = self.part.failed.iter().find(wrote)?;
-        Some((*op, *writer, write_op))
+        let reader = *witness.ops.first()?;
+
+        let read_values = self.object.read_values(&self.explainer.op(reader).op);
+        let mut unwritten: FxHashSet<Val> = read_values.iter().copied().collect();
+        for timed in &self.part.ops {
+            if let Some(value) = self.object.written_value(&timed.op) {
+                unwritten.remove(&value);
+            }
+        }
+
+        for (writer, write_op) in &self.part.failed {
+            if let Some(value) = self.object.written_value(write_op)
+                && unwritten.contains(&value)
+            {
+                return Some(ReadOfFailedWrite {
+                    reader,
+                    writer: *writer,
+                    write_op,
+                });
+            }
+        }
+        None
     }
 
     /// Builds the violation for an aborted read, which observed a value that a failed operation
     /// wrote.
-    fn explain_aborted_read(&self, op: u32, writer: u32, write_op: &ObjectOp<O>) -> Anomaly<u32> {
-        let failed = self.history.op_label(writer);
-        let description = self.object.describe_op(write_op, &self.history.values);
-        let reader = self.part.op_indices[op as usize];
-        let edge = Some(Edge {
-            from: writer,
-            relation: Relation::WriteRead,
-            to: reader,
-        });
-        let text = format!(
-            "A failed operation must have no effect. If {failed} may have taken effect, it must be \
-             reported as indeterminate (`info`)."
-        );
-        let mut ops = vec![writer, reader];
-        ops.sort_unstable();
+    fn explain_aborted_read(&self, read: &ReadOfFailedWrite<'_, ObjectOp<O>>) -> Anomaly<u32> {
         let summary = format!(
-            "{}, but that result depends on a failed operation ({failed}, which {description}).",
-            self.explainer.describe(op)
+            "{}, but that result depends on a failed operation ({}, which {}).",
+            self.explainer.describe(read.reader),
+            self.history.op_label(read.writer),
+            self.object.describe_op(read.write_op, &self.history.values)
         );
-        Anomaly {
-            steps: vec![Step { text, edge }],
-            witness: ops.clone(),
-            ops,
-            ..Anomaly::new(AnomalyKind::AbortedRead, summary)
-        }
-        .with_object(self.part.key, self.part.element, self.history)
+        let reader = self.part.op_indices[read.reader as usize];
+        let anomaly = aborted_read(self.history, read.writer, reader, summary);
+        anomaly.with_object(self.part.key, self.part.element, self.history)
     }
 
     /// Builds a violation from a failed search, in which no ordering of `window` can linearize the
     /// operation `stuck`.
     pub(super) fn explain_stuck_op(&self, stuck: u32, window: &ObjectWindow<O>) -> Anomaly<u32> {
         let mut steps = Vec::new();
-        let noun = self.object.type_name();
         let count = window.op_indices.len();
         if count > 1 {
             steps.push(format!(
                 "No valid ordering of these {count} operations is consistent with real time."
             ));
         }
-        if window.start_states.is_empty() {
-            let initial = self.object.model().initial();
-            let state = self.object.describe_state(&initial, &self.history.values);
-            steps.extend(state.map(|held| format!("Initially, the {noun} {held}.")));
-        } else if self.object.is_custom() {
-            let example = self
-                .object
-                .describe_state(&window.start_states[0], &self.history.values);
-            steps
-                .push("This holds for every state that the earlier operations can lead to.".into());
-            steps.extend(
-                example.map(|held| format!("For example, the {noun} {held} shortly before.")),
-            );
-        } else if let Some(first) = window.op_indices.first() {
-            steps.push(format!(
-                "This holds regardless of the {noun}'s state before {}.",
-                self.explainer.op_label(*first)
-            ));
-        }
+        self.describe_start(window, &mut steps);
+
         let summary = format!(
             "{}, which no ordering of the operations can explain.",
             self.explainer.describe(stuck)
@@ -210,41 +195,97 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         .with_object(self.part.key, self.part.element, self.history)
     }
 
+    /// Appends sentences about the state at the start of `window` to `steps`.
+    fn describe_start(&self, window: &ObjectWindow<O>, steps: &mut Vec<String>) {
+        let noun = self.object.type_name();
+        let values = &self.history.values;
+        if window.start_states.is_empty() {
+            let initial = self.object.model().initial();
+            if let Some(phrase) = self.object.describe_state(&initial, values) {
+                steps.push(format!("Initially, the {noun} {phrase}."));
+            }
+        } else if O::IS_CUSTOM {
+            let text = "This holds for every state that the earlier operations can lead to.";
+            steps.push(text.to_owned());
+            if let Some(phrase) = self.object.describe_state(&window.start_states[0], values) {
+                steps.push(format!("For example, the {noun} {phrase} shortly before."));
+            }
+        } else if let Some(first) = window.op_indices.first() {
+            steps.push(format!(
+                "This holds regardless of the {noun}'s state before {}.",
+                self.explainer.op_label(*first)
+            ));
+        }
+    }
+
     /// Summarizes the progress of a search that ran out of budget.
-    pub(super) fn explain_undecided(&self, stopped: SearchProgress) -> UndecidedObject {
+    pub(super) fn explain_undecided(&self, progress: SearchProgress) -> UndecidedObject {
+        let op_indices = &self.part.op_indices;
         UndecidedObject {
             key: self.part.key,
             element: self.part.element,
-            exhausted: stopped.exhausted,
-            linearizable_to_line: self.line_before(stopped.position),
-            last_line: self.line_before(NEVER),
-            explored_events: stopped.explored_events,
-            total_events: stopped.total_events,
-            hotspot: stopped.hotspot,
+            exhausted: progress.exhausted,
+            linearizable_to_line: last_line_before(self.history, op_indices, progress.position),
+            last_line: last_line_before(self.history, op_indices, NEVER),
+            explored_events: progress.explored_events,
+            total_events: progress.total_events,
+            hotspot: progress.hotspot,
             verified_conditions: self.object.precheck_guarantees(),
         }
     }
 
-    /// Returns the line number of this object's last event before `position`, or 0 if there is
-    /// none.
-    fn line_before(&self, position: u32) -> u32 {
-        let numbers = self.part.op_indices.iter();
-        let recorded = numbers.map(|n| &self.history.ops[*n as usize]);
-        let lines = recorded.flat_map(|op| {
-            let ret = (op.ret < position).then_some(op.ret_line);
-            [(op.call < position).then_some(op.call_line), ret]
-        });
-        lines.flatten().max().unwrap_or(0)
-    }
-
     /// Converts indices into `self.part.ops` to indices into the history.
     fn history_indices(&self, ops: &[u32]) -> Vec<u32> {
-        let numbers = ops.iter().map(|op| self.part.op_indices[*op as usize]);
-        let mut numbers: Vec<u32> = numbers.collect();
-        // A recorded drain expands to several model operations.
-        numbers.dedup();
-        numbers
+        to_history_indices(&self.part.op_indices, ops)
     }
+}
+
+// The following functions are not methods, so that they are not compiled for each model.
+
+/// Builds the anomaly for a read of a failed write. Both are indices into the history.
+fn aborted_read(history: &History, writer: u32, reader: u32, summary: String) -> Anomaly<u32> {
+    let text = format!(
+        "A failed operation must have no effect. If {} may have taken effect, it must be reported \
+         as indeterminate (`info`).",
+        history.op_label(writer)
+    );
+    let edge = Some(Edge {
+        from: writer,
+        relation: Relation::WriteRead,
+        to: reader,
+    });
+
+    let mut ops = vec![writer, reader];
+    ops.sort_unstable();
+    Anomaly {
+        steps: vec![Step { text, edge }],
+        witness: ops.clone(),
+        ops,
+        ..Anomaly::new(AnomalyKind::AbortedRead, summary)
+    }
+}
+
+/// Returns the line of these operations' last event before `position`, or 0 if there is none.
+fn last_line_before(history: &History, op_indices: &[u32], position: u32) -> u32 {
+    let mut line = 0;
+    for &index in op_indices {
+        let op = &history.ops[index as usize];
+        if op.call < position {
+            line = line.max(op.call_line);
+        }
+        if op.ret < position {
+            line = line.max(op.ret_line);
+        }
+    }
+    line
+}
+
+/// Looks up each of `ops` in the `op_indices` of a subhistory.
+fn to_history_indices(op_indices: &[u32], ops: &[u32]) -> Vec<u32> {
+    let mut indices: Vec<u32> = ops.iter().map(|&op| op_indices[op as usize]).collect();
+    // A recorded drain expands to several model operations.
+    indices.dedup();
+    indices
 }
 
 #[cfg(test)]
@@ -256,29 +297,28 @@ mod tests {
     #[test]
     fn undecided_object_reports_linearizable_prefix() {
         let mut lines = String::new();
-        for n in 0..2_000 {
-            let (f, value) = if n % 4 < 2 {
-                ("write", n / 4 % 3)
-            } else {
-                ("read", n / 4 % 3)
-            };
-            let kind = if n % 2 == 0 { "invoke" } else { "ok" };
-            lines +=
-                &format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}}}\n");
+        for round in 0..500 {
+            let value = round % 3;
+            for f in ["write", "read"] {
+                for kind in ["invoke", "ok"] {
+                    lines +=
+                        &format!(r#"{{"process":0,"type":"{kind}","f":"{f}","value":{value}}}"#);
+                    lines.push('\n');
+                }
+            }
         }
         let (history, error) = read_json_lines(lines.as_bytes());
         assert_eq!(error, None);
-        let report = Budget::DEFAULT.with_step_limit(10_000, |budget| {
+
+        let result = Budget::DEFAULT.with_step_limit(10_000, |budget| {
             ModelKind::Register.check(&Settings::default(), &history, budget)
         });
-        let report = report.expect("a valid register history");
+        let report = result.expect("a valid register history");
         let [undecided] = &report.undecided[..] else {
             panic!("{report:?}");
         };
         assert_eq!(undecided.exhausted, Exhausted::Steps);
-        assert_eq!(
-            (undecided.linearizable_to_line, undecided.last_line),
-            (1_017, 2_000)
-        );
+        assert_eq!(undecided.linearizable_to_line, 1_017);
+        assert_eq!(undecided.last_line, 2_000);
     }
 }

@@ -68,25 +68,21 @@ impl<'a, O> Explainer<'a, O> {
 
     /// Returns the name of the process that invoked an operation, such as `process 3`.
     pub(crate) fn process_name(&self, op: u32) -> String {
-        let process = self
-            .history
-            .processes
-            .get(self.history_op(op).process as usize);
-        let process = process.map(|process| self.format_value(*process));
-        format!("process {}", process.unwrap_or_default())
+        let process = self.history.processes[self.history_op(op).process as usize];
+        format!("process {}", self.format_value(process))
     }
 
     /// Describes an operation and its result, such as `op 7 read 5 on n1`.
     #[must_use]
     pub fn describe(&self, op: u32) -> String {
-        let (timed, number) = (self.op(op), self.part.op_indices[op as usize]);
-        let clause = self
-            .history
-            .describe(number, &(self.describe_op)(&timed.op));
-        match timed.is_indeterminate() {
-            true => format!("{clause} (indeterminate)"),
-            false => clause,
+        let timed = self.op(op);
+        let history_index = self.part.op_indices[op as usize];
+        let action = (self.describe_op)(&timed.op);
+        let mut clause = self.history.describe(history_index, &action);
+        if timed.is_indeterminate() {
+            clause += " (indeterminate)";
         }
+        clause
     }
 
     /// Describes several operations as a list, such as `op 7 read 5 and op 9 read 6`.
@@ -103,35 +99,44 @@ impl<'a, O> Explainer<'a, O> {
 
     /// Returns one sentence for each operation that is not in `except`, in invocation order.
     pub(crate) fn describe_each(&self, ops: &[u32], except: &[u32]) -> Vec<Step<u32>> {
-        let ops = self.sorted_by_call(ops).into_iter();
-        let ops = ops.filter(|op| !except.contains(op));
-        ops.map(|op| format!("{}.", self.describe_capitalized(op)).into())
-            .collect()
+        let mut steps = Vec::new();
+        for op in self.sorted_by_call(ops) {
+            if !except.contains(&op) {
+                steps.push(self.describe_as_step(op));
+            }
+        }
+        steps
+    }
+
+    /// Describes an operation in a sentence of its own.
+    fn describe_as_step(&self, op: u32) -> Step<u32> {
+        format!("{}.", self.describe_capitalized(op)).into()
     }
 
     /// Returns the operations in invocation order, without duplicates.
     pub(crate) fn sorted_by_call(&self, ops: &[u32]) -> Vec<u32> {
-        let mut ops = ops.to_vec();
-        ops.sort_unstable_by_key(|op| (self.op(*op).call, *op));
-        ops.dedup();
-        ops
+        sort_and_dedup(ops, &|op| self.op(op).call)
     }
 
     /// Creates a step whose `text` states that `first` completed before `second` started.
     #[must_use]
     pub fn real_time_step(&self, first: u32, second: u32, text: String) -> Step<u32> {
-        let [from, to] = [first, second].map(|op| self.part.op_indices[op as usize]);
-        let relation = Relation::RealTime;
+        let edge = Edge {
+            from: self.part.op_indices[first as usize],
+            relation: Relation::RealTime,
+            to: self.part.op_indices[second as usize],
+        };
         Step {
             text,
-            edge: Some(Edge { from, relation, to }),
+            edge: Some(edge),
         }
     }
 
     /// States the real-time order of two operations, such as `Op 5 completed before op 7 started.`
     #[must_use]
     pub fn describe_order(&self, first: u32, second: u32) -> Step<u32> {
-        let (earlier, later) = (capitalize(&self.op_label(first)), self.op_label(second));
+        let earlier = capitalize(&self.op_label(first));
+        let later = self.op_label(second);
         let text = format!("{earlier} completed before {later} started.");
         self.real_time_step(first, second, text)
     }
@@ -140,7 +145,8 @@ impl<'a, O> Explainer<'a, O> {
     /// before op 7 started.`
     #[must_use]
     pub fn describe_with_order(&self, first: u32, second: u32) -> Step<u32> {
-        let (earlier, later) = (self.describe_capitalized(first), self.op_label(second));
+        let earlier = self.describe_capitalized(first);
+        let later = self.op_label(second);
         let text = format!("{earlier} and completed before {later} started.");
         self.real_time_step(first, second, text)
     }
@@ -149,13 +155,17 @@ impl<'a, O> Explainer<'a, O> {
     /// started.
     pub(crate) fn describe_sequence(&self, ops: &[u32]) -> Vec<Step<u32>> {
         let ops = self.sorted_by_call(ops);
-        let sentence = |(at, op): (usize, &u32)| match ops.get(at + 1) {
-            Some(next) if self.op(*op).precedes(self.op(*next)) => {
-                self.describe_with_order(*op, *next)
-            }
-            _ => format!("{}.", self.describe_capitalized(*op)).into(),
-        };
-        ops.iter().enumerate().map(sentence).collect()
+        let mut steps = Vec::with_capacity(ops.len());
+        for (index, &op) in ops.iter().enumerate() {
+            let step = match ops.get(index + 1) {
+                Some(&next) if self.op(op).precedes(self.op(next)) => {
+                    self.describe_with_order(op, next)
+                }
+                _ => self.describe_as_step(op),
+            };
+            steps.push(step);
+        }
+        steps
     }
 
     /// States that these operations contradict each other.
@@ -169,10 +179,20 @@ impl<'a, O> Explainer<'a, O> {
     }
 }
 
+/// Returns the distinct `ops` in the order of their `position`. Takes a trait object, so that the
+/// sort is not compiled for each model.
+fn sort_and_dedup(ops: &[u32], position: &dyn Fn(u32) -> u32) -> Vec<u32> {
+    let mut ops = ops.to_vec();
+    ops.sort_unstable_by_key(|&op| (position(op), op));
+    ops.dedup();
+    ops
+}
+
 /// Converts the first character of a string to uppercase.
 pub(crate) fn capitalize(sentence: &str) -> String {
     let mut letters = sentence.chars();
-    letters.next().map_or_else(String::new, |first| {
-        first.to_uppercase().chain(letters).collect()
-    })
+    match letters.next() {
+        Some(first) => first.to_uppercase().chain(letters).collect(),
+        None => String::new(),
+    }
 }

@@ -1,10 +1,12 @@
 //! A yes-or-no linearizability check that does not build a report.
 
+use rustc_hash::FxHashSet;
+
 use super::object::{Object, ObjectOp};
 use crate::budget::Budget;
 use crate::history::{TimedOp, Val};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::search::{SearchResult, search};
+use crate::linearizability::search::search;
 use crate::report::AnomalyKind;
 
 /// Returns whether `ops` is linearizable, or `None` if the budget runs out. `ops` must be sorted by
@@ -20,11 +22,7 @@ pub(crate) fn is_linearizable<O: Object>(
     if run_prechecks(object, ops).is_some() {
         return Some(false);
     }
-    match search(object.model(), ops, budget, false) {
-        SearchResult::Linearizable(_) => Some(true),
-        SearchResult::NotLinearizable { .. } => Some(false),
-        SearchResult::Undecided { .. } => None,
-    }
+    search(object.model(), ops, budget, false).is_linearizable()
 }
 
 /// Tests cheap necessary conditions for linearizability, whose violations a search could take very
@@ -33,8 +31,10 @@ pub(super) fn run_prechecks<O: Object>(
     object: &O,
     ops: &[TimedOp<ObjectOp<O>>],
 ) -> Option<(&'static str, Witness<ObjectOp<O>>)> {
-    let thin_air = || Some(("values", find_thin_air_read(object, ops)?));
-    thin_air().or_else(|| object.precheck(ops))
+    if let Some(witness) = find_thin_air_read(object, ops) {
+        return Some(("values", witness));
+    }
+    object.precheck(ops)
 }
 
 /// Finds the first thin-air read, which observed a value that no operation wrote.
@@ -42,20 +42,20 @@ fn find_thin_air_read<O: Object>(
     object: &O,
     ops: &[TimedOp<ObjectOp<O>>],
 ) -> Option<Witness<ObjectOp<O>>> {
-    let written = ops
+    let written_values: FxHashSet<Val> = ops
         .iter()
-        .filter_map(|timed| object.written_value(&timed.op));
-    let written: rustc_hash::FxHashSet<Val> = written.collect();
-    let is_thin_air = |op: &ObjectOp<O>| {
+        .filter_map(|timed| object.written_value(&timed.op))
+        .collect();
+    let index = ops.iter().position(|timed| {
         object
-            .read_values(op)
+            .read_values(&timed.op)
             .iter()
-            .any(|seen| !written.contains(seen))
-    };
-    let thin_air = ops.iter().position(|timed| is_thin_air(&timed.op))?;
+            .any(|value| !written_values.contains(value))
+    })?;
+
     Some(Witness {
         kind: AnomalyKind::ThinAirRead,
-        ops: vec![thin_air as u32],
-        subhistory: vec![ops[thin_air].clone()],
+        ops: vec![index as u32],
+        subhistory: vec![ops[index].clone()],
     })
 }

@@ -13,10 +13,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::is_linearizable::run_prechecks;
 use super::object::{Object, ObjectOp, ObjectState};
-use super::window::{Window, is_non_linearizable};
+use super::window::Window;
 use crate::budget::Budget;
 use crate::delta_debug::delta_debug;
-use crate::history::{NEVER, Val};
+use crate::history::{TimedOp, Val};
 use crate::linearizability::model::{Model, Role};
 
 /// Maximum window size for removing operations one by one. Larger windows take too long to search.
@@ -36,57 +36,60 @@ pub(super) fn minimize<O: Object>(
     stuck: u32,
     budget: &Budget<'_>,
 ) -> ObjectWindow<O> {
-    if object.is_custom()
-        && let Some(small) = budget.with_step_limit(MAX_CUSTOM_STEPS, |it| {
-            minimize_custom(object, window, stuck, it)
-        })
-    {
-        return small;
+    if O::IS_CUSTOM {
+        let minimal = budget.with_step_limit(MAX_CUSTOM_STEPS, |budget| {
+            minimize_custom(object, window, stuck, budget)
+        });
+        if let Some(minimal) = minimal {
+            return minimal;
+        }
     }
-    let fails = |window: &ObjectWindow<O>| {
-        budget.run_trial(|budget| is_non_linearizable(object.model(), window, budget))
-    };
-    let window = remove_unrelated(object, window, &[stuck], budget, fails);
+
+    let fails = |candidate: &ObjectWindow<O>| candidate.fails_trial(object.model(), budget);
+    let window = remove_unrelated(object, window, &[stuck], budget, &fails);
     if window.op_indices.len() > MAX_OPS {
         return window;
     }
+    remove_single_ops(object, &window, stuck, budget)
+}
+
+/// Removes each operation if the violation persists whether or not that operation took effect.
+fn remove_single_ops<O: Object>(
+    object: &O,
+    window: &ObjectWindow<O>,
+    stuck: u32,
+    budget: &Budget<'_>,
+) -> ObjectWindow<O> {
     // The window may already fail the prechecks, because it can read values written before it
     // starts.
     let passes_prechecks = run_prechecks(object, &window.timed_ops).is_none();
-    let only = |kept: &[u32]| window.filter(|at| kept.contains(&window.op_indices[at]));
+
     // A custom model does not say which updates a result depends on. Keep enough of them that
     // `stuck` is the only operation that looks wrong.
     let blames_only_stuck = |kept: &[u32]| {
-        let mut others = only(kept);
-        let mut ops = others.op_indices.iter().zip(&mut others.timed_ops);
-        if let Some((_, timed)) = ops.find(|(op, _)| **op == stuck) {
-            timed.ret = NEVER;
-        }
-        !fails(&others)
+        let mut candidate = window.subset(kept);
+        candidate.make_indeterminate(|op| op == stuck);
+        !candidate.fails_trial(object.model(), budget)
     };
-    let must_keep_blame = object.is_custom() && blames_only_stuck(&window.op_indices);
+    let must_keep_blame = O::IS_CUSTOM && blames_only_stuck(&window.op_indices);
+
     let kept = delta_debug(window.op_indices.clone(), budget, |kept| {
-        if !kept.contains(&stuck)
-            || must_keep_blame && !blames_only_stuck(kept)
-            || passes_prechecks && run_prechecks(object, &only(kept).timed_ops).is_some()
-        {
+        if !kept.contains(&stuck) {
             return false;
         }
-        let mut with_removed = window.filter(|at| {
-            kept.contains(&window.op_indices[at]) || !is_read_only(object, &window.timed_ops[at].op)
-        });
-        for (op, timed) in with_removed
-            .op_indices
-            .iter()
-            .zip(&mut with_removed.timed_ops)
-        {
-            if !kept.contains(op) {
-                timed.ret = NEVER;
-            }
+        if must_keep_blame && !blames_only_stuck(kept) {
+            return false;
         }
-        fails(&with_removed)
+        if passes_prechecks && run_prechecks(object, &window.subset(kept).timed_ops).is_some() {
+            return false;
+        }
+
+        let mut candidate =
+            window.filter(|op, timed| kept.contains(&op) || !is_read_only(object, &timed.op));
+        candidate.make_indeterminate(|op| !kept.contains(&op));
+        candidate.fails_trial(object.model(), budget)
     });
-    only(&kept)
+    window.subset(&kept)
 }
 
 /// Removes operations outright, because a search with many indeterminate ones is too slow. The
@@ -98,40 +101,74 @@ fn minimize_custom<O: Object>(
     stuck: u32,
     budget: &Budget<'_>,
 ) -> Option<ObjectWindow<O>> {
-    let only =
-        |kept: &[u32]| window.filter(|at| kept.binary_search(&window.op_indices[at]).is_ok());
-    let decide = |window: &ObjectWindow<O>| {
-        budget.run_trial(|it| window.is_linearizable(object.model(), it))
-    };
-    let symptoms = |kept: &[u32]| {
-        let (mut rest, at) = (only(kept), kept.binary_search(&stuck).ok()?);
-        decide(&rest).filter(|it| !it)?;
-        rest.timed_ops[at].call = 0;
-        Some([decide(&rest)?, decide(&rest.filter(|it| it != at))?])
-    };
+    let model = object.model();
+
     // Keep only the indeterminate operations that the others need.
-    let is_needed = |kept: &[u32], at: usize| {
-        !window.timed_ops[at].is_indeterminate()
-            || kept.binary_search(&window.op_indices[at]).is_ok()
+    let indeterminate = window
+        .filter(|_, timed| timed.is_indeterminate())
+        .op_indices;
+    let is_kept = |kept: &[u32], op: u32, timed: &TimedOp<ObjectOp<O>>| {
+        !timed.is_indeterminate() || kept.binary_search(&op).is_ok()
     };
-    let optional = window.filter(|at| !is_needed(&[], at)).op_indices;
-    let optional = delta_debug(optional, budget, |kept| {
-        decide(&window.filter(|at| is_needed(kept, at) && window.op_indices[at] != stuck))
-            == Some(true)
+    let needed = delta_debug(indeterminate, budget, |kept| {
+        let others = window.filter(|op, timed| op != stuck && is_kept(kept, op, timed));
+        others.run_trial(model, budget) == Some(true)
     });
-    let start = window.filter(|at| is_needed(&optional, at)).op_indices;
-    let expected = Some(symptoms(&start)?);
-    let kept = delta_debug(start, budget, |kept| symptoms(kept) == expected);
-    let mut relaxed = window.filter(|_| true);
-    for (_, timed) in window
-        .op_indices
-        .iter()
-        .zip(&mut relaxed.timed_ops)
-        .filter(|it| !kept.contains(it.0))
-    {
-        timed.ret = NEVER;
+    let candidates = window
+        .filter(|op, timed| is_kept(&needed, op, timed))
+        .op_indices;
+
+    let symptoms_of = |kept: &[u32]| find_symptoms(model, window.subset(kept), stuck, budget);
+    let expected = symptoms_of(&candidates)?;
+    let kept = delta_debug(candidates, budget, |kept| {
+        symptoms_of(kept) == Some(expected)
+    });
+
+    let mut relaxed_window = window.clone();
+    relaxed_window.make_indeterminate(|op| !kept.contains(&op));
+    if relaxed_window.run_trial(model, budget) == Some(true) {
+        return None;
     }
-    (decide(&relaxed) != Some(true)).then(|| only(&kept))
+    Some(window.subset(&kept))
+}
+
+/// The changes to its stuck operation that make a window linearizable.
+#[derive(Clone, Copy, PartialEq)]
+struct Symptoms {
+    passes_if_invoked_first: bool,
+    passes_if_removed: bool,
+}
+
+/// Returns the way in which `window` fails. Returns `None` if it lacks `stuck`, is linearizable,
+/// or cannot be decided within the budget.
+fn find_symptoms<M: Model>(
+    model: &M,
+    mut window: Window<M::State, M::Op>,
+    stuck: u32,
+    budget: &Budget<'_>,
+) -> Option<Symptoms> {
+    let stuck_index = window.op_indices.binary_search(&stuck).ok()?;
+    if !window.fails_trial(model, budget) {
+        return None;
+    }
+
+    window.timed_ops[stuck_index].call = 0;
+    let passes_if_invoked_first = window.run_trial(model, budget)?;
+    let others = window.filter(|op, _| op != stuck);
+    let passes_if_removed = others.run_trial(model, budget)?;
+    Some(Symptoms {
+        passes_if_invoked_first,
+        passes_if_removed,
+    })
+}
+
+/// Operations that are removed together.
+#[derive(PartialEq, Eq, Hash)]
+enum Group {
+    /// All operations on this value.
+    Value(Val),
+    /// The read with this index.
+    Read(u32),
 }
 
 /// Removes reads, and whole groups of operations on one value, for as long as `fails` holds. Keeps
@@ -141,30 +178,42 @@ pub(super) fn remove_unrelated<O: Object>(
     window: &ObjectWindow<O>,
     involved: &[u32],
     budget: &Budget<'_>,
-    fails: impl Fn(&ObjectWindow<O>) -> bool,
+    fails: &dyn Fn(&ObjectWindow<O>) -> bool,
 ) -> ObjectWindow<O> {
-    let value = |at: usize| object.independent_value(&window.timed_ops[at].op);
-    let is_involved = |at: &usize| involved.contains(&window.op_indices[*at]);
-    let all = 0..window.op_indices.len();
-    let involved_values: FxHashSet<Val> =
-        all.clone().filter(is_involved).filter_map(value).collect();
-    let mut groups: FxHashMap<Result<Val, usize>, u32> = FxHashMap::default();
-    let group_of: Vec<Option<u32>> = all
-        .map(|at| {
-            let group = match value(at) {
-                Some(value) if !involved_values.contains(&value) => Ok(value),
-                _ if is_read_only(object, &window.timed_ops[at].op) && !is_involved(&at) => Err(at),
-                _ => return None,
-            };
-            let next = groups.len() as u32;
-            Some(*groups.entry(group).or_insert(next))
-        })
-        .collect();
-    let only = |kept: &[u32]| {
-        window.filter(|at| group_of[at].is_none_or(|group| kept.binary_search(&group).is_ok()))
-    };
-    let all = (0..groups.len() as u32).collect();
-    only(&delta_debug(all, budget, |kept| fails(&only(kept))))
+    let mut involved_values = FxHashSet::default();
+    for (op, timed) in window.iter() {
+        if involved.contains(&op)
+            && let Some(value) = object.independent_value(&timed.op)
+        {
+            involved_values.insert(value);
+        }
+    }
+
+    // An operation that has no group is always kept.
+    let mut op_groups = vec![None; window.op_indices.len()];
+    let mut group_ids: FxHashMap<Group, u32> = FxHashMap::default();
+    for (index, (op, timed)) in window.iter().enumerate() {
+        let group = match object.independent_value(&timed.op) {
+            Some(value) if !involved_values.contains(&value) => Group::Value(value),
+            _ if is_read_only(object, &timed.op) && !involved.contains(&op) => Group::Read(op),
+            _ => continue,
+        };
+        let next_id = group_ids.len() as u32;
+        op_groups[index] = Some(*group_ids.entry(group).or_insert(next_id));
+    }
+
+    let with_groups = |kept: &[u32]| window.select(&indices_in_groups(&op_groups, kept));
+    let all_groups = (0..group_ids.len() as u32).collect();
+    let kept = delta_debug(all_groups, budget, |kept| fails(&with_groups(kept)));
+    with_groups(&kept)
+}
+
+/// Returns the indices of the operations that have no group or one in `kept`, which is sorted.
+fn indices_in_groups(op_groups: &[Option<u32>], kept: &[u32]) -> Vec<usize> {
+    let is_kept = |group: u32| kept.binary_search(&group).is_ok();
+    (0..op_groups.len())
+        .filter(|&index| op_groups[index].is_none_or(is_kept))
+        .collect()
 }
 
 fn is_read_only<O: Object>(object: &O, op: &ObjectOp<O>) -> bool {

@@ -21,17 +21,15 @@ pub trait Object: Sync {
     /// The sequential specification.
     type Model: Model<Op: Send + Sync, State: Send> + Sync;
 
+    /// Whether a user supplied the model. Its states may then be too many or too costly to
+    /// enumerate. This is a constant, so that each model compiles only the code that it needs.
+    const IS_CUSTOM: bool = false;
+
     /// Returns the singular name of the object type for reports, such as `register`.
     fn type_name(&self) -> &'static str;
 
     /// Returns the sequential specification.
     fn model(&self) -> &Self::Model;
-
-    /// Returns whether a user supplied the model. Its states may then be too many or too costly to
-    /// enumerate.
-    fn is_custom(&self) -> bool {
-        false
-    }
 
     /// Parses a recorded operation and adds the resulting model operations to `sink`. Most
     /// operations yield exactly one. An operation that carries no information yields none, and a

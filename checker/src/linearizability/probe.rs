@@ -18,40 +18,48 @@ pub(super) fn states_at<M: Model>(
     positions: &[u32],
     budget: &Budget<'_>,
 ) -> Option<Vec<Vec<M::State>>> {
-    // Spread the positions out, to make room for the invocation and return of each probe.
-    let spread = |position: u32| match position {
-        NEVER => Some(NEVER),
-        _ => position
-            .checked_mul(3)?
-            .checked_add(2)
-            .filter(|it| *it != NEVER),
+    let mut probed_ops = Vec::with_capacity(ops.len() + positions.len());
+    for timed in ops {
+        probed_ops.push(TimedOp {
+            call: spread(timed.call)?,
+            ret: spread(timed.ret)?,
+            op: ProbedOp::Op(timed.op.clone()),
+        });
+    }
+    for (index, &position) in positions.iter().enumerate() {
+        let next_event = spread(position)?;
+        probed_ops.push(TimedOp {
+            call: next_event - 2,
+            ret: next_event - 1,
+            op: ProbedOp::Probe(index),
+        });
+    }
+
+    let probed_model = ProbedModel {
+        model,
+        seen: RefCell::new(positions.iter().map(|_| Interner::default()).collect()),
     };
-    let timed = |call, ret, op| Some(TimedOp { call, ret, op });
-    let real = ops
-        .iter()
-        .map(|it| timed(spread(it.call)?, spread(it.ret)?, Probed::Op(it.op.clone())));
-    let probes = positions.iter().enumerate();
-    let probes =
-        probes.map(|(index, at)| timed(spread(*at)? - 2, spread(*at)? - 1, Probed::Probe(index)));
-    let ops: Vec<_> = real.chain(probes).collect::<Option<_>>()?;
-    let seen = RefCell::new(positions.iter().map(|_| Interner::default()).collect());
-    let probed = ProbedModel { model, seen };
-    let is_complete = matches!(
-        search(&probed, &ops, budget, false),
-        SearchResult::NotLinearizable { .. }
-    );
-    is_complete.then(|| {
-        probed
-            .seen
-            .into_inner()
-            .into_iter()
-            .map(Interner::into_vec)
-            .collect()
-    })
+    let result = search(&probed_model, &probed_ops, budget, false);
+    if !matches!(result, SearchResult::NotLinearizable { .. }) {
+        return None;
+    }
+
+    let states = probed_model.seen.into_inner();
+    Some(states.into_iter().map(Interner::into_vec).collect())
+}
+
+/// Spreads positions out, to make room for the invocation and return of a probe before each one.
+/// Returns `None` on overflow.
+fn spread(position: u32) -> Option<u32> {
+    if position == NEVER {
+        return Some(NEVER);
+    }
+    let new_position = position.checked_mul(3)?.checked_add(2)?;
+    (new_position != NEVER).then_some(new_position)
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-enum Probed<O> {
+enum ProbedOp<O> {
     Op(O),
     Probe(usize),
 }
@@ -63,7 +71,7 @@ struct ProbedModel<'a, M: Model> {
 }
 
 impl<M: Model> Model for ProbedModel<'_, M> {
-    type Op = Probed<M::Op>;
+    type Op = ProbedOp<M::Op>;
     type State = M::State;
     type Next = Vec<M::State>;
 
@@ -73,8 +81,8 @@ impl<M: Model> Model for ProbedModel<'_, M> {
 
     fn step(&self, state: &M::State, op: &Self::Op) -> Vec<M::State> {
         match op {
-            Probed::Op(op) => self.model.step(state, op).into_iter().collect(),
-            Probed::Probe(index) => {
+            ProbedOp::Op(op) => self.model.step(state, op).into_iter().collect(),
+            ProbedOp::Probe(index) => {
                 self.seen.borrow_mut()[*index].intern(state.clone());
                 vec![state.clone()]
             }
@@ -83,9 +91,9 @@ impl<M: Model> Model for ProbedModel<'_, M> {
 
     fn role(&self, op: &Self::Op) -> Role {
         match op {
-            Probed::Op(op) => self.model.role(op),
+            ProbedOp::Op(op) => self.model.role(op),
             // The search would apply an observer in only one of the possible orders.
-            Probed::Probe(_) => Role::Update,
+            ProbedOp::Probe(_) => Role::Update,
         }
     }
 }

@@ -18,38 +18,58 @@ pub(crate) fn format_states<O: Object>(
     history: &History,
     order: &[u32],
 ) -> Vec<String> {
-    let parts = parse_parts(object, history, KeyOps::All(history.ops.len() as u32));
-    let Some([part]) = parts
-        .ok()
-        .and_then(|parts| <[_; 1]>::try_from(parts.all).ok())
-    else {
+    let Ok(parts) = parse_parts(object, history, KeyOps::All(history.ops.len() as u32)) else {
         return Vec::new();
     };
-    // One recorded operation, such as a drain, can be several model operations.
-    let mut ops_by_index: FxHashMap<u32, Vec<_>> = FxHashMap::default();
-    for (index, timed) in part.op_indices.iter().zip(&part.ops).rev() {
-        ops_by_index.entry(*index).or_default().push(&timed.op);
-    }
+    let [part] = &parts.all[..] else {
+        return Vec::new();
+    };
+
+    let mut remaining_ops = group_by_recorded_op(&part.op_indices);
     let mut states = vec![object.model().initial()];
-    let step = |index: &u32| {
-        let op = ops_by_index.get_mut(index)?.pop()?;
-        let mut next = Vec::new();
-        for state in states
-            .iter()
-            .flat_map(|state| object.model().step(state, op))
-        {
-            if next.len() < MAX_STATES && !next.contains(&state) {
-                next.push(state);
+    let mut texts = Vec::new();
+    for history_index in order {
+        let Some(op) = remaining_ops.get_mut(history_index).and_then(Vec::pop) else {
+            break;
+        };
+        states = next_states(object.model(), &states, &part.ops[op].op);
+        if states.is_empty() {
+            break;
+        }
+
+        let mut alternatives = Vec::new();
+        for state in &states {
+            let Some(text) = object.format_state(state, history) else {
+                return texts;
+            };
+            alternatives.push(text);
+        }
+        texts.push(alternatives.join(" or "));
+    }
+    texts
+}
+
+/// Maps each index in the history to its indices in a subhistory, last one first. One recorded
+/// operation, such as a drain, can be several model operations.
+fn group_by_recorded_op(op_indices: &[u32]) -> FxHashMap<u32, Vec<usize>> {
+    let mut groups: FxHashMap<u32, Vec<usize>> = FxHashMap::default();
+    for (op, &history_index) in op_indices.iter().enumerate().rev() {
+        groups.entry(history_index).or_default().push(op);
+    }
+    groups
+}
+
+/// Returns up to `MAX_STATES` distinct states to which `op` leads from any of `states`.
+fn next_states<M: Model>(model: &M, states: &[M::State], op: &M::Op) -> Vec<M::State> {
+    let mut successors = Vec::new();
+    for state in states {
+        for next in model.step(state, op) {
+            if successors.len() < MAX_STATES && !successors.contains(&next) {
+                successors.push(next);
             }
         }
-        states = next;
-        let texts = states
-            .iter()
-            .map(|state| object.format_state(state, history));
-        let texts = texts.collect::<Option<Vec<_>>>()?;
-        (!texts.is_empty()).then(|| texts.join(" or "))
-    };
-    order.iter().map_while(step).collect()
+    }
+    successors
 }
 
 #[cfg(test)]

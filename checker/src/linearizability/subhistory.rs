@@ -122,9 +122,10 @@ impl<O> OpSink<'_, O> {
     /// a set element that is checked independently.
     #[inline(always)]
     pub fn push_for_element(&mut self, element: Val, op: O) {
-        let (number, recorded) = (self.op_index, self.recorded);
+        let op_index = self.op_index;
+        let recorded = self.recorded;
         let subhistory = self.subhistory_mut(element);
-        subhistory.op_indices.push(number);
+        subhistory.op_indices.push(op_index);
         subhistory.ops.push(TimedOp {
             call: recorded.call,
             ret: recorded.ret,
@@ -141,8 +142,8 @@ impl<O> OpSink<'_, O> {
     /// that is checked independently.
     #[cold]
     pub fn push_failed_for_element(&mut self, element: Val, op: O) {
-        let number = self.op_index;
-        self.subhistory_mut(element).failed.push((number, op));
+        let op_index = self.op_index;
+        self.subhistory_mut(element).failed.push((op_index, op));
     }
 
     /// Adds an operation as failed if it completed with `fail`, and as possibly effective
@@ -158,9 +159,10 @@ impl<O> OpSink<'_, O> {
 
     #[inline(always)]
     fn subhistory_mut(&mut self, element: Val) -> &mut Subhistory<O> {
-        let (subhistories, key) = (&mut *self.subhistories, self.recorded.key);
+        let subhistories = &mut *self.subhistories;
+        let key = self.recorded.key;
         let index = match &subhistories.all[..] {
-            [only] if (only.key, only.element) == (key, element) => 0,
+            [only] if only.key == key && only.element == element => 0,
             _ => subhistories.get_or_insert(key, element),
         };
         if let Some(touched) = &mut subhistories.touched {

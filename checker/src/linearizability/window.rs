@@ -15,8 +15,10 @@ use crate::budget::Budget;
 use crate::history::{Interner, NEVER, TimedOp};
 use crate::linearizability::model::{Model, Role};
 use crate::linearizability::probe::states_at;
-use crate::linearizability::search::{SearchResult, search};
+use crate::linearizability::search::search;
 
+/// The number of returns in the smallest window that is tried.
+const MIN_WINDOW_RETURNS: usize = 4;
 /// Maximum length of a history whose witness starts from the initial state of a custom model.
 const MAX_WHOLE_OPS: usize = 32;
 /// Maximum number of possible states at the start of a window.
@@ -27,7 +29,7 @@ const MAX_STEPS: usize = 1 << 20;
 const MAX_GENERATED_STATES: usize = 1 << 16;
 
 /// A subset of a history's operations that is not linearizable.
-#[derive(Debug)]
+#[derive(Clone)]
 pub(super) struct Window<S, O> {
     /// The index of each operation in its object's subhistory, in invocation order.
     pub(super) op_indices: Vec<u32>,
@@ -39,39 +41,86 @@ pub(super) struct Window<S, O> {
 }
 
 impl<S: Clone, O: Clone> Window<S, O> {
-    /// Returns whether the window is linearizable from some start state, or `None` if the budget
-    /// runs out.
-    pub(super) fn is_linearizable<M: Model<State = S, Op = O>>(
+    /// Returns whether the window is linearizable from some start state, or `None` if a trial's
+    /// share of the budget runs out.
+    pub(super) fn run_trial<M: Model<State = S, Op = O>>(
         &self,
         model: &M,
         budget: &Budget<'_>,
     ) -> Option<bool> {
-        let result = match &self.start_states[..] {
-            [] => search(model, &self.timed_ops, budget, false),
-            starts => search(
-                &MultiStartModel { model, starts },
-                &self.timed_ops,
-                budget,
-                false,
-            ),
-        };
-        match result {
-            SearchResult::Linearizable(_) => Some(true),
-            SearchResult::NotLinearizable { .. } => Some(false),
-            SearchResult::Undecided(_) => None,
+        let ops = &self.timed_ops;
+        let result = budget.run_trial(|share| match &self.start_states[..] {
+            [] => search(model, ops, share, false),
+            starts => search(&MultiStartModel { model, starts }, ops, share, false),
+        });
+        result.is_linearizable()
+    }
+
+    /// Returns whether [`Self::run_trial`] shows that the window is not linearizable.
+    pub(super) fn fails_trial<M: Model<State = S, Op = O>>(
+        &self,
+        model: &M,
+        budget: &Budget<'_>,
+    ) -> bool {
+        self.run_trial(model, budget) == Some(false)
+    }
+
+    /// Returns each operation with its index in the subhistory.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (u32, &TimedOp<O>)> {
+        self.op_indices.iter().copied().zip(&self.timed_ops)
+    }
+
+    /// Returns a copy with only the operations at these indices in the window.
+    pub(super) fn select(&self, indices: &[usize]) -> Self {
+        Self {
+            op_indices: indices
+                .iter()
+                .map(|&index| self.op_indices[index])
+                .collect(),
+            timed_ops: indices
+                .iter()
+                .map(|&index| self.timed_ops[index].clone())
+                .collect(),
+            start_states: self.start_states.clone(),
         }
     }
 
-    /// Returns a copy with only the operations whose index in the window satisfies `is_kept`.
-    pub(super) fn filter(&self, is_kept: impl Fn(usize) -> bool) -> Self {
-        let kept: Vec<usize> = (0..self.op_indices.len())
-            .filter(|at| is_kept(*at))
-            .collect();
-        Self {
-            op_indices: kept.iter().map(|at| self.op_indices[*at]).collect(),
-            timed_ops: kept.iter().map(|at| self.timed_ops[*at].clone()).collect(),
-            start_states: self.start_states.clone(),
+    /// Returns a copy with only the operations that satisfy `is_kept`, which also gets their index
+    /// in the subhistory.
+    pub(super) fn filter(&self, is_kept: impl Fn(u32, &TimedOp<O>) -> bool) -> Self {
+        let mut indices = Vec::new();
+        for (index, (op, timed)) in self.iter().enumerate() {
+            if is_kept(op, timed) {
+                indices.push(index);
+            }
         }
+        self.select(&indices)
+    }
+
+    /// Returns a copy with only `ops`, which are sorted indices into the subhistory.
+    pub(super) fn subset(&self, ops: &[u32]) -> Self {
+        self.filter(|op, _| ops.binary_search(&op).is_ok())
+    }
+
+    /// Removes the return of each operation whose index in the subhistory satisfies `is_selected`.
+    pub(super) fn make_indeterminate(&mut self, is_selected: impl Fn(u32) -> bool) {
+        for (&op, timed) in self.op_indices.iter().zip(&mut self.timed_ops) {
+            if is_selected(op) {
+                timed.ret = NEVER;
+            }
+        }
+    }
+
+    /// Returns the positions at which operations return, in ascending order.
+    fn sorted_returns(&self) -> Vec<u32> {
+        let mut returns = Vec::new();
+        for timed in &self.timed_ops {
+            if !timed.is_indeterminate() {
+                returns.push(timed.ret);
+            }
+        }
+        returns.sort_unstable();
+        returns
     }
 }
 
@@ -90,21 +139,22 @@ pub(super) fn extract<M: Model>(
     let Some(starts) = reachable_states(model, &whole.timed_ops) else {
         return whole;
     };
-    let returns = whole.timed_ops.iter().map(|timed| timed.ret);
-    let mut returns: Vec<u32> = returns.filter(|ret| *ret != NEVER).collect();
-    returns.sort_unstable();
-    let sizes = std::iter::successors(Some(4), |size| Some(2 * size));
-    let windows = sizes
-        .take_while(|size| *size < returns.len())
-        .map(|size| Window {
+
+    let returns = whole.sorted_returns();
+    for size in window_sizes(returns.len()) {
+        let from = returns[returns.len() - size];
+        let window = Window {
             start_states: starts.clone(),
-            ..extract_range(model, ops, returns[returns.len() - size], end)
-        });
-    let is_smaller = |window: &Window<_, _>| window.op_indices.len() < whole.op_indices.len();
-    let mut windows = windows.take_while(is_smaller);
-    let found = windows
-        .find(|window| budget.run_trial(|budget| is_non_linearizable(model, window, budget)));
-    found.unwrap_or(whole)
+            ..extract_range(model, ops, from, end)
+        };
+        if window.op_indices.len() >= whole.op_indices.len() {
+            break;
+        }
+        if window.fails_trial(model, budget) {
+            return window;
+        }
+    }
+    whole
 }
 
 /// Like [`extract`], but each window starts from the states that the earlier operations really lead
@@ -120,20 +170,32 @@ pub(super) fn extract_by_probing<M: Model>(
     if whole.op_indices.len() <= MAX_WHOLE_OPS {
         return whole;
     }
-    let mut returns: Vec<u32> = whole.timed_ops.iter().map(|timed| timed.ret).collect();
-    returns.retain(|ret| *ret != NEVER);
-    returns.sort_unstable();
-    let sizes = std::iter::successors(Some(4), |size| Some(2 * size));
-    let cuts = sizes.map_while(|size| Some(returns[returns.len().checked_sub(size + 1)?] + 1));
-    let cuts: Vec<u32> = cuts.collect();
-    let states = states_at(model, &whole.timed_ops, &cuts, budget).unwrap_or_default();
-    let mut windows = cuts.iter().zip(states).map(|(from, start_states)| Window {
-        start_states,
-        ..extract_range(model, ops, *from, end)
-    });
-    let found = windows
-        .find(|window| budget.run_trial(|budget| is_non_linearizable(model, window, budget)));
-    found.unwrap_or(whole)
+
+    // Each window starts just after the last return that it leaves out.
+    let returns = whole.sorted_returns();
+    let cuts: Vec<u32> = window_sizes(returns.len())
+        .map(|size| returns[returns.len() - size - 1] + 1)
+        .collect();
+    let Some(states) = states_at(model, &whole.timed_ops, &cuts, budget) else {
+        return whole;
+    };
+
+    for (&from, start_states) in cuts.iter().zip(states) {
+        let window = Window {
+            start_states,
+            ..extract_range(model, ops, from, end)
+        };
+        if window.fails_trial(model, budget) {
+            return window;
+        }
+    }
+    whole
+}
+
+/// Returns the doubling sizes of the windows to try, as numbers of returns below `return_count`.
+fn window_sizes(return_count: usize) -> impl Iterator<Item = usize> {
+    std::iter::successors(Some(MIN_WINDOW_RETURNS), |size| Some(2 * size))
+        .take_while(move |&size| size < return_count)
 }
 
 /// Returns the operations that overlap the positions `from` to `end`. An operation that crosses
@@ -144,78 +206,84 @@ fn extract_range<M: Model>(
     from: u32,
     end: u32,
 ) -> Window<M::State, M::Op> {
-    let is_inside = |(_, timed): &(u32, &TimedOp<_>)| timed.call < end && timed.ret >= from;
-    let inside = (0..).zip(ops).filter(is_inside).map(|(op, timed)| {
+    let mut window = Window {
+        op_indices: Vec::new(),
+        timed_ops: Vec::new(),
+        start_states: Vec::new(),
+    };
+    for (op, timed) in (0..).zip(ops) {
+        if timed.call >= end || timed.ret < from {
+            continue;
+        }
+
         let mut timed = timed.clone();
         if timed.call < from || timed.ret > end {
             timed.ret = NEVER;
         }
-        (op, timed)
-    });
-    let is_indeterminate_read =
-        |timed: &TimedOp<_>| timed.is_indeterminate() && model.role(&timed.op) == Role::Observer;
-    let (ops, witness) = inside
-        .filter(|(_, timed)| !is_indeterminate_read(timed))
-        .unzip();
-    Window {
-        op_indices: ops,
-        timed_ops: witness,
-        start_states: Vec::new(),
+        let is_indeterminate_read =
+            timed.is_indeterminate() && model.role(&timed.op) == Role::Observer;
+        if !is_indeterminate_read {
+            window.op_indices.push(op);
+            window.timed_ops.push(timed);
+        }
     }
-}
-
-/// Returns `true` if the window is not linearizable from any of its start states. Returns `false`
-/// if it is linearizable or the budget runs out.
-pub(super) fn is_non_linearizable<M: Model>(
-    model: &M,
-    window: &Window<M::State, M::Op>,
-    budget: &Budget<'_>,
-) -> bool {
-    window.is_linearizable(model, budget) == Some(false)
+    window
 }
 
 /// Returns a superset of the states that `ops` can produce, or `None` if there are too many.
 fn reachable_states<M: Model>(model: &M, ops: &[TimedOp<M::Op>]) -> Option<Vec<M::State>> {
-    let (mut states, mut distinct) = (Interner::default(), Interner::default());
+    let mut states = Interner::default();
     states.intern(model.initial());
-    let (mut changes, mut change_count) = (Vec::new(), 0);
-    for op in ops.iter().map(|timed| &timed.op) {
+
+    // An overwrite has the same result in every state, so it is applied only to the initial one.
+    let mut distinct_ops = Interner::default();
+    let mut distinct_updates = Vec::new();
+    let mut update_count = 0_usize;
+    for TimedOp { op, .. } in ops {
         let role = model.role(op);
-        change_count += usize::from(role == Role::Update);
-        let next_id = distinct.as_slice().len();
-        if (distinct.intern(op) as usize) < next_id {
+        if role == Role::Update {
+            update_count += 1;
+        }
+
+        let next_id = distinct_ops.as_slice().len() as u32;
+        let id = distinct_ops.intern(op);
+        if id < next_id {
             continue;
         }
         match role {
             Role::Observer => {}
             Role::Overwrite => {
-                let next = model.step(&states.as_slice()[0], op).into_iter();
-                next.for_each(|state| _ = states.intern(state));
-            }
-            Role::Update => changes.push(op),
-        }
-    }
-    let (mut at, mut generated) = (0, 0);
-    // Each update takes effect at most once, so the number of updates bounds the search depth.
-    for _ in 0..change_count {
-        let reached = states.as_slice().len();
-        while at < reached {
-            let count = states.as_slice().len();
-            if count > MAX_STATES
-                || at * changes.len() > MAX_STEPS
-                || generated > MAX_GENERATED_STATES
-            {
-                return None;
-            }
-            for op in &changes {
-                for state in model.step(&states.as_slice()[at], op) {
-                    generated += 1;
+                for state in model.step(&states.as_slice()[0], op) {
                     states.intern(state);
                 }
             }
-            at += 1;
+            Role::Update => distinct_updates.push(op),
         }
     }
+
+    // Each update takes effect at most once, so the number of updates bounds the search depth.
+    let mut level_start = 0;
+    let mut generated_count = 0;
+    for _ in 0..update_count {
+        let level_end = states.as_slice().len();
+        for index in level_start..level_end {
+            let is_too_costly = states.as_slice().len() > MAX_STATES
+                || index * distinct_updates.len() > MAX_STEPS
+                || generated_count > MAX_GENERATED_STATES;
+            if is_too_costly {
+                return None;
+            }
+
+            for op in &distinct_updates {
+                for state in model.step(&states.as_slice()[index], op) {
+                    generated_count += 1;
+                    states.intern(state);
+                }
+            }
+        }
+        level_start = level_end;
+    }
+
     let states = states.into_vec();
     (states.len() <= MAX_STATES).then_some(states)
 }
@@ -242,15 +310,17 @@ impl<M: Model> Model for MultiStartModel<'_, M> {
             None if self.model.role(op) == Role::Overwrite => &self.starts[..1],
             None => self.starts,
         };
-        let after = |state| self.model.step(state, op).into_iter().map(Some);
-        if let [state] = starts {
-            return after(state).collect();
+        if let [start] = starts {
+            return self.model.step(start, op).into_iter().map(Some).collect();
         }
-        let mut next = Interner::default();
-        for state in starts.iter().flat_map(after) {
-            next.intern(state);
+
+        let mut next_states = Interner::default();
+        for start in starts {
+            for next in self.model.step(start, op) {
+                next_states.intern(Some(next));
+            }
         }
-        next.into_vec()
+        next_states.into_vec()
     }
 
     fn role(&self, op: &M::Op) -> Role {
@@ -267,27 +337,31 @@ mod tests {
     use rand::RngExt;
 
     use super::*;
+    use crate::linearizability::search::SearchResult;
     use crate::models::{Container, ContainerOp as Op, Discipline, Register, RegisterOp};
-    use crate::testing::oracle::{HistoryShape, for_each_case, is_linearizable, one_in};
+    use crate::testing::oracle::{HistoryShape, SeededRng, for_each_case, is_linearizable, one_in};
 
     /// Generates a register history with few distinct values, so that most cases need the search.
-    fn generate_history(
-        random: &mut crate::testing::oracle::SeededRng,
-    ) -> Vec<TimedOp<RegisterOp<u8>>> {
+    fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<RegisterOp<u8>>> {
         let shape = HistoryShape::generate(random);
-        let mut held = 0;
+        let mut value = 0;
         let mut ops = shape.build_history(random, |random, is_known, has_effect| {
-            let (from, to) = (random.random_range(0..3), random.random_range(0..3));
+            let from = random.random_range(0..3);
+            let to = random.random_range(0..3);
             let is_wrong = one_in(random, 5);
             match random.random_range(0..3) {
-                0 => RegisterOp::Read(if is_wrong { from } else { held }),
+                0 => RegisterOp::Read(if is_wrong { from } else { value }),
                 1 => {
-                    held = if has_effect { to } else { held };
+                    if has_effect {
+                        value = to;
+                    }
                     RegisterOp::Write(to)
                 }
                 _ => {
-                    let succeeded = is_known.then_some((from == held) != is_wrong);
-                    held = if has_effect && from == held { to } else { held };
+                    let succeeded = is_known.then_some((from == value) != is_wrong);
+                    if has_effect && from == value {
+                        value = to;
+                    }
                     RegisterOp::Cas {
                         from,
                         to,
@@ -320,7 +394,8 @@ mod tests {
     #[test]
     fn windows_are_not_linearizable() {
         let model = Register { initial: 0 };
-        let (found, smaller) = (std::cell::Cell::new(0), std::cell::Cell::new(0));
+        let mut window_count = 0;
+        let mut smaller_count = 0;
         for_each_case(|seed, random| {
             let ops = generate_history(random);
             let SearchResult::NotLinearizable { op: stuck, .. } =
@@ -333,17 +408,24 @@ mod tests {
             let has_linearization = if window.start_states.is_empty() {
                 is_linearizable(&model, &window.timed_ops)
             } else {
-                let mut models = window
+                window
                     .start_states
                     .iter()
-                    .map(|start| Register { initial: *start });
-                models.any(|model| is_linearizable(&model, &window.timed_ops))
+                    .map(|&initial| Register { initial })
+                    .any(|model| is_linearizable(&model, &window.timed_ops))
             };
             assert!(!has_linearization, "seed {seed}: {ops:?}");
-            found.set(found.get() + 1);
-            smaller.set(smaller.get() + u32::from(window.op_indices.len() < ops.len()));
+
+            window_count += 1;
+            if window.op_indices.len() < ops.len() {
+                smaller_count += 1;
+            }
         });
-        assert!(found.get() > 1000, "{found:?}");
-        assert!(smaller.get() * 2 > found.get(), "{smaller:?} of {found:?}");
+
+        assert!(window_count > 1000, "{window_count}");
+        assert!(
+            smaller_count * 2 > window_count,
+            "{smaller_count} of {window_count}"
+        );
     }
 }

@@ -28,14 +28,14 @@ pub(crate) fn compare_with_oracle<M: Model>(
 where
     M::Op: Debug,
 {
-    let counts = std::cell::RefCell::new(OutcomeCounts::new());
+    let mut counts = OutcomeCounts::new();
     for_each_case(|seed, random| {
         let mut ops = generate_history(random);
         ops.sort_by_key(|timed| timed.call);
         let outcome = check_case(model, &ops, &fast_path, seed);
-        *counts.borrow_mut().entry(outcome).or_insert(0) += 1;
+        *counts.entry(outcome).or_insert(0) += 1;
     });
-    counts.into_inner()
+    counts
 }
 
 fn check_case<M: Model>(
@@ -103,10 +103,12 @@ pub(crate) fn generate_container_history(
     let mut unused: Vec<u8> = (1..=9).collect();
     let mut contents = container.initial();
     let has_indeterminate_takes = one_in(random, 2);
-    let puts = random.random_range(2..=3);
+    let put_odds = random.random_range(2..=3);
     let shape = HistoryShape::generate(random).with_many_indeterminate(random);
+
     let mut ops = shape.build_history(random, |random, completes, has_effect| {
-        if one_in(random, puts) || !completes && !has_indeterminate_takes {
+        let may_take = completes || has_indeterminate_takes;
+        if one_in(random, put_odds) || !may_take {
             let value = unused.swap_remove(random.random_range(0..unused.len()));
             if has_effect {
                 contents = container
@@ -115,6 +117,7 @@ pub(crate) fn generate_container_history(
             }
             return ContainerOp::Put(value);
         }
+
         let mut next = container.step(&contents, &ContainerOp::TakeUnknown);
         let remaining = next.swap_remove(random.random_range(0..next.len()));
         let taken = contents
@@ -138,23 +141,32 @@ pub(crate) fn generate_container_history(
 
 /// Swaps the results of two takes, or replaces one result with a random one.
 fn corrupt_take(random: &mut SeededRng, ops: &mut [TimedOp<ContainerOp<u8>>]) {
+    const NEVER_PUT: u8 = 10;
+
     let is_take = |op| matches!(op, ContainerOp::Take(_) | ContainerOp::ObserveEmpty);
-    let takes = (0..ops.len()).filter(|at| !ops[*at].is_indeterminate() && is_take(ops[*at].op));
-    let takes: Vec<usize> = takes.collect();
-    let (Some(&one), Some(&other)) = (choose(random, &takes), choose(random, &takes)) else {
-        return;
-    };
-    if one != other && !one_in(random, 3) {
-        (ops[one].op, ops[other].op) = (ops[other].op, ops[one].op);
+    let takes: Vec<usize> = (0..ops.len())
+        .filter(|&index| !ops[index].is_indeterminate() && is_take(ops[index].op))
+        .collect();
+    let first = choose(random, &takes);
+    let second = choose(random, &takes);
+    let Some(&first) = first else { return };
+    let Some(&second) = second else { return };
+
+    if first != second && !one_in(random, 3) {
+        let first_op = ops[first].op;
+        ops[first].op = ops[second].op;
+        ops[second].op = first_op;
         return;
     }
-    let puts = ops.iter().filter_map(|timed| match timed.op {
-        ContainerOp::Put(value) => Some(value),
-        _ => None,
-    });
-    let mut candidates: Vec<u8> = puts.collect();
-    candidates.push(10);
-    ops[one].op = match choose(random, &candidates) {
+
+    let mut candidates = Vec::new();
+    for timed in ops.iter() {
+        if let ContainerOp::Put(value) = timed.op {
+            candidates.push(value);
+        }
+    }
+    candidates.push(NEVER_PUT);
+    ops[first].op = match choose(random, &candidates) {
         Some(value) if !one_in(random, 4) => ContainerOp::Take(*value),
         _ => ContainerOp::ObserveEmpty,
     };
@@ -167,14 +179,14 @@ pub(crate) fn assert_witness_is_subhistory(
     result: Option<FastPathResult<ContainerOp<u8>>>,
 ) -> Option<FastPathResult<ContainerOp<u8>>> {
     if let Some(FastPathResult::NotLinearizable(witness)) = &result {
-        let puts = |ops: &[TimedOp<_>], value| {
+        let has_put = |ops: &[TimedOp<_>], value| {
             let put = ContainerOp::Put(value);
             ops.iter().any(|timed| timed.op == put)
         };
         for timed in &witness.subhistory {
             assert!(ops.contains(timed), "{timed:?} of {ops:#?}");
             if let ContainerOp::Take(value) = timed.op {
-                let includes_put = !puts(ops, value) || puts(&witness.subhistory, value);
+                let includes_put = !has_put(ops, value) || has_put(&witness.subhistory, value);
                 assert!(includes_put, "{timed:?} in {witness:#?} of {ops:#?}");
             }
         }

@@ -43,29 +43,26 @@ pub(crate) fn assign_slots<O>(
     needed: usize,
 ) -> SlotAssignment {
     let mut candidates = candidates.iter().copied().peekable();
-    let mut invoked = BinaryHeap::new();
+    // The unassigned operations that have been invoked, with the earliest completion on top.
+    let mut available = BinaryHeap::new();
     let mut assignment = SlotAssignment {
         ops: Vec::new(),
         failure: None,
     };
-    for (slot, (after, before)) in intervals.iter().enumerate() {
-        while let Some(op) = candidates.next_if(|op| ops[*op as usize].call < *before) {
-            invoked.push(Reverse((ops[op as usize].ret, op)));
+
+    for (slot, &(start, end)) in intervals.iter().enumerate() {
+        while let Some(op) = candidates.next_if(|&op| ops[op as usize].call < end) {
+            available.push(Reverse((ops[op as usize].ret, op)));
         }
-        let next = invoked.pop().map(|Reverse((_, op))| op);
+
+        let most_urgent = available.pop().map(|Reverse((_, op))| op);
         let is_needed = slot < needed;
-        match next {
-            Some(op) if ops[op as usize].ret < *after => {
-                let fits_slot = |other: &u32| ops[*other as usize].ret >= *after;
-                let full = assignment
-                    .ops
-                    .iter()
-                    .rposition(fits_slot)
-                    .map_or(0, |last| last + 1);
-                assignment.failure = Some(SlotError::DeadlineMissed {
-                    op,
-                    closed_slots: full,
-                });
+        let fits_slot = |op: &u32| ops[*op as usize].ret >= start;
+        match most_urgent {
+            Some(op) if !fits_slot(&op) => {
+                let last_closed_slot = assignment.ops.iter().rposition(fits_slot);
+                let closed_slots = last_closed_slot.map_or(0, |last| last + 1);
+                assignment.failure = Some(SlotError::DeadlineMissed { op, closed_slots });
                 break;
             }
             Some(op) if is_needed || !ops[op as usize].is_indeterminate() => {

@@ -30,10 +30,20 @@ pub(crate) struct BreadthFirstSearch<'a, B> {
     visited: FxHashSet<Config<B>>,
     /// The operation whose return event is being processed.
     returning: Option<OpId>,
-    /// The total number of steps, and the number spent on the current return event.
-    steps: [u64; 2],
-    /// The highest step count of any earlier position, and the hotspot at that position.
-    costliest: (u64, Hotspot),
+    /// The number of steps spent on all return events.
+    total_steps: u64,
+    /// The number of steps spent on the current return event.
+    current_steps: u64,
+    /// The earlier position with the highest step count.
+    costliest_earlier: PositionCost,
+}
+
+/// The work that one return event took.
+#[derive(Clone, Copy, Default)]
+struct PositionCost {
+    steps: u64,
+    /// See [`Hotspot::pending_ops`].
+    pending_ops: usize,
 }
 
 impl<'a, B: SlotSet> BreadthFirstSearch<'a, B> {
@@ -48,8 +58,9 @@ impl<'a, B: SlotSet> BreadthFirstSearch<'a, B> {
             worklist: Vec::new(),
             visited: FxHashSet::default(),
             returning: None,
-            steps: [0; 2],
-            costliest: (0, Hotspot { pending_ops: 0 }),
+            total_steps: 0,
+            current_steps: 0,
+            costliest_earlier: PositionCost::default(),
             successors,
         }
     }
@@ -57,55 +68,53 @@ impl<'a, B: SlotSet> BreadthFirstSearch<'a, B> {
     /// Returns statistics on the position that took the most steps, if they are a large share of
     /// the total. In that case, the progress so far does not predict the remaining work.
     pub(crate) fn hotspot(&self) -> Option<Hotspot> {
-        let (steps, hotspot) = self.current_if_costliest().unwrap_or(self.costliest);
-        (HOTSPOT_DIVISOR * steps > self.steps[0]).then_some(hotspot)
+        let PositionCost { steps, pending_ops } = self.costliest_position();
+        let is_hotspot = HOTSPOT_DIVISOR * steps > self.total_steps;
+        is_hotspot.then_some(Hotspot { pending_ops })
     }
 
-    /// Returns the step count and hotspot of the current position, if it is the costliest so far.
-    fn current_if_costliest(&self) -> Option<(u64, Hotspot)> {
-        let [_, current_steps] = self.steps;
-        (self.returning.is_some() && current_steps > self.costliest.0).then(|| {
-            let pending = &self.successors.pending;
-            let indeterminate: u32 = pending.indeterminate_counts.iter().sum();
-            let pending_ops = pending.mutators().slots().count() + indeterminate as usize;
-            (current_steps, Hotspot { pending_ops })
-        })
+    /// Returns the highest cost of any position so far, including the current one.
+    fn costliest_position(&self) -> PositionCost {
+        if self.returning.is_none() || self.current_steps <= self.costliest_earlier.steps {
+            return self.costliest_earlier;
+        }
+
+        let pending = &self.successors.pending;
+        let indeterminate: u32 = pending.indeterminate_counts.iter().sum();
+        PositionCost {
+            steps: self.current_steps,
+            pending_ops: pending.mutators().slots().count() + indeterminate as usize,
+        }
     }
 
-    fn process_event(&mut self) {
-        match self.successors.problem.events[self.successors.pending.position] {
-            Event::Call(id) => {
-                self.successors.pending.advance(self.successors.problem);
-                let op = self.successors.problem.op(id);
-                if self.successors.problem.role(id) == Role::Observer && !op.is_indeterminate() {
-                    for config in &mut self.frontier {
-                        self.successors.on_observer_call(config, id);
-                    }
-                }
-            }
-            Event::Return(id) => {
-                let slot = self.successors.problem.slot(id);
-                let all = std::mem::take(&mut self.frontier);
-                let alternatives = all
-                    .iter()
-                    .filter_map(|c| self.successors.unsatisfied_alternative(c, id));
-                self.worklist = alternatives.collect();
-                for config in all {
-                    if config.satisfied.contains(slot) {
-                        self.frontier.push(config);
-                    } else if self
-                        .successors
-                        .unsatisfied_alternative(&config, id)
-                        .is_none()
-                    {
-                        self.worklist.push(config);
-                    }
-                }
-                self.visited.clear();
-                self.returning = Some(id);
-                self.steps[1] = 0;
+    /// Moves past the invocation of an operation.
+    fn on_call(&mut self, id: OpId) {
+        let problem = self.successors.problem;
+        self.successors.pending.advance(problem);
+        if problem.role(id) == Role::Observer && !problem.op(id).is_indeterminate() {
+            for config in &mut self.frontier {
+                self.successors.on_observer_call(config, id);
             }
         }
+    }
+
+    /// Fills the worklist with the configurations in which an operation cannot return yet.
+    fn start_return(&mut self, id: OpId) {
+        let slot = self.successors.problem.slot(id);
+        let configs = std::mem::take(&mut self.frontier);
+        let alternative = |config: &Config<B>| self.successors.unsatisfied_alternative(config, id);
+        self.worklist = configs.iter().filter_map(alternative).collect();
+        for config in configs {
+            if config.satisfied.contains(slot) {
+                self.frontier.push(config);
+            } else if alternative(&config).is_none() {
+                self.worklist.push(config);
+            }
+        }
+
+        self.visited.clear();
+        self.returning = Some(id);
+        self.current_steps = 0;
     }
 
     /// Expands one configuration from the worklist.
@@ -119,24 +128,28 @@ impl<'a, B: SlotSet> BreadthFirstSearch<'a, B> {
             .expand_indeterminate(&config, returning, &mut self.worklist);
         self.successors
             .expand(&config, returning, &mut self.worklist);
-        let mut kept = start;
-        for at in start..self.worklist.len() {
-            let config = self.worklist[at];
-            if !self.visited.insert(config) {
+
+        // Keep only the new successors in which the operation still cannot return.
+        let mut new_len = start;
+        for index in start..self.worklist.len() {
+            let successor = self.worklist[index];
+            let is_new = self.visited.insert(successor);
+            if !is_new {
                 continue;
             }
-            if config.satisfied.contains(slot) {
-                self.frontier.push(config);
+            if successor.satisfied.contains(slot) {
+                self.frontier.push(successor);
             } else {
-                self.worklist[kept] = config;
-                kept += 1;
+                self.worklist[new_len] = successor;
+                new_len += 1;
             }
         }
-        self.worklist.truncate(kept);
+        self.worklist.truncate(new_len);
     }
 
     fn finish_return(&mut self, returning: OpId) {
-        self.costliest = self.current_if_costliest().unwrap_or(self.costliest);
+        self.costliest_earlier = self.costliest_position();
+
         let slot = self.successors.problem.slot(returning);
         self.successors.pending.advance(self.successors.problem);
         for config in &mut self.frontier {
@@ -146,22 +159,31 @@ impl<'a, B: SlotSet> BreadthFirstSearch<'a, B> {
         remove_subsumed(&mut self.frontier, &self.successors.usages);
         self.returning = None;
     }
+
+    /// Builds the linearization of a configuration in the frontier.
+    fn linearization(&self) -> Vec<OpId> {
+        let trail = self
+            .frontier
+            .first()
+            .map_or(Trail::ROOT, |config| config.trail);
+        self.successors.linearization(trail)
+    }
 }
 
 impl<B: SlotSet> IncrementalSearch for BreadthFirstSearch<'_, B> {
     fn advance(&mut self, steps: u64) -> Option<SearchOutcome> {
         for _ in 0..steps {
             let Some(returning) = self.returning else {
-                if self.successors.pending.position == self.successors.problem.events.len() {
-                    let trail = self.frontier.first().map_or(Trail::ROOT, |c| c.trail);
-                    return Some(SearchOutcome::Linearizable(
-                        self.successors.linearization(trail),
-                    ));
+                match self.successors.problem.events.get(self.position()) {
+                    Some(&Event::Call(id)) => self.on_call(id),
+                    Some(&Event::Return(id)) => self.start_return(id),
+                    None => return Some(SearchOutcome::Linearizable(self.linearization())),
                 }
-                self.process_event();
                 continue;
             };
-            self.steps = self.steps.map(|steps| steps + 1);
+
+            self.total_steps += 1;
+            self.current_steps += 1;
             if self.successors.pay_debt() {
                 continue;
             }

@@ -53,21 +53,14 @@ impl<B: SlotSet> Config<B> {
     }
 }
 
+/// Compares all fields but `trail`.
 impl<B: SlotSet> PartialEq for Config<B> {
     fn eq(&self, other: &Self) -> bool {
-        (
-            self.state,
-            self.usage,
-            self.linearized,
-            self.satisfied,
-            self.ends_in_unobserved_overwrite,
-        ) == (
-            other.state,
-            other.usage,
-            other.linearized,
-            other.satisfied,
-            other.ends_in_unobserved_overwrite,
-        )
+        self.state == other.state
+            && self.usage == other.usage
+            && self.linearized == other.linearized
+            && self.satisfied == other.satisfied
+            && self.ends_in_unobserved_overwrite == other.ends_in_unobserved_overwrite
     }
 }
 
@@ -75,14 +68,11 @@ impl<B: SlotSet> Eq for Config<B> {}
 
 impl<B: SlotSet> Hash for Config<B> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (
-            self.state,
-            self.usage,
-            self.linearized,
-            self.satisfied,
-            self.ends_in_unobserved_overwrite,
-        )
-            .hash(hasher);
+        self.state.hash(hasher);
+        self.usage.hash(hasher);
+        self.linearized.hash(hasher);
+        self.satisfied.hash(hasher);
+        self.ends_in_unobserved_overwrite.hash(hasher);
     }
 }
 
@@ -95,19 +85,28 @@ pub(crate) fn remove_subsumed<B: SlotSet>(configs: &mut Vec<Config<B>>, usages: 
     if configs.len() < 2 {
         return;
     }
-    let mut best: FxHashMap<u32, Vec<Config<B>>> = FxHashMap::default();
+
+    let mut by_state: FxHashMap<u32, Vec<Config<B>>> = FxHashMap::default();
     for config in configs.drain(..) {
-        let kept = best.entry(config.state).or_default();
-        let from = kept.len().saturating_sub(MAX_COMPARISONS);
-        if kept[from..].iter().any(|k| k.subsumes(&config, usages)) {
+        let kept = by_state.entry(config.state).or_default();
+        let recent = &kept[kept.len().saturating_sub(MAX_COMPARISONS)..];
+        if recent.iter().any(|other| other.subsumes(&config, usages)) {
             continue;
         }
         if kept.len() <= MAX_COMPARISONS {
-            kept.retain(|k| !config.subsumes(k, usages));
+            kept.retain(|other| !config.subsumes(other, usages));
         }
         kept.push(config);
     }
-    configs.extend(best.into_values().flatten());
-    configs.sort_unstable_by_key(|c| (c.state, c.usage, c.linearized, c.satisfied));
+
+    configs.extend(by_state.into_values().flatten());
+    configs.sort_unstable_by_key(|config| {
+        (
+            config.state,
+            config.usage,
+            config.linearized,
+            config.satisfied,
+        )
+    });
     configs.dedup();
 }

@@ -10,7 +10,7 @@ use std::cell::RefCell;
 use rustc_hash::FxHashMap;
 
 use super::config::Config;
-use super::problem::{Event, Problem};
+use super::problem::{Event, OpId, Problem};
 use super::slot_set::SlotSet;
 use super::state_space::StateSpace;
 use super::successors::SuccessorGenerator;
@@ -19,19 +19,47 @@ use crate::linearizability::model::Role;
 
 /// Maximum number of visited configurations that a new one is compared with.
 const MAX_COMPARISONS: usize = 32;
+/// The approximate size of an entry in the table of visited configurations, without its list.
+const VISITED_ENTRY_BYTES: usize = 40;
+
+/// A configuration that is still to be explored.
+struct Frame<B> {
+    /// The number of events passed.
+    position: u32,
+    /// Whether only the indeterminate operations remain to be tried. They are many and rarely
+    /// needed.
+    is_resumed: bool,
+    config: Config<B>,
+}
+
+impl<B> Frame<B> {
+    /// Creates the frame for the first visit of a configuration.
+    fn new(position: usize, config: Config<B>) -> Self {
+        Self {
+            position: position as u32,
+            is_resumed: false,
+            config,
+        }
+    }
+}
+
+/// A return event whose operation could not return without further steps.
+#[derive(Clone, Copy)]
+struct BlockedReturn {
+    position: usize,
+    op: OpId,
+}
 
 /// The state of a depth-first search.
 pub(crate) struct DepthFirstSearch<'a, B> {
     successors: SuccessorGenerator<'a, B>,
-    /// Configurations still to explore, with their positions. The flag is set if only the
-    /// indeterminate operations remain to be tried, which are many and rarely needed.
-    stack: Vec<(u32, bool, Config<B>)>,
+    stack: Vec<Frame<B>>,
     /// Visited configurations, keyed by `(position, state ID)`.
     visited: FxHashMap<(u32, u32), Vec<Config<B>>>,
     visited_count: usize,
-    /// The furthest position at which an operation could not return without further steps, and the
-    /// index of that operation.
-    furthest: Option<(usize, u32)>,
+    /// The latest event at which the search was blocked.
+    furthest: Option<BlockedReturn>,
+    /// A reusable buffer for successors.
     next: Vec<Config<B>>,
 }
 
@@ -43,7 +71,7 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
     ) -> Self {
         let successors = SuccessorGenerator::new(problem, space, with_order);
         Self {
-            stack: vec![(0, false, successors.initial())],
+            stack: vec![Frame::new(0, successors.initial())],
             visited: FxHashMap::default(),
             visited_count: 0,
             furthest: None,
@@ -54,7 +82,7 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
 
     /// Advances to the next return event whose operation is not in `config.satisfied`, and returns
     /// that operation. Returns `None` at the end of the history.
-    fn advance_to_unsatisfied(&mut self, config: &mut Config<B>) -> Option<u32> {
+    fn advance_to_unsatisfied(&mut self, config: &mut Config<B>) -> Option<OpId> {
         let problem = self.successors.problem;
         while self.successors.pending.position < problem.events.len() {
             match problem.events[self.successors.pending.position] {
@@ -70,10 +98,11 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
                     if !config.satisfied.contains(slot) {
                         return Some(id);
                     }
-                    let alternative = self.successors.unsatisfied_alternative(config, id);
-                    let position = self.successors.pending.position as u32;
-                    self.stack
-                        .extend(alternative.map(|alternative| (position, false, alternative)));
+
+                    if let Some(alternative) = self.successors.unsatisfied_alternative(config, id) {
+                        let position = self.successors.pending.position;
+                        self.stack.push(Frame::new(position, alternative));
+                    }
                     self.successors.pending.advance(problem);
                     config.release_slot(slot);
                     config.ends_in_unobserved_overwrite = false;
@@ -90,21 +119,48 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
         if config.ends_in_unobserved_overwrite {
             return false;
         }
+
         let key = (self.successors.pending.position as u32, config.state);
         let visited = self.visited.entry(key).or_default();
-        let from = visited.len().saturating_sub(MAX_COMPARISONS);
+        let recent = &visited[visited.len().saturating_sub(MAX_COMPARISONS)..];
         let usages = &self.successors.usages;
-        if visited[from..].iter().any(|t| t.subsumes(config, usages)) {
+        if recent.iter().any(|other| other.subsumes(config, usages)) {
             return true;
         }
+
         if visited.len() <= MAX_COMPARISONS {
             let before = visited.len();
-            visited.retain(|t| !config.subsumes(t, usages));
+            visited.retain(|other| !config.subsumes(other, usages));
             self.visited_count -= before - visited.len();
         }
         visited.push(*config);
         self.visited_count += 1;
         false
+    }
+
+    /// Pushes the successors of a frame in which the operation `returning` cannot return yet.
+    fn expand(&mut self, frame: &Frame<B>, returning: OpId) {
+        let position = self.successors.pending.position;
+        let config = &frame.config;
+        if frame.is_resumed {
+            self.successors
+                .expand_indeterminate(config, returning, &mut self.next);
+        } else {
+            let is_subsumed = self.check_and_mark_visited(config);
+            if is_subsumed {
+                return;
+            }
+            if !self.successors.problem.indeterminate.is_empty() {
+                self.stack.push(Frame {
+                    is_resumed: true,
+                    ..Frame::new(position, *config)
+                });
+            }
+            self.successors.expand(config, returning, &mut self.next);
+        }
+
+        let frames = self.next.drain(..).map(|next| Frame::new(position, next));
+        self.stack.extend(frames);
     }
 }
 
@@ -114,48 +170,43 @@ impl<B: SlotSet> IncrementalSearch for DepthFirstSearch<'_, B> {
             if self.successors.pay_debt() {
                 continue;
             }
-            let Some((position, is_resumed, mut config)) = self.stack.pop() else {
+            let Some(mut frame) = self.stack.pop() else {
                 return self
                     .furthest
-                    .map(|(_, id)| SearchOutcome::NotLinearizable(id));
+                    .map(|furthest| SearchOutcome::NotLinearizable(furthest.op));
             };
-            while self.successors.pending.position > position as usize {
+
+            while self.successors.pending.position > frame.position as usize {
                 self.successors.pending.rewind(self.successors.problem);
             }
-            let Some(returning) = self.advance_to_unsatisfied(&mut config) else {
-                return Some(SearchOutcome::Linearizable(
-                    self.successors.linearization(config.trail),
-                ));
+            let Some(returning) = self.advance_to_unsatisfied(&mut frame.config) else {
+                let order = self.successors.linearization(frame.config.trail);
+                return Some(SearchOutcome::Linearizable(order));
             };
+
             let position = self.successors.pending.position;
             if self
                 .furthest
-                .is_none_or(|(furthest, _)| position > furthest)
+                .is_none_or(|furthest| position > furthest.position)
             {
-                self.furthest = Some((position, returning));
+                self.furthest = Some(BlockedReturn {
+                    position,
+                    op: returning,
+                });
             }
-            if is_resumed {
-                self.successors
-                    .expand_indeterminate(&config, returning, &mut self.next);
-            } else if !self.check_and_mark_visited(&config) {
-                let has_more = !self.successors.problem.indeterminate.is_empty();
-                self.stack
-                    .extend(has_more.then_some((position as u32, true, config)));
-                self.successors.expand(&config, returning, &mut self.next);
-            }
-            let next = self.next.drain(..).map(|c| (position as u32, false, c));
-            self.stack.extend(next);
+            self.expand(&frame, returning);
         }
         None
     }
 
     fn memory_bytes(&self) -> usize {
         let configs = self.stack.capacity() + self.visited_count;
-        let memory = configs * size_of::<(u32, Config<B>)>() + self.visited.capacity() * 40;
-        memory + self.successors.memory_bytes()
+        let config_bytes = configs * size_of::<(u32, Config<B>)>();
+        let table_bytes = self.visited.capacity() * VISITED_ENTRY_BYTES;
+        config_bytes + table_bytes + self.successors.memory_bytes()
     }
 
     fn position(&self) -> usize {
-        self.furthest.map_or(0, |(position, _)| position)
+        self.furthest.map_or(0, |furthest| furthest.position)
     }
 }

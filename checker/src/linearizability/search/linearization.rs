@@ -36,31 +36,36 @@ pub fn verify<M: Model>(
     let mut last_call = 0;
     let mut states = vec![model.initial()];
     for &id in order {
-        let timed = ops
-            .get(id as usize)
-            .ok_or(VerifyError::NotPermutation(id))?;
-        if std::mem::replace(&mut is_listed[id as usize], true) {
+        let index = id as usize;
+        if index >= ops.len() || is_listed[index] {
             return Err(VerifyError::NotPermutation(id));
         }
+        is_listed[index] = true;
+
+        let timed = &ops[index];
         if timed.ret < last_call {
             return Err(VerifyError::RealTimeViolation(id));
         }
         last_call = last_call.max(timed.call);
-        let mut next: Vec<M::State> = Vec::new();
-        for state in states.iter().flat_map(|s| model.step(s, &timed.op)) {
-            if !next.contains(&state) {
-                next.push(state);
+
+        let mut next_states = Vec::new();
+        for next in states.iter().flat_map(|state| model.step(state, &timed.op)) {
+            if !next_states.contains(&next) {
+                next_states.push(next);
             }
         }
-        if next.is_empty() {
+        if next_states.is_empty() {
             return Err(VerifyError::IllegalResult(id));
         }
-        states = next;
+        states = next_states;
     }
-    let missing = (0..)
-        .zip(ops)
-        .find(|(id, timed): &(u32, _)| !timed.is_indeterminate() && !is_listed[*id as usize]);
-    missing.map_or(Ok(()), |(id, _)| Err(VerifyError::NotPermutation(id)))
+
+    for (id, timed) in (0..).zip(ops) {
+        if !timed.is_indeterminate() && !is_listed[id as usize] {
+            return Err(VerifyError::NotPermutation(id));
+        }
+    }
+    Ok(())
 }
 
 /// Builds a linearization from the steps of a search, adding the operations that they leave
@@ -83,6 +88,7 @@ pub(super) fn build_linearization(
         problem,
         space,
     };
+
     let mut steps = steps.iter().peekable();
     for (position, event) in (0..).zip(&problem.events) {
         while let Some(step) = steps.next_if(|step| step.position == position) {
@@ -132,13 +138,11 @@ impl LinearizationBuilder<'_, '_> {
 
     fn place_if(&mut self, predicate: impl Fn(&mut Self, OpId) -> bool) {
         for id in std::mem::take(&mut self.unplaced) {
-            let should_place = predicate(self, id);
-            let list = if should_place {
-                &mut self.order
+            if predicate(self, id) {
+                self.order.push(id);
             } else {
-                &mut self.unplaced
-            };
-            list.push(id);
+                self.unplaced.push(id);
+            }
         }
     }
 }

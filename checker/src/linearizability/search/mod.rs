@@ -64,6 +64,17 @@ pub enum SearchResult {
     Undecided(SearchProgress),
 }
 
+impl SearchResult {
+    /// Returns whether the history is linearizable, or `None` if the search did not finish.
+    pub(super) fn is_linearizable(&self) -> Option<bool> {
+        match self {
+            Self::Linearizable(_) => Some(true),
+            Self::NotLinearizable { .. } => Some(false),
+            Self::Undecided(_) => None,
+        }
+    }
+}
+
 /// The progress of a search that exhausted its budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SearchProgress {
@@ -161,7 +172,8 @@ fn run_interleaved<'a, B: SlotSet>(
 ) -> SearchResult {
     let mut breadth = BreadthFirstSearch::<B>::new(problem, space, with_order);
     let mut depth = DepthFirstSearch::<B>::new(problem, space, with_order);
-    let (mut slice, mut previous_bytes) = (1, 0);
+    let mut slice = 1;
+    let mut previous_bytes = 0;
     loop {
         let outcome = depth.advance(slice).or_else(|| breadth.advance(slice));
         match outcome {
@@ -171,32 +183,31 @@ fn run_interleaved<'a, B: SlotSet>(
             }
             None => {}
         }
+
         let events = breadth.position().max(depth.position());
         (budget.on_progress)(format_args!(
             "explained {events} of the {} events of an object",
             problem.events.len()
         ));
-        let bytes = space.borrow().memory_bytes() + breadth.memory_bytes() + depth.memory_bytes();
-        let Some(exhausted) = budget.spend(2 * slice * STEP_COST, bytes) else {
-            // With large states, a few steps can exhaust the memory budget, so check more often.
-            let is_growing_fast =
-                bytes.saturating_sub(previous_bytes) > budget.memory_bytes / MEMORY_GROWTH_DIVISOR;
-            slice = if is_growing_fast {
-                slice / 2
-            } else {
-                slice * 2
-            }
-            .clamp(1, MAX_SLICE_STEPS);
-            previous_bytes = bytes;
-            continue;
-        };
 
-        return SearchResult::Undecided(SearchProgress {
-            position: problem.event_position(events),
-            explored_events: breadth.position(),
-            total_events: problem.events.len(),
-            hotspot: breadth.hotspot(),
-            exhausted,
-        });
+        let bytes = space.borrow().memory_bytes() + breadth.memory_bytes() + depth.memory_bytes();
+        if let Some(exhausted) = budget.spend(2 * slice * STEP_COST, bytes) {
+            return SearchResult::Undecided(SearchProgress {
+                position: problem.event_position(events),
+                explored_events: breadth.position(),
+                total_events: problem.events.len(),
+                hotspot: breadth.hotspot(),
+                exhausted,
+            });
+        }
+
+        // With large states, a few steps can exhaust the memory budget, so check more often.
+        let growth = bytes.saturating_sub(previous_bytes);
+        slice = if growth > budget.memory_bytes / MEMORY_GROWTH_DIVISOR {
+            (slice / 2).max(1)
+        } else {
+            (slice * 2).min(MAX_SLICE_STEPS)
+        };
+        previous_bytes = bytes;
     }
 }

@@ -79,6 +79,7 @@ impl<B: SlotSet> PendingOps<B> {
             self.observers = self.observers.union(bit);
             return;
         }
+
         self.earlier_duplicates[slot] = B::default();
         for other in self.mutators().slots() {
             let other_id = self.op_by_slot[other];
@@ -92,6 +93,7 @@ impl<B: SlotSet> PendingOps<B> {
                 self.earlier_duplicates[other] = self.earlier_duplicates[other].union(bit);
             }
         }
+
         match problem.role(id) {
             Role::Overwrite => self.overwrites = self.overwrites.union(bit),
             _ => self.updates = self.updates.union(bit),

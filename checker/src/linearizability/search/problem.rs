@@ -1,5 +1,8 @@
 //! The input of a search: the ordered events, and the role and kind of each operation.
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
 use rustc_hash::FxHashMap;
 
 use super::slot_set::SlotSet;
@@ -93,18 +96,19 @@ impl Problem {
     /// Assigns the lowest free slot to each operation, so that the slot count equals the maximum
     /// concurrency.
     fn assign_slots(&mut self) {
-        let mut vacant = std::collections::BinaryHeap::new();
+        let mut vacant = BinaryHeap::new();
         for event in &self.events {
             match *event {
                 Event::Call(id) if !self.ops[id as usize].is_indeterminate() => {
-                    let std::cmp::Reverse(slot) = vacant.pop().unwrap_or_else(|| {
+                    if let Some(Reverse(slot)) = vacant.pop() {
+                        self.slots[id as usize] = slot;
+                    } else {
+                        self.slots[id as usize] = self.slot_count as u32;
                         self.slot_count += 1;
-                        std::cmp::Reverse(self.slot_count as u32 - 1)
-                    });
-                    self.slots[id as usize] = slot;
+                    }
                 }
                 Event::Call(_) => {}
-                Event::Return(id) => vacant.push(std::cmp::Reverse(self.slots[id as usize])),
+                Event::Return(id) => vacant.push(Reverse(self.slots[id as usize])),
             }
         }
     }
@@ -117,11 +121,11 @@ impl Problem {
             }
             let next_index = self.indeterminate.len() as u32;
             let kind = self.kinds[id as usize];
-            let at = *self.indeterminate_kinds.entry(kind).or_insert(next_index);
-            if at == next_index {
+            let index = *self.indeterminate_kinds.entry(kind).or_insert(next_index);
+            if index == next_index {
                 self.indeterminate.push(Vec::new());
             }
-            self.indeterminate[at as usize].push(id);
+            self.indeterminate[index as usize].push(id);
         }
     }
 }

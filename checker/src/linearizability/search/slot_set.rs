@@ -77,11 +77,11 @@ impl_slot_set!(u128);
 pub(crate) type WideSlotSet = [u128; 16];
 
 impl SlotSet for WideSlotSet {
-    const CAPACITY: usize = 16 * 128;
+    const CAPACITY: usize = 16 * u128::CAPACITY;
 
     fn singleton(slot: usize) -> Self {
         let mut bits = Self::default();
-        bits[slot / 128] = 1 << (slot % 128);
+        bits[slot / u128::CAPACITY] = 1 << (slot % u128::CAPACITY);
         bits
     }
 
@@ -94,8 +94,8 @@ impl SlotSet for WideSlotSet {
     }
 
     fn first(self) -> Option<usize> {
-        let word = self.iter().position(|word| *word != 0)?;
-        Some(word * 128 + self[word].trailing_zeros() as usize)
+        let index = self.iter().position(|word| *word != 0)?;
+        Some(index * u128::CAPACITY + self[index].trailing_zeros() as usize)
     }
 }
 
@@ -112,14 +112,18 @@ mod tests {
     }
 
     fn assert_matches_btree_set<B: SlotSet>(left: &BTreeSet<usize>, right: &BTreeSet<usize>) {
-        let (a, b): (B, B) = (to_slot_set(left), to_slot_set(right));
-        assert_eq!(a.slots().collect::<BTreeSet<_>>(), *left);
-        assert_eq!(a.union(b), to_slot_set(&(left | right)));
-        assert_eq!(a.difference(b), to_slot_set(&(left - right)));
-        assert_eq!(a.intersects(b), !left.is_disjoint(right));
-        assert_eq!(a.is_subset(b), left.is_subset(right));
-        assert_eq!(a.first(), left.first().copied());
-        assert!((0..B::CAPACITY).all(|slot| a.contains(slot) == left.contains(&slot)));
+        let left_bits: B = to_slot_set(left);
+        let right_bits: B = to_slot_set(right);
+        assert_eq!(left_bits.slots().collect::<BTreeSet<_>>(), *left);
+        assert_eq!(left_bits.union(right_bits), to_slot_set(&(left | right)));
+        assert_eq!(
+            left_bits.difference(right_bits),
+            to_slot_set(&(left - right))
+        );
+        assert_eq!(left_bits.intersects(right_bits), !left.is_disjoint(right));
+        assert_eq!(left_bits.is_subset(right_bits), left.is_subset(right));
+        assert_eq!(left_bits.first(), left.first().copied());
+        assert!((0..B::CAPACITY).all(|slot| left_bits.contains(slot) == left.contains(&slot)));
     }
 
     fn any_slots(capacity: usize) -> impl Strategy<Value = BTreeSet<usize>> {
@@ -134,8 +138,10 @@ mod tests {
         }
 
         #[test]
-        fn wide_sets_match_btree_set(left in any_slots(WideSlotSet::CAPACITY),
-            right in any_slots(WideSlotSet::CAPACITY)) {
+        fn wide_sets_match_btree_set(
+            left in any_slots(WideSlotSet::CAPACITY),
+            right in any_slots(WideSlotSet::CAPACITY),
+        ) {
             assert_matches_btree_set::<WideSlotSet>(&left, &right);
         }
     }

@@ -1,5 +1,7 @@
 //! Interns states and caches transitions, so that configurations are small and cheap to compare.
 
+use std::ops::Range;
+
 use rustc_hash::FxHashMap;
 
 use super::problem::OpId;
@@ -12,6 +14,9 @@ const MAX_CACHED_KINDS: u32 = 4096;
 
 /// A lookup in a larger cache takes longer than a step of most models.
 const MAX_CACHED_TRANSITIONS: usize = 1 << 14;
+
+/// The approximate size of an entry in the table of transitions, including its overhead.
+const TRANSITION_ENTRY_BYTES: usize = 24;
 
 /// A type-erased model with interned states, so that the search is not compiled again for each
 /// model.
@@ -52,20 +57,17 @@ impl<M: Model> TransitionSystem for ModelAdapter<'_, M> {
     }
 
     fn step(&mut self, state: u32, id: OpId, next: &mut Vec<u32>) {
-        let (state, op) = (
-            &self.states.as_slice()[state as usize],
-            &self.ops[id as usize].op,
-        );
+        let state = &self.states.as_slice()[state as usize];
+        let op = &self.ops[id as usize].op;
         for after in self.model.step(state, op) {
             next.push(self.states.intern(after));
         }
     }
 
     fn prefetch(&self, state: u32, ids: &mut dyn Iterator<Item = OpId>) {
-        self.model.prefetch(
-            &self.states.as_slice()[state as usize],
-            &mut ids.map(|id| &self.ops[id as usize].op),
-        );
+        let state = &self.states.as_slice()[state as usize];
+        let mut ops = ids.map(|id| &self.ops[id as usize].op);
+        self.model.prefetch(state, &mut ops);
     }
 
     fn memory_bytes(&self) -> usize {
@@ -76,8 +78,8 @@ impl<M: Model> TransitionSystem for ModelAdapter<'_, M> {
 /// The explored states and a cache of the transitions between them.
 pub(crate) struct StateSpace<'a> {
     pub(super) system: &'a mut dyn TransitionSystem,
-    /// Maps a state and operation kind to the offset and length of its successors in `next_states`.
-    transitions: FxHashMap<(u32, u32), (u32, u32)>,
+    /// Maps a state and operation kind to the range of its successors in `next_states`.
+    transitions: FxHashMap<(u32, u32), Range<u32>>,
     next_states: Vec<u32>,
 }
 
@@ -98,24 +100,25 @@ impl<'a> StateSpace<'a> {
     /// Appends the states that operation `id` can produce from `state` to `next`. The result is
     /// cached by the operation's `kind`.
     pub(crate) fn step(&mut self, state: u32, id: OpId, kind: u32, next: &mut Vec<u32>) {
-        if let Some((start, count)) = self.transitions.get(&(state, kind)) {
-            let range = *start as usize..(*start + *count) as usize;
-            next.extend_from_slice(&self.next_states[range]);
+        if let Some(range) = self.transitions.get(&(state, kind)) {
+            next.extend_from_slice(&self.next_states[range.start as usize..range.end as usize]);
             return;
         }
-        let start = next.len();
+
+        let old_len = next.len();
         self.system.step(state, id, next);
         if kind < MAX_CACHED_KINDS && self.transitions.len() < MAX_CACHED_TRANSITIONS {
-            let range = (self.next_states.len() as u32, (next.len() - start) as u32);
-            self.next_states.extend_from_slice(&next[start..]);
-            self.transitions.insert((state, kind), range);
+            let start = self.next_states.len() as u32;
+            self.next_states.extend_from_slice(&next[old_len..]);
+            let end = self.next_states.len() as u32;
+            self.transitions.insert((state, kind), start..end);
         }
     }
 
     /// Returns whether the model allows operation `id`, of the given `kind`, in `state`.
     pub(crate) fn is_enabled(&mut self, state: u32, id: OpId, kind: u32) -> bool {
-        if let Some((_, count)) = self.transitions.get(&(state, kind)) {
-            return *count > 0;
+        if let Some(range) = self.transitions.get(&(state, kind)) {
+            return !range.is_empty();
         }
         let mut next = Vec::new();
         self.step(state, id, kind, &mut next);
@@ -125,35 +128,43 @@ impl<'a> StateSpace<'a> {
     /// Returns the approximate memory usage in bytes.
     pub(crate) fn memory_bytes(&self) -> usize {
         self.system.memory_bytes()
-            + self.transitions.capacity() * 24
-            + self.next_states.capacity() * 4
+            + self.transitions.capacity() * TRANSITION_ENTRY_BYTES
+            + self.next_states.capacity() * size_of::<u32>()
     }
 }
 
+/// The number of linearized indeterminate operations of one kind.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct KindCount {
+    kind: u32,
+    count: u32,
+}
+
 /// Interns usages. A usage counts the linearized indeterminate operations of each kind. It is
-/// stored as `(kind, count)` pairs, sorted by kind and without zero counts.
-#[derive(Default)]
-pub(crate) struct UsageTable(Interner<Box<[(u32, u32)]>>);
+/// sorted by kind and has no zero counts.
+pub(crate) struct UsageTable {
+    usages: Interner<Box<[KindCount]>>,
+}
 
 impl UsageTable {
     pub(crate) fn new() -> Self {
-        let mut usages = Self::default();
-        usages.0.intern(Box::default());
-        usages
+        let mut usages = Interner::default();
+        usages.intern(Box::default());
+        Self { usages }
     }
 
     /// The ID of the usage in which all counts are zero.
     pub(crate) const EMPTY: u32 = 0;
 
-    fn counts(&self, usage: u32) -> &[(u32, u32)] {
-        &self.0.as_slice()[usage as usize]
+    fn counts(&self, usage: u32) -> &[KindCount] {
+        &self.usages.as_slice()[usage as usize]
     }
 
     /// Returns the count for `kind` in a usage.
     pub(crate) fn count(&self, usage: u32, kind: u32) -> u32 {
         let counts = self.counts(usage);
-        match counts.binary_search_by_key(&kind, |(kind, _)| *kind) {
-            Ok(at) => counts[at].1,
+        match counts.binary_search_by_key(&kind, |entry| entry.kind) {
+            Ok(index) => counts[index].count,
             Err(_) => 0,
         }
     }
@@ -161,21 +172,21 @@ impl UsageTable {
     /// Returns the ID of the usage that results from incrementing the count for `kind`.
     pub(crate) fn increment(&mut self, usage: u32, kind: u32) -> u32 {
         let mut counts = self.counts(usage).to_vec();
-        match counts.binary_search_by_key(&kind, |(kind, _)| *kind) {
-            Ok(at) => counts[at].1 += 1,
-            Err(at) => counts.insert(at, (kind, 1)),
+        match counts.binary_search_by_key(&kind, |entry| entry.kind) {
+            Ok(index) => counts[index].count += 1,
+            Err(index) => counts.insert(index, KindCount { kind, count: 1 }),
         }
-        self.0.intern(counts.into())
+        self.usages.intern(counts.into())
     }
 
     /// Returns whether every count in `usage` is at most the corresponding count in `other`.
     pub(crate) fn is_subset(&self, usage: u32, other: u32) -> bool {
-        let mut counts = self.counts(usage).iter();
-        usage == other || counts.all(|(kind, n)| *n <= self.count(other, *kind))
+        let is_covered = |entry: &KindCount| entry.count <= self.count(other, entry.kind);
+        usage == other || self.counts(usage).iter().all(is_covered)
     }
 
     /// Returns the approximate memory usage in bytes.
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.0.memory_bytes()
+        self.usages.memory_bytes()
     }
 }

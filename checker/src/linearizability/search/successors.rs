@@ -66,7 +66,7 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
             has_indeterminate_updates: problem
                 .indeterminate
                 .iter()
-                .any(|it| problem.role(it[0]) == Role::Update),
+                .any(|identical| problem.role(identical[0]) == Role::Update),
             problem,
         }
     }
@@ -114,27 +114,29 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
     pub(crate) fn expand(&mut self, config: &Config<B>, returning: OpId, out: &mut Vec<Config<B>>) {
         self.returning = B::singleton(self.problem.slot(returning));
 
-        self.space.borrow().system.prefetch(
-            config.state,
-            &mut self
-                .pending
-                .candidates(config.linearized)
-                .map(|it| self.pending.op_by_slot[it]),
-        );
-        let (mut last, candidates) = (None, self.pending.candidates(config.linearized));
-        for slot in candidates.collect::<Vec<_>>() {
+        let candidates: Vec<usize> = self.pending.candidates(config.linearized).collect();
+        let candidate_ops = candidates.iter().map(|&slot| self.pending.op_by_slot[slot]);
+        self.prefetch(config.state, candidate_ops);
+
+        let mut returning_slot = None;
+        for slot in candidates {
             if config.ends_in_unobserved_overwrite && self.pending.overwrites.contains(slot) {
                 continue;
             }
             if self.returning.contains(slot) {
-                last = Some(slot);
+                returning_slot = Some(slot);
             } else {
                 self.linearize_slot(config, slot, out);
             }
         }
-        if let Some(returning_slot) = last {
-            self.linearize_slot(config, returning_slot, out);
+        if let Some(slot) = returning_slot {
+            self.linearize_slot(config, slot, out);
         }
+    }
+
+    /// Tells the model which operations are about to be tried in `state`.
+    fn prefetch(&self, state: u32, mut ids: impl Iterator<Item = OpId>) {
+        self.space.borrow().system.prefetch(state, &mut ids);
     }
 
     fn linearize_slot(&mut self, config: &Config<B>, slot: usize, out: &mut Vec<Config<B>>) {
@@ -148,10 +150,11 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
 
     /// Returns whether the next step must be skipped, to pay for earlier work.
     pub(crate) fn pay_debt(&mut self) -> bool {
-        self.debt
-            .checked_sub(1)
-            .map(|rest| self.debt = rest)
-            .is_some()
+        if self.debt == 0 {
+            return false;
+        }
+        self.debt -= 1;
+        true
     }
 
     /// Like [`Self::expand`], for the indeterminate operations.
@@ -162,32 +165,32 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
         out: &mut Vec<Config<B>>,
     ) {
         self.returning = B::singleton(self.problem.slot(returning));
+
         // Kinds are numbered in order of their first invocation.
-        let kind_count = self
-            .pending
-            .indeterminate_counts
-            .partition_point(|it| *it > 0) as u32;
+        let invoked_counts = &self.pending.indeterminate_counts;
+        let kind_count = invoked_counts.partition_point(|&count| count > 0) as u32;
         self.debt += u64::from(kind_count) / KINDS_PER_STEP;
-        let unused = (0..kind_count).filter_map(|kind| {
-            self.problem.indeterminate[kind as usize]
-                .get(self.usages.count(config.usage, kind) as usize)
-                .copied()
+
+        let next_of_each_kind = (0..kind_count).filter_map(|kind| {
+            let used_count = self.usages.count(config.usage, kind);
+            let identical = &self.problem.indeterminate[kind as usize];
+            identical.get(used_count as usize).copied()
         });
-        self.space
-            .borrow()
-            .system
-            .prefetch(config.state, &mut unused.chain([returning]));
+        self.prefetch(config.state, next_of_each_kind.chain([returning]));
+
         for kind in 0..kind_count {
-            let used = self.usages.count(config.usage, kind);
-            if used == self.pending.indeterminate_counts[kind as usize] {
+            let used_count = self.usages.count(config.usage, kind);
+            if used_count == self.pending.indeterminate_counts[kind as usize] {
                 continue;
             }
             let identical = &self.problem.indeterminate[kind as usize];
-            let (id, instance_id) = (identical[0], identical[used as usize]);
-            let overwrites = self.problem.role(id) == Role::Overwrite;
-            if overwrites && config.ends_in_unobserved_overwrite {
+            let id = identical[0];
+            let instance_id = identical[used_count as usize];
+            let is_overwrite = self.problem.role(id) == Role::Overwrite;
+            if is_overwrite && config.ends_in_unobserved_overwrite {
                 continue;
             }
+
             let start = out.len();
             self.push_successors(config, config.state, id, instance_id, out);
             for next in &mut out[start..] {
@@ -207,26 +210,28 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
         trail_id: OpId,
         out: &mut Vec<Config<B>>,
     ) {
-        let overwrites = self.problem.role(id) == Role::Overwrite;
+        let is_overwrite = self.problem.role(id) == Role::Overwrite;
         let mut next = std::mem::take(&mut self.next_states);
         next.clear();
         let kind = self.problem.kinds[id as usize];
         self.space.borrow_mut().step(before, id, kind, &mut next);
+
         for &state in &next {
             let is_indeterminate = self.problem.op(id).is_indeterminate();
-            if is_indeterminate && state == before && !overwrites {
+            if is_indeterminate && state == before && !is_overwrite {
                 continue;
             }
+
             let mut config = *base;
             config.state = state;
-            if overwrites {
+            if is_overwrite {
                 // The other pending overwrites can be placed just before this one, so they may now
                 // return. The returning one is excluded, because `unsatisfied_alternative` decides
                 // whether it gets a step of its own.
-                config.satisfied = config
-                    .satisfied
-                    .union(self.pending.overwrites.difference(self.returning));
+                let other_overwrites = self.pending.overwrites.difference(self.returning);
+                config.satisfied = config.satisfied.union(other_overwrites);
             }
+
             // Observers that match the previous state are already satisfied.
             let newly_satisfied = if state == before {
                 B::default()
@@ -234,22 +239,25 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
                 self.newly_satisfied(&config)
             };
             config.satisfied = config.satisfied.union(newly_satisfied);
-            config.ends_in_unobserved_overwrite = overwrites && newly_satisfied == B::default();
-            // Only an update can follow an unobserved overwrite, unless that lets an operation
-            // return.
-            if config.ends_in_unobserved_overwrite
-                && !config.satisfied.intersects(self.returning)
-                && !self.has_indeterminate_updates
-                && self.pending.updates.is_subset(config.linearized)
-            {
+            config.ends_in_unobserved_overwrite = is_overwrite && newly_satisfied == B::default();
+            if self.is_dead_end(&config) {
                 continue;
             }
-            config.trail = self
-                .trail
-                .push(base.trail, trail_id, self.pending.position, state);
+
+            let position = self.pending.position;
+            config.trail = self.trail.push(base.trail, trail_id, position, state);
             out.push(config);
         }
         self.next_states = next;
+    }
+
+    /// Returns whether `config` ends in an unobserved overwrite that nothing can follow. Only an
+    /// update can follow one, unless the overwrite lets an operation return.
+    fn is_dead_end(&self, config: &Config<B>) -> bool {
+        config.ends_in_unobserved_overwrite
+            && !config.satisfied.intersects(self.returning)
+            && !self.has_indeterminate_updates
+            && self.pending.updates.is_subset(config.linearized)
     }
 
     /// Returns the unsatisfied pending observers whose results match the state of `config`.
@@ -272,11 +280,10 @@ impl<'a, B: SlotSet> SuccessorGenerator<'a, B> {
     /// Builds the linearization that ends at this trail index. It is empty if the trail is
     /// disabled.
     pub(crate) fn linearization(&self, trail: u32) -> Vec<OpId> {
-        let steps = self.trail.path(trail);
-        let space = &mut self.space.borrow_mut();
-        steps.map_or_else(Vec::new, |steps| {
-            build_linearization(self.problem, space, &steps)
-        })
+        match self.trail.path(trail) {
+            Some(steps) => build_linearization(self.problem, &mut self.space.borrow_mut(), &steps),
+            None => Vec::new(),
+        }
     }
 
     /// Returns the approximate memory usage in bytes, excluding the shared state space.

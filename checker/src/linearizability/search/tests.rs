@@ -16,16 +16,15 @@ fn random_register_history(random: &mut SeededRng) -> Vec<TimedOp<RegisterOp<u8>
     let mut value = 0;
     let shape = HistoryShape::generate(random);
     let mut ops = shape.build_history(random, |random, is_known, has_effect| {
-        let mut any = || random.random_range(0..3);
-        let (a, b) = (any(), any());
-        let is_same = a == value;
+        let operand = random.random_range(0..3);
+        let replacement = random.random_range(0..3);
         let op = match random.random_range(0..3) {
             0 => RegisterOp::Read(value),
-            1 => RegisterOp::Write(a),
+            1 => RegisterOp::Write(operand),
             _ => RegisterOp::Cas {
-                from: a,
-                to: b,
-                succeeded: is_known.then_some(is_same),
+                from: operand,
+                to: replacement,
+                succeeded: is_known.then_some(operand == value),
             },
         };
         if has_effect {
@@ -34,8 +33,8 @@ fn random_register_history(random: &mut SeededRng) -> Vec<TimedOp<RegisterOp<u8>
         op
     });
     if one_in(random, 2) {
-        let at = random.random_range(0..ops.len());
-        match &mut ops[at].op {
+        let index = random.random_range(0..ops.len());
+        match &mut ops[index].op {
             RegisterOp::Read(found) => *found = random.random_range(0..4),
             RegisterOp::Cas {
                 succeeded: Some(succeeded),
@@ -83,16 +82,18 @@ impl Model for Sum {
 fn random_sum_history(random: &mut SeededRng) -> Vec<TimedOp<SumOp>> {
     let mut total = 0;
     let mut ops = HistoryShape::generate(random).build_history(random, |random, _, has_effect| {
-        let n = random.random_range(1..3);
+        let delta = random.random_range(1..3);
         if one_in(random, 2) {
             return SumOp::Read(total);
         }
-        total += if has_effect { n } else { 0 };
-        SumOp::Add(n)
+        if has_effect {
+            total += delta;
+        }
+        SumOp::Add(delta)
     });
     if one_in(random, 2) {
-        let at = random.random_range(0..ops.len());
-        if let SumOp::Read(found) = &mut ops[at].op {
+        let index = random.random_range(0..ops.len());
+        if let SumOp::Read(found) = &mut ops[index].op {
             *found = random.random_range(0..=total + 1);
         }
     }
@@ -120,24 +121,22 @@ impl Model for Bag {
     }
 
     fn step(&self, bag: &Vec<u8>, op: &BagOp) -> Vec<Vec<u8>> {
-        let without = |at: usize| {
+        let without = |index: usize| {
             let mut bag = bag.clone();
-            bag.remove(at);
+            bag.remove(index);
             bag
         };
         match op {
-            BagOp::Put(n) => {
+            BagOp::Put(value) => {
                 let mut bag = bag.clone();
-                bag.push(*n);
+                bag.push(*value);
                 bag.sort_unstable();
                 vec![bag]
             }
-            BagOp::Take(n) => bag
-                .iter()
-                .position(|m| m == n)
-                .map(without)
-                .into_iter()
-                .collect(),
+            BagOp::Take(value) => match bag.iter().position(|item| item == value) {
+                Some(index) => vec![without(index)],
+                None => Vec::new(),
+            },
             BagOp::TakeAny => (0..bag.len()).map(without).collect(),
         }
     }
@@ -149,7 +148,9 @@ fn random_bag_history(random: &mut SeededRng) -> Vec<TimedOp<BagOp>> {
         let taken = choose(random, &bag).copied();
         match taken {
             Some(taken) if one_in(random, 2) => {
-                bag.retain(|n| *n != taken || !has_effect);
+                if has_effect {
+                    bag.retain(|item| *item != taken);
+                }
                 if one_in(random, 3) {
                     BagOp::TakeAny
                 } else {
@@ -157,15 +158,17 @@ fn random_bag_history(random: &mut SeededRng) -> Vec<TimedOp<BagOp>> {
                 }
             }
             _ => {
-                let n = random.random_range(0..4);
-                bag.extend((has_effect && !bag.contains(&n)).then_some(n));
-                BagOp::Put(n)
+                let value = random.random_range(0..4);
+                if has_effect && !bag.contains(&value) {
+                    bag.push(value);
+                }
+                BagOp::Put(value)
             }
         }
     });
     if one_in(random, 2) {
-        let at = random.random_range(0..ops.len());
-        ops[at].op = BagOp::Take(random.random_range(0..4));
+        let index = random.random_range(0..ops.len());
+        ops[index].op = BagOp::Take(random.random_range(0..4));
     }
     ops
 }
@@ -183,6 +186,7 @@ where
     let mut depth = DepthFirstSearch::<u64>::new(&problem, &space, true);
     let mut breadth = BreadthFirstSearch::<u128>::new(&problem, &space, true);
     let mut wide = BreadthFirstSearch::<WideSlotSet>::new(&problem, &space, false);
+
     let mut all_stuck = Vec::new();
     let searches: [(&str, &mut dyn IncrementalSearch); 3] = [
         ("depth", &mut depth),
@@ -208,6 +212,7 @@ where
             None => panic!("seed {seed}, {name}: the search did not finish"),
         }
     }
+
     all_stuck.dedup();
     assert!(
         all_stuck.len() < 2,
@@ -222,15 +227,18 @@ fn assert_agree_on_random_histories<M: Model>(
 ) where
     M::Op: std::fmt::Debug,
 {
-    let verdicts = std::cell::Cell::new([0u64; 2]);
+    let mut valid = 0_u64;
+    let mut invalid = 0_u64;
     for_each_case(|seed, random| {
         let is_linearizable = assert_searches_agree(model, &history(random), seed);
-        let mut counts = verdicts.get();
-        counts[usize::from(is_linearizable)] += 1;
-        verdicts.set(counts);
+        if is_linearizable {
+            valid += 1;
+        } else {
+            invalid += 1;
+        }
     });
+
     // The generator must produce enough valid and enough invalid histories.
-    let [invalid, valid] = verdicts.get();
     assert!(
         invalid * 10 > valid && valid * 10 > invalid,
         "{invalid} invalid, {valid} valid"
@@ -264,27 +272,18 @@ fn concurrent_reads(count: u32, last: u8) -> Vec<TimedOp<RegisterOp<u8>>> {
 #[test]
 fn supports_up_to_2048_pending_ops() {
     for count in [1, 64, 65, 128, 129, 2_047, 2_048] {
-        let SearchResult::Linearizable(order) = search(
-            &REGISTER,
-            &concurrent_reads(count, 0),
-            &Budget::DEFAULT,
-            true,
-        ) else {
+        let valid_ops = concurrent_reads(count, 0);
+        let result = search(&REGISTER, &valid_ops, &Budget::DEFAULT, true);
+        let SearchResult::Linearizable(order) = result else {
             panic!("{count} reads of the initial value");
         };
-        assert_eq!(
-            verify(&REGISTER, &concurrent_reads(count, 0), &order),
-            Ok(())
-        );
-        let result = search(
-            &REGISTER,
-            &concurrent_reads(count, 1),
-            &Budget::DEFAULT,
-            false,
-        );
-        let stuck = count - 1;
-        assert_eq!(result, SearchResult::NotLinearizable { op: stuck });
+        assert_eq!(verify(&REGISTER, &valid_ops, &order), Ok(()));
+
+        let invalid_ops = concurrent_reads(count, 1);
+        let result = search(&REGISTER, &invalid_ops, &Budget::DEFAULT, false);
+        assert_eq!(result, SearchResult::NotLinearizable { op: count - 1 });
     }
+
     let undecided = SearchResult::Undecided(SearchProgress {
         position: 0,
         explored_events: 0,
@@ -336,9 +335,13 @@ fn both_searches_report_their_position() {
     let space = RefCell::new(StateSpace::new(&mut states));
     let mut breadth = BreadthFirstSearch::<u64>::new(&problem, &space, false);
     let mut depth = DepthFirstSearch::<u64>::new(&problem, &space, false);
-    assert_eq!((breadth.position(), depth.position()), (0, 0));
-    assert!(breadth.advance(400).is_none() && depth.advance(100).is_none());
-    assert_eq!((breadth.position(), depth.position()), (200, 199));
+    assert_eq!(breadth.position(), 0);
+    assert_eq!(depth.position(), 0);
+
+    assert!(breadth.advance(400).is_none());
+    assert!(depth.advance(100).is_none());
+    assert_eq!(breadth.position(), 200);
+    assert_eq!(depth.position(), 199);
 }
 
 /// Returns a history whose prefix has many linearizations, but whose last operation fails in all of
@@ -367,19 +370,15 @@ fn expensive_invalid_history() -> Vec<TimedOp<BagOp>> {
 fn reports_hotspot_when_memory_is_exhausted() {
     let budget = Budget::new(20_000, &|| false);
     let result = search(&Bag, &expensive_invalid_history(), &budget, false);
-    let SearchResult::Undecided(SearchProgress {
-        position,
-        explored_events: explored,
-        hotspot: Some(hotspot),
-        exhausted: resource,
-        ..
-    }) = result
-    else {
+    let SearchResult::Undecided(progress) = result else {
         panic!("{result:?} in 20 kB");
     };
-    assert_eq!((position, resource), (201, Exhausted::Memory));
+    assert_eq!(progress.position, 201);
+    assert_eq!(progress.exhausted, Exhausted::Memory);
     // The breadth-first search stalls at the first return, where twelve operations are pending.
-    assert_eq!((explored, hotspot.pending_ops), (12, 12));
+    assert_eq!(progress.explored_events, 12);
+    assert_eq!(progress.hotspot, Some(Hotspot { pending_ops: 12 }));
+
     let result = search(&Bag, &expensive_invalid_history(), &Budget::DEFAULT, false);
     assert!(matches!(
         result,
@@ -397,10 +396,9 @@ fn hotspot_counts_indeterminate_ops() {
     let SearchResult::Undecided(progress) = result else {
         panic!("{result:?} in 20 kB");
     };
-    let hotspot = progress.hotspot;
     assert_eq!(
-        hotspot.map(|place| place.pending_ops),
-        Some(12),
+        progress.hotspot,
+        Some(Hotspot { pending_ops: 12 }),
         "{progress:?}"
     );
 }
@@ -410,10 +408,16 @@ fn memory_estimates_are_plausible() {
     // Allow up to four times the size of the data, because tables have spare capacity.
     let is_about = |bytes: usize, min_bytes: usize| (min_bytes..=4 * min_bytes).contains(&bytes);
     let mut trail = trail::Trail::new(true);
-    (0..1_000).for_each(|n| _ = trail.push(n, n, n as usize, 0));
+    for step in 0..1_000 {
+        trail.push(step, step, step as usize, 0);
+    }
     assert!(is_about(trail.memory_bytes(), 1_000 * 16));
+
     let mut usages = state_space::UsageTable::new();
-    (0..100).fold(0, |usage, kind| usages.increment(usage, kind % 2));
+    let mut usage = state_space::UsageTable::EMPTY;
+    for step in 0..100 {
+        usage = usages.increment(usage, step % 2);
+    }
     assert!(is_about(usages.memory_bytes(), 100 * 40));
 
     let ops = expensive_invalid_history();
@@ -424,9 +428,8 @@ fn memory_estimates_are_plausible() {
     let mut depth = DepthFirstSearch::<u64>::new(&problem, &space, true);
     breadth.advance(600);
     depth.advance(600);
-    let bytes = [breadth.memory_bytes(), depth.memory_bytes()];
-    assert!(
-        is_about(bytes[0], 60_000) && is_about(bytes[1], 20_000),
-        "{bytes:?}"
-    );
+    let breadth_bytes = breadth.memory_bytes();
+    let depth_bytes = depth.memory_bytes();
+    assert!(is_about(breadth_bytes, 60_000), "{breadth_bytes}");
+    assert!(is_about(depth_bytes, 20_000), "{depth_bytes}");
 }

@@ -45,12 +45,12 @@ impl Trail {
         self.steps.len() as u32 - 1
     }
 
-    /// Returns the steps from the root to the index `at`, or `None` if the trail is disabled.
-    pub(crate) fn path(&self, mut at: u32) -> Option<Vec<Step>> {
+    /// Returns the steps from the root to `index`, or `None` if the trail is disabled.
+    pub(crate) fn path(&self, mut index: u32) -> Option<Vec<Step>> {
         let mut steps = Vec::new();
-        while at != Self::ROOT {
-            let step = self.steps[at as usize];
-            at = step.previous;
+        while index != Self::ROOT {
+            let step = self.steps[index as usize];
+            index = step.previous;
             steps.push(step);
         }
         steps.reverse();
