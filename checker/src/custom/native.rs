@@ -9,7 +9,7 @@ use crate::budget::Budget;
 use crate::history::{
     Endpoint, Event, EventKind, History, HistoryBuilder, Op, Origin, TimedOp, Val, ValueTable,
 };
-use crate::linearizability::{Model, Object, OpSink, check_linearizability};
+use crate::linearizability::{Model, Object, OpSink, ParseOpError, check_linearizability};
 use crate::report::Report;
 
 /// Checks whether `ops` are linearizable with respect to `model`.
@@ -169,7 +169,7 @@ where
         _: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, M::Op>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         sink.push(self.ops[recorded.call_line as usize].op.clone());
         Ok(())
     }

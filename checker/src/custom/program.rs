@@ -19,7 +19,7 @@ use crate::budget::{Budget, Exhausted};
 use crate::formatting::truncate;
 use crate::history::{EventKind, History, Op, Val, ValueTable, canonical_json};
 use crate::linearizability::states::format_states;
-use crate::linearizability::{Model, Object, OpSink, Role, check_linearizability};
+use crate::linearizability::{Model, Object, OpSink, ParseOpError, Role, check_linearizability};
 use crate::report::Report;
 
 /// The budget that one request costs. It takes about as long as this many steps of a search.
@@ -309,7 +309,7 @@ impl Object for Session<'_> {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ProgramOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         let init = &self.model.init;
         let function = history.function_name(recorded);
         let is_read_only = init.read_only.iter().any(|name| name == function);

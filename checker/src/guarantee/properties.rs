@@ -41,7 +41,7 @@ impl<O: Object> Object for SearchOnly<O> {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ObjectOp<O>>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         self.0.parse(history, recorded, sink)
     }
 

@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use std::hint::black_box;
 
 use crate::history::{History, KeyGroups, Op};
-use crate::linearizability::object::{Object, ObjectOp};
+use crate::linearizability::object::{Object, ObjectOp, ParseOpError};
 use crate::linearizability::subhistory::Subhistories;
 use crate::report::UnsupportedOp;
 
@@ -118,17 +118,17 @@ pub(crate) fn parse_into<O: Object>(
 ) -> Result<(), UnsupportedOp> {
     object
         .parse(history, recorded, &mut parts.sink(op_index, recorded))
-        .map_err(|error| unsupported_op(history, recorded, error))
+        .map_err(|error| unsupported_op(history, recorded, &error))
 }
 
 /// Builds the error for an operation that an object could not parse.
 #[cold]
-fn unsupported_op(history: &History, recorded: &Op, error: String) -> UnsupportedOp {
+fn unsupported_op(history: &History, recorded: &Op, error: &ParseOpError) -> UnsupportedOp {
     const NO_TRANSACTIONS: &str = "this model does not support transactions (`txn`). Use the \
                                    list-append or rw-register model";
     let message = match history.function_name(recorded) {
         "txn" => NO_TRANSACTIONS.to_owned(),
-        _ => error,
+        _ => error.to_string(),
     };
     UnsupportedOp {
         line: recorded.call_line,

@@ -37,6 +37,6 @@ pub use engine::check_linearizability;
 pub use explainer::{Explainer, Explanation};
 pub use fast_path::{FastPathResult, Witness};
 pub use model::{Model, Role};
-pub use object::{FinalState, Object, ObjectOp, ObjectState};
+pub use object::{FinalState, Object, ObjectOp, ObjectState, ParseOpError};
 pub use online::OnlineChecker;
 pub use subhistory::OpSink;

@@ -37,13 +37,13 @@ pub trait Object: Sync {
     ///
     /// # Errors
     ///
-    /// Returns a message if the function is unknown or its argument or result is malformed.
+    /// Fails if the function is unknown or its argument or result is malformed.
     fn parse(
         &self,
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ObjectOp<Self>>,
-    ) -> Result<(), String>;
+    ) -> Result<(), ParseOpError>;
 
     /// Decides linearizability exactly without a search, or returns `None` if no fast path applies.
     /// If `with_order` is set, a positive result includes a linearization.
@@ -137,6 +137,24 @@ pub trait Object: Sync {
         None
     }
 }
+
+/// The reason why an object cannot parse a recorded operation, including what it expects instead.
+#[derive(Debug)]
+pub struct ParseOpError(pub(crate) String);
+
+impl From<String> for ParseOpError {
+    fn from(message: String) -> Self {
+        Self(message)
+    }
+}
+
+impl std::fmt::Display for ParseOpError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for ParseOpError {}
 
 /// A possible final state of an object, when no operation is pending.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use checker::{ModelChannel, ProgramModel};
+use checker::{ChannelError, ModelChannel, ProgramModel};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, killpg};
@@ -46,7 +46,7 @@ pub(super) fn start_built_model(
 ) -> Result<ProgramModel, String> {
     let process =
         ModelProcess::spawn(program, timeout).map_err(|error| start_error(path, &error))?;
-    ProgramModel::new(Box::new(process))
+    ProgramModel::new(Box::new(process)).map_err(|error| error.to_string())
 }
 
 fn start_error(path: &Path, error: &dyn std::error::Error) -> String {
@@ -238,7 +238,7 @@ impl ModelChannel for ModelProcess {
         self.pending += 1;
     }
 
-    fn request(&mut self, line: &str) -> Result<String, String> {
+    fn request(&mut self, line: &str) -> Result<String, ChannelError> {
         if self.pending == 0 {
             self.announce(line);
         }
@@ -267,7 +267,8 @@ impl ModelChannel for ModelProcess {
                 _ => format!("could not be reached: {error}"),
             },
         };
-        Err(problem + &self.describe_stderr())
+        let message = problem + &self.describe_stderr();
+        Err(message.into())
     }
 }
 

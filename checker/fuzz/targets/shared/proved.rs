@@ -4,7 +4,7 @@
 use splitbrain_checker::history::{History, Op, ValueTable};
 use splitbrain_checker::linearizability::search::{SearchResult, search, verify};
 use splitbrain_checker::linearizability::{
-    FastPathResult, Object, ObjectOp, OpSink, check_linearizability,
+    FastPathResult, Object, ObjectOp, OpSink, ParseOpError, check_linearizability,
 };
 use splitbrain_checker::models::{
     Containers, Counters, CountingSemaphores, Deques, Discipline, GrowOnlySets, Locks, Logs,
@@ -94,7 +94,7 @@ impl<O: Object> Object for CrossChecker<'_, O> {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ObjectOp<O>>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         self.object.parse(history, recorded, sink)
     }
 

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::history::{EventKind, History, Op, Val, ValueTable};
-use crate::linearizability::object::Object;
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Model, Role};
 
@@ -96,7 +96,7 @@ impl Object for Deques {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, DequeOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         let pop = |side| match recorded.outcome {
             EventKind::Ok if recorded.response == Val::NULL => DequeOp::Pop(side, None),
             EventKind::Ok => DequeOp::Pop(side, Some(recorded.response)),
@@ -108,10 +108,10 @@ impl Object for Deques {
             "pop_front" => pop(DequeEnd::Front),
             "pop_back" => pop(DequeEnd::Back),
             other => {
-                return Err(format!(
+                return Err(ParseOpError(format!(
                     "unknown deque function `{other}` (expected push_front, push_back, pop_front \
                      or pop_back)"
-                ));
+                )));
             }
         };
         sink.push_by_outcome(op);

@@ -10,7 +10,7 @@ use super::{excess_removals, value_counts};
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::object::Object;
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::fast_path::{bag, excess_takes, priority_queue, queue, stack};
 use crate::models::container::spec::{Container, ContainerOp, Discipline};
@@ -117,7 +117,7 @@ impl Object for Containers {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         match history.function_name(recorded) {
             "enqueue" | "push" | "insert" | "put" | "add" | "offer" => {
                 sink.push_by_outcome(ModelOp::Put(
@@ -138,9 +138,9 @@ impl Object for Containers {
             other => {
                 let Verbs { put, take } = self.function_names();
                 let noun = self.type_name();
-                return Err(format!(
+                return Err(ParseOpError(format!(
                     "unknown {noun} function `{other}` (expected {put}, {take} or peek)"
-                ));
+                )));
             }
         }
         Ok(())

@@ -5,7 +5,7 @@ use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::object::{FinalState, Object};
+use crate::linearizability::object::{FinalState, Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::counter::fast_path;
 use crate::models::counter::spec::{Counter, CounterOp};
@@ -42,7 +42,7 @@ impl Object for Counters {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, CounterOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         let name = history.function_name(recorded);
         match name {
             "read" | "r" => {
@@ -60,9 +60,9 @@ impl Object for Counters {
                 sink.push_by_outcome(CounterOp::Add(number));
             }
             other => {
-                return Err(format!(
+                return Err(ParseOpError(format!(
                     "unknown counter function `{other}` (expected add or read)"
-                ));
+                )));
             }
         }
         Ok(())

@@ -5,7 +5,7 @@ use rustc_hash::FxHashSet;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::object::Object;
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::value_counts::summarize_values;
 use crate::models::format_unwritten_value;
@@ -38,7 +38,7 @@ impl Object for GrowOnlySets {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         match history.function_name(recorded) {
             "add" | "broadcast" => sink.push_by_outcome(ModelOp::Add(recorded.argument)),
             "read" | "r" if recorded.outcome == EventKind::Ok => {
@@ -46,9 +46,9 @@ impl Object for GrowOnlySets {
             }
             "read" | "r" => {}
             other => {
-                return Err(format!(
+                return Err(ParseOpError(format!(
                     "unknown grow-only set function `{other}` (expected add or read)"
-                ));
+                )));
             }
         }
         Ok(())

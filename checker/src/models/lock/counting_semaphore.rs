@@ -3,7 +3,7 @@
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Val, ValueTable};
 use crate::linearizability::Model;
-use crate::linearizability::object::Object;
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 
 /// Semaphores with the functions `acquire` and `release`. Any process may release a permit, even
@@ -68,14 +68,14 @@ impl Object for CountingSemaphores {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, SemaphoreOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         let op = match history.function_name(recorded) {
             "acquire" => SemaphoreOp::Acquire,
             "release" => SemaphoreOp::Release,
             other => {
-                return Err(format!(
+                return Err(ParseOpError(format!(
                     "unknown semaphore function `{other}` (expected acquire or release)"
-                ));
+                )));
             }
         };
         // A `false` response means that the operation had no effect.

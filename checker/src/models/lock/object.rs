@@ -4,7 +4,7 @@ use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::{Explainer, Explanation, capitalize};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::object::Object;
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::lock::fast_path;
 use crate::models::lock::spec::{Lock, LockOp, LockState};
@@ -98,7 +98,7 @@ impl Object for Locks {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         let process = recorded.process;
         let op = match history.function_name(recorded) {
             "acquire" | "lock" => {
@@ -108,9 +108,9 @@ impl Object for Locks {
             "release" | "unlock" => ModelOp::Release { process },
             other => {
                 let noun = self.type_name();
-                return Err(format!(
+                return Err(ParseOpError(format!(
                     "unknown {noun} function `{other}` (expected acquire or release)"
-                ));
+                )));
             }
         };
 

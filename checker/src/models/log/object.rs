@@ -5,7 +5,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::object::Object;
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::value_counts::summarize_values;
 use crate::models::format_unwritten_value;
@@ -113,7 +113,7 @@ impl Object for Logs {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         let is_ok = recorded.outcome == EventKind::Ok;
         let format_value = |value| history.values.display(value);
         match history.function_name(recorded) {
@@ -127,24 +127,26 @@ impl Object for Logs {
             "read" => {
                 let Some(values) = history.values.collection_items(recorded.response) else {
                     let response = format_value(recorded.response);
-                    return Err(format!("a log read must return a list, got {response}"));
+                    return Err(ParseOpError(format!(
+                        "a log read must return a list, got {response}"
+                    )));
                 };
                 sink.push(ModelOp::Read(values.into()));
             }
             "poll" => {
                 let Some(offset) = to_offset(recorded.argument) else {
                     let argument = format_value(recorded.argument);
-                    return Err(format!(
+                    return Err(ParseOpError(format!(
                         "the value of a poll must be an offset, got {argument}"
-                    ));
+                    )));
                 };
                 let value = (recorded.response != Val::NULL).then_some(recorded.response);
                 sink.push(ModelOp::Poll { offset, value });
             }
             other => {
-                return Err(format!(
+                return Err(ParseOpError(format!(
                     "unknown log function `{other}` (expected append, read or poll)"
-                ));
+                )));
             }
         }
         Ok(())

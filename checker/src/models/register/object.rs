@@ -7,7 +7,7 @@ use super::stale_reads;
 use crate::history::{CommonFunction, EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::object::{FinalState, Object};
+use crate::linearizability::object::{FinalState, Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Model, Role};
 use crate::models::register::fast_path;
@@ -61,14 +61,16 @@ impl Registers {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         if recorded.common_function != CommonFunction::Cas {
-            return Err(unknown_function_error(history.function_name(recorded)));
+            return Err(ParseOpError(unknown_function_error(
+                history.function_name(recorded),
+            )));
         }
         if !self.has_cas {
-            return Err(
+            return Err(ParseOpError(
                 "the register model does not support cas. Use the cas-register model".to_owned(),
-            );
+            ));
         }
 
         let cas = self.parse_cas(history, recorded)?;
@@ -129,7 +131,7 @@ impl Object for Registers {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         // The mix of reads and writes is unpredictable, so choose between them without a branch.
         let is_read = recorded.common_function == CommonFunction::Read;
         if !is_read && recorded.common_function != CommonFunction::Write {

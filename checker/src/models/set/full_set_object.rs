@@ -7,7 +7,7 @@ use super::object::{parse_element_op, requires_presence};
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::Witness;
-use crate::linearizability::object::Object;
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::format_unwritten_value;
 use crate::models::grow_set::object::{format_set, parse_set};
@@ -39,7 +39,7 @@ impl Object for WholeSets {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, WholeOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         match history.function_name(recorded) {
             "read" if recorded.outcome == EventKind::Ok => {
                 sink.push(WholeOp::Read(parse_set(history, recorded.response)?));

@@ -4,7 +4,7 @@ use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::Model;
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::object::Object;
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::set::fast_path;
 use crate::models::set::spec::{SetElement, SetOp};
@@ -30,7 +30,7 @@ impl Object for Sets {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, SetOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         let Some(op) = parse_element_op(history, recorded)? else {
             return Ok(());
         };

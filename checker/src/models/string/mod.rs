@@ -5,7 +5,7 @@ mod fast_path;
 use std::sync::Arc;
 
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
-use crate::linearizability::object::Object;
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Explainer, Explanation, FastPathResult, Model, Role, Witness};
 use crate::report::AnomalyKind;
@@ -100,7 +100,7 @@ impl Object for Strings {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, StringOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         let argument = || parse_string(history, recorded.argument);
         match history.function_name(recorded) {
             "put" | "write" => sink.push_by_outcome(StringOp::Put(argument()?)),
@@ -110,9 +110,9 @@ impl Object for Strings {
             }
             "get" | "read" => {}
             other => {
-                return Err(format!(
+                return Err(ParseOpError(format!(
                     "unknown text function `{other}` (expected put, append or get)"
-                ));
+                )));
             }
         }
         Ok(())

@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable, json_integer};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::object::Object;
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::versioned::mv_precheck::{is_covered, versions};
 use crate::models::versioned::mv_register::VectorClock;
@@ -51,7 +51,7 @@ impl Object for LwwRegisters {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, StampedOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         match history.function_name(recorded) {
             "write" => {
                 let version = parse_timestamped(history, recorded.argument)?;
@@ -63,7 +63,7 @@ impl Object for LwwRegisters {
                 let version = parse_timestamped(history, recorded.response)?;
                 sink.push(VersionedOp::Read(Some(version)));
             }
-            other => return Err(unknown_function_error(other)),
+            other => return Err(ParseOpError(unknown_function_error(other))),
         }
         Ok(())
     }
@@ -141,7 +141,7 @@ impl Object for MvRegisters {
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ClockedOp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ParseOpError> {
         match history.function_name(recorded) {
             "write" => {
                 let version = parse_clocked(history, recorded.argument)?;
@@ -152,7 +152,7 @@ impl Object for MvRegisters {
                 let siblings = parse_siblings(history, recorded.response)?;
                 sink.push(VersionedOp::Read(siblings));
             }
-            other => return Err(unknown_function_error(other)),
+            other => return Err(ParseOpError(unknown_function_error(other))),
         }
         Ok(())
     }
