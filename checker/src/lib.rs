@@ -53,7 +53,7 @@ pub use history::{
 };
 pub use level::Level;
 #[doc(inline)]
-pub use linearizability::{Model, OnlineChecker, Role};
+pub use linearizability::{Model, Role};
 #[doc(inline)]
 pub use models::{FailedCas, ModelKind, Settings};
 #[doc(inline)]

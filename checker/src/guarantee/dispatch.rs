@@ -1,20 +1,18 @@
 //! Maps each [`ModelKind`] to the checker for its data type.
 
 use super::duplicates::report_duplicate;
-use super::recheck::Recheck;
 use crate::budget::Budget;
 use crate::eventual::check_each_key;
 use crate::history::History;
 use crate::linearizability::engine::check_linearizability;
 use crate::linearizability::object::Object;
-use crate::linearizability::online::OnlineChecker;
 use crate::linearizability::states::format_states;
 use crate::models::{
     Containers, Counters, CountingSemaphores, Deques, Discipline, GrowOnlySets, Locks, Logs,
     LwwRegisters, ModelKind, MvRegisters, Registers, Sets, Settings, Strings, WholeSets, bank,
     kafka, parse_changed_flag, unique_ids,
 };
-use crate::report::{Report, UnsupportedOp, Verdict};
+use crate::report::{Anomaly, Report, UnsupportedOp, Verdict};
 use crate::txn;
 
 impl ModelKind {
@@ -30,7 +28,6 @@ impl ModelKind {
             Self::FifoQueue => visitor.visit_object(Containers::new(Discipline::Fifo)),
             Self::Stack => visitor.visit_object(Containers::new(Discipline::Lifo)),
             Self::PriorityQueue => visitor.visit_object(Containers::new(Discipline::Priority)),
-            // An online checker cannot know whether a later operation will read the whole set.
             Self::Set | Self::OrSet => visitor.visit_object(WholeSets::default()),
             Self::Mutex => visitor.visit_object(Locks::new(1)),
             Self::Semaphore => visitor.visit_object(Locks::semaphores(settings.permits)),
@@ -49,10 +46,38 @@ impl ModelKind {
         }
     }
 
-    /// Creates an online checker for this model.
-    #[must_use]
-    pub fn online_checker(self, settings: &Settings) -> OnlineChecker {
-        self.visit(settings, OnlineCheckerFactory)
+    /// Returns a violation in a history that is still growing, if there is one so far.
+    ///
+    /// Pending operations may or may not have taken effect, so no later event can undo the
+    /// violation. This takes as long as [`Self::check`]. A caller that repeats it whenever the
+    /// history has doubled spends about twice that time in total.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the model does not support a completed operation. A pending operation that needs
+    /// its result, such as a drain, only postpones the check.
+    pub fn check_prefix(
+        self,
+        settings: &Settings,
+        history: &History,
+        budget: &Budget<'_>,
+    ) -> Result<Option<Anomaly<u32>>, UnsupportedOp> {
+        let result = match self {
+            // Only the complete history shows whether a result is an offset or an echo.
+            Self::Log => check_linearizability(&Logs::default(), history, budget, false),
+            _ => self.check(settings, history, budget),
+        };
+
+        match result {
+            Ok(report) => Ok(report.violations.into_iter().next()),
+            Err(error) => {
+                let is_pending = history
+                    .ops
+                    .iter()
+                    .any(|op| op.call_line == error.line && op.ret_line == 0);
+                if is_pending { Ok(None) } else { Err(error) }
+            }
+        }
     }
 
     /// Returns the model's state after each operation of `order`, formatted for display. `order`
@@ -116,27 +141,9 @@ impl ModelKind {
 trait ModelVisitor {
     type Output;
 
-    fn visit_object<O: Object + Send + 'static>(self, object: O) -> Self::Output;
+    fn visit_object<O: Object>(self, object: O) -> Self::Output;
 
     fn visit_whole_history(self, model: ModelKind, settings: &Settings) -> Self::Output;
-}
-
-struct OnlineCheckerFactory;
-
-impl ModelVisitor for OnlineCheckerFactory {
-    type Output = OnlineChecker;
-
-    fn visit_object<O: Object + Send + 'static>(self, object: O) -> OnlineChecker {
-        OnlineChecker::new(object)
-    }
-
-    fn visit_whole_history(self, model: ModelKind, settings: &Settings) -> OnlineChecker {
-        OnlineChecker(Box::new(Recheck {
-            model,
-            settings: *settings,
-            checked_len: 0,
-        }))
-    }
 }
 
 /// Formats the states along a linearization.
@@ -148,7 +155,7 @@ struct StateFormatter<'a> {
 impl ModelVisitor for StateFormatter<'_> {
     type Output = Vec<String>;
 
-    fn visit_object<O: Object + Send + 'static>(self, object: O) -> Vec<String> {
+    fn visit_object<O: Object>(self, object: O) -> Vec<String> {
         format_states(&object, self.history, self.order)
     }
 
@@ -167,7 +174,7 @@ struct LinearizabilityCheck<'a> {
 impl ModelVisitor for LinearizabilityCheck<'_> {
     type Output = Result<Report, UnsupportedOp>;
 
-    fn visit_object<O: Object + Send + 'static>(self, object: O) -> Self::Output {
+    fn visit_object<O: Object>(self, object: O) -> Self::Output {
         check_linearizability(&object, self.history, self.budget, self.with_linearizations)
     }
 

@@ -12,8 +12,9 @@ mod invariant_tests;
 #[cfg(test)]
 pub(crate) mod model_tests;
 #[cfg(test)]
+mod prefix_tests;
+#[cfg(test)]
 mod properties;
-mod recheck;
 mod vacuity;
 
 use crate::budget::Budget;

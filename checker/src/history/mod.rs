@@ -54,7 +54,7 @@ pub use operation::{Completion, HistoryLine, Invocation, Operation};
 pub use origin::Origin;
 pub(crate) use origin::Replicas;
 pub use time_order::TimeOrder;
-pub(crate) use timed_op::{Endpoint, sort_by_call};
+pub(crate) use timed_op::Endpoint;
 pub use timed_op::{NEVER, TimedOp, assign_positions};
 pub use value::ValueTable;
 

@@ -76,20 +76,6 @@ pub fn assign_positions<O>(
     timed_ops
 }
 
-/// Sorts operations by invocation position. Sorts indices rather than operations, so that the sort
-/// is not compiled again for each model.
-pub(crate) fn sort_by_call<O>(ops: Vec<TimedOp<O>>) -> Vec<TimedOp<O>> {
-    let calls = ops.iter().map(|timed| timed.call);
-    let mut order: Vec<(u32, u32)> = calls.zip(0..).collect();
-    order.sort_unstable();
-
-    let mut slots: Vec<Option<TimedOp<O>>> = ops.into_iter().map(Some).collect();
-    order
-        .iter()
-        .filter_map(|&(_, index)| slots[index as usize].take())
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

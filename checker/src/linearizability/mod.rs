@@ -8,7 +8,6 @@
 //! - `fast_path`: the result types and helpers that all fast paths share.
 //! - `engine`: runs fast paths and searches, and builds the report.
 //! - `is_linearizable`: the same check without a report.
-//! - `online`: incremental checking of a growing history.
 //! - `window`, `probe`, `minimize`: shrink a failed search to a small witness.
 //! - `evidence`, `explainer`: human-readable explanations of violations.
 //! - `states`: the states along a linearization, for display.
@@ -26,7 +25,6 @@ pub(crate) mod is_linearizable;
 mod minimize;
 mod model;
 pub(crate) mod object;
-pub(crate) mod online;
 mod probe;
 pub mod search;
 pub(crate) mod states;
@@ -37,6 +35,5 @@ pub use engine::check_linearizability;
 pub use explainer::{Explainer, Explanation};
 pub use fast_path::{FastPathResult, Witness};
 pub use model::{Model, Role};
-pub use object::{FinalState, Object, ObjectOp, ObjectState, ParseOpError};
-pub use online::OnlineChecker;
+pub use object::{Object, ObjectOp, ObjectState, ParseOpError};
 pub use subhistory::OpSink;

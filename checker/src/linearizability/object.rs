@@ -107,17 +107,6 @@ pub trait Object: Sync {
         None
     }
 
-    /// Returns a superset of the states that are possible after `ops`, which must all have
-    /// completed. The online checker uses these states to discard old operations. Returns `None` if
-    /// they cannot be computed cheaply.
-    fn final_states(
-        &self,
-        ops: &[TimedOp<ObjectOp<Self>>],
-    ) -> Option<Vec<FinalState<ObjectState<Self>, ObjectOp<Self>>>> {
-        let _ = ops;
-        None
-    }
-
     /// Returns the values that `op` observed and that another operation must have written.
     fn read_values<'a>(&self, op: &'a ObjectOp<Self>) -> &'a [Val] {
         let _ = op;
@@ -155,14 +144,3 @@ impl std::fmt::Display for ParseOpError {
 }
 
 impl std::error::Error for ParseOpError {}
-
-/// A possible final state of an object, when no operation is pending.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FinalState<S, O> {
-    /// The state of the model.
-    pub state: S,
-    /// A sequence of operations that leads from the initial state to this state.
-    pub setup: Vec<O>,
-    /// A read-only operation that is valid only in this state.
-    pub probe: O,
-}

@@ -21,8 +21,6 @@ pub(crate) struct Subhistory<O> {
 #[derive(Debug)]
 pub(crate) struct Subhistories<O> {
     pub(crate) all: Vec<Subhistory<O>>,
-    /// Indices of the subhistories that the last operation touched, or `None` if tracking is off.
-    touched: Option<Vec<u32>>,
     index_by_object: FxHashMap<(Val, Val), u32>,
     /// Capacity to reserve for the first subhistory, which usually receives all operations.
     capacity: usize,
@@ -32,7 +30,6 @@ impl<O> Default for Subhistories<O> {
     fn default() -> Self {
         Self {
             all: Vec::new(),
-            touched: None,
             index_by_object: FxHashMap::default(),
             capacity: 0,
         }
@@ -48,26 +45,9 @@ impl<O> Subhistories<O> {
         }
     }
 
-    /// Creates an empty collection that tracks which subhistories each operation touches.
-    pub(super) fn with_tracking() -> Self {
-        Self {
-            touched: Some(Vec::new()),
-            ..Self::default()
-        }
-    }
-
-    /// Returns the indices of the subhistories that the last operation touched. Empty if tracking
-    /// is off.
-    pub(super) fn touched(&self) -> &[u32] {
-        self.touched.as_deref().unwrap_or_default()
-    }
-
     /// Returns a sink for the model operations parsed from `recorded`, whose index in the history
     /// is `op_index`.
     pub(crate) fn sink<'a>(&'a mut self, op_index: u32, recorded: &'a Op) -> OpSink<'a, O> {
-        if let Some(touched) = &mut self.touched {
-            touched.clear();
-        }
         OpSink {
             subhistories: self,
             op_index,
@@ -94,12 +74,6 @@ impl<O> Subhistories<O> {
             });
         }
         index
-    }
-
-    /// Returns the subhistory for this key and element, if there is one.
-    pub(super) fn get(&self, key: Val, element: Val) -> Option<&Subhistory<O>> {
-        let index = *self.index_by_object.get(&(key, element))?;
-        self.all.get(index as usize)
     }
 }
 
@@ -165,9 +139,6 @@ impl<O> OpSink<'_, O> {
             [only] if only.key == key && only.element == element => 0,
             _ => subhistories.get_or_insert(key, element),
         };
-        if let Some(touched) = &mut subhistories.touched {
-            touched.push(index);
-        }
         &mut subhistories.all[index as usize]
     }
 }

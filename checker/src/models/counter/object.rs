@@ -5,7 +5,7 @@ use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::object::{FinalState, Object, ParseOpError};
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::counter::fast_path;
 use crate::models::counter::spec::{Counter, CounterOp};
@@ -128,26 +128,6 @@ impl Object for Counters {
             (_, [read, ..]) => explain_bounds(explainer, witness, *read),
             _ => (String::new(), Vec::new()),
         }
-    }
-
-    fn final_states(&self, ops: &[TimedOp<CounterOp>]) -> Option<Vec<FinalState<i128, CounterOp>>> {
-        let mut sum = 0i64;
-        for timed in ops {
-            if let CounterOp::Add(number) = timed.op {
-                sum = sum.checked_add(number)?;
-            }
-        }
-
-        let setup = if sum == 0 {
-            Vec::new()
-        } else {
-            vec![CounterOp::Add(sum)]
-        };
-        Some(vec![FinalState {
-            state: sum.into(),
-            setup,
-            probe: CounterOp::Read(sum),
-        }])
     }
 
     fn describe_state(&self, state: &i128, _: &ValueTable) -> Option<String> {

@@ -7,7 +7,7 @@ use super::stale_reads;
 use crate::history::{CommonFunction, EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::object::{FinalState, Object, ParseOpError};
+use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Model, Role};
 use crate::models::register::fast_path;
@@ -257,35 +257,6 @@ impl Object for Registers {
             }
             (_, ops) => stale_reads::explain_value_cycle(explainer, ops, initial),
         }
-    }
-
-    fn final_states(&self, ops: &[TimedOp<ModelOp>]) -> Option<Vec<FinalState<Val, ModelOp>>> {
-        let updates: Vec<&TimedOp<ModelOp>> = ops
-            .iter()
-            .filter(|timed| self.model.role(&timed.op) != Role::Observer)
-            .collect();
-        let mut values = match updates.iter().map(|update| update.call).max() {
-            // An update that completed before another update was invoked cannot be the last one.
-            Some(last_call) => updates
-                .iter()
-                .filter(|update| update.ret > last_call)
-                .map(|update| stale_reads::resulting_value(&update.op))
-                .collect(),
-            None => vec![self.model.initial],
-        };
-        values.sort_unstable();
-        values.dedup();
-
-        let final_state = |value| FinalState {
-            state: value,
-            setup: if value == self.model.initial {
-                Vec::new()
-            } else {
-                vec![ModelOp::Write(value)]
-            },
-            probe: ModelOp::Read(value),
-        };
-        Some(values.into_iter().map(final_state).collect())
     }
 
     fn describe_state(&self, state: &Val, values: &ValueTable) -> Option<String> {

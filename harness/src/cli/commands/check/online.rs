@@ -1,13 +1,18 @@
-//! `check --stop-on-violation`: checks a history incrementally while it is being read.
+//! `check --stop-on-violation`: checks a history repeatedly while it is being read.
+
+#![expect(
+    clippy::disallowed_methods,
+    reason = "real time paces the checks of a slow input"
+)]
 
 use std::io;
 use std::panic::resume_unwind;
 use std::path::Path;
-use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
 
 use checker::history::{History, HistoryReader, ParsedHistory};
-use checker::linearizability::OnlineChecker;
 use checker::models::ModelKind;
 use checker::report::{Anomaly, Report};
 
@@ -19,6 +24,9 @@ use crate::cli::FatalError;
 const BLOCK_BYTES: usize = 1 << 16;
 /// The capacity of the channel from the reader thread, in blocks.
 const MAX_QUEUED_BLOCKS: usize = 64;
+/// An idle input is checked again after this multiple of the last check's duration. That limits the
+/// checks of a slow input to a tenth of the time.
+const PAUSE_FACTOR: u32 = 9;
 
 /// The result of one read.
 type Block = io::Result<Vec<u8>>;
@@ -31,41 +39,28 @@ pub(super) struct ReadOutcome {
 
 /// Reads and checks the history until the first violation or the end of the input.
 ///
-/// A check runs when the history has grown enough, and whenever no input is available. This reports
-/// violations promptly without rechecking the same operations after every block.
+/// The whole history is checked again when it has doubled, and when the input is idle.
 pub(super) fn read_until_violation(
     args: &CheckArgs,
     model: ModelKind,
     limits: &CheckLimits,
 ) -> Result<ReadOutcome, FatalError> {
     let (blocks, thread) = spawn_reader(&args.file)?;
-    let mut stream = StreamChecker {
-        args,
-        model,
-        limits,
-        reader: HistoryReader::default(),
-        online: None,
-        is_done: false,
-    };
-    loop {
-        let block = match blocks.try_recv() {
-            Err(TryRecvError::Empty) => match stream.check_remaining() {
-                Some(violation) => return Ok(stream.finish(Some(violation))),
-                None => blocks.recv().ok(),
-            },
-            block => block.ok(),
-        };
-        let Some(block) = block else {
-            // A panic also closes the channel, and must not pass for the end of the history.
-            thread.join().unwrap_or_else(|panic| resume_unwind(panic));
-            return Ok(stream.finish(None));
-        };
-        let block = block.map_err(|error| input::read_error(&args.file, error))?;
-        let found = stream.feed(&block)?;
-        if found.is_some() || stream.is_done {
-            return Ok(stream.finish(found));
+    let mut stream = StreamChecker::new(args, model, limits);
+
+    while !stream.is_done() {
+        match blocks.recv_timeout(stream.time_until_idle_check()) {
+            Ok(Ok(block)) => stream.feed(&block)?,
+            Ok(Err(error)) => return Err(input::read_error(&args.file, error)),
+            Err(RecvTimeoutError::Timeout) => stream.check()?,
+            Err(RecvTimeoutError::Disconnected) => {
+                // A panic also closes the channel, and must not pass for the end of the history.
+                thread.join().unwrap_or_else(|panic| resume_unwind(panic));
+                break;
+            }
         }
     }
+    Ok(stream.finish())
 }
 
 /// Builds the report for a history whose online check stopped at `violation`.
@@ -80,52 +75,96 @@ pub(super) fn violation_report(violation: Anomaly<u32>, history: &History) -> Re
     }
 }
 
-/// An incremental parser combined with an online checker.
+/// An incremental parser, and the progress of checking what it has read.
 struct StreamChecker<'a> {
     args: &'a CheckArgs,
     model: ModelKind,
     limits: &'a CheckLimits,
     reader: HistoryReader,
-    online: Option<OnlineChecker>,
-    /// Whether further input cannot be checked, because of a parse error, an unsupported operation
-    /// or the end of the history.
-    is_done: bool,
+    /// The number of operations at the last check.
+    checked_ops: usize,
+    has_unchecked_input: bool,
+    next_idle_check: Instant,
+    violation: Option<Anomaly<u32>>,
+    has_unsupported_op: bool,
 }
 
-impl StreamChecker<'_> {
-    fn feed(&mut self, block: &[u8]) -> Result<Option<Anomaly<u32>>, FatalError> {
-        self.reader.feed(block);
-        if self.online.is_none()
-            && let Some(values) = self.reader.values_mut()
-        {
-            let settings = build_settings(self.args, values)?;
-            self.online = Some(self.model.online_checker(&settings));
+impl<'a> StreamChecker<'a> {
+    fn new(args: &'a CheckArgs, model: ModelKind, limits: &'a CheckLimits) -> Self {
+        Self {
+            args,
+            model,
+            limits,
+            reader: HistoryReader::default(),
+            checked_ops: 0,
+            has_unchecked_input: false,
+            next_idle_check: Instant::now(),
+            violation: None,
+            has_unsupported_op: false,
         }
-        let (Some(online), Some(history)) = (&mut self.online, self.reader.history()) else {
-            return Ok(None);
+    }
+
+    /// Returns whether further input would make no difference.
+    fn is_done(&self) -> bool {
+        self.violation.is_some() || self.has_unsupported_op || self.reader.is_done()
+    }
+
+    fn time_until_idle_check(&self) -> Duration {
+        if self.has_unchecked_input {
+            self.next_idle_check
+                .saturating_duration_since(Instant::now())
+        } else {
+            Duration::MAX
+        }
+    }
+
+    fn feed(&mut self, block: &[u8]) -> Result<(), FatalError> {
+        self.reader.feed(block);
+        self.has_unchecked_input = true;
+
+        let op_count = self
+            .reader
+            .history()
+            .map_or(0, |history| history.ops().len());
+        if op_count > 2 * self.checked_ops {
+            self.check()?;
+        }
+        Ok(())
+    }
+
+    /// Checks all that has been read.
+    fn check(&mut self) -> Result<(), FatalError> {
+        self.has_unchecked_input = false;
+        let Some(values) = self.reader.values_mut() else {
+            return Ok(());
         };
-        let found = self
+        let settings = build_settings(self.args, values)?;
+        let history = self.reader.history().expect("the format is known");
+
+        let start = Instant::now();
+        let result = self
             .limits
-            .with_budget(|budget| online.advance(history, budget));
-        self.is_done = found.is_err() || self.reader.is_done();
-        // An unsupported operation only stops the reading here. It is reported after the operations
-        // before it have been checked.
-        Ok(found.ok().flatten())
+            .with_budget(|budget| self.model.check_prefix(&settings, history, budget));
+        self.next_idle_check = Instant::now() + start.elapsed() * PAUSE_FACTOR;
+        self.checked_ops = history.ops().len();
+
+        match result {
+            Ok(violation) => self.violation = violation,
+            // The final check reports it, after checking the operations before it.
+            Err(_) => self.has_unsupported_op = true,
+        }
+        Ok(())
     }
 
-    fn check_remaining(&mut self) -> Option<Anomaly<u32>> {
-        let (online, history) = (self.online.as_mut()?, self.reader.history()?);
-        self.limits
-            .with_budget(|budget| online.flush(history, budget))
-    }
-
-    fn finish(self, violation: Option<Anomaly<u32>>) -> ReadOutcome {
-        let (history, error) = self.reader.finish();
-        // Stopping at a violation can leave a partial last line, so ignore the parse error.
-        let error = error.filter(|_| violation.is_none());
+    fn finish(self) -> ReadOutcome {
+        let (history, mut error) = self.reader.finish();
+        if self.violation.is_some() {
+            // Stopping at a violation can leave a partial last line.
+            error = None;
+        }
         ReadOutcome {
             parsed: (history, error),
-            violation,
+            violation: self.violation,
         }
     }
 }
