@@ -201,9 +201,7 @@ fn assert_witness_is_minimal<O: Object>(
 ) {
     // Counter and log witnesses must include all earlier updates.
     let needs_all = ["counter", "log"].contains(&object.type_name());
-    // Skip witnesses that hold for any initial state, because they need extra operations.
-    let last = violation.steps.last();
-    if needs_all || last.is_some_and(|step| step.text.contains("for any state of")) {
+    if needs_all {
         return;
     }
 

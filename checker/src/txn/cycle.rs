@@ -154,7 +154,7 @@ pub(super) fn cyclic_pairs<T>(edges: &[T]) -> impl Iterator<Item = (&T, &T)> {
 }
 
 impl Class {
-    /// Returns the mildest class that is at least as mild as both.
+    /// Returns the most severe class that is at least as mild as both.
     pub(super) fn join(self, other: Self) -> Self {
         Self {
             shape: self.shape.max(other.shape),
