@@ -68,7 +68,9 @@ impl Logs {
 }
 
 fn to_offset(value: Val) -> Option<u32> {
-    u32::try_from(value.as_integer()?).ok()
+    let offset = u32::try_from(value.as_integer()?).ok()?;
+    // The fast path reserves this value for an unknown offset.
+    (offset != u32::MAX).then_some(offset)
 }
 
 /// Returns whether `op` succeeded and returned something other than null.

@@ -46,6 +46,11 @@ fn rejects_unsupported_operations() {
         ),
         (
             ModelKind::Log,
+            "0: |- append 5 = 4294967295 -|",
+            "an append must return its offset or null, got 4294967295",
+        ),
+        (
+            ModelKind::Log,
             "0: |- poll \"a\" = null -|",
             "the value of a poll must be an offset, got \"a\"",
         ),
