@@ -80,7 +80,7 @@ fmt:
 	@$(CARGO) fmt --all --check
 
 lint:
-	@$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
+	@$(CARGO) clippy --locked --workspace --all-targets --features fuzz-targets -- -D warnings
 
 # Advisories are skipped, because fetching their database fails on machines without network access.
 # The bans, licenses and sources checks work offline.
@@ -151,9 +151,9 @@ exact: setup ## Check determinism in seven languages (1,000 runs) and update the
 fuzz: build $(CARGO_FUZZ) ## Fuzz the parsers and history checks for a minute each, then the tracer
 	@.ci/setup fuzz
 	@cd checker && for target in json_lines edn diagram check; do \
-		../$(CARGO_FUZZ)/bin/cargo-fuzz run -s none "$$target" -- -max_total_time=$(FUZZ_SECONDS); done
+		../$(CARGO_FUZZ)/bin/cargo-fuzz run -s none --features link "$$target" -- -max_total_time=$(FUZZ_SECONDS); done
 	@harness/fuzz/seed $(SPLITBRAIN)
-	@cd harness && ../$(CARGO_FUZZ)/bin/cargo-fuzz run -s none readers -- -max_total_time=$(FUZZ_SECONDS) \
+	@cd harness && ../$(CARGO_FUZZ)/bin/cargo-fuzz run -s none --features link readers -- -max_total_time=$(FUZZ_SECONDS) \
 		-fork=1 -timeout=20 -ignore_timeouts=0 -ignore_ooms=0
 	@SPLITBRAIN_NIGHTLY=1 $(CARGO) test --locked --workspace --test slow tracer::fuzz -- --nocapture
 

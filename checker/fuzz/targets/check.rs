@@ -3,7 +3,4 @@
 
 #![no_main]
 
-#[expect(dead_code, reason = "the other targets use the rest")]
-mod shared;
-
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| shared::fuzz_checker(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| checker_fuzz::fuzz_checker(bytes));

@@ -5,16 +5,16 @@ mod proved;
 mod verifier;
 mod written;
 
-use splitbrain_checker::history::{
+use checker::history::{
     History, HistoryReader, ParsedHistory, read_diagram, read_edn, read_json_lines,
 };
-use splitbrain_checker::report::{Report, UnsupportedOp};
-use splitbrain_checker::{Budget, Guarantee};
+use checker::report::{Report, UnsupportedOp};
+use checker::{Budget, Guarantee};
 use written::FuzzCase;
 
 /// Fuzzes the JSON Lines reader. Reading the input at once and in small chunks must give the same
 /// result.
-pub(crate) fn fuzz_json_lines(bytes: &[u8]) {
+pub fn fuzz_json_lines(bytes: &[u8]) {
     let whole = read_json_lines(bytes);
     assert_well_formed(&whole);
 
@@ -31,12 +31,12 @@ pub(crate) fn fuzz_json_lines(bytes: &[u8]) {
 }
 
 /// Fuzzes the EDN reader.
-pub(crate) fn fuzz_edn(bytes: &[u8]) {
+pub fn fuzz_edn(bytes: &[u8]) {
     assert_well_formed(&read_edn(bytes));
 }
 
 /// Fuzzes the reader for ASCII timeline notation.
-pub(crate) fn fuzz_diagram(bytes: &[u8]) {
+pub fn fuzz_diagram(bytes: &[u8]) {
     assert_well_formed(&read_diagram(&String::from_utf8_lossy(bytes)));
 }
 
@@ -56,7 +56,7 @@ fn assert_well_formed((history, error): &ParsedHistory) {
 
 /// Fuzzes the checker with a small history of any model. Fast paths and the search must agree, and
 /// their witnesses and linearizations must be valid.
-pub(crate) fn fuzz_checker(bytes: &[u8]) {
+pub fn fuzz_checker(bytes: &[u8]) {
     let case = FuzzCase::from_bytes(bytes);
     let history = case.to_history();
     let plain_result = check_history(&case, &history);

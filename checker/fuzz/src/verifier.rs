@@ -2,7 +2,7 @@
 //! because users rely on it. The arguments for transactions have a
 //! stricter verifier in `txn/tests`.
 
-use splitbrain_checker::{Anomaly, Budget, Edge, Guarantee, History, Op, Relation, Settings};
+use checker::{Anomaly, Budget, Edge, Guarantee, History, Op, Relation, Settings};
 
 /// The verbs that are followed by an argument or a result of their subject.
 const VERBS: [&str; 10] = [

@@ -1,8 +1,8 @@
 //! Decodes fuzzer input into a model and a small history.
 
-use splitbrain_checker::Verdict;
-use splitbrain_checker::history::{History, read_json_lines};
-use splitbrain_checker::models::{FailedCas, ModelKind, Settings};
+use checker::Verdict;
+use checker::history::{History, read_json_lines};
+use checker::models::{FailedCas, ModelKind, Settings};
 
 use super::calls::function_specs;
 

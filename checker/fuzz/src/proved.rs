@@ -1,17 +1,17 @@
 //! Cross-checks the fast paths against the search, and verifies the witnesses and linearizations
 //! that they return.
 
-use splitbrain_checker::history::{History, Op, ValueTable};
-use splitbrain_checker::linearizability::search::{SearchResult, search, verify};
-use splitbrain_checker::linearizability::{
+use checker::history::{History, Op, ValueTable};
+use checker::linearizability::search::{SearchResult, search, verify};
+use checker::linearizability::{
     FastPathResult, Object, ObjectOp, OpSink, ParseOpError, check_linearizability,
 };
-use splitbrain_checker::models::{
+use checker::models::{
     Containers, Counters, CountingSemaphores, Deques, Discipline, GrowOnlySets, Locks, Logs,
     LwwRegisters, ModelKind, MvRegisters, Registers, Sets, Strings, WholeSets,
 };
-use splitbrain_checker::report::{Report, UnsupportedOp};
-use splitbrain_checker::{Budget, TimedOp};
+use checker::report::{Report, UnsupportedOp};
+use checker::{Budget, TimedOp};
 
 use super::written::FuzzCase;
 

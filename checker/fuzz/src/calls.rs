@@ -1,6 +1,6 @@
 //! The functions of each model, with the arguments and results that the fuzzer can choose from.
 
-use splitbrain_checker::models::ModelKind;
+use checker::models::ModelKind;
 
 /// A function name with its candidate arguments and results, as JSON. In an argument, `#` is a
 /// placeholder for a generated value. In a result, it is a placeholder for the argument.

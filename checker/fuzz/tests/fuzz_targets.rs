@@ -1,7 +1,5 @@
 //! Runs the invariant checks of the fuzz targets as property tests on random bytes.
 
-mod shared;
-
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -15,13 +13,13 @@ proptest! {
 
     #[test]
     fn parsers_handle_arbitrary_bytes(bytes in any_bytes()) {
-        shared::fuzz_json_lines(&bytes);
-        shared::fuzz_edn(&bytes);
-        shared::fuzz_diagram(&bytes);
+        checker_fuzz::fuzz_json_lines(&bytes);
+        checker_fuzz::fuzz_edn(&bytes);
+        checker_fuzz::fuzz_diagram(&bytes);
     }
 
     #[test]
     fn fast_paths_agree_with_search(bytes in any_bytes()) {
-        shared::fuzz_checker(&bytes);
+        checker_fuzz::fuzz_checker(&bytes);
     }
 }
