@@ -1,4 +1,4 @@
-# Runs the prerequisites of `make nightly`, each in its own job.
+# Runs the jobs of `make nightly` in parallel.
 name: Nightly
 on:
   schedule:
@@ -7,16 +7,29 @@ on:
 permissions:
   contents: read
 jobs:
-  make:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      jobs: ${{ steps.list.outputs.jobs }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        run: echo "jobs=$(.ci/nightly names | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+  run:
+    needs: list
     strategy:
       fail-fast: false
       matrix:
-        target: [help, rustdoc, deny, dist, slurm, docs, pictures, zoo, matrix, servers, shop, linux, restricted, exhaustive, suite-mutation, exact, arm, macos, portable, fuzz, mutants, bench, raft-benchmark]
+        job: ${{ fromJSON(needs.list.outputs.jobs) }}
     runs-on: ubuntu-24.04
-    # The targets install Debian packages, and need root and namespaces.
+    # The jobs install Debian packages, and need root and namespaces.
     container:
       image: rust:1.95-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4
-      - run: apt-get -q update && make ${{ matrix.target }}
+        with:
+          # The benchmark builds an earlier commit.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory '*'
+      - run: apt-get -q update && make nightly JOB=${{ matrix.job }}

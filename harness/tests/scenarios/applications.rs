@@ -122,7 +122,7 @@ fn eventual_rule_waits_for_recovery() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL and pytest: run `make servers`"]
+#[ignore = "needs PostgreSQL and pytest: run `make nightly JOB=servers`"]
 fn campaigns_find_the_bugs_of_the_shop() {
     let Some(env) = TestEnv::new() else { return };
     env.assert_succeeds("cp -r $ROOT/examples/shop/. .");

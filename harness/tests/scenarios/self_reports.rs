@@ -128,7 +128,7 @@ fn campaign_names_the_assertions_that_no_run_satisfied() {
 }
 
 #[test]
-#[ignore = "downloads the SDKs: run `make servers`"]
+#[ignore = "downloads the SDKs: run `make nightly JOB=servers`"]
 fn real_sdks_are_understood() {
     let Some(env) = set_up_with("pip3") else {
         return;
@@ -215,7 +215,7 @@ fn memory_limit_holds_under_a_sanitizer() {
 }
 
 #[test]
-#[ignore = "builds Go's standard library: run `make servers`"]
+#[ignore = "builds Go's standard library: run `make nightly JOB=servers`"]
 fn race_detector_of_go_fails_the_run() {
     let Some(env) = set_up_with("go") else { return };
     env.assert_succeeds("go build -race -o ids racy_ids.go");

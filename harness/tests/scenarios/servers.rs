@@ -1,5 +1,5 @@
-//! Runs the built-in scenarios against the real servers. `make servers` installs those, and also
-//! runs the ignored tests. `SEEDS` sets the number of seeds for each safe configuration.
+//! Runs the built-in scenarios against the real servers. `make nightly JOB=servers` installs those,
+//! and also runs the ignored tests. `SEEDS` sets the number of seeds for each safe configuration.
 
 use std::process::Stdio;
 
@@ -132,7 +132,7 @@ fn redis_with_appendfsync_always_passes() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL: run `make servers`"]
+#[ignore = "needs PostgreSQL: run `make nightly JOB=servers`"]
 fn postgres_pairs() {
     assert_finds("postgres-repeatable-read", "G2-item", "snapshot isolation");
     assert_passes("postgres-serializable");
@@ -146,7 +146,7 @@ fn postgres_pairs() {
 
 /// The restrictions are those of Ubuntu 24.04, of Docker, and of a container without `ptrace`.
 #[test]
-#[ignore = "needs PostgreSQL: run `make servers`"]
+#[ignore = "needs PostgreSQL: run `make nightly JOB=servers`"]
 fn postgres_on_restricted_runners() {
     let Some(env) = TestEnv::new().map(TestEnv::with_container) else {
         return;
@@ -167,14 +167,14 @@ fn postgres_on_restricted_runners() {
 }
 
 #[test]
-#[ignore = "needs ZooKeeper: run `make servers`"]
+#[ignore = "needs ZooKeeper: run `make nightly JOB=servers`"]
 fn zookeeper_pair() {
     assert_finds("zookeeper-stale-reads", "stale-read", "sync");
     assert_passes("zookeeper-sync-reads");
 }
 
 #[test]
-#[ignore = "needs MariaDB: run `make servers`"]
+#[ignore = "needs MariaDB: run `make nightly JOB=servers`"]
 fn mariadb_pairs() {
     assert_finds("mariadb-async-commit", "lost-element", "once per second");
     assert_passes("mariadb-sync-commit");
@@ -183,35 +183,35 @@ fn mariadb_pairs() {
 }
 
 #[test]
-#[ignore = "needs MariaDB: run `make servers`"]
+#[ignore = "needs MariaDB: run `make nightly JOB=servers`"]
 fn galera_pair() {
     assert_finds("galera-lost-update", "lost-update", "another node");
     assert_passes("galera-single-writer");
 }
 
 #[test]
-#[ignore = "needs MongoDB: run `make servers`"]
+#[ignore = "needs MongoDB: run `make nightly JOB=servers`"]
 fn mongodb_pair() {
     assert_finds("mongodb-rollback", "lost-element", "write concern");
     assert_passes("mongodb-majority");
 }
 
 #[test]
-#[ignore = "needs NATS: run `make servers`"]
+#[ignore = "needs NATS: run `make nightly JOB=servers`"]
 fn nats_loses_messages() {
     assert_finds("nats-lazy-sync", "lost-element", "syncs its files");
     assert_finds("nats-corruption", "lost-element", "had a bit flipped");
 }
 
 #[test]
-#[ignore = "needs Patroni: run `make servers`"]
+#[ignore = "needs Patroni: run `make nightly JOB=servers`"]
 fn patroni_pair() {
     assert_finds("patroni-failover", "lost-element", "pg_rewind");
     assert_passes("patroni-synchronous");
 }
 
 #[test]
-#[ignore = "needs Serf: run `make servers`"]
+#[ignore = "needs Serf: run `make nightly JOB=servers`"]
 fn serf_detects_a_partition_by_udp() {
     let Some(env) = TestEnv::with_tools(&["serf"]) else {
         return;
@@ -229,7 +229,7 @@ fn serf_detects_a_partition_by_udp() {
 
 /// Follows `docs/how-to/find-a-raft-bug.md`.
 #[test]
-#[ignore = "needs etcd's Raft library: run `make servers`"]
+#[ignore = "needs etcd's Raft library: run `make nightly JOB=servers`"]
 fn campaign_finds_the_bug_in_the_etcd_raft_example() {
     let Some(env) = TestEnv::with_tools(&["go"]) else {
         return;

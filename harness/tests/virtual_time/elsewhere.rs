@@ -179,7 +179,7 @@ fn redis() {
 }
 
 #[test]
-#[ignore = "needs PostgreSQL and ZooKeeper: run `make servers`"]
+#[ignore = "needs PostgreSQL and ZooKeeper: run `make nightly JOB=servers`"]
 fn other_servers() {
     for (sample, name) in (0..).zip([
         "postgres-async-commit",

@@ -2,8 +2,8 @@
 //! time, the same seed must produce the same journal, and a different seed a different one.
 //!
 //! Each program gossips clock readings, random bytes, process ids, addresses and hash map order, so
-//! that any nondeterminism from the host shows up in the journal. `make exact` repeats the runs a
-//! thousand times in total.
+//! that any nondeterminism from the host shows up in the journal. `make nightly JOB=exact` repeats
+//! the runs a thousand times in total.
 
 mod compatibility;
 mod elsewhere;

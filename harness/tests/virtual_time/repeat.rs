@@ -28,10 +28,10 @@ const MEASUREMENTS_PATH: &str = concat!(
 );
 
 #[test]
-#[ignore = "takes minutes; `make exact` runs it"]
+#[ignore = "takes minutes; `make nightly JOB=exact` runs it"]
 fn a_thousand_repeats_are_identical() {
     let Some(repeats) = env_var("REPEATS") else {
-        return skip::report("it takes minutes, and `make exact` does it");
+        return skip::report("it takes minutes, and `make nightly JOB=exact` does it");
     };
     if !require_exact_replay() {
         return;

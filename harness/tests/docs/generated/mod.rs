@@ -43,7 +43,7 @@ fn generated_pages() -> Vec<(String, String)> {
     pages
 }
 
-/// Renders the page with the measurements from `make exact`.
+/// Renders the page with the measurements from `make nightly JOB=exact`.
 fn languages_page() -> String {
     let data = include_str!("../../fixtures/measurements/languages.json");
     let measurements: Measurements = serde_json::from_str(data).expect("invalid languages.json");

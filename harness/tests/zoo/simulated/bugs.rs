@@ -34,7 +34,7 @@ pub(super) fn assert_bugs_caught(node: &str) {
 }
 
 /// Tries the stored seed, and then searches for another. An obsolete seed only costs time, so it is
-/// not an error. `make zoo` shows the rows to update.
+/// not an error. `make nightly JOB=zoo` shows the rows to update.
 #[expect(clippy::print_stderr, reason = "prints a hint for developers")]
 fn is_caught(bug: &Bug) -> bool {
     let mut rows = DETECTING_SEEDS.iter();
