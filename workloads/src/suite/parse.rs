@@ -11,16 +11,9 @@ use crate::loader::raw::RawRequirement;
 use crate::loader::scenarios::{ScenarioResolver, resolve_workload};
 use crate::options::MAX_POINTS;
 use crate::suite::transcript::RawCase;
-use crate::syntax::toml_file::{FileErrors, TomlFile, leak_single_line, reject_removed_keys};
+use crate::syntax::toml_file::{FileErrors, TomlFile, leak_single_line};
 use crate::workload::variant::VariantTables;
 use crate::workload::{Bug, Requirement, variant};
-
-/// The keys that identify a file in a format that no longer exists, each with its replacement.
-const REMOVED_KEYS: [(&str, &str); 3] = [
-    ("item.kind=cluster", "write kind = \"run\""),
-    ("item.more", "write tables such as [[item.fault]]"),
-    ("suite.more", "set `workload` in [suite]"),
-];
 
 /// A suite file: the items that a program is graded on.
 #[derive(Deserialize, JsonSchema)]
@@ -94,7 +87,6 @@ enum RawItemKind {
 /// Parses and validates a suite. `find` resolves the scenarios and workloads that its items refer
 /// to.
 pub(super) fn parse(text: &str, find: ScenarioResolver<'_>) -> Result<Suite, FileErrors> {
-    reject_removed_keys(text, &REMOVED_KEYS, "docs/reference/suites.md")?;
     TomlFile::parse(text, |file, raw: SuiteFile| {
         let header = raw.suite;
         let workload = header.workload.as_deref();

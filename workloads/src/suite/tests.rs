@@ -131,16 +131,6 @@ fn item_extends_its_scenario() {
 }
 
 #[test]
-fn removed_item_kind_gets_one_error() {
-    let found = errors("[[item]]\nid='a'\nkind='cluster'\nscenario='x'\nmore='[[cut]]'\n");
-    insta::assert_snapshot!(found.join("\n"), @r#"
-    line 7, column 6: `kind = "cluster"` is no longer part of this format: write kind = "run". See docs/reference/suites.md
-      7 | kind='cluster'
-        |      ^
-    "#);
-}
-
-#[test]
 fn reports_unknown_key_with_line() {
     let item = "[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'echo'\nnode-cuont = 3\n";
     insta::assert_snapshot!(errors(item).join("\n"), @r#"

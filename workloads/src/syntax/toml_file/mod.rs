@@ -6,7 +6,6 @@
 
 mod error;
 mod recover;
-mod removed;
 mod schema;
 mod validate;
 
@@ -20,7 +19,6 @@ use toml::de::{DeTable, DeValue, ValueDeserializer};
 
 use crate::options::{RunOptions, unknown_name_message};
 pub use error::{FileError, FileErrors};
-pub(crate) use removed::reject_removed_keys;
 pub(crate) use schema::strict_schema;
 
 /// Returns `N` as a `T`. Provides numeric defaults for `#[serde(default = "...")]`.

@@ -61,9 +61,6 @@ pub use template::Variables;
 pub use traffic::TrafficCondition;
 pub use transport::Transport;
 
-/// The page that describes scenario files.
-pub(crate) const REFERENCE_PAGE: &str = "docs/reference/scenarios.md";
-
 /// The processes of a run, with its workload, faults and checks.
 #[derive(Debug, Clone)]
 pub struct Scenario {

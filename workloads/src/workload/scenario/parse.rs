@@ -13,22 +13,14 @@ use super::tables::{
     Adapter, Client, JoinedText, NAME_PATTERN, NodeFile, PrepareStep, Process, Redirect,
 };
 use super::transport::Transport;
-use super::{Check, REFERENCE_PAGE, Scenario, Scope, TaskPhase};
+use super::{Check, Scenario, Scope, TaskPhase};
 use crate::options::{RunOptions, unknown_name_message};
 use crate::rules::RawRule;
-use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, reject_removed_keys};
+use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile};
 use crate::workload::{CheckDef, Workload, WorkloadResolver};
 
 /// Maximum size of a `[[file]]` after its text has been repeated.
 const MAX_FILE_BYTES: usize = 64 * 1024 * 1024;
-
-/// The keys that identify a file in a format that no longer exists, each with its replacement.
-const REMOVED_KEYS: [(&str, &str); 4] = [
-    ("cut", "write a [[fault]] with kind = \"cut\""),
-    ("workload", "use [options] and a workload file"),
-    ("process.ready_s", "set `init_timeout` in [options]"),
-    ("call.is", "write `from`, `name` and `to`"),
-];
 
 /// A scenario file: processes, with a workload, scheduled faults and final checks.
 #[derive(Deserialize, JsonSchema)]
@@ -130,7 +122,6 @@ struct Embedded {
 ///
 /// Returns all errors in the file, in line order.
 pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, FileErrors> {
-    reject_removed_keys(text, &REMOVED_KEYS, REFERENCE_PAGE)?;
     TomlFile::parse(text, |file, raw: ScenarioFile| {
         let (workload, transport) = resolve_workload(file, &raw, find);
         let header = raw.scenario;

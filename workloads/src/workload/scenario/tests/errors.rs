@@ -128,24 +128,6 @@ fn combinations_that_cannot_run_are_refused() {
 }
 
 #[test]
-fn removed_format_gets_one_error() {
-    for rest in [
-        "[workload]\nrate=1\nkeys=2",
-        "ready_s=3",
-        "[[call]]\nprocess='a'\nis='b'",
-    ] {
-        let errors = load_scenario("s.toml", &format!("{PEERS}{rest}")).expect_err(rest);
-        assert_eq!(errors.errors.len(), 1, "{errors}");
-        assert!(errors.to_string().contains(REFERENCE_PAGE), "{errors}");
-    }
-    insta::assert_snapshot!(error(&format!("{PEERS}[[cut]]\nfrom='a'\nheal_s=1")), @r#"
-    line 25, column 1: `cut` is no longer part of this format: write a [[fault]] with kind = "cut". See docs/reference/scenarios.md
-      25 | [[cut]]
-         | ^
-    "#);
-}
-
-#[test]
 fn parser_agrees_with_schema() {
     let validator = jsonschema::validator_for(&schema()).expect("the schema is valid");
     let is_valid = |text: &str| {
