@@ -36,9 +36,11 @@ pub(super) struct Coverage {
 
 impl Coverage {
     pub(super) fn new(table: &'static RaftTable) -> Self {
-        let templates = table.messages.iter().filter(|_| table.is_custom);
-        let unseen = templates.flat_map(|(kind, template)| {
-            let used = kind.variable_names().filter(|name| template.has(name));
+        let patterns = table.messages.iter().filter(|_| table.is_custom);
+        let unseen = patterns.flat_map(|(kind, pattern)| {
+            let used = kind
+                .variable_names()
+                .filter(|name| pattern.has_variable(name));
             used.map(|name| (*kind, name))
         });
         Self {
@@ -67,7 +69,7 @@ impl Coverage {
             let kind = fields.message_type().to_ascii_lowercase();
             return kind.contains("snapshot");
         }
-        self.has_guessed_snapshot = self.table.template(Kind::Snapshot).is_none();
+        self.has_guessed_snapshot = self.table.pattern(Kind::Snapshot).is_none();
         self.has_guessed_snapshot
     }
 
@@ -134,7 +136,7 @@ impl Coverage {
         let unseen = self.unseen.iter();
         let unseen = unseen.filter(|(kind, _)| self.kinds.contains(kind));
         unseen.filter_map(|(kind, name)| {
-            let path = self.table.template(*kind)?.path(name)?;
+            let path = self.table.pattern(*kind)?.path_of(name)?;
             let is_optional = matches!(kind, Kind::Heartbeat | Kind::SnapshotReply);
             let is_essential = !is_optional && ESSENTIAL_VARIABLES.contains(name);
             Some((is_essential, format!("`{path}` of {}", kind.as_str())))

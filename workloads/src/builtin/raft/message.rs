@@ -4,9 +4,10 @@ use std::fmt;
 
 use protocol::RawValue;
 
+use super::captures::Captures;
 use super::table::{Kind, RaftTable};
-use super::template::{Captures, Template};
 use crate::rules::{RawFields, parse_id};
+use crate::syntax::pattern::Pattern;
 
 /// The term and index of a log entry. The log whose last entry compares greater is more up to date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -71,22 +72,22 @@ pub(super) struct Reply {
     pub(super) index: Option<i64>,
 }
 
-/// A message that matches a template of the table.
+/// A message that matches a pattern of the table.
 pub(super) struct Message<'a> {
     pub(super) kind: Kind,
     pub(super) captures: Captures<'a>,
-    template: &'a Template,
+    pattern: &'a Pattern,
     table: &'a RaftTable,
 }
 
 impl<'a> Message<'a> {
     /// Returns the message with these fields, or `None` if the table does not describe it.
     pub(super) fn recognize(table: &'a RaftTable, fields: &RawFields<'a>) -> Option<Self> {
-        let message = table.messages.iter().find_map(|(kind, template)| {
+        let message = table.messages.iter().find_map(|(kind, pattern)| {
             Some(Self {
                 kind: *kind,
-                captures: template.capture(fields)?,
-                template,
+                captures: Captures::from_match(pattern, fields)?,
+                pattern,
                 table,
             })
         })?;
@@ -137,7 +138,7 @@ impl<'a> Message<'a> {
         let mut payloads = Vec::new();
         for entry in entries {
             let (term, payload) = self.entry(entry).ok_or_else(|| {
-                let term = self.table.entry.path("term").unwrap_or_default();
+                let term = self.table.entry.path_of("term").unwrap_or_default();
                 format!("{}[].{term}", self.path("entries"))
             })?;
             let index = request.last().index.saturating_add(1);
@@ -150,10 +151,12 @@ impl<'a> Message<'a> {
     /// Returns the term and the contents of an entry.
     fn entry(&self, entry: &'a RawValue) -> Option<(i64, Payload<'a>)> {
         let fields = RawFields::from_body(entry);
-        let captures = self.table.entry.capture(&fields)?;
-        let voters = self.table.config_entry.as_ref().and_then(|template| {
-            let voters = template.capture(&fields)?.get("voters").map(RawValue::get);
-            voters.or_else(|| template.has_constant().then_some("null"))
+        let captures = Captures::from_match(&self.table.entry, &fields)?;
+        let voters = self.table.config_entry.as_ref().and_then(|pattern| {
+            let voters = Captures::from_match(pattern, &fields)?
+                .get("voters")
+                .map(RawValue::get);
+            voters.or_else(|| pattern.constrains_values().then_some("null"))
         });
         let op = captures.get("op").map_or("null", RawValue::get);
         Some((
@@ -169,7 +172,9 @@ impl<'a> Message<'a> {
     /// Returns the path of a missing or invalid field.
     pub(super) fn reply(&self) -> Result<Reply, String> {
         let flags = ["success", "vote_granted", "rejected"];
-        let flag = flags.into_iter().find(|name| self.template.has(name));
+        let flag = flags
+            .into_iter()
+            .find(|name| self.pattern.has_variable(name));
         let is_success = flag.map(|name| {
             let value = self.value(name, "false").and_then(|text| text.parse().ok());
             let value: bool = value.ok_or_else(|| self.path(name))?;
@@ -186,7 +191,7 @@ impl<'a> Message<'a> {
 
     /// Returns the path of the field that holds `variable`.
     pub(super) fn path(&self, variable: &str) -> String {
-        self.template.path(variable).unwrap_or_default()
+        self.pattern.path_of(variable).unwrap_or_default()
     }
 
     /// Returns the JSON of `variable`. A null, such as the last term of an empty log, is `zero`.

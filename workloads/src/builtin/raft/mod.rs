@@ -6,7 +6,7 @@
 //! makes no assumptions about the first log index, no-op entries, or the order of a node's threads.
 //! It sees only messages, so it allows for entries that a leader appended but never sent.
 //!
-//! - `table` and `template` map a program's messages to Raft's, and `message` parses them.
+//! - `table` and `captures` map a program's messages to Raft's, and `message` parses them.
 //!   `coverage` reports the parts of the table that matched nothing.
 //! - `calls` matches replies to requests, and `membership` follows the configurations.
 //! - `rules` passes each message to `elections`, `leaders`, `logs`, `commits`, `snapshots` and
@@ -16,6 +16,7 @@
 //! as buggy variants.
 
 mod calls;
+mod captures;
 mod commits;
 mod coverage;
 mod elections;
@@ -26,7 +27,6 @@ mod message;
 mod rules;
 mod snapshots;
 mod table;
-mod template;
 mod writes;
 
 use checker::report::{Anomaly, AnomalyKind, CheckResult};

@@ -34,7 +34,7 @@ impl Rules {
             commits: CommitChecker::default(),
             snapshots: SnapshotChecker::new(names.len()),
             writes: WriteChecker::new(names.len()),
-            has_snapshot_reply: table.template(Kind::SnapshotReply).is_some(),
+            has_snapshot_reply: table.pattern(Kind::SnapshotReply).is_some(),
         }
     }
 

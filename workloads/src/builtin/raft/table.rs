@@ -1,15 +1,17 @@
 //! The `[raft]` table of a workload file, which maps a program's messages to Raft's.
 
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::template::Template;
+use crate::options::unknown_name_message;
+use crate::syntax::pattern::Pattern;
 use crate::syntax::toml_file::TableCursor;
 
-type RawTemplate = Map<String, Value>;
+type RawPattern = Map<String, Value>;
 
 /// The messages of a program that does not use the names of the `raft` workload. Each value is a
 /// message with constants that identify it and with variables such as "{term}" in place of Raft's
@@ -18,29 +20,29 @@ type RawTemplate = Map<String, Value>;
 pub(crate) struct RawRaftTable {
     /// A request for a vote, with {term}, {last_log_index}, {last_log_term} and optionally
     /// {msg_id}.
-    request_vote: RawTemplate,
+    request_vote: RawPattern,
     /// Its response, with {vote_granted} or {rejected}, and with {term} or {in_reply_to}.
-    request_vote_res: RawTemplate,
+    request_vote_res: RawPattern,
     /// A request to append entries, with {term}, {prev_log_index}, {prev_log_term}, {entries},
     /// {leader_commit} and optionally {msg_id}.
-    append_entries: RawTemplate,
+    append_entries: RawPattern,
     /// Its response, with {success} or {rejected}, with {term} or {in_reply_to}, and optionally
     /// with {index}, the last index that the follower acknowledges.
-    append_entries_res: RawTemplate,
+    append_entries_res: RawPattern,
     /// A heartbeat that has its own message type, with {term} and optionally {leader_commit} and
     /// {msg_id}.
-    heartbeat: Option<RawTemplate>,
+    heartbeat: Option<RawPattern>,
     /// A snapshot, with {term}, {last_included_index}, {last_included_term} and optionally {voters}
     /// and {msg_id}.
-    install_snapshot: Option<RawTemplate>,
+    install_snapshot: Option<RawPattern>,
     /// Its response, if that is not an `append_entries_res`. The variables are the same, but
     /// {success} is optional.
-    install_snapshot_res: Option<RawTemplate>,
+    install_snapshot_res: Option<RawPattern>,
     /// An element of {entries}, with {term} and optionally {op}.
-    entry: RawTemplate,
+    entry: RawPattern,
     /// An element of {entries} that changes the membership, optionally with {voters}, a list of
     /// node names. Without this key, the membership is fixed.
-    config_entry: Option<RawTemplate>,
+    config_entry: Option<RawPattern>,
     /// Whether a configuration takes effect when it is committed, instead of when it is appended.
     #[serde(default)]
     config_at_commit: bool,
@@ -104,9 +106,25 @@ impl Kind {
         }
     }
 
-    /// Returns all variables that a template of this kind may use.
+    /// Returns all variables that a pattern of this kind may use.
     pub(super) fn variable_names(self) -> impl Iterator<Item = &'static str> {
         variable_names(self.variables())
+    }
+
+    /// Returns the pattern of the `raft` workload, whose fields are named after the variables.
+    fn built_in_pattern(self) -> Pattern {
+        // Programs may add fields, so `rejected` and `index` could mean anything.
+        let names: Vec<&str> = self
+            .variable_names()
+            .filter(|name| !["rejected", "index"].contains(name))
+            .collect();
+
+        let mut object = RawPattern::new();
+        object.insert("type".to_owned(), self.as_str().into());
+        for &name in &names {
+            object.insert(name.to_owned(), format!("{{{name}}}").into());
+        }
+        parse_object(&object, &names).expect("every variable is allowed")
     }
 }
 
@@ -116,12 +134,12 @@ fn variable_names(lists: [&'static str; 2]) -> impl Iterator<Item = &'static str
 }
 
 /// A validated `[raft]` table.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct RaftTable {
-    /// The templates of the messages. The first match counts.
-    pub(super) messages: Vec<(Kind, Template)>,
-    pub(super) entry: Template,
-    pub(super) config_entry: Option<Template>,
+    /// The patterns of the messages. The first match counts.
+    pub(super) messages: Vec<(Kind, Pattern)>,
+    pub(super) entry: Pattern,
+    pub(super) config_entry: Option<Pattern>,
     pub(super) is_config_at_commit: bool,
     pub(super) initial_voters: Vec<String>,
     /// Whether the table is from a workload file. The built-in one holds programs to the stricter
@@ -133,18 +151,6 @@ impl RaftTable {
     /// Returns the table for the message names of the `raft` workload.
     pub(super) fn built_in() -> &'static Self {
         static TABLE: LazyLock<RaftTable> = LazyLock::new(|| {
-            let template = |kind: Option<Kind>, names: &[&'static str]| {
-                let field = |name: &&str| ((*name).to_owned(), format!("{{{name}}}").into());
-                let mut object: RawTemplate = names.iter().map(field).collect();
-                object.extend(kind.map(|kind| ("type".to_owned(), kind.as_str().into())));
-                Template::parse(&object, names).expect("every variable is allowed")
-            };
-            let message = |kind: Kind| {
-                // Programs may add fields, so `rejected` and `index` could mean anything.
-                let is_specified = |name: &&str| !["rejected", "index"].contains(name);
-                let names: Vec<_> = kind.variable_names().filter(is_specified).collect();
-                (kind, template(Some(kind), &names))
-            };
             let kinds = [
                 Kind::Append,
                 Kind::AppendReply,
@@ -154,17 +160,19 @@ impl RaftTable {
                 Kind::SnapshotReply,
             ];
             RaftTable {
-                messages: kinds.map(message).into(),
-                entry: template(None, &["term", "op"]),
-                config_entry: Some(template(None, &["voters"])),
-                ..RaftTable::default()
+                messages: kinds.map(|kind| (kind, kind.built_in_pattern())).into(),
+                entry: Pattern::from_json_str(r#"{"term":"{term}","op":"{op}"}"#),
+                config_entry: Some(Pattern::from_json_str(r#"{"voters":"{voters}"}"#)),
+                is_config_at_commit: false,
+                initial_voters: Vec::new(),
+                is_custom: false,
             }
         });
         &TABLE
     }
 
-    /// Returns the template for messages of `kind`.
-    pub(super) fn template(&self, kind: Kind) -> Option<&Template> {
+    /// Returns the pattern for messages of `kind`.
+    pub(super) fn pattern(&self, kind: Kind) -> Option<&Pattern> {
         Some(&self.messages.iter().find(|(other, _)| *other == kind)?.1)
     }
 }
@@ -183,23 +191,33 @@ impl RawRaftTable {
             (Kind::SnapshotReply, self.install_snapshot_res.as_ref()),
         ] {
             let key = kind.as_str();
-            let template = raw.and_then(|raw| parse_template(at, key, raw, kind.variables()));
-            if template.as_ref().is_some_and(|it| !it.has_constant()) {
+            let Some(raw) = raw else { continue };
+            let Some(pattern) = parse_pattern(at, key, raw, kind.variables()) else {
+                continue;
+            };
+            if !pattern.constrains_values() {
                 let error = "matches every message: add a constant such as type = \"Vote\"";
                 at.error(key, format!("`{key}` {error}"));
             }
-            messages.extend(template.map(|template| (kind, template)));
+            messages.push((kind, pattern));
         }
-        let config_entry = self.config_entry.as_ref();
-        let config_entry =
-            config_entry.and_then(|raw| parse_template(at, "config_entry", raw, ["", "voters"]));
-        if (config_entry.as_ref()).is_some_and(|it| !it.has_constant() && !it.has("voters")) {
+
+        let config_entry = match &self.config_entry {
+            Some(raw) => parse_pattern(at, "config_entry", raw, ["", "voters"]),
+            None => None,
+        };
+        if let Some(pattern) = &config_entry
+            && !pattern.constrains_values()
+            && !pattern.has_variable("voters")
+        {
             let error = "matches every entry: add a constant such as Type = 1, or \"{voters}\"";
             at.error("config_entry", format!("`config_entry` {error}"));
         }
+
+        let entry = parse_pattern(at, "entry", &self.entry, ["term", "op"]);
         RaftTable {
             messages,
-            entry: parse_template(at, "entry", &self.entry, ["term", "op"]).unwrap_or_default(),
+            entry: entry.unwrap_or(Pattern::Map(Vec::new())),
             config_entry,
             is_config_at_commit: self.config_at_commit,
             initial_voters: self.initial_voters.clone(),
@@ -208,19 +226,24 @@ impl RawRaftTable {
     }
 }
 
-/// Parses the template at `key`. `variables` has the form of [`Kind::variables`].
-fn parse_template(
+/// Parses the pattern at `key`. `variables` has the form of [`Kind::variables`].
+fn parse_pattern(
     at: &mut TableCursor<'_, '_>,
     key: &str,
-    raw: &RawTemplate,
+    raw: &RawPattern,
     variables: [&'static str; 2],
-) -> Option<Template> {
+) -> Option<Pattern> {
     let names: Vec<_> = variable_names(variables).collect();
-    let template = Template::parse(raw, &names);
-    let template = template.map_err(|(part, error)| at.error_at_substring(key, &part, error));
-    let template = template.ok()?;
+    let pattern = match parse_object(raw, &names) {
+        Ok(pattern) => pattern,
+        Err(error) => {
+            at.error_at_substring(key, &error.part, error.message);
+            return None;
+        }
+    };
+
     for choices in variables[0].split_whitespace() {
-        if !choices.split('|').any(|name| template.has(name)) {
+        if !choices.split('|').any(|name| pattern.has_variable(name)) {
             let choices = choices.replace('|', "}\" or \"{");
             let error = format!(
                 "`{key}` lacks \"{{{choices}}}\": add it as the value of the field that holds it"
@@ -228,5 +251,92 @@ fn parse_template(
             at.error(key, error);
         }
     }
-    Some(template)
+    Some(pattern)
+}
+
+/// A field that a pattern of the table cannot have.
+#[derive(Debug)]
+struct FieldError {
+    /// The text in the file that the error points at.
+    part: String,
+    message: String,
+}
+
+/// Parses a pattern that has only constants, conditions, nested objects and the given `variables`.
+fn parse_object(object: &RawPattern, variables: &[&str]) -> Result<Pattern, FieldError> {
+    let mut fields = Vec::new();
+    for (key, value) in object {
+        let field = match value {
+            Value::Object(inner) => parse_object(inner, variables)?,
+            Value::String(text) if text.starts_with('{') => parse_variable(text, variables)?,
+            Value::String(_) | Value::Number(_) | Value::Bool(_) => Pattern::Literal(value.clone()),
+            Value::Array(_) | Value::Null => {
+                let message = format!(
+                    "`{key}`: expected a constant, a table or a variable such as \"{{{}}}\". To \
+                     allow several values, use a condition such as \"{{_: 1..2}}\". Describe a \
+                     log entry with the key `entry`",
+                    variables[0]
+                );
+                return Err(FieldError {
+                    part: key.clone(),
+                    message,
+                });
+            }
+        };
+        fields.push((Pattern::Literal(key.as_str().into()), field));
+    }
+
+    // Constants come first, because they rule out other messages most cheaply.
+    fields.sort_by_key(|(_, field)| !matches!(field, Pattern::Literal(_)));
+    Ok(Pattern::Map(fields))
+}
+
+/// Parses one of `variables`, or a wildcard whose conditions do not refer to variables.
+fn parse_variable(text: &str, variables: &[&str]) -> Result<Pattern, FieldError> {
+    let field_error = |message| FieldError {
+        part: text.to_owned(),
+        message,
+    };
+
+    if !text.starts_with("{_:") {
+        let name = text.trim_matches(['{', '}']);
+        if !variables.contains(&name) {
+            let message = unknown_name_message("variable", name, variables.iter().copied());
+            return Err(field_error(message));
+        }
+        return Ok(Pattern::from_json_str(&format!("\"{{{name}}}\"")));
+    }
+
+    let value = Value::from(text);
+    let pattern = Pattern::parse(&value).map_err(field_error)?;
+    let operand = pattern.first_unbound_operand(&mut BTreeSet::new());
+    match &pattern {
+        Pattern::Variable(variable) if variable.has_conditions() && operand.is_none() => {
+            Ok(pattern)
+        }
+        _ => Err(field_error(format!(
+            "invalid condition {value}: expected one without variables, such as \"{{_: 1..2}}\""
+        ))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn lists_and_invalid_conditions_are_rejected() {
+        for field in [
+            json!([1, 2]),
+            json!("{_: > term}"),
+            json!("{_: 1 or 2}"),
+            json!("{_: 1..2"),
+            json!("{_:}"),
+        ] {
+            let object = Map::from_iter([("f".into(), field.clone())]);
+            assert!(parse_object(&object, &["term"]).is_err(), "{field}");
+        }
+    }
 }

@@ -39,6 +39,24 @@ impl Pattern {
         self.search(value, &mut bindings.clone(), &mut |_| true)
     }
 
+    /// Returns whether the text `json` matches. Comparing it with a literal does not parse it, so
+    /// both must be spelled alike: `1.0` differs from `1`.
+    pub(crate) fn is_raw_match(&self, json: &str) -> bool {
+        match self {
+            Self::Literal(Value::Bool(flag)) => json.parse() == Ok(*flag),
+            Self::Literal(Value::Number(number)) => json == number.as_str(),
+            Self::Literal(Value::String(text)) if !json.contains('\\') => {
+                json.starts_with('"') && json.trim_matches('"') == text
+            }
+            Self::Literal(value) => {
+                let expected = value.to_string();
+                json == expected
+            }
+            _ => serde_json::from_str(json)
+                .is_ok_and(|value| self.is_match(&value, &Bindings::default())),
+        }
+    }
+
     /// Calls `on_match` with the bindings of each match until it returns `true`, and returns
     /// whether it did.
     ///

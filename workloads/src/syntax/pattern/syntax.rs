@@ -231,6 +231,32 @@ impl Pattern {
         Some(self.fields().find(|(other, _)| *other == name)?.1)
     }
 
+    /// Returns whether the pattern is the variable `name`, or has it as a field at any depth.
+    pub(crate) fn has_variable(&self, name: &str) -> bool {
+        match self {
+            Self::Variable(variable) => variable.name == name,
+            _ => self.fields().any(|(_, field)| field.has_variable(name)),
+        }
+    }
+
+    /// Returns the dotted path of the first field that is the variable `name`.
+    pub(crate) fn path_of(&self, name: &str) -> Option<String> {
+        let (key, field) = self.fields().find(|(_, field)| field.has_variable(name))?;
+        match field.path_of(name) {
+            Some(rest) => Some(format!("{key}.{rest}")),
+            None => Some(key.to_owned()),
+        }
+    }
+
+    /// Returns whether the pattern has anything but objects and variables without conditions.
+    pub(crate) fn constrains_values(&self) -> bool {
+        match self {
+            Self::Variable(variable) => variable.has_conditions(),
+            Self::Map(fields) => fields.iter().any(|(_, field)| field.constrains_values()),
+            _ => true,
+        }
+    }
+
     /// Returns the string if the pattern is a string literal.
     pub(crate) fn as_str(&self) -> Option<&str> {
         match self {
