@@ -28,7 +28,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
 fn fuzz_input(input: &[u8]) -> Option<()> {
     let (head, bytes) = input.split_at(input.iter().position(|byte| *byte == b'\n')? + 1);
     let text = &*String::from_utf8_lossy(bytes);
-    let find = &scenario_by_name;
+    let find = &workloads::resolve_built_in;
     match str::from_utf8(head)
         .ok()?
         .split_whitespace()

@@ -51,7 +51,7 @@ pub use loader::registry::{
     workload_by_name, workload_names,
 };
 pub use loader::scenarios::{
-    extend_scenario, load_scenario, load_scenario_with, resolve_scenario, resolve_workload,
+    extend_scenario, load_scenario, resolve_built_in, resolve_scenario, resolve_workload,
     scenario_by_name, scenario_of,
 };
 pub use monitor::Monitor;

@@ -10,9 +10,9 @@ use crate::event::Event;
 pub(crate) type MonitorFactory = fn(&RunSetup<'_>) -> Box<dyn Monitor>;
 
 /// The settings of a monitor that a workload file configures.
-pub(crate) trait MonitorSettings: std::fmt::Debug + Sync {
+pub(crate) trait MonitorSettings: std::fmt::Debug + Send + Sync {
     /// Creates the monitor for a run.
-    fn create(&'static self, setup: &RunSetup<'_>) -> Box<dyn Monitor>;
+    fn create(&self, setup: &RunSetup<'_>) -> Box<dyn Monitor + '_>;
 }
 
 /// A check that consumes the events of a run one at a time.
@@ -26,7 +26,7 @@ pub(crate) trait MonitorSettings: std::fmt::Debug + Sync {
 /// `R`.
 pub trait Monitor<R = CheckResult>: Send {
     /// Returns the name of the check in reports, such as `convergence`.
-    fn name(&self) -> &'static str;
+    fn name(&self) -> &str;
 
     /// Returns the aspect of the run that the check examines.
     fn category(&self) -> CheckCategory {

@@ -1,13 +1,12 @@
 //! Finds scenarios by name or path, and selects their programs.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use results::Exit;
-use workloads::loader::is_scenario_file;
+use workloads::loader::{FileLoader, is_scenario_file};
 use workloads::scenario::{BUILT_IN, built_in};
-use workloads::{
-    Scenario, load_scenario, load_scenario_with, scenario_by_name, scenario_of, workload_names,
-};
+use workloads::{Scenario, scenario_by_name, scenario_of, workload_names};
 
 use super::{FatalError, names, shipped_files, workload};
 use crate::batch::inputs::{self, Fact};
@@ -16,24 +15,33 @@ use crate::run::{RunError, check_packages};
 
 /// Loads a built-in scenario or workload by name, or a scenario or workload file relative to
 /// `base`.
-pub(crate) fn load(base: &Path, name: &str) -> Result<&'static Scenario, FatalError> {
-    load_with_files(base, name, false)
+pub(crate) fn load(
+    loader: &FileLoader,
+    base: &Path,
+    name: &str,
+) -> Result<Arc<Scenario>, FatalError> {
+    load_with_files(loader, base, name, false)
 }
 
 /// Like [`load`], for an item of a suite. Its checking scripts are kept apart from the project.
-pub(crate) fn load_for_suite(base: &Path, name: &str) -> Result<&'static Scenario, FatalError> {
-    load_with_files(base, name, true)
+pub(crate) fn load_for_suite(
+    loader: &FileLoader,
+    base: &Path,
+    name: &str,
+) -> Result<Arc<Scenario>, FatalError> {
+    load_with_files(loader, base, name, true)
 }
 
 fn load_with_files(
+    loader: &FileLoader,
     base: &Path,
     name: &str,
     is_in_suite: bool,
-) -> Result<&'static Scenario, FatalError> {
+) -> Result<Arc<Scenario>, FatalError> {
     let path = base.join(name);
     let is_path = name.ends_with(".toml") || name.contains('/');
     if !is_path && let Ok(scenario) = scenario_by_name(name) {
-        return Ok(scenario);
+        return Ok(Arc::clone(scenario));
     } else if !is_path && !inputs::is_file(&path) {
         let known = BUILT_IN.iter().map(|it| it.name).chain(workload_names());
         return Err(names::not_found_error(name, "scenario", known));
@@ -41,22 +49,28 @@ fn load_with_files(
     let text = inputs::read_to_string(&path)
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
     if !is_scenario_file(&text) && workloads::loader::is_workload_file(&text) {
-        return workload::find(base, name).map(scenario_of);
+        return Ok(scenario_of(&workload::find(loader, base, name)?));
     }
-    let find = |name: &str| workload::find(&path.with_file_name(""), name).map_err(|it| it.message);
+    let find = |name: &str| {
+        workload::find(loader, &path.with_file_name(""), name).map_err(|error| error.message)
+    };
     let invalid = |errors| FatalError::invalid_file("scenario", name, &errors);
     let complete = inputs::remember(&path, Fact::SelfContainedText, || {
-        let scenario = load_scenario_with(name, &text, &find).map_err(invalid)?;
-        shipped_files::embed(scenario, &path.with_file_name(""), is_in_suite)
+        let scenario = loader
+            .load_scenario_with(name, &text, &find)
+            .map_err(invalid)?;
+        shipped_files::embed(&scenario, &path.with_file_name(""), is_in_suite)
     })?;
-    load_scenario(name, &complete).map_err(invalid)
+    loader.load_scenario(name, &complete).map_err(invalid)
 }
 
 /// Like [`load`], for the argument of `-w`, which prefers a workload to a scenario of that name.
-pub(crate) fn load_workload(base: &Path, name: &str) -> Result<&'static Scenario, FatalError> {
+pub(crate) fn load_workload(base: &Path, name: &str) -> Result<Arc<Scenario>, FatalError> {
     match workloads::workload_by_name(name) {
         Ok(workload) => Ok(scenario_of(workload)),
-        Err(_) if built_in(name).is_some() || name.ends_with(".toml") => load(base, name),
+        Err(_) if built_in(name).is_some() || name.ends_with(".toml") => {
+            load(&FileLoader::default(), base, name)
+        }
         Err(error) => {
             Err(names::wrong_kind_error(name, "workload").unwrap_or(FatalError::usage(error)))
         }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use results::Exit;
 use serde::{Deserialize, Serialize};
+use workloads::loader::FileLoader;
 use workloads::options::unknown_name_message;
 use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
 use workloads::{loader, workload_by_name, workload_names};
@@ -43,11 +44,16 @@ pub(crate) fn load(name: &str) -> Result<Suite, FatalError> {
     }
     let text = inputs::read_to_string(path)
         .map_err(|e| FatalError::new(Exit::NoInput, format!("{name}: {e}")))?;
+
+    let files = FileLoader::default();
     if loader::is_workload_file(&text) {
-        return Ok(Suite::from_workload(workload::find(Path::new(""), name)?));
+        let workload = workload::find(&files, Path::new(""), name)?;
+        return Ok(Suite::from_workload(&workload));
     }
     let base = path.parent().unwrap_or(Path::new(""));
-    let find = |name: &str| scenario::load_for_suite(base, name).map_err(|failure| failure.message);
+    let find = |name: &str| {
+        scenario::load_for_suite(&files, base, name).map_err(|failure| failure.message)
+    };
     let mut suite = Suite::parse(&text, &find).map_err(invalid_file)?;
     for item in &mut suite.items {
         resolve_paths(&mut item.kind, base)?;
@@ -197,14 +203,12 @@ impl GradeTarget {
                 self.build_sub_suite_request(&suite, item, depth)?,
             );
         }
+        let uses_dir = !scenarios.is_empty() || !parts.is_empty();
         Ok(GradeRequest {
             suite,
             program: self.program.clone(),
             replaces_cluster_programs: is_replacement,
-            programs_dir: self
-                .dir
-                .clone()
-                .filter(|_| !scenarios.is_empty() || !parts.is_empty()),
+            programs_dir: self.dir.clone().filter(|_| uses_dir),
             sub_suites: parts,
             item_programs: BTreeMap::new(),
             seed: self.seed,

@@ -1,11 +1,12 @@
 //! Finds workloads by name or path, and formats their descriptions.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use results::Exit;
-use workloads::{Requirement, Workload, load_workload, workload_by_name};
+use workloads::{Requirement, Workload, workload_by_name};
 
-use workloads::loader::find_model_path;
+use workloads::loader::{FileLoader, find_model_path};
 
 use super::output::Output;
 use super::{FatalError, names};
@@ -14,9 +15,13 @@ use crate::custom_model;
 use crate::prepare::{Upload, hash_uploads};
 
 /// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.
-pub(crate) fn find(base: &Path, name: &str) -> Result<&'static Workload, FatalError> {
+pub(crate) fn find(
+    loader: &FileLoader,
+    base: &Path,
+    name: &str,
+) -> Result<Arc<Workload>, FatalError> {
     if !name.ends_with(".toml") {
-        return workload_by_name(name).map_err(FatalError::usage);
+        return workload_by_name(name).cloned().map_err(FatalError::usage);
     }
     let path = base.join(name);
     let text = inputs::read_to_string(&path);
@@ -25,7 +30,7 @@ pub(crate) fn find(base: &Path, name: &str) -> Result<&'static Workload, FatalEr
         resolve_model(text, &path)
     })?;
     let invalid_file = |errors| FatalError::invalid_file("workload", name, &errors);
-    load_workload(name, &text).map_err(invalid_file)
+    loader.load_workload(name, &text).map_err(invalid_file)
 }
 
 /// Replaces the path of the custom model in the text of the workload file `file` by an absolute
@@ -50,8 +55,8 @@ fn resolve_model(mut text: String, file: &Path) -> Result<String, FatalError> {
 }
 
 /// Finds a workload that is named on the command line.
-pub(crate) fn from_argument(name: &str) -> Result<&'static Workload, FatalError> {
-    find(Path::new(""), name)
+pub(crate) fn from_argument(name: &str) -> Result<Arc<Workload>, FatalError> {
+    find(&FileLoader::default(), Path::new(""), name)
         .map_err(|failure| names::wrong_kind_error(name, "workload").unwrap_or(failure))
 }
 
@@ -97,7 +102,7 @@ fn format_requirements(workload: &Workload, output: &Output) -> String {
 pub(crate) fn format_spec(workload: &Workload, output: &Output) -> String {
     let mut text = format!("{}\n\n", workload.title);
     if !workload.doc.is_empty() {
-        text += &format!("{}\n", output.wrap(workload.doc));
+        text += &format!("{}\n", output.wrap(&workload.doc));
     }
     text += &format_requirements(workload, output);
     text += &format_messages(workload, output);

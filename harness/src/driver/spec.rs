@@ -22,7 +22,7 @@ const MAX_CHECKED_FILE_BYTES: u64 = 256 << 20;
 /// Everything that a driver needs to execute a plan with real processes.
 pub(crate) struct RunSpec<'a> {
     pub(crate) plan: &'a Plan,
-    pub(crate) scenario: &'static Scenario,
+    pub(crate) scenario: &'a Scenario,
     /// The program of each node.
     pub(crate) programs: Vec<Program>,
     /// The directory for the logs and the working directories of the nodes.

@@ -26,7 +26,7 @@ struct PendingRequest {
     node: usize,
     incarnation: u32,
     is_init: bool,
-    reply_kind: &'static str,
+    reply_kind: String,
 }
 
 impl AdminClient {
@@ -65,15 +65,11 @@ impl AdminClient {
 
     /// Returns the `msg_id` and the expected response type of the pending setup request to this
     /// incarnation of a node.
-    pub(super) fn pending_setup(
-        &self,
-        node: usize,
-        incarnation: u32,
-    ) -> Option<(u64, &'static str)> {
+    pub(super) fn pending_setup(&self, node: usize, incarnation: u32) -> Option<(u64, &str)> {
         let mut requests = self.pending.iter();
         requests
             .find(|(_, p)| p.node == node && p.incarnation == incarnation && !p.is_init)
-            .map(|(msg_id, pending)| (*msg_id, pending.reply_kind))
+            .map(|(msg_id, pending)| (*msg_id, pending.reply_kind.as_str()))
     }
 }
 
@@ -96,7 +92,7 @@ impl Engine<'_> {
         node: usize,
         request: &Request,
         is_init: bool,
-        reply_kind: &'static str,
+        reply_kind: &str,
     ) {
         self.admin.destinations.push(node);
         let msg_id = self.admin.destinations.len() as u64;
@@ -107,7 +103,7 @@ impl Engine<'_> {
                 node,
                 incarnation,
                 is_init,
-                reply_kind,
+                reply_kind: reply_kind.to_owned(),
             },
         );
         let (src, dest) = (
@@ -141,7 +137,7 @@ impl Engine<'_> {
             return;
         }
         if let Some(client) = self.cx.client_of(node)
-            && self.on_adapter_response(client, message, reply_kind)
+            && self.on_adapter_response(client, message, &reply_kind)
         {
             return;
         }
@@ -150,7 +146,7 @@ impl Engine<'_> {
         if kind != reply_kind && (is_init || kind != "error") {
             let symptom = Symptom::WrongResponseType {
                 actual: kind.into_owned(),
-                expected: reply_kind.to_owned(),
+                expected: reply_kind,
                 body: message.excerpt(),
             };
             let problem = if is_init {
@@ -221,7 +217,7 @@ impl Engine<'_> {
         }
         self.nodes[node].set_ready_timeout(&mut self.cx, self.plan.options.init_timeout);
         for (request, reply_kind) in requests {
-            self.send_admin_request(node, &request, false, reply_kind);
+            self.send_admin_request(node, &request, false, &reply_kind);
         }
     }
 

@@ -31,7 +31,7 @@ pub(super) struct Context<'a> {
     pub(super) phase: Phase,
     pub(super) timers: TimerQueue,
     pub(super) outputs: Vec<Output>,
-    pub(super) checks: RunChecks,
+    pub(super) checks: RunChecks<'a>,
     pub(super) milestones: Milestones,
     /// The reason to end the run after the current step, if there is one.
     pub(super) abort_reason: Option<EndReason>,
@@ -43,11 +43,7 @@ pub(super) struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    pub(super) fn new(
-        plan: &'a Plan,
-        scenario: &'static Scenario,
-        launcher: ModelLauncher,
-    ) -> Self {
+    pub(super) fn new(plan: &'a Plan, scenario: &'a Scenario, launcher: ModelLauncher) -> Self {
         let names = plan.layout.endpoint_names().into_iter().chain([PROBE_NAME]);
         Self {
             plan,

@@ -212,7 +212,7 @@ pub struct EngineOutcome {
 /// The state machine of a run. Performs no I/O and reads no clock.
 pub struct Engine<'a> {
     plan: &'a Plan,
-    workload: &'static Workload,
+    workload: &'a Workload,
     limits: HostLimits,
     cx: Context<'a>,
     setup: Setup,
@@ -221,12 +221,12 @@ pub struct Engine<'a> {
     nodes: Vec<Node>,
     admin: admin::AdminClient,
     adapters: adapters::Adapters,
-    clients: Clients,
+    clients: Clients<'a>,
     nemesis: Nemesis<'a>,
     router: Router,
     connections: Connections,
     services: services::ServiceHost,
-    final_checks: FinalChecks,
+    final_checks: FinalChecks<'a>,
     script: Option<script::Script<'a>>,
     storm: StormDetector,
 }
@@ -234,7 +234,7 @@ pub struct Engine<'a> {
 impl<'a> Engine<'a> {
     /// Creates the engine for a plan that needs no custom model. Call `start` to start the run.
     #[must_use]
-    pub fn new(plan: &'a Plan, scenario: &'static Scenario, limits: HostLimits) -> Self {
+    pub fn new(plan: &'a Plan, scenario: &'a Scenario, limits: HostLimits) -> Self {
         Self::with_model_launcher(plan, scenario, limits, workloads::refuse_model)
     }
 
@@ -242,7 +242,7 @@ impl<'a> Engine<'a> {
     #[must_use]
     pub fn with_model_launcher(
         plan: &'a Plan,
-        scenario: &'static Scenario,
+        scenario: &'a Scenario,
         limits: HostLimits,
         launcher: workloads::ModelLauncher,
     ) -> Self {
@@ -250,7 +250,7 @@ impl<'a> Engine<'a> {
         let processes = 0..plan.layout.processes.len();
         Self {
             plan,
-            workload: scenario.workload,
+            workload: &scenario.workload,
             limits,
             nodes: processes.map(|index| Node::new(&cx, index)).collect(),
             cx,

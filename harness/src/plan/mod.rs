@@ -163,7 +163,8 @@ impl Plan {
             is_graded: false,
             auth_tag: None,
         };
-        plan.faults = plan.scheduled_faults(scenario)?;
+        plan.faults =
+            plan.scheduled_faults(resolve_scenario(&plan.options).map_err(PlanError::Invalid)?)?;
         let targets = plan.target_ids();
         let mut drawn = plan.random_schedule();
         plan.aim_faults(&mut drawn)?;
@@ -224,10 +225,10 @@ impl Plan {
 }
 
 /// Validates `options`, and returns their scenario.
-fn validate_options(options: &RunOptions) -> Result<&'static Scenario, PlanError> {
+fn validate_options(options: &RunOptions) -> Result<&Scenario, PlanError> {
     options.validate()?;
     let scenario = resolve_scenario(options).map_err(PlanError::Invalid)?;
-    let workload = scenario.workload;
+    let workload = &scenario.workload;
     let can_converge =
         options.liveness == Some(Liveness::All) && workload.converges_without_reads();
     if options.liveness.is_some() && workload.linearizable_guarantee().is_none() && !can_converge {

@@ -95,10 +95,16 @@ pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<Plan, O
         Ok(plan) => plan,
         Err(source) => return Err(OpenRunError::MalformedPlan { path, source }),
     };
-    plan.options.workload_text = workload_text.or(plan.options.workload_text);
-    if let Some(text) = &plan.options.workload_text {
-        workloads::load_scenario(&plan.options.workload, text)?;
+    if let Some(text) = workload_text {
+        plan.options.workload_text = Some(text.into());
     }
+    if let Some(text) = &plan.options.workload_text {
+        let scenario = workloads::load_scenario(&plan.options.workload, text)?;
+        if let Some(parsed) = scenario.run_options().workload_text {
+            plan.options.workload_text = Some(parsed);
+        }
+    }
+
     match plan.validate() {
         Ok(()) => Ok(plan),
         Err(source) => Err(OpenRunError::InvalidPlan { path, source }),

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use workloads::campaign::Campaign;
 use workloads::random::Seed;
 use workloads::suite::Suite;
-use workloads::{load_scenario, load_workload, scenario_by_name};
+use workloads::{load_scenario, load_workload};
 
 use super::check_cells;
 use super::options::option_keys;
@@ -40,8 +40,9 @@ fn parse(format: &str, file: &Value) -> Result<String, String> {
     let parsed = match format {
         "workload" => load_workload("w.toml", &text).map(|it| format!("{it:?}")),
         "scenario" => load_scenario("s.toml", &text).map(|it| format!("{it:?}")),
-        "suite" => Suite::parse(&text, &scenario_by_name).map(|it| format!("{it:?}")),
-        _ => Campaign::parse(&text, Seed(1), &scenario_by_name).map(|it| format!("{it:?}")),
+        "suite" => Suite::parse(&text, &workloads::resolve_built_in).map(|it| format!("{it:?}")),
+        _ => Campaign::parse(&text, Seed(1), &workloads::resolve_built_in)
+            .map(|it| format!("{it:?}")),
     };
     Ok(parsed
         .map_err(|it| it.to_string())?

@@ -9,7 +9,7 @@ use workloads::campaign::Campaign;
 use workloads::options::argument_name;
 use workloads::random::Seed;
 use workloads::suite::{ItemKind, Suite};
-use workloads::{RunOptions, load_scenario, load_scenario_with, load_workload, scenario_by_name};
+use workloads::{RunOptions, load_scenario, load_workload, scenario_by_name};
 
 use super::{check_cells, product, set_up};
 
@@ -222,11 +222,12 @@ fn resolve(
                 "w.toml",
                 &format!("workload.extends = 'g-set'\n[options]\n{lines}"),
             )?;
-            load_scenario_with("s.toml", &text.replace("g-set", "w.toml"), &|_| {
-                Ok(workload)
-            })?
-            .options
-            .clone()
+            workloads::loader::FileLoader::default()
+                .load_scenario_with("s.toml", &text.replace("g-set", "w.toml"), &|_| {
+                    Ok(workload.clone())
+                })?
+                .options
+                .clone()
         }
         Place::Scenario => load_scenario("s.toml", &format!("{text}\n{lines}"))?
             .options

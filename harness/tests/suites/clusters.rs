@@ -54,11 +54,11 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
         let mapped: BTreeSet<_> = suite
             .requirements
             .iter()
-            .map(|requirement| requirement.check)
+            .map(|requirement| requirement.check.as_str())
             .collect();
         assert_eq!(items, mapped, "{}", suite.name);
         for requirement in &suite.requirements {
-            let name = requirement.bug.as_ref().expect("a bug").name;
+            let name = &requirement.bug.as_ref().expect("a bug").name;
             let is_in_zoo = workloads::built_in_bug_names("quorum-kv").any(|bug| bug == name);
             assert!(bugs.contains_key(name) || is_in_zoo, "{name}");
         }
@@ -81,10 +81,10 @@ fn each_item_passes_the_correct_program_and_catches_its_bugs() {
         }
         for requirement in &suite.requirements {
             // Bugs that are built into the reference replica are covered in `quorum_kv_http`.
-            let Some(bug) = requirement.bug.as_ref().and_then(|bug| bugs.get(bug.name)) else {
+            let Some(bug) = requirement.bug.as_ref().and_then(|bug| bugs.get(&bug.name)) else {
                 continue;
             };
-            if run_item(&env, &suite, requirement.check, bug) != "invalid" {
+            if run_item(&env, &suite, &requirement.check, bug) != "invalid" {
                 escaped.push(format!("{}/{}", suite.name, requirement.name));
             }
         }

@@ -157,7 +157,7 @@ fn no_bug_of_the_task_suites_depends_on_the_seed() {
             let bugs = workload_by_name(node).expect("built in").bugs.iter();
             for bug in bugs.filter(|_| matches!(run.seeds, Seeds::Count(_))) {
                 let verdict = |seed| {
-                    overall_verdict(&run_trial(node, Some(bug.name), seed, run.options.clone()))
+                    overall_verdict(&run_trial(node, Some(&bug.name), seed, run.options.clone()))
                 };
                 if BTreeSet::from_iter((1..=seeds).map(verdict)).len() > 1 {
                     unstable.push(format!("{node} {}: {}", bug.name, item.id));

@@ -122,13 +122,13 @@ fn each_bug_is_caught_by_its_items_in_the_first_run() {
 
 fn assert_caught(bug: &workloads::Bug) {
     let mut rows = DETECTING_ITEMS.into_iter();
-    let (_, items) = rows.find(|(name, _)| *name == bug.name).expect(bug.name);
+    let (_, items) = rows.find(|(name, _)| *name == bug.name).expect(&bug.name);
     let items = if is_nightly() {
         items
     } else {
         &items[items.len() - 1..]
     };
-    for row in grade(items, 1, Some(bug.name)) {
+    for row in grade(items, 1, Some(&bug.name)) {
         let found = anomaly_kinds(&row);
         assert!(!found.is_empty(), "{} escapes {}", bug.name, row["id"]);
         for kind in &found {

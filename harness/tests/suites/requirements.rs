@@ -2,6 +2,7 @@
 //! a requirement, and some suite item fails a program that violates the requirement.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use checker::Verdict;
 use harness::run::simulate;
@@ -61,15 +62,15 @@ fn suite_runs(suite: Suite) -> Vec<RunOptions> {
 }
 
 /// Returns the runs of the built-in suites that grade only this workload, or of its default suite.
-fn graded_runs(workload: &Workload, suites: &[Vec<RunOptions>]) -> Vec<RunOptions> {
+fn graded_runs(workload: &Arc<Workload>, suites: &[Vec<RunOptions>]) -> Vec<RunOptions> {
     let own = suites
         .iter()
         .filter(|runs| runs.iter().all(|run| run.workload == workload.name));
     let own: Vec<RunOptions> = own.flatten().cloned().collect();
     // Some suites test a check only with transcripts, which `points` runs.
-    let is_unused = |check: &&str| own.iter().all(|run| !run.is_check_enabled(check));
+    let is_unused = |check: &String| own.iter().all(|run| !run.is_check_enabled(check));
     if !own.is_empty() && workload.checks.iter().map(|it| &it.name).any(is_unused) {
-        [own, vec![trial_options(workload.name, 3, &[])]].concat()
+        [own, vec![trial_options(&workload.name, 3, &[])]].concat()
     } else if own.is_empty() {
         suite_runs(Suite::from_workload(workload))
     } else {
@@ -107,22 +108,23 @@ fn exposes_bug(
     workload: &Workload,
     requirement: &Requirement,
 ) -> bool {
-    let bug = requirement.bug.as_ref().map(|bug| bug.name);
-    let may_overlap = OVERLAPPING_REQUIREMENTS.contains(&(workload.name, requirement.name));
+    let bug = requirement.bug.as_ref().map(|bug| bug.name.as_str());
+    let may_overlap =
+        OVERLAPPING_REQUIREMENTS.contains(&(workload.name.as_str(), requirement.name.as_str()));
     let run = RunOptions {
         stop_on_violation: run.stop_on_violation && !may_overlap,
         lenient: false,
         ..run.clone()
     };
-    let report = simulate(workload.name, bug, Seed(seed), run, &mut |_| {});
+    let report = simulate(&workload.name, bug, Seed(seed), run, &mut |_| {});
     let checks = report.expect("the run starts").checks;
     let has_failed = |name: &str| {
         let mut checks = checks.iter();
         checks.any(|check| check.name == name && check.verdict == Verdict::Invalid)
     };
-    let names = workload.checks.iter().map(|check| check.name);
+    let names = workload.checks.iter().map(|check| check.name.as_str());
     let mut others = names.filter(|name| *name != requirement.check);
-    has_failed(requirement.check) && (may_overlap || !others.any(has_failed))
+    has_failed(&requirement.check) && (may_overlap || !others.any(has_failed))
 }
 
 /// Returns whether one of `candidates` exposes the requirement's bug. Tries the stored run first.
@@ -161,11 +163,18 @@ fn every_check_has_a_requirement() {
     let mut unmapped = Vec::new();
     for workload in built_in_workloads() {
         assert!(!workload.requirements.is_empty(), "{}", workload.name);
-        let mapped: BTreeSet<_> = workload.requirements.iter().map(|r| r.check).collect();
-        let checks = workload.checks.iter().filter(|c| !mapped.contains(c.name));
-        unmapped.extend(checks.map(|check| (workload.name, check.name)));
+        let mapped: BTreeSet<_> = workload
+            .requirements
+            .iter()
+            .map(|requirement| requirement.check.as_str())
+            .collect();
+        let checks = workload
+            .checks
+            .iter()
+            .filter(|check| !mapped.contains(check.name.as_str()));
+        unmapped.extend(checks.map(|check| (&workload.name, check.name.as_str())));
         if workload.availability.under_faults && !mapped.contains("availability") {
-            unmapped.push((workload.name, "availability"));
+            unmapped.push((&workload.name, "availability"));
         }
     }
     assert_eq!(unmapped, []);
@@ -188,7 +197,7 @@ fn every_requirement_has_a_distinct_bug() {
     for workload in built_in_workloads() {
         let mut used = BTreeSet::new();
         for (_, bug) in own_requirements(workload) {
-            assert!(used.insert(bug.name), "{}: {}", workload.name, bug.name);
+            assert!(used.insert(&bug.name), "{}: {}", workload.name, bug.name);
         }
     }
 }
@@ -208,7 +217,7 @@ fn suites_catch_every_requirement_bug() {
         let runs = graded_runs(workload, &suites);
         let is_simulated = nodes::NODES.iter().any(|node| node.name == workload.name);
         for (requirement, bug) in own_requirements(workload) {
-            let check = requirement.check;
+            let check = requirement.check.as_str();
             let candidates: Vec<&RunOptions> = runs
                 .iter()
                 .filter(|run| can_expose(run, check, bug))
@@ -219,7 +228,7 @@ fn suites_catch_every_requirement_bug() {
                 !candidates.is_empty() && bug.fails.as_deref() == Some(check)
             };
             if !is_caught {
-                undetected.push((workload.name, requirement.name, bug.name));
+                undetected.push((&workload.name, &requirement.name, &bug.name));
             }
         }
     }

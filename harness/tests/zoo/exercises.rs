@@ -1,13 +1,15 @@
 //! Runs the Python nodes of the built-in exercises. The correct node must pass, and each bug must
 //! fail the check that the workload file names.
 
+use std::sync::Arc;
+
 use support::test_env::TestEnv;
 use workloads::{Workload, built_in_workloads};
 
 use crate::workloads::{collect_failures, is_caught};
 
-fn exercises() -> impl Iterator<Item = &'static Workload> {
-    built_in_workloads().filter(|workload| nodes::exercise_program(workload.name).is_some())
+fn exercises() -> impl Iterator<Item = &'static Arc<Workload>> {
+    built_in_workloads().filter(|workload| nodes::exercise_program(&workload.name).is_some())
 }
 
 #[test]
@@ -16,7 +18,8 @@ fn exercises_pass_correct_nodes_and_catch_bugs() {
         return;
     };
     let mut failures = Vec::new();
-    for Workload { name, bugs, .. } in exercises() {
+    for workload in exercises() {
+        let Workload { name, bugs, .. } = workload.as_ref();
         let args = format!("-w {name} --bin splitbrain -- node {name}");
         failures.extend(collect_failures(&env, &args));
         assert!(bugs.len() >= 3, "{name}");

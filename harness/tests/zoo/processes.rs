@@ -103,7 +103,7 @@ fn broken_nodes_are_caught_as_processes() {
         .flat_map(|node| crate::zoo::trial::workload_bugs(node.name))
     {
         let mut documents =
-            (0..MAX_SEEDS).map(|seed| run(Some(bug.name), seed, &options_for_bug(bug), &[]));
+            (0..MAX_SEEDS).map(|seed| run(Some(&bug.name), seed, &options_for_bug(bug), &[]));
         let Some(caught) = documents.find(|document| document["verdict"] == "invalid") else {
             undetected.push(format!("{} {}", bug.node, bug.name));
             continue;
@@ -129,7 +129,7 @@ fn broken_nodes_are_caught_as_processes() {
 }
 
 fn options_for_bug(bug: &Bug) -> RunOptions {
-    trial_options(bug.node, bug.node_count, &bug.nemesis)
+    trial_options(&bug.node, bug.node_count, &bug.nemesis)
 }
 
 /// Returns the kinds of all anomalies in a verdict document.

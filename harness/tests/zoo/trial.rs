@@ -56,8 +56,8 @@ pub(crate) fn overall_verdict(report: &RunReport) -> Verdict {
 /// Panics if the run finds only other anomalies, which means that the list in the workload file is
 /// wrong.
 pub(crate) fn detects_bug(bug: &Bug, seed: u64) -> bool {
-    let options = trial_options(bug.node, bug.node_count, &bug.nemesis);
-    let report = run_trial(bug.node, Some(bug.name), seed, options);
+    let options = trial_options(&bug.node, bug.node_count, &bug.nemesis);
+    let report = run_trial(&bug.node, Some(&bug.name), seed, options);
     let anomalies = report.checks.iter().flat_map(|c| &c.anomalies);
     let kinds: Vec<&str> = anomalies.map(|a| a.kind.as_str()).collect();
     let has_expected_anomaly = bug

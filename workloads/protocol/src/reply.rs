@@ -10,6 +10,7 @@
 use std::cell::RefCell;
 
 use serde_json::Value;
+use smol_str::SmolStr;
 
 use crate::expected::{Expected, Shape};
 use crate::{Body, number};
@@ -36,7 +37,7 @@ pub enum FieldEncoding {
 pub struct Reply {
     /// The complete body, including `in_reply_to` and any extra fields.
     pub body: Body,
-    encodings: RefCell<Vec<(&'static str, FieldEncoding)>>,
+    encodings: RefCell<Vec<(SmolStr, FieldEncoding)>>,
 }
 
 impl Reply {
@@ -82,7 +83,7 @@ impl Reply {
     /// # Errors
     ///
     /// If the field has another type, returns the expected shape.
-    pub fn get_list(&self, field: &'static str) -> Result<&[Value], Expected> {
+    pub fn get_list(&self, field: &str) -> Result<&[Value], Expected> {
         let value = self.body.get(field);
         let encoding = match value {
             Some(Value::Array(items)) if items.iter().any(number::is_float) => FieldEncoding::Float,
@@ -107,8 +108,8 @@ impl Reply {
     /// If the field has another type, returns the expected shape.
     pub fn get_map(
         &self,
-        field: &'static str,
-    ) -> Result<impl Iterator<Item = (&String, &Value)>, Expected> {
+        field: &str,
+    ) -> Result<impl Iterator<Item = (&String, &Value)> + use<'_>, Expected> {
         let (encoding, entries) = match self.body.get(field) {
             Some(Value::Object(entries)) => (FieldEncoding::Canonical, Some(entries)),
             Some(Value::Null) => (FieldEncoding::Null, None),
@@ -126,7 +127,7 @@ impl Reply {
     /// If the conversion fails, returns the expected shape.
     pub fn get_integer<T: Default>(
         &self,
-        field: &'static str,
+        field: &str,
         convert: impl FnOnce(&Value) -> Option<T>,
     ) -> Result<T, Expected> {
         let Some(value) = self.body.get(field) else {
@@ -149,7 +150,7 @@ impl Reply {
     /// # Errors
     ///
     /// If the field has another type, returns the expected shape.
-    pub fn get_bool(&self, field: &'static str) -> Result<bool, Expected> {
+    pub fn get_bool(&self, field: &str) -> Result<bool, Expected> {
         let (encoding, value) = match self.body.get(field) {
             None => (FieldEncoding::Omitted, false),
             Some(Value::Bool(value)) => (FieldEncoding::Canonical, *value),
@@ -159,13 +160,13 @@ impl Reply {
         Ok(value)
     }
 
-    fn record_encoding(&self, field: &'static str, encoding: FieldEncoding) {
-        self.encodings.borrow_mut().push((field, encoding));
+    fn record_encoding(&self, field: &str, encoding: FieldEncoding) {
+        self.encodings.borrow_mut().push((field.into(), encoding));
     }
 
     /// Returns the name and the encoding of each field that was read with a typed accessor.
     #[must_use]
-    pub fn into_encodings(self) -> Vec<(&'static str, FieldEncoding)> {
+    pub fn into_encodings(self) -> Vec<(SmolStr, FieldEncoding)> {
         self.encodings.into_inner()
     }
 }

@@ -22,11 +22,11 @@ use crate::workload::{CheckDef, CheckKind};
 const NAME: &str = "versions";
 
 /// Returns the check if the responses to any of `operations` have a version.
-pub(crate) fn check_for(operations: &'static Operations) -> Option<CheckDef> {
+pub(crate) fn check_for(operations: &Arc<Operations>) -> Option<CheckDef> {
     operations.ops.iter().any(has_version).then(|| CheckDef {
-        name: NAME,
-        doc: "No version of a key identifies two values.",
-        kind: CheckKind::ConfiguredMonitor(Box::leak(Box::new(Settings(operations)))),
+        name: NAME.to_owned(),
+        doc: "No version of a key identifies two values.".to_owned(),
+        kind: CheckKind::ConfiguredMonitor(Arc::new(Settings(Arc::clone(operations)))),
     })
 }
 
@@ -41,12 +41,12 @@ fn has_version(op: &OpDef) -> bool {
 }
 
 #[derive(Debug)]
-struct Settings(&'static Operations);
+struct Settings(Arc<Operations>);
 
 impl MonitorSettings for Settings {
-    fn create(&'static self, _: &RunSetup<'_>) -> Box<dyn Monitor> {
+    fn create(&self, _: &RunSetup<'_>) -> Box<dyn Monitor + '_> {
         Box::new(VersionMonitor {
-            operations: self.0,
+            operations: &self.0,
             response: None,
             first_ops: BTreeMap::new(),
             ties: AnomalyCollector::new(),
@@ -55,8 +55,8 @@ impl MonitorSettings for Settings {
 }
 
 /// Takes `O(log n)` time per operation, and keeps one operation per version.
-struct VersionMonitor {
-    operations: &'static Operations,
+struct VersionMonitor<'a> {
+    operations: &'a Operations,
     /// The ID and the body of the last message that was delivered to a client.
     response: Option<(u64, Arc<RawValue>)>,
     /// The first operation with each key and version, or `None` once a tie has been reported.
@@ -64,7 +64,7 @@ struct VersionMonitor {
     ties: AnomalyCollector,
 }
 
-impl VersionMonitor {
+impl VersionMonitor<'_> {
     /// Returns the version in the response to a successful operation on a key that has a value.
     fn find_version(&self, op: &Operation) -> Option<Value> {
         let (id, body) = self.response.as_ref()?;
@@ -80,7 +80,7 @@ impl VersionMonitor {
     }
 }
 
-impl Monitor for VersionMonitor {
+impl Monitor for VersionMonitor<'_> {
     fn name(&self) -> &'static str {
         NAME
     }

@@ -89,7 +89,7 @@ impl Timing {
         if !is_fixed("time_limit")
             && let Some(text) = stretch_schedule(&adapted, scale)
         {
-            adapted.workload_text = Some(text);
+            adapted.workload_text = Some(text.into());
         }
         adapted
     }

@@ -11,7 +11,7 @@ use super::plan::{MatrixCell, ProgramSpec};
 use crate::loader::registry::workload_by_name;
 use crate::loader::scenarios::{resolve_scenario, resolve_workload};
 use crate::options::RunOptions;
-use crate::workload::{Bug, Workload};
+use crate::workload::Bug;
 
 /// Number of runs of a known-bad control. At least one of them must fail.
 const KNOWN_BAD_RUNS: u32 = 5;
@@ -38,12 +38,12 @@ pub(super) fn reference_program(node: &str, bug: Option<&str>) -> ProgramSpec {
 
 /// Returns the bugs that the workload lists and that a built-in reference node implements,
 /// except the rare ones.
-pub(super) fn reference_bugs(options: &RunOptions) -> impl Iterator<Item = &'static Bug> + use<> {
+pub(super) fn reference_bugs(options: &RunOptions) -> impl Iterator<Item = &Bug> {
     let scenario = resolve_scenario(options).ok().filter(|it| it.needs_bin());
     let bugs = scenario.map_or(&[][..], |it| &it.workload.bugs);
     bugs.iter()
         .filter(|bug| !bug.rare)
-        .filter(|bug| workload_by_name(bug.node).is_ok_and(|own| own.bugs.contains(bug)))
+        .filter(|bug| workload_by_name(&bug.node).is_ok_and(|own| own.bugs.contains(bug)))
 }
 
 impl MatrixCell {
@@ -72,7 +72,7 @@ fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> 
         ..workload_by_name("echo").ok()?.options.clone()
     };
     // The verdict of a transactional store depends on the isolation level, so use `echo` instead.
-    let given = match resolve_workload(given).is_ok_and(Workload::is_transactional) {
+    let given = match resolve_workload(given).is_ok_and(|workload| workload.is_transactional()) {
         true => echo,
         false => given,
     };
@@ -100,7 +100,7 @@ fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> 
         _ if bug.node == "echo" => echo.clone(),
         // The file may change the messages, so the control runs the workload that it extends.
         (None, Some(_)) => {
-            let mut options = workload_by_name(bug.node).ok()?.options.clone();
+            let mut options = workload_by_name(&bug.node).ok()?.options.clone();
             options.time_limit = options
                 .time_limit
                 .min(given.time_limit.max(SHORT_TIME_LIMIT_S));
@@ -108,14 +108,14 @@ fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> 
         }
         // The reference nodes of exercises are only guaranteed to work with their workload's
         // default options.
-        _ => workload_by_name(bug.node).ok()?.options.clone(),
+        _ => workload_by_name(&bug.node).ok()?.options.clone(),
     };
     let must_fail = expected == Verdict::Invalid;
     if must_fail {
         options.node_count = options.node_count.max(bug.node_count);
     }
     Some(MatrixCell {
-        program: reference_program(bug.node, must_fail.then_some(bug.name)),
+        program: reference_program(&bug.node, must_fail.then_some(&bug.name)),
         options,
         variant: String::new(),
         control: Some(expected),

@@ -198,7 +198,7 @@ impl RunMatrix {
             (scenario.workload)
                 .validate_check_names(&given.without)
                 .unwrap_or_else(|error| at.error("without", error));
-            Some(given.resolve(at, &scenario.options))
+            Some(given.resolve(at, &scenario.run_options()))
         });
         parsed.collect()
     }
@@ -360,7 +360,7 @@ impl CampaignFile {
         });
         let buggy_nodes = variants.iter().filter(|_| section.zoo).flat_map(|variant| {
             reference_bugs(&variant.options)
-                .map(move |bug| (reference_program(bug.node, Some(bug.name)), variant))
+                .map(move |bug| (reference_program(&bug.node, Some(&bug.name)), variant))
         });
         let mut cells: Vec<MatrixCell> = own
             .chain(servers)

@@ -117,7 +117,7 @@ impl MatrixCell {
         };
         // `nemesis` lists the faults to choose from, so it is never fixed.
         let is_fixed = |key: &str| fixed.contains(key) && (key != "nemesis" || !self.swarm_testing);
-        let scenario = resolve_scenario(&options).expect("the campaign has loaded it");
+        let scenario = resolve_scenario(&self.options).expect("the campaign has loaded it");
         if !swarm::accepts_any_load(scenario) {
             let drawn = swarm::draw_faults(seed, &options, self.timing);
             return options.overriding(&drawn, is_fixed);

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::random::Seed;
-use crate::scenario_by_name;
+use crate::resolve_built_in;
 
 const PROGRAMS: &str = "[[program]]\nname = 'a'\nbin = './a'\n[[program]]\nname = 'b'\nbin = './b'";
 const RUN: &str =
@@ -14,7 +14,7 @@ const RUN: &str =
 
 fn parse(head: &str, run: &str) -> Result<Campaign, String> {
     let text = format!("[campaign]\nname = 'n'\n{head}\n{PROGRAMS}\n[[run]]\n{run}");
-    Campaign::parse(&text, Seed(1), &scenario_by_name).map_err(|errors| errors.to_string())
+    Campaign::parse(&text, Seed(1), &resolve_built_in).map_err(|errors| errors.to_string())
 }
 
 #[test]

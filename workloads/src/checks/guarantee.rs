@@ -22,12 +22,12 @@ pub(crate) const MAX_STEPS: u64 = 1_000_000_000;
 const FIRST_CHECK_OPS: usize = 16;
 
 /// Records the history of a run and checks it against a guarantee.
-pub(crate) struct GuaranteeMonitor {
-    name: &'static str,
-    subject: Subject,
+pub(crate) struct GuaranteeMonitor<'a> {
+    name: &'a str,
+    subject: Subject<'a>,
     /// Pairs of a function name in the history and the model's name for it. Operations with other
     /// functions are not checked.
-    functions: Vec<(&'static str, &'static str)>,
+    functions: &'a [(String, String)],
     history: HistoryBuilder,
     /// The invocation index of each operation, with the message IDs of its request and response.
     messages: Vec<(u64, [Option<u64>; 2])>,
@@ -38,7 +38,7 @@ pub(crate) struct GuaranteeMonitor {
 }
 
 /// The specification that a history is checked against.
-enum Subject {
+enum Subject<'a> {
     BuiltIn {
         guarantee: Guarantee,
         /// Additional consistency levels that must hold.
@@ -47,13 +47,13 @@ enum Subject {
         is_maelstrom_workload: bool,
     },
     /// The path of a custom model, and the function that starts it.
-    Custom(&'static str, ModelLauncher),
+    Custom(&'a str, ModelLauncher),
 }
 
-impl GuaranteeMonitor {
+impl<'a> GuaranteeMonitor<'a> {
     pub(super) fn new(
-        name: &'static str,
-        spec: &GuaranteeSpec,
+        name: &'a str,
+        spec: &'a GuaranteeSpec,
         options: &RunOptions,
         is_maelstrom_workload: bool,
     ) -> Self {
@@ -76,29 +76,29 @@ impl GuaranteeMonitor {
     }
 
     pub(super) fn for_custom_model(
-        name: &'static str,
-        spec: &CustomModelSpec,
+        name: &'a str,
+        spec: &'a CustomModelSpec,
         options: &RunOptions,
         launcher: ModelLauncher,
     ) -> Self {
         Self::with_subject(
             name,
-            Subject::Custom(spec.path, launcher),
+            Subject::Custom(&spec.path, launcher),
             &spec.functions,
             options,
         )
     }
 
     fn with_subject(
-        name: &'static str,
-        subject: Subject,
-        functions: &[(&'static str, &'static str)],
+        name: &'a str,
+        subject: Subject<'a>,
+        functions: &'a [(String, String)],
         options: &RunOptions,
     ) -> Self {
         Self {
             name,
             subject,
-            functions: functions.to_vec(),
+            functions,
             history: HistoryBuilder::default(),
             messages: Vec::new(),
             next_check_ops: options.stop_on_violation.then_some(FIRST_CHECK_OPS),
@@ -108,11 +108,11 @@ impl GuaranteeMonitor {
 
     /// Returns the invocation with its function renamed for the model, or `None` if the function is
     /// not checked.
-    fn translate<'a>(&self, op: &'a Invocation) -> Option<Cow<'a, Invocation>> {
+    fn translate<'op>(&self, op: &'op Invocation) -> Option<Cow<'op, Invocation>> {
         let found = self.functions.iter().find(|(name, _)| *name == op.f);
         match found {
             Some((name, function)) if name != function => Some(Cow::Owned(Invocation {
-                f: (*function).to_owned(),
+                f: function.clone(),
                 ..op.clone()
             })),
             _ => found.map(|_| Cow::Borrowed(op)),
@@ -158,8 +158,8 @@ impl GuaranteeMonitor {
     }
 }
 
-impl Monitor for GuaranteeMonitor {
-    fn name(&self) -> &'static str {
+impl Monitor for GuaranteeMonitor<'_> {
+    fn name(&self) -> &str {
         self.name
     }
 

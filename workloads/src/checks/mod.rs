@@ -51,16 +51,16 @@ use stale_responses::StaleResponses;
 pub(crate) const CAS_CHECK_NAME: &str = "cas";
 
 /// All checks of one run. If a check panics, its verdict becomes `unknown` and the others continue.
-pub struct RunChecks {
-    checks: Vec<PanicGuard>,
-    availability: Option<PanicGuard>,
-    rules: PanicGuard<Vec<CheckResult>>,
-    scenario: ScenarioResults,
-    coverage: coverage::Coverage,
+pub struct RunChecks<'a> {
+    checks: Vec<PanicGuard<'a>>,
+    availability: Option<PanicGuard<'a>>,
+    rules: PanicGuard<'a, Vec<CheckResult>>,
+    scenario: ScenarioResults<'a>,
+    coverage: coverage::Coverage<'a>,
     damage: damage::DiskDamage,
     self_reports: self_reports::SelfReports,
     adapters: Option<adapter::AdapterMonitor>,
-    side_channel: Option<PanicGuard<SideChannelResult>>,
+    side_channel: Option<PanicGuard<'a, SideChannelResult>>,
     causes: Option<CauseAnalyzer>,
     stale_responses: StaleResponses,
     deadline: RecoveryDeadline,
@@ -82,23 +82,24 @@ pub struct RunReport {
     pub stats: Stats,
 }
 
-impl RunChecks {
+impl<'a> RunChecks<'a> {
     /// Creates the checks for a run of `scenario`.
     #[must_use]
-    pub fn new(scenario: &'static Scenario, options: &RunOptions, layout: &Layout) -> Self {
+    pub fn new(scenario: &'a Scenario, options: &RunOptions, layout: &Layout) -> Self {
         Self::with_model_launcher(scenario, options, layout, custom_model::refuse_model)
     }
 
     /// Like [`Self::new`], but starts custom models with `launcher`.
     #[must_use]
     pub fn with_model_launcher(
-        scenario: &'static Scenario,
+        scenario: &'a Scenario,
         options: &RunOptions,
         layout: &Layout,
         launcher: custom_model::ModelLauncher,
     ) -> Self {
         // Clients only talk to some of the nodes, but all processes exchange messages.
-        let (workload, all_ids) = (scenario.workload, &layout.ids);
+        let workload = &scenario.workload;
+        let all_ids = &layout.ids;
         let node_ids = &layout.workload_node_ids();
         let setup = &RunSetup { options, node_ids };
         let mut checks = standard_checks(scenario, options);
@@ -109,20 +110,23 @@ impl RunChecks {
         for check in workload
             .checks
             .iter()
-            .filter(|check| options.is_check_enabled(check.name))
+            .filter(|check| options.is_check_enabled(&check.name))
         {
             match &check.kind {
                 workload::CheckKind::Monitor(monitor) => checks.push(monitor(setup)),
                 workload::CheckKind::ConfiguredMonitor(it) => checks.push(it.create(setup)),
-                workload::CheckKind::Rule(rule) => rules.push((check.name, *rule)),
+                workload::CheckKind::Rule(rule) => rules.push((check.name.as_str(), rule.as_ref())),
                 workload::CheckKind::CustomModel(spec) => {
                     checks.push(Box::new(GuaranteeMonitor::for_custom_model(
-                        check.name, spec, options, launcher,
+                        &check.name,
+                        spec,
+                        options,
+                        launcher,
                     )));
                 }
                 workload::CheckKind::Guarantee(guarantee) => {
                     let monitor =
-                        GuaranteeMonitor::new(check.name, guarantee, options, maelstrom.is_some());
+                        GuaranteeMonitor::new(&check.name, guarantee, options, maelstrom.is_some());
                     checks.push(Box::new(monitor));
                 }
             }
@@ -210,7 +214,7 @@ impl RunChecks {
     #[must_use]
     pub fn finish(self) -> RunReport {
         let stats = self.stats.finish();
-        let finish = |check: PanicGuard| {
+        let finish = |check: PanicGuard<'_>| {
             let category = check.category;
             check
                 .finish()

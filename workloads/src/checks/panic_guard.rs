@@ -10,18 +10,18 @@ use crate::monitor::Monitor;
 
 /// A monitor whose panics are caught. A monitor that has panicked is never called again, so its
 /// broken state does not matter.
-pub(super) struct PanicGuard<R = CheckResult> {
-    name: &'static str,
+pub(super) struct PanicGuard<'a, R = CheckResult> {
+    name: String,
     pub(super) category: CheckCategory,
-    check: Box<dyn Monitor<R>>,
+    check: Box<dyn Monitor<R> + 'a>,
     /// The message of the panic, if there was one.
     panic: OnceCell<String>,
 }
 
-impl<R> PanicGuard<R> {
-    pub(super) fn new(check: Box<dyn Monitor<R>>) -> Self {
+impl<'a, R> PanicGuard<'a, R> {
+    pub(super) fn new(check: Box<dyn Monitor<R> + 'a>) -> Self {
         Self {
-            name: check.name(),
+            name: check.name().to_owned(),
             category: check.category(),
             check,
             panic: OnceCell::new(),
@@ -49,7 +49,7 @@ impl<R> PanicGuard<R> {
     /// Returns the result of the check, or an `unknown` result with the panic message as the error.
     pub(super) fn finish(mut self) -> Result<R, CheckResult> {
         guard(&self.panic, || self.check.finish())
-            .map_err(|message| panic_result(self.name, message).with_category(self.category))
+            .map_err(|message| panic_result(&self.name, message).with_category(self.category))
     }
 }
 

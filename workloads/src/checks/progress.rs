@@ -124,7 +124,7 @@ impl ProgressCheck {
     fn find_unacknowledged(&self) -> AnomalyCollector {
         let mut anomalies = AnomalyCollector::new();
         for RequiredOp { f, kind, .. } in &self.required {
-            let tally = self.by_function.get(*f).filter(|tally| tally.ok == 0);
+            let tally = self.by_function.get(f).filter(|tally| tally.ok == 0);
             if let Some(tally) = tally.filter(|tally| !self.is_explained_by_faults(tally)) {
                 anomalies.push_with(|| tally.to_anomaly(kind));
             }
@@ -152,7 +152,7 @@ impl ProgressCheck {
     /// required function.
     fn unavailable_message(&self) -> Option<String> {
         let is_unavailable = |required: &&RequiredOp| {
-            let tally = self.by_function.get(required.f);
+            let tally = self.by_function.get(&required.f);
             tally.is_some_and(|tally| self.is_explained_by_faults(tally))
         };
         Some(format!(
@@ -169,9 +169,12 @@ impl ProgressCheck {
             return Some("Not tested: no node became ready.".to_owned());
         }
         let missing = self.required.iter();
-        let mut missing = missing.filter(|required| !self.by_function.contains_key(required.f));
-        let kinds: Vec<&str> = missing.clone().map(|required| required.kind).collect();
-        let hint = match missing.next()?.waits_for {
+        let mut missing = missing.filter(|required| !self.by_function.contains_key(&required.f));
+        let kinds: Vec<&str> = missing
+            .clone()
+            .map(|required| required.kind.as_str())
+            .collect();
+        let hint = match &missing.next()?.waits_for {
             Some(name) => format!(
                 "The request needs a value for {{{name}}}, but no response \
                 provided one."

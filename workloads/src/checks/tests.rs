@@ -60,7 +60,7 @@ fn message(step: MessageEventKind, between_nodes: bool, kind: &str) -> Event {
     })
 }
 
-fn new_checks(workload: &str, options: &RunOptions) -> RunChecks {
+fn new_checks(workload: &str, options: &RunOptions) -> RunChecks<'static> {
     let scenario = crate::scenario_by_name(workload).expect("the workload is built in");
     RunChecks::new(
         scenario,

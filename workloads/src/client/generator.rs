@@ -4,6 +4,7 @@ use checker::EventKind;
 use checker::history::OpError;
 use protocol::{Body, Expected, Reply, Request, error_by_code};
 use serde_json::{Map, Value};
+use smol_str::SmolStr;
 
 use crate::options::RunOptions;
 use crate::random::RandomStream;
@@ -69,7 +70,7 @@ pub struct ClientContext {
 #[derive(Debug, Clone, PartialEq)]
 pub struct GeneratedOp {
     /// The function name, such as `read` or `add` (Jepsen's `:f`).
-    pub f: &'static str,
+    pub f: SmolStr,
     /// The key, if the workload has several independent objects.
     pub key: Option<Value>,
     /// The argument, as it is recorded in the history.
@@ -77,7 +78,7 @@ pub struct GeneratedOp {
     /// The request to send to the node.
     pub request: Request,
     /// The message type of a successful response, such as `add_ok`.
-    pub reply_kind: &'static str,
+    pub reply_kind: SmolStr,
     /// Whether the operation has no side effects. If so, a timeout or an indefinite error is
     /// recorded as `fail` rather than `info`.
     pub is_read_only: bool,
@@ -144,7 +145,7 @@ pub trait Generator: Send {
 
     /// Returns the requests that a node must respond to after every `init`, before it receives
     /// operations. Each is paired with its expected response type.
-    fn setup_requests(&self, node: usize) -> Vec<(Request, &'static str)> {
+    fn setup_requests(&self, node: usize) -> Vec<(Request, String)> {
         let _ = node;
         Vec::new()
     }
@@ -258,7 +259,7 @@ pub(crate) fn default_interpret_response<G: Generator + ?Sized>(
         };
     }
     if reply.kind() != op.reply_kind {
-        return OpOutcome::Malformed(Expected::Type(op.reply_kind.to_owned()));
+        return OpOutcome::Malformed(Expected::Type(op.reply_kind.to_string()));
     }
     match generator.extract_result(process, op, reply) {
         Ok(value) => OpOutcome::Ok(value),

@@ -46,11 +46,11 @@ impl RawAvailability {
             return rule;
         };
         for (kind, codes) in &mut rule.refusals {
-            *codes = given.get(*kind).cloned().unwrap_or_default();
+            *codes = given.get(kind).cloned().unwrap_or_default();
         }
         for kind in given.keys() {
             if !rule.refusals.contains_key(kind.as_str()) {
-                let known = rule.refusals.keys().copied();
+                let known = rule.refusals.keys().map(String::as_str);
                 at.error("refusals", unknown_name_message("operation", kind, known));
             }
         }
@@ -65,7 +65,9 @@ pub(super) fn default_rule(operations: &Operations) -> AvailabilityRule {
         threshold: DEFAULT_THRESHOLD,
         under_faults: false,
         during_scheduled_faults: Vec::new(),
-        refusals: ops.map(|op| (op.f, default_refusals(op))).collect(),
+        refusals: ops
+            .map(|op| (op.f.to_string(), default_refusals(op)))
+            .collect(),
     }
 }
 

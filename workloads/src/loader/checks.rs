@@ -1,5 +1,7 @@
 //! Builds the checks of a workload file: guarantees, built-in monitors and message rules.
 
+use std::sync::Arc;
+
 use checker::{Guarantee, Level, ModelKind};
 
 use super::raw::WorkloadFile;
@@ -7,7 +9,7 @@ use crate::builtin::{MONITORS, raft};
 use crate::client::operations::Operations;
 use crate::options::unknown_name_message;
 use crate::rules::parse_allowlist_rule;
-use crate::syntax::toml_file::{TableCursor, TomlFile, leak_single_line};
+use crate::syntax::toml_file::{TableCursor, TomlFile, single_line};
 use crate::workload::{CheckDef, CheckKind, CustomModelSpec, GuaranteeSpec, Workload};
 
 /// Returns a guarantee check for each model of the operations, followed by the monitors of the
@@ -18,7 +20,7 @@ pub(super) fn build_checks(
     operations: &Operations,
 ) -> Vec<CheckDef> {
     let (header, mut checks) = (&raw.workload, Vec::new());
-    if let Some(path) = operations.custom_model {
+    if let Some(path) = &operations.custom_model {
         if header
             .level
             .as_ref()
@@ -29,11 +31,11 @@ pub(super) fn build_checks(
         }
         let ops = operations.ops.iter().filter(|op| op.is_custom);
         checks.push(CheckDef {
-            name: "model",
-            doc: "The history is linearizable with respect to the workload's model.",
+            name: "model".to_owned(),
+            doc: "The history is linearizable with respect to the workload's model.".to_owned(),
             kind: CheckKind::CustomModel(CustomModelSpec {
-                path,
-                functions: ops.map(|op| (op.f, op.f)).collect(),
+                path: path.clone(),
+                functions: ops.map(|op| (op.f.to_string(), op.f.to_string())).collect(),
             }),
         });
     } else if header.level.is_some() && operations.models().is_empty() && !file.has_errors() {
@@ -54,12 +56,15 @@ pub(super) fn build_checks(
         let level = parse_level(&mut file.cursor("workload"), header.level.as_deref(), model);
         let ops = operations.ops.iter().filter(|op| op.model == Some(model));
         checks.push(CheckDef {
-            name: model.as_str(),
-            doc: leak_single_line(&format!("The {} is {}.", model.as_str(), level.adjective())),
+            name: model.as_str().to_owned(),
+            doc: format!("The {} is {}.", model.as_str(), level.adjective()),
             kind: CheckKind::Guarantee(GuaranteeSpec {
                 guarantee: Guarantee { model, level },
                 functions: ops
-                    .filter_map(|op| Some((op.f, op.function?.checker_name(op.f))))
+                    .filter_map(|op| {
+                        let checker_name = op.function?.checker_name(&op.f);
+                        Some((op.f.to_string(), checker_name.to_owned()))
+                    })
                     .collect(),
                 initial: header.initial.clone(),
                 permits: header.permits.unwrap_or(1),
@@ -76,14 +81,18 @@ pub(super) fn apply_check_tables(
     raw: &WorkloadFile,
     checks: &mut Vec<CheckDef>,
 ) {
-    let models: Vec<(&str, usize)> = checks.iter().map(|check| check.name).zip(0..).collect();
+    let original_names: Vec<String> = checks.iter().map(|check| check.name.clone()).collect();
+    let models: Vec<(&str, usize)> = original_names.iter().map(String::as_str).zip(0..).collect();
+
     for (name, check) in file.tables_in_order("check", &raw.check) {
         let at = &mut file.cursor(&format!("check.{name}"));
-        let (name, doc) = (leak_single_line(name), leak_single_line(&check.doc));
+        let name = single_line(name);
+        let doc = single_line(&check.doc);
         match (&check.model, &check.monitor) {
             (Some(model), None) => {
                 if let Some(index) = at.lookup("model", model, &models) {
-                    (checks[index].name, checks[index].doc) = (name, doc);
+                    checks[index].name = name;
+                    checks[index].doc = doc;
                 }
             }
             (None, Some(monitor)) => {
@@ -109,7 +118,7 @@ pub(super) fn apply_raft_table(
 ) {
     let Some(table) = &raw.raft else { return };
     let at = &mut file.cursor("raft");
-    let table = Box::leak(Box::new(table.parse(at)));
+    let table = Arc::new(table.parse(at));
     let checks = &mut workload.checks;
     match checks.iter_mut().find(|check| check.name == raft::NAME) {
         Some(check) => check.kind = CheckKind::ConfiguredMonitor(table),
@@ -120,7 +129,7 @@ pub(super) fn apply_raft_table(
     checks.retain(|check| check.name != "leader");
     for requirement in &mut workload.requirements {
         if requirement.check == "leader" {
-            requirement.check = raft::NAME;
+            requirement.check = raft::NAME.to_owned();
         }
     }
 }

@@ -8,6 +8,7 @@
 
 mod availability;
 mod checks;
+mod file_loader;
 pub(crate) mod raw;
 pub(crate) mod registry;
 mod requirements;
@@ -15,18 +16,21 @@ pub(crate) mod scenarios;
 #[cfg(test)]
 mod tests;
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
 use crate::builtin::{anti_entropy, kafka, lww_kv, txn, vector_kv, versions};
 use crate::client::generator::GeneratorFactory;
 use crate::client::operations::{Operations, is_model_path};
 use crate::options::{Concurrency, RunOptions};
-use crate::syntax::toml_file::{FileErrors, TomlFile, leak_single_line, strict_schema};
+use crate::syntax::toml_file::{FileErrors, TomlFile, single_line, strict_schema};
 use crate::workload::variant::VariantTables;
 use crate::workload::{Bug, Workload, variant};
 use raw::WorkloadFile;
 
 pub use crate::workload::WorkloadResolver;
+pub use file_loader::FileLoader;
 pub use scenarios::{ScenarioResolver, is_scenario_file};
 
 /// The generators that are written in Rust, by the names that the `clients` key uses.
@@ -64,33 +68,31 @@ pub fn schema() -> Value {
     strict_schema::<WorkloadFile>()
 }
 
-/// Parses and validates a workload file. `find` resolves the workload that it extends, if any.
+/// Parses and validates a workload file.
 ///
 /// # Errors
 ///
 /// Returns all errors in the file, in line order.
-pub(crate) fn parse(
-    name: &str,
-    text: &str,
-    find: WorkloadResolver<'_>,
-) -> Result<Workload, FileErrors> {
+pub(crate) fn parse(name: &str, text: &str) -> Result<Workload, FileErrors> {
     TomlFile::parse(text, |file, raw: WorkloadFile| {
         let header = &raw.workload;
         let base = header
             .extends
             .as_ref()
-            .and_then(|base| resolve_base(file, base, find));
+            .and_then(|base| resolve_base(file, base));
         let mut workload = match base {
             Some(base) => extend_base(file, base, &raw),
             None => build_standalone(file, name, &raw),
         };
-        workload.name = leak_single_line(name);
-        workload.text = text.to_owned().leak();
-        workload.title = header
-            .title
-            .as_deref()
-            .map_or(workload.title, leak_single_line);
-        workload.doc = header.doc.as_deref().map_or(workload.doc, leak_single_line);
+        workload.name = single_line(name);
+        workload.text = text.to_owned();
+        if let Some(title) = &header.title {
+            workload.title = single_line(title);
+        }
+        if let Some(doc) = &header.doc {
+            workload.doc = single_line(doc);
+        }
+
         checks::apply_raft_table(file, &raw, &mut workload);
         checks::add_rules(file, &raw, &mut workload.checks);
         workload.availability = raw
@@ -108,20 +110,15 @@ pub(crate) fn parse(
             if let Err(error) = workload.validate_check_names(fails.as_slice()) {
                 file.cursor(&format!("bug.{name}")).error("fails", error);
             }
-            let (node, name, doc) = (
-                workload.name,
-                leak_single_line(name),
-                leak_single_line(&bug.doc).to_owned(),
-            );
             workload.bugs.push(Bug {
-                node,
-                name,
-                doc,
+                node: workload.name.clone(),
+                name: single_line(name),
+                doc: single_line(&bug.doc),
                 ..bug.clone()
             });
         }
         requirements::add_requirements(file, &raw, &mut workload);
-        let bugs: Vec<&str> = workload.bugs.iter().map(|bug| bug.name).collect();
+        let bugs: Vec<&str> = workload.bugs.iter().map(|bug| bug.name.as_str()).collect();
         workload.variants = variant::resolve(file, raw.variant.clone(), &bugs, &[]);
         if workload.is_http() {
             validate_http(file, &workload);
@@ -139,11 +136,7 @@ pub(crate) fn parse(
 
 /// Returns the workload that the file extends. Reports an error for each key that an extension
 /// cannot override.
-fn resolve_base(
-    file: &mut TomlFile<'_>,
-    base: &str,
-    find: WorkloadResolver<'_>,
-) -> Option<&'static Workload> {
+fn resolve_base(file: &mut TomlFile<'_>, base: &str) -> Option<&'static Arc<Workload>> {
     let fixed = [
         "model", "level", "initial", "permits", "init", "setup", "clients",
     ];
@@ -159,7 +152,7 @@ fn resolve_base(
             }
         }
     }
-    find(base)
+    registry::workload_by_name(base)
         .map_err(|error| file.cursor("workload").error("extends", error))
         .ok()
 }
@@ -179,8 +172,7 @@ fn extend_base(file: &mut TomlFile<'_>, base: &Workload, raw: &WorkloadFile) -> 
 /// Builds a workload from the operations and guarantees of a file that has no `extends`.
 fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> Workload {
     let header = &raw.workload;
-    let operations = Operations::parse(file, &header.common, &raw.op, &raw.draw);
-    let operations: &Operations = Box::leak(Box::new(operations));
+    let operations = Arc::new(Operations::parse(file, &header.common, &raw.op, &raw.draw));
     let clients = header.clients.as_ref();
     let clients = clients.and_then(|name| {
         file.cursor("workload")
@@ -196,13 +188,13 @@ fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> 
                      [op.NAME] tables";
         file.cursor("workload").error("model", error);
     }
-    let mut checks = checks::build_checks(file, raw, operations);
-    checks.extend(versions::check_for(operations));
+    let mut checks = checks::build_checks(file, raw, &operations);
+    checks.extend(versions::check_for(&operations));
     Workload {
-        name: "",
-        text: "",
-        title: leak_single_line(name),
-        doc: "",
+        name: String::new(),
+        text: String::new(),
+        title: single_line(name),
+        doc: String::new(),
         // Use enough clients that requests often overlap, even with a single node.
         options: RunOptions {
             concurrency: match operations.peer_clients.len() {
@@ -217,7 +209,7 @@ fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> 
         bugs: Vec::new(),
         requirements: Vec::new(),
         variants: VariantTables::new(),
-        availability: availability::default_rule(operations),
+        availability: availability::default_rule(&operations),
         base: None,
         operations,
         custom_generator: clients.or(transactions),

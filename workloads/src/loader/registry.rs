@@ -1,11 +1,13 @@
-//! The built-in workloads, and a cache of the workloads loaded from files.
+//! The built-in workloads, and the loading of a workload from its file.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, OnceLock};
 
+use super::scenarios::scenario_of;
 use crate::loader;
 use crate::options::unknown_name_message;
 use crate::syntax::toml_file::FileErrors;
 use crate::workload::Workload;
+use crate::workload::scenario::Scenario;
 
 macro_rules! files {
     ($($name:literal,)+) => {
@@ -56,9 +58,8 @@ pub fn workload_names() -> impl Iterator<Item = &'static str> + Clone {
 }
 
 /// Returns all built-in workloads.
-pub fn built_in_workloads() -> impl Iterator<Item = &'static Workload> {
-    // A test ensures that the built-in files are valid, so nothing is filtered out.
-    workload_names().filter_map(|name| workload_by_name(name).ok())
+pub fn built_in_workloads() -> impl Iterator<Item = &'static Arc<Workload>> {
+    (0..FILES.len()).map(|index| &parsed_file(index).workload)
 }
 
 /// Returns the names of the `[bug.NAME]` tables in the file of the built-in workload `name`.
@@ -85,41 +86,48 @@ pub fn canonical_workload_name(name: &str) -> &str {
 /// # Errors
 ///
 /// Returns a message that suggests similar names if there is no such workload.
-pub fn workload_by_name(name: &str) -> Result<&'static Workload, String> {
+pub fn workload_by_name(name: &str) -> Result<&'static Arc<Workload>, String> {
+    Ok(&scenario_of_built_in_workload(name)?.workload)
+}
+
+/// Returns the scenario of identical nodes that run the built-in workload with this name or alias.
+pub(super) fn scenario_of_built_in_workload(name: &str) -> Result<&'static Arc<Scenario>, String> {
     let name = canonical_workload_name(name);
-    match FILES.iter().find(|(other, _)| *other == name) {
-        Some((_, text)) => load_workload(name, text).map_err(|errors| errors.to_string()),
+    match workload_names().position(|known| known == name) {
+        Some(index) => Ok(parsed_file(index)),
         None => Err(unknown_name_message("workload", name, workload_names())),
     }
 }
 
-/// Parses the workload file at `path`, whose contents are `text`. The result is
-/// cached for the life of the process.
+/// Returns the scenario of the workload `FILES[index]`, which is parsed on first use.
+fn parsed_file(index: usize) -> &'static Arc<Scenario> {
+    static PARSED: [OnceLock<Arc<Scenario>>; FILES.len()] = [const { OnceLock::new() }; _];
+
+    let (name, text) = FILES[index];
+    PARSED[index].get_or_init(|| match load_workload(name, text) {
+        Ok(workload) => scenario_of(&workload),
+        Err(errors) => panic!("the built-in workload {name} is invalid: {errors}"),
+    })
+}
+
+/// Parses the workload file at `path`, whose contents are `text`.
 ///
 /// # Errors
 ///
 /// Returns all errors in the file, in line order.
-pub fn load_workload(path: &str, text: &str) -> Result<&'static Workload, FileErrors> {
-    static CACHE: Mutex<Vec<&'static Workload>> = Mutex::new(Vec::new());
-    let cache = || CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(cached) = cache()
-        .iter()
-        .find(|w| w.options.workload == path && w.text == text)
-    {
-        return Ok(cached);
+pub fn load_workload(path: &str, text: &str) -> Result<Arc<Workload>, FileErrors> {
+    let file_name = path.rsplit('/').next().unwrap_or(path);
+    let mut workload = loader::parse(file_name.trim_end_matches(".toml"), text)?;
+    if workload.base.is_none() {
+        workload.base = workload_names().find(|name| *name == path);
     }
-    let name = path
-        .rsplit('/')
-        .next()
-        .unwrap_or(path)
-        .trim_end_matches(".toml");
-    let mut workload = loader::parse(name, text, &workload_by_name)?;
-    workload.base = workload
-        .base
-        .or(workload_names().find(|name| *name == path));
     workload.options.workload = path.to_owned();
-    workload.options.workload_text = (!FILES.contains(&(path, text))).then(|| text.into());
-    let workload = &*Box::leak(Box::new(workload));
-    cache().push(workload);
-    Ok(workload)
+
+    if !FILES.contains(&(path, text)) {
+        workload.options.workload_text = Some(text.to_owned().into());
+        // Runs with these options then need not parse the file again. They get a copy of the
+        // workload, because it would never be freed if it owned itself.
+        workload.options = scenario_of(&Arc::new(workload.clone())).run_options();
+    }
+    Ok(Arc::new(workload))
 }

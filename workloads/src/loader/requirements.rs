@@ -2,7 +2,7 @@
 //! bug that violates it.
 
 use super::raw::WorkloadFile;
-use crate::syntax::toml_file::{TomlFile, leak_single_line};
+use crate::syntax::toml_file::{TomlFile, single_line};
 use crate::workload::COMMON_CHECKS;
 use crate::workload::{Requirement, Workload};
 
@@ -16,10 +16,14 @@ pub(super) fn add_requirements(
     let checks = workload
         .checks
         .iter()
-        .map(|check| check.name)
+        .map(|check| check.name.as_str())
         .chain(COMMON_CHECKS);
     let checks: Vec<_> = checks.map(|name| (name, name)).collect();
-    let bugs: Vec<_> = workload.bugs.iter().map(|bug| (bug.name, bug)).collect();
+    let bugs: Vec<_> = workload
+        .bugs
+        .iter()
+        .map(|bug| (bug.name.as_str(), bug))
+        .collect();
     for (name, requirement) in file.tables_in_order("requirement", &raw.requirement) {
         let at = &mut file.cursor(&format!("requirement.{name}"));
         let check = at.lookup("check", &requirement.check, &checks);
@@ -27,9 +31,9 @@ pub(super) fn add_requirements(
         let bug = bug.and_then(|bug| at.lookup("bug", bug, &bugs));
         workload.requirements.retain(|other| other.name != name);
         workload.requirements.extend(check.map(|check| Requirement {
-            name: leak_single_line(name),
-            text: leak_single_line(&requirement.text),
-            check,
+            name: single_line(name),
+            text: single_line(&requirement.text),
+            check: check.to_owned(),
             bug: bug.cloned(),
         }));
     }

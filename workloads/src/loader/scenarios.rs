@@ -3,19 +3,20 @@
 //! The text of a loaded scenario is self-contained: its `[embedded]` table holds the workload file.
 //! A run directory therefore needs only that text for a replay.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use toml::{Table, Value};
 
-use super::registry::{load_workload, workload_by_name};
+use super::FileLoader;
+use super::registry::scenario_of_built_in_workload;
 use crate::options::RunOptions;
 use crate::syntax::toml_file::FileErrors;
-use crate::workload::scenario::{self, Scenario};
-use crate::workload::{Workload, WorkloadResolver};
+use crate::workload::Workload;
+use crate::workload::scenario::{BUILT_IN, BuiltInScenario, Scenario};
 
 /// A function that resolves a scenario or a workload by name or path. Its error lists the known
 /// names or describes the problems in the file.
-pub type ScenarioResolver<'a> = &'a dyn Fn(&str) -> Result<&'static Scenario, String>;
+pub type ScenarioResolver<'a> = &'a dyn Fn(&str) -> Result<Arc<Scenario>, String>;
 
 /// Returns whether `text` is a scenario file.
 #[must_use]
@@ -30,11 +31,12 @@ pub fn is_scenario_file(text: &str) -> bool {
 /// # Errors
 ///
 /// Fails if the name is unknown or the file is invalid.
-pub fn resolve_scenario(options: &RunOptions) -> Result<&'static Scenario, String> {
-    match &options.workload_text {
-        Some(text) => load_scenario(&options.workload, text).map_err(|errors| errors.to_string()),
-        None => workload_by_name(&options.workload).map(scenario_of),
-    }
+pub fn resolve_scenario(options: &RunOptions) -> Result<&Scenario, String> {
+    let Some(text) = &options.workload_text else {
+        return Ok(scenario_of_built_in_workload(&options.workload)?);
+    };
+    text.get_or_parse(|| load_scenario(&options.workload, text))
+        .map_err(|errors| errors.to_string())
 }
 
 /// Returns the workload of the scenario that `options` selects.
@@ -42,8 +44,8 @@ pub fn resolve_scenario(options: &RunOptions) -> Result<&'static Scenario, Strin
 /// # Errors
 ///
 /// See [`resolve_scenario`].
-pub fn resolve_workload(options: &RunOptions) -> Result<&'static Workload, String> {
-    resolve_scenario(options).map(|scenario| scenario.workload)
+pub fn resolve_workload(options: &RunOptions) -> Result<&Arc<Workload>, String> {
+    Ok(&resolve_scenario(options)?.workload)
 }
 
 /// Returns the built-in scenario with this name, or else that of the built-in workload.
@@ -51,118 +53,99 @@ pub fn resolve_workload(options: &RunOptions) -> Result<&'static Workload, Strin
 /// # Errors
 ///
 /// Returns a message that suggests similar workloads if there is neither.
-pub fn scenario_by_name(name: &str) -> Result<&'static Scenario, String> {
-    let Some(built_in) = scenario::built_in(name) else {
-        return workload_by_name(name).map(scenario_of);
-    };
-    let (workloads, files): (Vec<_>, Vec<_>) = built_in
-        .files
-        .iter()
-        .partition(|it| it.0.ends_with(".toml"));
-    let files = Table::from_iter(
-        files
-            .iter()
-            .map(|&&(name, text): &&(&str, &str)| (name.to_owned(), text.into())),
-    );
-    let mut embedded = Table::from_iter(
-        workloads
-            .iter()
-            .map(|it| ("workload".to_owned(), it.1.into())),
-    );
-    embedded.extend((!files.is_empty()).then(|| ("files".to_owned(), files.into())));
-    load_scenario(name, &with_embedded(built_in.text, embedded)).map_err(|it| it.to_string())
+pub fn scenario_by_name(name: &str) -> Result<&'static Arc<Scenario>, String> {
+    static PARSED: [OnceLock<Arc<Scenario>>; BUILT_IN.len()] = [const { OnceLock::new() }; _];
+
+    match BUILT_IN.iter().position(|built_in| built_in.name == name) {
+        Some(index) => Ok(PARSED[index].get_or_init(|| parse_built_in(&BUILT_IN[index]))),
+        None => scenario_of_built_in_workload(name),
+    }
+}
+
+/// The [`ScenarioResolver`] for a file that may name only built-in scenarios and workloads.
+///
+/// # Errors
+///
+/// See [`scenario_by_name`].
+pub fn resolve_built_in(name: &str) -> Result<Arc<Scenario>, String> {
+    scenario_by_name(name).cloned()
+}
+
+/// Parses a built-in scenario, with its workload and the files of its adapter embedded.
+fn parse_built_in(built_in: &BuiltInScenario) -> Arc<Scenario> {
+    let mut embedded = Table::new();
+    let mut adapter_files = Table::new();
+    for &(file_name, text) in built_in.files {
+        if file_name.ends_with(".toml") {
+            embedded.insert("workload".to_owned(), text.into());
+        } else {
+            adapter_files.insert(file_name.to_owned(), text.into());
+        }
+    }
+    if !adapter_files.is_empty() {
+        embedded.insert("files".to_owned(), adapter_files.into());
+    }
+
+    let name = built_in.name;
+    load_scenario(name, &with_embedded(built_in.text, embedded))
+        .unwrap_or_else(|errors| panic!("the built-in scenario {name} is invalid: {errors}"))
 }
 
 /// Returns the scenario of identical nodes that run `workload`.
 #[must_use]
-pub fn scenario_of(workload: &'static Workload) -> &'static Scenario {
-    let found = find_cached(|it| it.text.is_none() && std::ptr::eq(it.workload, workload));
-    found.unwrap_or_else(|| add_to_cache(Scenario::from_workload(workload)))
+pub fn scenario_of(workload: &Arc<Workload>) -> Arc<Scenario> {
+    Arc::new(Scenario::from_workload(Arc::clone(workload)))
 }
 
-/// Parses the self-contained scenario, or the workload, whose file at `path` contains `text`. The
-/// result is cached for the life of the process.
+/// Parses the self-contained scenario, or the workload, whose file at `path` contains `text`.
 ///
 /// # Errors
 ///
 /// Returns all errors in the file, in line order.
-pub fn load_scenario(path: &str, text: &str) -> Result<&'static Scenario, FileErrors> {
-    let is_same = |it: &Scenario| {
-        it.options.workload == path && it.options.workload_text.as_deref() == Some(text)
-    };
-    if let Some(cached) = find_cached(is_same) {
-        return Ok(cached);
-    } else if !is_scenario_file(text) {
-        return load_workload(path, text).map(scenario_of);
-    }
-    let mut scenario = scenario::parse(text, &|name| match embedded_workload(text) {
-        Some(file) => load_workload(name, &file).map_err(|errors| errors.to_string()),
-        None => workload_by_name(name),
-    })?;
-    scenario.options.workload = path.to_owned();
-    scenario.options.workload_text = Some(text.into());
-    Ok(add_to_cache(scenario))
+pub fn load_scenario(path: &str, text: &str) -> Result<Arc<Scenario>, FileErrors> {
+    FileLoader::default().load_scenario(path, text)
 }
 
-/// Like [`load_scenario`], for a file that may refer to a workload file, which `find` loads.
-///
-/// # Errors
-///
-/// Returns all errors in the file, in line order.
-pub fn load_scenario_with(
-    path: &str,
-    text: &str,
-    find: WorkloadResolver<'_>,
-) -> Result<&'static Scenario, FileErrors> {
-    if embedded_workload(text).is_some() {
-        return load_scenario(path, text);
-    }
-    let workload = scenario::parse(text, find)?.workload;
-    load_scenario(path, &with_embedded(text, embed(workload)))
-}
-
-/// Returns `base` with additional `tables`, and with `workload` in place of its own if that is
-/// given. Arrays of tables are appended to, and other values are replaced.
+/// Returns `base` with additional `tables`, and with `replacement` in place of its workload if
+/// that is given. Arrays of tables are appended to, and other values are replaced.
 ///
 /// # Errors
 ///
 /// Returns the message of the first error in the result.
 pub fn extend_scenario(
     base: &Scenario,
-    workload: Option<&Workload>,
+    replacement: Option<&Arc<Workload>>,
     tables: Table,
-) -> Result<&'static Scenario, String> {
-    let mut root = match &base.text {
-        Some(text) => text.parse::<Table>().map_err(|error| error.to_string())?,
-        None => nested(
-            "scenario",
-            "name",
-            base.name
-                .replace(|c: char| !c.is_ascii_alphanumeric(), "-")
-                .into(),
-        ),
-    };
-    if let Some(workload) = workload.or(base.text.is_none().then_some(base.workload)) {
-        if let Some(Value::Table(embedded)) = root.get_mut("embedded") {
-            embedded.remove("workload");
+) -> Result<Arc<Scenario>, String> {
+    let mut root: Table = match &base.text {
+        Some(text) => text.parse().expect("the scenario has been parsed"),
+        None => {
+            let name = base.name.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
+            nested("scenario", "name", name.into())
         }
-        merge(
-            &mut root,
-            nested(
-                "scenario",
-                "workload",
-                workload.options.workload.as_str().into(),
-            ),
-        );
-        let embedded = Some(embed(workload)).filter(|it| !it.is_empty());
-        merge(
-            &mut root,
-            Table::from_iter(embedded.map(|it| ("embedded".to_owned(), it.into()))),
-        );
+    };
+    let workload = replacement.unwrap_or(&base.original_workload);
+    if replacement.is_some() || base.text.is_none() {
+        set_workload(&mut root, workload);
     }
     merge(&mut root, tables);
-    let extended = load_scenario(&base.options.workload, &root.to_string());
-    extended.map_err(|mut all| all.errors.swap_remove(0).message)
+
+    FileLoader::with_workload(Arc::clone(workload))
+        .load_scenario(&base.options.workload, &root.to_string())
+        .map_err(|mut invalid| invalid.errors.swap_remove(0).message)
+}
+
+/// Makes the scenario document `root` name `workload`, and embeds it unless it is built in.
+fn set_workload(root: &mut Table, workload: &Workload) {
+    if let Some(Value::Table(embedded)) = root.get_mut("embedded") {
+        embedded.remove("workload");
+    }
+
+    let name = workload.options.workload.as_str();
+    merge(root, nested("scenario", "workload", name.into()));
+    if let Some(text) = workload.options.workload_text.as_deref() {
+        merge(root, nested("embedded", "workload", text.into()));
+    }
 }
 
 /// Returns a document with only the key `table.key`.
@@ -184,23 +167,22 @@ fn merge(base: &mut Table, additions: Table) {
 }
 
 /// Returns the `[embedded]` table for `workload`, which is empty if the workload is built in.
-fn embed(workload: &Workload) -> Table {
+pub(super) fn embed(workload: &Workload) -> Table {
     let text = workload.options.workload_text.as_deref();
     Table::from_iter(text.map(|text| ("workload".to_owned(), text.into())))
 }
 
 /// Appends an `[embedded]` table unless it is empty. The comments and lines of `text` are kept.
-fn with_embedded(text: &str, embedded: Table) -> String {
-    match embedded.is_empty() {
-        true => text.to_owned(),
-        false => format!(
-            "{text}\n{}",
-            Table::from_iter([("embedded".to_owned(), embedded.into())])
-        ),
+pub(super) fn with_embedded(text: &str, embedded: Table) -> String {
+    if embedded.is_empty() {
+        return text.to_owned();
     }
+    let addition = Table::from_iter([("embedded".to_owned(), embedded.into())]);
+    format!("{text}\n{addition}")
 }
 
-fn embedded_workload(text: &str) -> Option<String> {
+/// Returns the text of the workload file that a scenario embeds, if any.
+pub(super) fn embedded_workload(text: &str) -> Option<String> {
     let (sections, _) = toml::de::DeTable::parse_recoverable(text);
     let value = sections
         .get_ref()
@@ -208,20 +190,4 @@ fn embedded_workload(text: &str) -> Option<String> {
         .get_ref()
         .get("workload")?;
     value.get_ref().as_str().map(str::to_owned)
-}
-
-static CACHE: Mutex<Vec<&'static Scenario>> = Mutex::new(Vec::new());
-
-fn find_cached(matches: impl Fn(&Scenario) -> bool) -> Option<&'static Scenario> {
-    let cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-    cache.iter().copied().find(|it| matches(it))
-}
-
-fn add_to_cache(scenario: Scenario) -> &'static Scenario {
-    let scenario = &*Box::leak(Box::new(scenario));
-    CACHE
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .push(scenario);
-    scenario
 }

@@ -212,7 +212,7 @@ fn omitted_fields_are_inferred_from_operation() {
 fn built_in_workloads_match_schema() {
     let validator = jsonschema::validator_for(&schema()).expect("the schema is valid");
     for name in workload_names() {
-        let text = workload_by_name(name)
+        let text = &workload_by_name(name)
             .unwrap_or_else(|error| panic!("{name}: {error}"))
             .text;
         let file: Value = toml::from_str(text).expect("the text is valid TOML");
@@ -263,17 +263,22 @@ fn extension_inherits_and_overrides_requirements() {
     let own = &load_workload("my.toml", &text)
         .expect("the workload is valid")
         .requirements;
-    let texts: Vec<_> = own.iter().map(|requirement| requirement.text).collect();
-    let inherited = base[1..].iter().map(|requirement| requirement.text);
+    let texts: Vec<_> = own
+        .iter()
+        .map(|requirement| requirement.text.as_str())
+        .collect();
+    let inherited = base[1..]
+        .iter()
+        .map(|requirement| requirement.text.as_str());
     assert_eq!(texts, inherited.chain(["Mine."]).collect::<Vec<_>>());
 }
 
 #[test]
 fn bug_names_agree_with_loaded_workloads() {
     for workload in crate::built_in_workloads() {
-        let loaded = workload.bugs.iter().map(|bug| bug.name);
+        let loaded = workload.bugs.iter().map(|bug| bug.name.as_str());
         assert!(
-            loaded.eq(crate::built_in_bug_names(workload.name)),
+            loaded.eq(crate::built_in_bug_names(&workload.name)),
             "{}",
             workload.name
         );

@@ -4,6 +4,7 @@ mod consistency_models;
 mod flags;
 mod keywords;
 mod range;
+mod source_text;
 mod topology;
 
 use std::borrow::Cow;
@@ -23,6 +24,7 @@ pub use keywords::{LatencyDist, Liveness, NemesisTarget, Topology};
 pub use range::{
     MAX_DURATION_MS, MAX_DURATION_S, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE, OutOfRangeError,
 };
+pub use source_text::SourceText;
 
 /// The longest delay that a fault adds to a message, unless `nemesis_delay` is set.
 pub const DEFAULT_NEMESIS_DELAY_MS: f64 = 500.0;
@@ -37,7 +39,7 @@ pub struct RunOptions {
     /// The contents of a scenario or workload file. A run directory stores it next to the plan.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
-    pub workload_text: Option<String>,
+    pub workload_text: Option<SourceText>,
     /// Number of nodes. Nodes are named n0, n1, and so on.
     pub node_count: usize,
     /// Number of clients, such as 10, or `2n` for two per node.

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::context::RuleContext;
 use super::message::{Message, MessageMeta};
 use super::property::{GroupMap, Property, RuleStatus};
-use crate::syntax::pattern::{Bindings, VarName};
+use crate::syntax::pattern::Bindings;
 
 /// The number of earlier messages to show with one that exceeds the limit.
 const MAX_WITNESS_MESSAGES: usize = 3;
@@ -13,10 +13,10 @@ const MAX_WITNESS_MESSAGES: usize = 3;
 const EPSILON: f64 = 1e-6;
 
 /// Checks an upper bound on the number of messages or the sum of a variable.
-pub(super) struct AtMost {
+pub(super) struct AtMost<'a> {
     pub(super) limit: u64,
     /// The variable to sum, or `None` to count messages.
-    pub(super) sum: Option<VarName>,
+    pub(super) sum: Option<&'a str>,
     pub(super) groups: GroupMap<GroupTotal>,
 }
 
@@ -40,14 +40,14 @@ struct Excess {
     group: String,
 }
 
-impl AtMost {
+impl AtMost<'_> {
     fn amount(&self, bindings: &Bindings<'_>) -> f64 {
         self.sum.map_or(1.0, |name| {
             bindings.get_or_null(name).as_f64().unwrap_or_default()
         })
     }
 
-    fn report(&self, excess: &Excess, context: &RuleContext, status: &mut RuleStatus) {
+    fn report(&self, excess: &Excess, context: &RuleContext, status: &mut RuleStatus<'_>) {
         let Excess {
             total,
             message: offending,
@@ -74,8 +74,13 @@ impl AtMost {
     }
 }
 
-impl Property for AtMost {
-    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
+impl Property for AtMost<'_> {
+    fn on_send(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus<'_>,
+    ) {
         let (rule, sent, bound) = (status.rule, message.sent, self.limit as f64 + EPSILON);
         rule.for_each_match(&rule.related, message, |_, bindings| {
             let amount = self.amount(bindings);
@@ -135,7 +140,7 @@ impl Property for AtMost {
         });
     }
 
-    fn finish(&mut self, context: &RuleContext, status: &mut RuleStatus) {
+    fn finish(&mut self, context: &RuleContext, status: &mut RuleStatus<'_>) {
         let mut all: Vec<&Excess> = self
             .groups
             .values
@@ -162,7 +167,12 @@ impl Property for AtMost {
 pub(super) struct Allowlist;
 
 impl Property for Allowlist {
-    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
+    fn on_send(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus<'_>,
+    ) {
         let sent = &message.sent;
         if !context.is_node(sent.src) {
             return;

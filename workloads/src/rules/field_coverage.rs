@@ -15,14 +15,14 @@ const MAX_NAMES: usize = 50;
 pub(super) const ALTERNATIVES_HINT: &str = "For alternatives, write a list of whole patterns";
 
 /// The fields of one rule that no message has had so far.
-pub(super) struct FieldCoverage(Vec<UnseenField>);
+pub(super) struct FieldCoverage<'a>(Vec<UnseenField<'a>>);
 
-struct UnseenField {
+struct UnseenField<'a> {
     /// The type of the messages that should have the field, or `None` for all types.
-    kind: Option<&'static str>,
+    kind: Option<&'a str>,
     /// The names of the objects that contain the field, outermost first.
-    parents: Vec<&'static str>,
-    name: &'static str,
+    parents: Vec<&'a str>,
+    name: &'a str,
     /// The fields that those messages had in its place.
     others: BTreeSet<String>,
     /// The JSON of the value, if the pattern has a literal.
@@ -35,22 +35,17 @@ struct UnseenField {
     near_miss: Option<String>,
 }
 
-impl FieldCoverage {
+impl<'a> FieldCoverage<'a> {
     /// Lists the fields of the rule's triggers.
-    pub(super) fn new(rule: &'static Rule) -> Self {
+    pub(super) fn new(rule: &'a Rule) -> Self {
         let mut coverage = Self(Vec::new());
         for message in triggers(rule) {
-            coverage.add_fields(&message.pattern, message.kind, &[]);
+            coverage.add_fields(&message.pattern, message.kind.as_deref(), &[]);
         }
         coverage
     }
 
-    fn add_fields(
-        &mut self,
-        pattern: &'static Pattern,
-        kind: Option<&'static str>,
-        parents: &[&'static str],
-    ) {
+    fn add_fields(&mut self, pattern: &'a Pattern, kind: Option<&'a str>, parents: &[&'a str]) {
         for (name, value) in pattern.fields() {
             match (parents, name) {
                 ([], "type" | "src" | "dest") => {}
@@ -103,7 +98,7 @@ impl FieldCoverage {
     }
 }
 
-impl UnseenField {
+impl UnseenField<'_> {
     /// Returns whether the field is in `object`, which is `depth` levels below the message. If not,
     /// records the other fields.
     fn find_in(&mut self, object: &RawFields<'_>, depth: usize) -> bool {
@@ -188,9 +183,12 @@ pub(crate) fn is_typo_of(written: &str, actual: &str) -> bool {
 /// Describes a type of the rule that looks like a typo of one of the `sent` types. Any other absent
 /// type may be one that the rule forbids.
 pub(super) fn describe_misspelled_type(rule: &Rule, sent: &BTreeSet<String>) -> Option<String> {
-    let is_named = |name: &str| rule.patterns().any(|it| it.kind == Some(name));
+    let is_named = |name: &str| {
+        rule.patterns()
+            .any(|pattern| pattern.kind.as_deref() == Some(name))
+    };
     let mut absent = triggers(rule)
-        .filter_map(|it| it.kind)
+        .filter_map(|pattern| pattern.kind.as_deref())
         .filter(|it| !sent.contains(*it));
     let is_http_type = |name: &str| ["request", "response"].contains(&name);
     let is_http = sent.contains("response") && sent.iter().all(|it| is_http_type(it));

@@ -7,15 +7,15 @@ use rustc_hash::FxHashMap;
 
 use super::message::RawFields;
 use super::rule::{ENVELOPE_VARIABLES, MessagePattern, Rule, RuleCondition};
-use crate::syntax::pattern::{Pattern, VarName};
+use crate::syntax::pattern::Pattern;
 
 /// Maps each message type to the rules that apply to it.
-pub(super) struct RuleIndex {
-    by_type: FxHashMap<VarName, Interest>,
+pub(super) struct RuleIndex<'a> {
+    by_type: FxHashMap<&'a str, Interest<'a>>,
     /// The entry for types that no pattern mentions.
-    fallback: Interest,
+    fallback: Interest<'a>,
     /// The field names in each `in_reply_to` request pattern.
-    requests: Vec<Vec<VarName>>,
+    requests: Vec<Vec<&'a str>>,
     /// Whether some rule needs `RuleContext::delivered_clocks` to be maintained.
     pub(super) needs_delivered: bool,
     /// Whether some rule needs `RuleContext::read_clocks` to be maintained.
@@ -24,26 +24,29 @@ pub(super) struct RuleIndex {
 
 /// The indices of the rules that apply to a message type, and the fields that they need.
 #[derive(Default)]
-pub(super) struct Interest {
+pub(super) struct Interest<'a> {
     pub(super) on_send: Vec<usize>,
     pub(super) on_deliver: Vec<usize>,
-    pub(super) fields: Vec<VarName>,
-    pub(super) request: Vec<VarName>,
-    pub(super) envelope: Vec<VarName>,
+    pub(super) fields: Vec<&'a str>,
+    pub(super) request: Vec<&'a str>,
+    pub(super) envelope: Vec<&'a str>,
 }
 
-fn field_names(fields: &[(VarName, Pattern)]) -> impl Iterator<Item = VarName> {
-    fields.iter().map(|(name, _)| *name)
+fn field_names(fields: &[(String, Pattern)]) -> impl Iterator<Item = &str> {
+    fields.iter().map(|(name, _)| name.as_str())
 }
 
-impl RuleIndex {
-    pub(super) fn new(rules: &[&Rule]) -> Self {
+impl<'a> RuleIndex<'a> {
+    pub(super) fn new(rules: &[&'a Rule]) -> Self {
         let patterns = || rules.iter().flat_map(|rule| rule.patterns());
-        let kinds = patterns().filter_map(|pattern| pattern.kind);
+        let kinds = patterns().filter_map(|pattern| pattern.kind.as_deref());
         let requests = patterns().filter(|pattern| !pattern.request.is_empty());
-        let in_body = |name: &VarName| !["src", "dest"].contains(name);
+        let in_body = |name: &&str| !["src", "dest"].contains(name);
         let compares_nodes = |rule: &&Rule| {
-            let is_local = rule.per.contains(&"src") || rule.per.contains(&"message");
+            let is_local = rule
+                .per
+                .iter()
+                .any(|name| name == "src" || name == "message");
             matches!(rule.condition, RuleCondition::Monotonic { .. }) && !is_local
         };
         Self {
@@ -62,7 +65,7 @@ impl RuleIndex {
     }
 
     /// Returns the rules and fields for messages of type `kind`.
-    pub(super) fn interest(&self, kind: &str) -> &Interest {
+    pub(super) fn interest(&self, kind: &str) -> &Interest<'a> {
         self.by_type.get(kind).unwrap_or(&self.fallback)
     }
 
@@ -73,13 +76,13 @@ impl RuleIndex {
 
     /// Returns whether a message has all the fields of some request pattern.
     pub(super) fn may_be_request(&self, raw: &RawFields<'_>) -> bool {
-        let has_all = |names: &Vec<VarName>| names.iter().all(|name| raw.get(name).is_some());
+        let has_all = |names: &Vec<&str>| names.iter().all(|name| raw.get(name).is_some());
         self.requests.iter().any(has_all)
     }
 }
 
-impl Interest {
-    fn new(rules: &[&Rule], kind: &str) -> Self {
+impl<'a> Interest<'a> {
+    fn new(rules: &[&'a Rule], kind: &str) -> Self {
         let mut interest = Self::default();
         let [mut fields, mut request, mut envelope] = [const { BTreeSet::new() }; 3];
         let any = |patterns: &[MessagePattern]| patterns.iter().any(|one| one.matches_type(kind));

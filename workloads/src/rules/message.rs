@@ -10,8 +10,6 @@ use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-use crate::syntax::pattern::VarName;
-
 /// The index of a node or client. Nodes come first.
 pub(super) type ParticipantId = usize;
 
@@ -31,17 +29,17 @@ pub(super) struct Message<'a> {
     pub(super) sent: MessageMeta,
     pub(super) kind: &'a str,
     pub(super) text: &'a str,
-    pub(super) fields: Fields,
-    pub(super) request: Option<Fields>,
+    pub(super) fields: Fields<'a>,
+    pub(super) request: Option<Fields<'a>>,
     /// The envelope variables, such as `src` and `dest`, that some rule uses.
-    pub(super) envelope: Fields,
+    pub(super) envelope: Fields<'a>,
 }
 
 /// A parsed subset of the fields of a message.
 #[derive(Debug, Default)]
-pub(super) struct Fields(pub(super) Vec<(VarName, Value)>);
+pub(super) struct Fields<'a>(pub(super) Vec<(&'a str, Value)>);
 
-impl Fields {
+impl Fields<'_> {
     /// Returns the value of the field called `name`.
     pub(super) fn get(&self, name: &str) -> Option<&Value> {
         Some(&self.0.iter().find(|(other, _)| *other == name)?.1)
@@ -92,8 +90,8 @@ impl<'a> RawFields<'a> {
 
     /// Parses the fields in `names`. `src` and `dest` come from the envelope unless the body has
     /// them.
-    pub(super) fn parse(&self, names: &[VarName], [src, dest]: [&str; 2]) -> Fields {
-        let value = |name: VarName| match (self.get(name), name) {
+    pub(super) fn parse<'n>(&self, names: &[&'n str], [src, dest]: [&str; 2]) -> Fields<'n> {
+        let value = |name: &str| match (self.get(name), name) {
             (Some(text), _) => serde_json::from_str(text).ok(),
             (None, "src") => Some(src.into()),
             (None, "dest") => Some(dest.into()),

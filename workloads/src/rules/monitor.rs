@@ -33,9 +33,9 @@ const MAX_TYPES: usize = 20;
 const MATCHES_STAT: &str = "messages";
 
 /// The monitor that checks all message rules of a workload.
-pub(crate) struct RulesMonitor {
-    rules: Vec<(&'static str, Box<dyn Property>, RuleStatus)>,
-    index: RuleIndex,
+pub(crate) struct RulesMonitor<'a> {
+    rules: Vec<(&'a str, Box<dyn Property + 'a>, RuleStatus<'a>)>,
+    index: RuleIndex<'a>,
     context: RuleContext,
     /// Undelivered messages, by ID. A dropped message is kept, because a duplicate may still
     /// arrive.
@@ -62,30 +62,30 @@ struct InFlight {
     needs_delivery: bool,
 }
 
-fn new_property(condition: RuleCondition) -> Box<dyn Property> {
+fn new_property(condition: &RuleCondition) -> Box<dyn Property + '_> {
     match condition {
         RuleCondition::SameValue(name) => Box::new(SameValue(name, GroupMap::default())),
         RuleCondition::Monotonic { variable, strictly } => Box::new(Monotonic {
             variable,
-            strictly,
+            strictly: *strictly,
             last: GroupMap::default(),
         }),
         RuleCondition::Lamport(name) => Box::new(Lamport(name, Default::default())),
-        RuleCondition::AtMost { limit: max, sum } => Box::new(AtMost {
-            limit: max,
-            sum,
+        RuleCondition::AtMost { limit, sum } => Box::new(AtMost {
+            limit: *limit,
+            sum: sum.as_deref(),
             groups: GroupMap::default(),
         }),
-        RuleCondition::Needs(quorum) => Box::new(Precedence::new(Some(quorum))),
+        RuleCondition::Needs(quorum) => Box::new(Precedence::new(Some(*quorum))),
         RuleCondition::NeverAfter => Box::new(Precedence::new(None)),
         RuleCondition::LeadsTo => Box::<LeadsTo>::default(),
         RuleCondition::Allowed => Box::new(Allowlist),
     }
 }
 
-impl RulesMonitor {
+impl<'a> RulesMonitor<'a> {
     /// Creates a monitor for `rules`, each paired with the name of its check.
-    pub(crate) fn new(rules: &[(&'static str, &'static Rule)], nodes: &[String]) -> Self {
+    pub(crate) fn new(rules: &[(&'a str, &'a Rule)], nodes: &[String]) -> Self {
         let status = |rule| RuleStatus {
             rule,
             checked_count: 0,
@@ -95,7 +95,7 @@ impl RulesMonitor {
         };
         let states = rules
             .iter()
-            .map(|(name, rule)| (*name, new_property(rule.condition), status(*rule)));
+            .map(|(name, rule)| (*name, new_property(&rule.condition), status(*rule)));
         Self {
             rules: states.collect(),
             index: RuleIndex::new(&rules.iter().map(|(_, rule)| *rule).collect::<Vec<_>>()),
@@ -181,7 +181,7 @@ impl RulesMonitor {
             self.final_ops.clear();
             self.unfinished_final_ops = 0;
             for (_, property, status) in self.rules.iter_mut().filter(|it| it.2.rule.is_eventual) {
-                *property = new_property(status.rule.condition);
+                *property = new_property(&status.rule.condition);
                 status.anomalies = AnomalyCollector::new();
             }
         }
@@ -282,7 +282,7 @@ impl RulesMonitor {
     /// restricts the fields of a type, that type must have been sent. Otherwise, any message other
     /// than `init_ok` is enough.
     fn was_exercised(&self, pattern: &MessagePattern) -> bool {
-        match pattern.kind {
+        match &pattern.kind {
             Some(kind) if kind != "error" && !pattern.fields.is_empty() => {
                 self.types.contains(kind)
             }
@@ -290,7 +290,7 @@ impl RulesMonitor {
         }
     }
 
-    fn to_check_result(&self, name: &str, status: RuleStatus) -> CheckResult {
+    fn to_check_result(&self, name: &str, status: RuleStatus<'_>) -> CheckResult {
         let RuleStatus {
             rule,
             checked_count: tested,
@@ -331,7 +331,7 @@ impl RulesMonitor {
     }
 }
 
-impl Monitor<Vec<CheckResult>> for RulesMonitor {
+impl Monitor<Vec<CheckResult>> for RulesMonitor<'_> {
     fn name(&self) -> &'static str {
         "rules"
     }
@@ -381,7 +381,7 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor {
     }
 
     fn has_converged(&self) -> bool {
-        let holds = |it: &RuleStatus| it.anomalies.is_empty() && self.unfinished_final_ops == 0;
+        let holds = |it: &RuleStatus<'_>| it.anomalies.is_empty() && self.unfinished_final_ops == 0;
         self.rules.iter().all(|(_, property, status)| {
             !property.has_pending() && (!status.rule.is_eventual || holds(status))
         })

@@ -112,15 +112,15 @@ impl RawRule {
             .as_ref()
             .map(|others| parse_patterns(at, others_key, others));
         let mut others = others.unwrap_or_default();
-        let mut captured = vec![("when", common_variables(&when))];
-        captured.extend(
-            self.minus
-                .as_ref()
-                .map(|_| ("minus", common_variables(&others))),
-        );
+        let in_when = common_variables(&when);
         for other in &mut others {
-            other.shared = shared_variables(at, others_key, &other.pattern, &captured[0].1);
+            other.shared = shared_variables(at, others_key, &other.pattern, &in_when);
         }
+        let mut captured = vec![("when", in_when)];
+        if self.minus.is_some() {
+            captured.push(("minus", common_variables(&others)));
+        }
+
         let per = self.per.iter().flat_map(one_or_many);
         let per = per
             .filter_map(|name| parse_variable(at, "per", &to_plain_string(name), &captured))
@@ -148,7 +148,8 @@ impl RawRule {
             interpolated_variables: when
                 .iter()
                 .chain(&others)
-                .flat_map(|one| one.pattern.interpolated_variables())
+                .flat_map(|message| message.pattern.interpolated_variables())
+                .map(VarName::from)
                 .collect(),
             when,
             condition,
@@ -221,7 +222,7 @@ fn shared_variables(
     at: &mut TableCursor<'_, '_>,
     key: &str,
     pattern: &Pattern,
-    captured: &BTreeSet<VarName>,
+    captured: &BTreeSet<&str>,
 ) -> Vec<VarName> {
     let own = pattern.variables();
     for name in own
@@ -238,6 +239,7 @@ fn shared_variables(
     let shared = own.intersection(captured).copied();
     shared
         .filter(|name| !ENVELOPE_VARIABLES.contains(name))
+        .map(VarName::from)
         .collect()
 }
 
@@ -284,7 +286,7 @@ fn parse_patterns(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Vec<M
             );
         }
         validate_names(at, key, &parsed.pattern);
-        let mut bound = ENVELOPE_VARIABLES.into();
+        let mut bound = ENVELOPE_VARIABLES.map(VarName::from).into();
         for (name, field) in parsed.request.iter().chain(&parsed.fields) {
             validate_operands(at, key, field, &mut bound);
             if field.variables().contains("message") {
@@ -301,7 +303,7 @@ fn parse_patterns(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Vec<M
 }
 
 /// Returns the variables that all `patterns` bind, plus the envelope variables.
-fn common_variables(patterns: &[MessagePattern]) -> BTreeSet<VarName> {
+fn common_variables(patterns: &[MessagePattern]) -> BTreeSet<&str> {
     let all = patterns.iter().map(|one| one.pattern.variables());
     &all.reduce(|one, other| &one & &other).unwrap_or_default() | &ENVELOPE_VARIABLES.into()
 }
@@ -312,7 +314,7 @@ fn parse_variable(
     at: &mut TableCursor<'_, '_>,
     key: &str,
     text: &str,
-    captured: &[(&str, BTreeSet<VarName>)],
+    captured: &[(&str, BTreeSet<&str>)],
 ) -> Option<VarName> {
     let Some(name) = text
         .strip_prefix('{')
@@ -337,5 +339,6 @@ fn parse_variable(
             ),
         );
     }
-    captured[0].1.get(name).copied()
+    let (_, in_when) = &captured[0];
+    in_when.contains(name).then(|| name.into())
 }

@@ -75,7 +75,7 @@ impl Precedence {
         sent: &MessageMeta,
         bindings: &Bindings<'_>,
         context: &RuleContext,
-        status: &mut RuleStatus,
+        status: &mut RuleStatus<'_>,
     ) {
         let (wanted, by_nodes) = match quorum {
             Quorum::Messages(times) => (times, false),
@@ -149,7 +149,7 @@ impl Precedence {
         sent: &MessageMeta,
         bindings: &Bindings<'_>,
         context: &RuleContext,
-        status: &mut RuleStatus,
+        status: &mut RuleStatus<'_>,
     ) {
         let begin_ns = status
             .rule
@@ -194,7 +194,12 @@ fn describe_window(rule: &Rule) -> String {
 }
 
 impl Property for Precedence {
-    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
+    fn on_send(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus<'_>,
+    ) {
         status.for_each_trigger(message, context, |status, bindings| match self.quorum {
             Some(quorum) => self.check_needs(quorum, &message.sent, bindings, context, status),
             None => self.check_never_after(&message.sent, bindings, context, status),
@@ -211,7 +216,7 @@ impl Property for Precedence {
         &mut self,
         message: &Message<'_>,
         context: &RuleContext,
-        status: &mut RuleStatus,
+        status: &mut RuleStatus<'_>,
     ) {
         self.record(status.rule, message, message.sent, context);
     }

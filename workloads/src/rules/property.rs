@@ -18,10 +18,15 @@ const MAX_CHARS: usize = 400;
 /// The state machine that checks one rule against the messages that it applies to.
 pub(super) trait Property: Send {
     /// Handles a message that a node or client sends.
-    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus);
+    fn on_send(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus<'_>,
+    );
 
     /// Handles the first delivery of a message to a node.
-    fn on_deliver(&mut self, _: &Message<'_>, _: &RuleContext, _: &mut RuleStatus) {}
+    fn on_deliver(&mut self, _: &Message<'_>, _: &RuleContext, _: &mut RuleStatus<'_>) {}
 
     /// Handles a node being killed, which loses its in-memory state.
     fn on_kill(&mut self, _: ParticipantId) {}
@@ -32,21 +37,21 @@ pub(super) trait Property: Send {
     }
 
     /// Performs the final checks. Not called if the run was interrupted.
-    fn finish(&mut self, _: &RuleContext, _: &mut RuleStatus) {}
+    fn finish(&mut self, _: &RuleContext, _: &mut RuleStatus<'_>) {}
 }
 
 /// The results of a rule so far.
-pub(super) struct RuleStatus {
-    pub(super) rule: &'static Rule,
+pub(super) struct RuleStatus<'a> {
+    pub(super) rule: &'a Rule,
     /// The number of times that the rule could have been violated.
     pub(super) checked_count: u64,
-    pub(super) fields: FieldCoverage,
+    pub(super) fields: FieldCoverage<'a>,
     pub(super) anomalies: AnomalyCollector,
     /// The reason that the result is unknown, if it is.
     pub(super) unknown_reason: Option<String>,
 }
 
-impl RuleStatus {
+impl RuleStatus<'_> {
     /// Calls `check` for each match of `message` against the rule's `when` patterns. Ignores
     /// messages that were not sent by a node.
     pub(super) fn for_each_trigger(

@@ -48,7 +48,7 @@ impl LeadsTo {
         &mut self,
         message: &Message<'_>,
         context: &RuleContext,
-        status: &mut RuleStatus,
+        status: &mut RuleStatus<'_>,
     ) {
         let (rule, sent): (&Rule, _) = (status.rule, message.sent);
         let is_between_nodes = context.is_node(sent.src) && context.is_node(sent.dest);
@@ -78,7 +78,12 @@ impl LeadsTo {
 }
 
 impl Property for LeadsTo {
-    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
+    fn on_send(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus<'_>,
+    ) {
         let (rule, sent) = (status.rule, &message.sent);
         if !context.is_node(sent.src) {
             return;
@@ -113,7 +118,7 @@ impl Property for LeadsTo {
         &mut self,
         message: &Message<'_>,
         context: &RuleContext,
-        status: &mut RuleStatus,
+        status: &mut RuleStatus<'_>,
     ) {
         self.add_obligations(message, context, status);
     }
@@ -126,7 +131,7 @@ impl Property for LeadsTo {
         !self.pending.is_empty()
     }
 
-    fn finish(&mut self, context: &RuleContext, status: &mut RuleStatus) {
+    fn finish(&mut self, context: &RuleContext, status: &mut RuleStatus<'_>) {
         let within_ns = status.rule.within_ns.unwrap_or(GRACE_NS);
         for (sent, bindings) in self.pending.values() {
             if sent.time_ns + within_ns < context.now_ns {

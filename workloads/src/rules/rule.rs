@@ -6,7 +6,7 @@ use super::message::Message;
 use crate::syntax::pattern::{Bindings, Pattern, VarName, match_all};
 
 /// The variables that every message binds implicitly.
-pub(super) const ENVELOPE_VARIABLES: [VarName; 4] = ["src", "dest", "type", "message"];
+pub(super) const ENVELOPE_VARIABLES: [&str; 4] = ["src", "dest", "type", "message"];
 
 /// A condition that must hold whenever a node sends a matching message.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(crate) struct Rule {
 }
 
 /// The condition that a rule imposes on matching messages.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq)]
 pub(super) enum RuleCondition {
     /// All messages of a group have the same value.
     SameValue(VarName),
@@ -65,10 +65,10 @@ pub(super) enum Quorum {
 #[derive(Debug)]
 pub(super) struct MessagePattern {
     pub(super) pattern: Pattern,
-    pub(super) kind: Option<VarName>,
-    pub(super) fields: Vec<(VarName, Pattern)>,
+    pub(super) kind: Option<String>,
+    pub(super) fields: Vec<(String, Pattern)>,
     /// The patterns for the fields of the request, if `in_reply_to` is an object pattern.
-    pub(super) request: Vec<(VarName, Pattern)>,
+    pub(super) request: Vec<(String, Pattern)>,
     /// The variables that this pattern shares with `when`.
     pub(super) shared: Vec<VarName>,
 }
@@ -76,20 +76,22 @@ pub(super) struct MessagePattern {
 impl MessagePattern {
     /// Splits a pattern into its type, its own fields and the fields of its request.
     pub(super) fn new(pattern: Pattern) -> Self {
-        let leak = |name: &str| -> VarName { name.to_owned().leak() };
-        let owned = |(name, field): (&str, &Pattern)| (leak(name), field.clone());
-        let (mut fields, mut request) = (Vec::new(), Vec::new());
-        for field in pattern.fields() {
-            match field {
-                ("type", kind) if kind.as_str().is_some() => {}
-                ("in_reply_to", request_pattern @ Pattern::Map(_)) => {
-                    request.extend(request_pattern.fields().map(owned));
+        let mut fields = Vec::new();
+        let mut request = Vec::new();
+        for (name, field) in pattern.fields() {
+            match name {
+                "type" if field.as_str().is_some() => {}
+                "in_reply_to" if matches!(field, Pattern::Map(_)) => {
+                    for (request_name, request_field) in field.fields() {
+                        request.push((request_name.into(), request_field.clone()));
+                    }
                 }
-                field => fields.push(owned(field)),
+                _ => fields.push((name.into(), field.clone())),
             }
         }
+
         Self {
-            kind: pattern.message_type().map(leak),
+            kind: pattern.message_type().map(str::to_owned),
             pattern,
             fields,
             request,
@@ -99,7 +101,7 @@ impl MessagePattern {
 
     /// Returns whether a message of type `kind` can match.
     pub(super) fn matches_type(&self, kind: &str) -> bool {
-        self.kind.is_none_or(|own| own == kind)
+        self.kind.as_ref().is_none_or(|own| own == kind)
     }
 }
 
@@ -135,20 +137,28 @@ impl Rule {
     }
 
     /// Returns whether the rule uses the variable `name`.
-    pub(super) fn uses_variable(&self, name: VarName) -> bool {
-        let own = match self.condition {
+    pub(super) fn uses_variable(&self, name: &str) -> bool {
+        let own = match &self.condition {
             RuleCondition::SameValue(own)
             | RuleCondition::Lamport(own)
-            | RuleCondition::Monotonic { variable: own, .. } => own,
+            | RuleCondition::Monotonic { variable: own, .. } => own.as_str(),
             _ => "",
         };
-        let has = |one: &MessagePattern| {
-            let mut bound = &one.pattern.variables() | &BTreeSet::from(ENVELOPE_VARIABLES);
-            bound.remove(name);
-            one.pattern.variables().contains(name)
-                || one.pattern.first_unbound_operand(&mut bound).is_some()
+        let is_used_in = |message: &MessagePattern| {
+            let variables = message.pattern.variables();
+            if variables.contains(name) {
+                return true;
+            }
+            let mut others = variables
+                .into_iter()
+                .chain(ENVELOPE_VARIABLES)
+                .filter(|other| *other != name)
+                .map(VarName::from)
+                .collect();
+            message.pattern.first_unbound_operand(&mut others).is_some()
         };
-        own == name || self.per.contains(&name) || self.patterns().any(has)
+
+        own == name || self.per.iter().any(|other| other == name) || self.patterns().any(is_used_in)
     }
 
     /// Calls `on_match` with the pattern's index and the bindings for each match of `message`
@@ -161,7 +171,7 @@ impl Rule {
     ) {
         let patterns = patterns.iter().enumerate();
         for (index, pattern) in patterns.filter(|(_, pattern)| pattern.matches_type(message.kind)) {
-            let request_field = |name: VarName| message.request.as_ref()?.get(name);
+            let request_field = |name: &str| message.request.as_ref()?.get(name);
             let request = pattern
                 .request
                 .iter()
@@ -199,7 +209,7 @@ impl Rule {
             let shared = other
                 .shared
                 .iter()
-                .map(|name| (*name, bindings.get_or_null(name)));
+                .map(|name| (name.as_str(), bindings.get_or_null(name)));
             other
                 .pattern
                 .to_display_string(&Bindings::from_borrowed(shared))

@@ -21,11 +21,10 @@ fn run_script(rule: &str, script: &str) -> CheckResult {
     let rule = TomlFile::parse(&text, |file, rule: RawRule| {
         rule.parse(&mut file.cursor(""), "Rule")
     });
-    let rule = Box::leak(Box::new(
-        rule.expect("the rule is valid")
-            .expect("the rule is complete"),
-    ));
-    let mut monitor = RulesMonitor::new(&[("rule", rule)], &["n0", "n1", "n2"].map(String::from));
+    let rule = rule
+        .expect("the rule is valid")
+        .expect("the rule is complete");
+    let mut monitor = RulesMonitor::new(&[("rule", &rule)], &["n0", "n1", "n2"].map(String::from));
     let (mut time_ns, mut messages) = (0, Vec::<MessageEvent>::new());
     for step in script.split("; ") {
         let words: Vec<&str> = step.split(' ').collect();

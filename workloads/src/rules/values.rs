@@ -10,17 +10,22 @@ use serde_json::Value;
 use super::context::RuleContext;
 use super::message::{Message, MessageMeta, ParticipantId};
 use super::property::{GroupMap, Property, RuleStatus};
-use crate::syntax::pattern::{VarName, compare_values};
+use crate::syntax::pattern::compare_values;
 
 /// Checks a `one` rule by comparing each value with the first one in its group. Holds the variable
 /// to compare, and the first message and value of each group.
-pub(super) struct SameValue(
-    pub(super) VarName,
+pub(super) struct SameValue<'a>(
+    pub(super) &'a str,
     pub(super) GroupMap<Option<(MessageMeta, Value)>>,
 );
 
-impl Property for SameValue {
-    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
+impl Property for SameValue<'_> {
+    fn on_send(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus<'_>,
+    ) {
         let (name, sent) = (self.0, &message.sent);
         status.for_each_trigger(message, context, |status, bindings| {
             let (value, group) = (
@@ -40,8 +45,8 @@ impl Property for SameValue {
 
 /// Checks a `rises` or `never_falls` rule. Concurrent messages from different nodes are not
 /// compared.
-pub(super) struct Monotonic {
-    pub(super) variable: VarName,
+pub(super) struct Monotonic<'a> {
+    pub(super) variable: &'a str,
     pub(super) strictly: bool,
     /// The recent values of each sender, by group.
     pub(super) last: GroupMap<Vec<RecentValues>>,
@@ -53,8 +58,13 @@ type RecentValues = VecDeque<(MessageMeta, Value)>;
 /// seen the newest.
 const MAX_RECENT: usize = 64;
 
-impl Property for Monotonic {
-    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
+impl Property for Monotonic<'_> {
+    fn on_send(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus<'_>,
+    ) {
         let (name, sent) = (self.variable, &message.sent);
         // Real-time order also counts: a response to one client precedes any later client request.
         let client_request = sent.request.filter(|_| !context.is_node(sent.dest));
@@ -98,8 +108,8 @@ impl Property for Monotonic {
 
 /// Checks Lamport's clock condition. Holds the variable that carries the timestamp, and the
 /// timestamps that each node has received.
-pub(super) struct Lamport(
-    pub(super) VarName,
+pub(super) struct Lamport<'a>(
+    pub(super) &'a str,
     pub(super) FxHashMap<ParticipantId, ReceivedTimestamps>,
 );
 
@@ -124,8 +134,13 @@ impl ReceivedTimestamps {
     }
 }
 
-impl Property for Lamport {
-    fn on_send(&mut self, message: &Message<'_>, context: &RuleContext, status: &mut RuleStatus) {
+impl Property for Lamport<'_> {
+    fn on_send(
+        &mut self,
+        message: &Message<'_>,
+        context: &RuleContext,
+        status: &mut RuleStatus<'_>,
+    ) {
         let (name, sent) = (self.0, &message.sent);
         status.for_each_trigger(message, context, |status, bindings| {
             let (time, received) = (
@@ -153,7 +168,7 @@ impl Property for Lamport {
         &mut self,
         message: &Message<'_>,
         context: &RuleContext,
-        status: &mut RuleStatus,
+        status: &mut RuleStatus<'_>,
     ) {
         let received = self.1.entry(message.sent.dest).or_default();
         received.mark_read(context.read_horizon_ns(message.sent.dest));

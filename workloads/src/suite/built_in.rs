@@ -1,7 +1,7 @@
 //! The suites that ship with Splitbrain.
 
 use super::Suite;
-use crate::loader::scenarios::scenario_by_name;
+use crate::loader::scenarios::resolve_built_in;
 use crate::syntax::toml_file::FileErrors;
 
 /// A suite that ships with Splitbrain.
@@ -22,7 +22,7 @@ impl BuiltInSuite {
     ///
     /// Fails if the embedded file is invalid, which a unit test rules out.
     pub fn parse(&self) -> Result<Suite, FileErrors> {
-        Suite::parse(self.text, &scenario_by_name)
+        Suite::parse(self.text, &resolve_built_in)
     }
 }
 

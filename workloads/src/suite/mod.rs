@@ -17,13 +17,15 @@ pub mod transcript;
 pub use built_in::{BUILT_IN, BuiltInSuite, built_in};
 pub use challenge::{Challenges, PathMatch};
 
+use std::sync::Arc;
+
 use checker::Verdict;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 use strum::IntoStaticStr;
 
-use crate::loader::scenarios::{ScenarioResolver, resolve_scenario};
+use crate::loader::scenarios::{ScenarioResolver, resolve_scenario, scenario_of};
 use crate::options::{MAX_SEEDS, RunOptions};
 use crate::random::Seed;
 use crate::syntax::toml_file::{FileErrors, strict_schema};
@@ -99,7 +101,7 @@ impl Item {
     /// Returns the scenario of a run item whose programs communicate over TCP. Other items test a
     /// single program on stdin and stdout.
     #[must_use]
-    pub fn network_scenario(&self) -> Option<&'static Scenario> {
+    pub fn network_scenario(&self) -> Option<&Scenario> {
         let ItemKind::Run(run) = &self.kind else {
             return None;
         };
@@ -211,11 +213,11 @@ impl Suite {
     /// Builds the default suite of a workload, which has one item for each check. The items share
     /// 100 points evenly.
     #[must_use]
-    pub fn from_workload(workload: &Workload) -> Self {
+    pub fn from_workload(workload: &Arc<Workload>) -> Self {
         let mut checks: Vec<_> = workload
             .checks
             .iter()
-            .map(|check| (check.name, check.doc))
+            .map(|check| (check.name.as_str(), check.doc.as_str()))
             .collect();
         if checks.is_empty() {
             checks.push(("answers", "Every response matches the workload file"));
@@ -228,13 +230,15 @@ impl Suite {
                 "Without faults, nodes complete nearly all requests",
             ));
         }
+
+        let defaults = scenario_of(workload).run_options();
         let item = |(index, (name, doc)): (usize, &(&str, &str))| {
             let others = checks.iter().map(|(other, _)| (*other).to_owned());
             let mut options = RunOptions {
                 without: others
                     .filter(|other| other != name && other != FAULT_FREE_ITEM)
                     .collect(),
-                ..workload.options.clone()
+                ..defaults.clone()
             };
             options.nemesis.retain(|_| *name != FAULT_FREE_ITEM);
             // The remainder of the division goes to the first items.
@@ -253,8 +257,8 @@ impl Suite {
             }
         };
         Self {
-            name: workload.name.to_owned(),
-            title: workload.title.to_owned(),
+            name: workload.name.clone(),
+            title: workload.title.clone(),
             notes: None,
             calibrate: false,
             challenges: Challenges::default(),

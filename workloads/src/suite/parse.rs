@@ -11,7 +11,7 @@ use crate::loader::raw::RawRequirement;
 use crate::loader::scenarios::{ScenarioResolver, resolve_workload};
 use crate::options::MAX_POINTS;
 use crate::suite::transcript::RawCase;
-use crate::syntax::toml_file::{FileErrors, TomlFile, leak_single_line};
+use crate::syntax::toml_file::{FileErrors, TomlFile, single_line};
 use crate::workload::variant::VariantTables;
 use crate::workload::{Bug, Requirement, variant};
 
@@ -104,7 +104,7 @@ pub(super) fn parse(text: &str, find: ScenarioResolver<'_>) -> Result<Suite, Fil
                 RawItemKind::Run(run) => ItemKind::Run(Box::new(run.resolve(
                     file,
                     &format!("item.{i}"),
-                    workload,
+                    workload.as_ref(),
                     find,
                 ))),
             };
@@ -145,12 +145,12 @@ fn resolve_requirements(
         let at = &mut file.cursor(&format!("requirement.{name}"));
         let item = at.lookup("check", &table.check, &ids);
         requirements.extend(item.map(|item| Requirement {
-            name: leak_single_line(name),
-            text: leak_single_line(&table.text),
-            check: leak_single_line(item),
+            name: single_line(name),
+            text: single_line(&table.text),
+            check: single_line(item),
             bug: table.bug.as_deref().map(|name| Bug {
-                node: "",
-                name: leak_single_line(name),
+                node: String::new(),
+                name: single_line(name),
                 doc: String::new(),
                 fails: None,
                 anomalies: Vec::new(),
@@ -173,7 +173,7 @@ fn resolve_variants(
         _ => None,
     });
     let bugs = workloads.flat_map(|workload| &workload.bugs);
-    let bugs: Vec<&str> = bugs.map(|bug| bug.name).collect();
+    let bugs: Vec<&str> = bugs.map(|bug| bug.name.as_str()).collect();
     let ids: Vec<&str> = items.iter().map(|item| item.id.as_str()).collect();
     variant::resolve(file, tables, &bugs, &ids)
 }

@@ -1,6 +1,7 @@
 //! Parses an item of kind `run`, which may extend its scenario with tables of its own.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -75,7 +76,7 @@ impl RawRun {
         self,
         file: &mut TomlFile<'_>,
         path: &str,
-        default_workload: Option<&'static Workload>,
+        default_workload: Option<&Arc<Workload>>,
         find: ScenarioResolver<'_>,
     ) -> RunItem {
         for (name, rule) in &self.rule {
@@ -83,16 +84,17 @@ impl RawRun {
         }
         let is_valid = !file.has_errors();
         let (at, mut run) = (&mut file.cursor(path), self.run);
-        let workload = match at.contains_key("workload") {
-            true => find_workload(at, &run.options.workload, find),
-            false => default_workload,
+        let workload = if at.contains_key("workload") {
+            find_workload(at, &run.options.workload, find)
+        } else {
+            default_workload.cloned()
         };
         let (base, replacement) = match &self.scenario {
             Some(name) => (
                 find(name).map_err(|error| at.error("scenario", error)).ok(),
-                workload,
+                workload.as_ref(),
             ),
-            None => (workload.map(scenario_of), None),
+            None => (workload.as_ref().map(scenario_of), None),
         };
         if self.scenario.is_none() && workload.is_none() && !at.contains_key("workload") {
             at.error_if_first(
@@ -103,7 +105,10 @@ impl RawRun {
             true => extend(at, base, replacement),
             false => Some(base),
         });
-        let defaults = scenario.map(|it| it.options.clone()).unwrap_or_default();
+        let defaults = scenario
+            .as_ref()
+            .map(Scenario::run_options)
+            .unwrap_or_default();
         run.options = run.options.resolve(at, &defaults);
         run.options.workload = defaults.workload;
         if let Some(scenario) = scenario {
@@ -123,27 +128,27 @@ pub(super) fn find_workload(
     at: &mut TableCursor<'_, '_>,
     name: &str,
     find: ScenarioResolver<'_>,
-) -> Option<&'static Workload> {
-    let found = workload_by_name(name).or_else(|_| match find(name)? {
-        Scenario {
-            text: None,
-            workload,
-            ..
-        } => Ok(*workload),
-        _ => Err(format!(
-            "{name} is a scenario: write scenario = \"{name}\" in an item"
-        )),
-    });
-    found.map_err(|error| at.error("workload", error)).ok()
+) -> Option<Arc<Workload>> {
+    if let Ok(workload) = workload_by_name(name) {
+        return Some(Arc::clone(workload));
+    }
+
+    let message = match find(name) {
+        Ok(scenario) if scenario.text.is_none() => return Some(Arc::clone(&scenario.workload)),
+        Ok(_) => format!("{name} is a scenario: write scenario = \"{name}\" in an item"),
+        Err(error) => error,
+    };
+    at.error("workload", message);
+    None
 }
 
 /// Returns `base` with the item's tables, so that the run directory records everything that the run
 /// was checked against. The item's options are included, because the tables may depend on them.
 fn extend(
     at: &mut TableCursor<'_, '_>,
-    base: &'static Scenario,
-    workload: Option<&Workload>,
-) -> Option<&'static Scenario> {
+    base: Arc<Scenario>,
+    workload: Option<&Arc<Workload>>,
+) -> Option<Arc<Scenario>> {
     let (mut tables, mut options) = (Table::new(), Table::new());
     for (key, value) in at.to_table() {
         match key.as_str() {
@@ -157,6 +162,6 @@ fn extend(
         return Some(base);
     }
     tables.insert("options".to_owned(), options.into());
-    let extended = extend_scenario(base, workload, tables);
+    let extended = extend_scenario(&base, workload, tables);
     extended.map_err(|error| at.error("", error)).ok()
 }

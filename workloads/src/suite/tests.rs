@@ -8,7 +8,7 @@ use crate::options::Concurrency;
 const HEADER: &str = "[suite]\nname = 's'\ntitle = 't'\n\n";
 
 fn parse(text: &str) -> Result<Suite, FileErrors> {
-    Suite::parse(text, &crate::scenario_by_name)
+    Suite::parse(text, &crate::resolve_built_in)
 }
 
 fn errors(items: &str) -> Vec<String> {
@@ -78,7 +78,7 @@ fn item_options_override_workload_defaults() {
     );
     let find = |name: &str| {
         (name == "mine.toml")
-            .then_some(crate::scenario_of(workload))
+            .then_some(crate::scenario_of(&workload))
             .ok_or_else(String::new)
     };
     let suite = Suite::parse(&text, &find).expect("the suite is valid");
@@ -124,7 +124,7 @@ fn item_extends_its_scenario() {
     };
     let scenario = resolve_scenario(&run.options).expect("a scenario");
     assert_eq!(
-        (scenario.faults.len(), scenario.workload.name),
+        (scenario.faults.len(), scenario.workload.name.as_str()),
         (1, "quorum-kv")
     );
     assert_eq!(run.options.time_limit, 30.0);

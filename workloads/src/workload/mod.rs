@@ -4,6 +4,7 @@ pub mod scenario;
 pub(crate) mod variant;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use checker::history::{Operation, ValueTable};
 use checker::{Guarantee, Level, Settings};
@@ -17,12 +18,12 @@ use crate::fault::Fault;
 use crate::monitor::{MonitorFactory, MonitorSettings};
 use crate::options::{RunOptions, unknown_name_message};
 use crate::rules::{RawRule, Rule};
-use crate::syntax::toml_file::{TomlFile, leak_single_line, number};
+use crate::syntax::toml_file::{TomlFile, number, single_line};
 use variant::VariantTables;
 
 /// A function that resolves a workload by name or path. Its error lists the known workloads or
 /// describes the problems in the file.
-pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<&'static Workload, String>;
+pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<Arc<Workload>, String>;
 
 /// The names of the checks that are available for every workload.
 pub(crate) const COMMON_CHECKS: [&str; 8] = [
@@ -55,13 +56,13 @@ const MAELSTROM_WORKLOADS: [&str; 10] = [
 pub struct Workload {
     /// The name used on the command line. For a workload file, it is the file name without the
     /// extension.
-    pub name: &'static str,
+    pub name: String,
     /// A one-line description, shown in listings.
-    pub title: &'static str,
+    pub title: String,
     /// The specification that a node must implement.
-    pub doc: &'static str,
+    pub doc: String,
     /// The TOML source of the workload.
-    pub text: &'static str,
+    pub text: String,
     /// The default run options, which flags can override.
     pub options: RunOptions,
     /// The workload's own checks. Every run also has the `protocol`, `crash` and `progress` checks.
@@ -77,7 +78,7 @@ pub struct Workload {
     pub availability: AvailabilityRule,
     /// The built-in workload whose messages this one uses: the one that it extends, or itself.
     pub(crate) base: Option<&'static str>,
-    pub(crate) operations: &'static Operations,
+    pub(crate) operations: Arc<Operations>,
     /// The constructor of a custom, stateful generator. If it is set, `operations` only provides
     /// examples.
     pub(crate) custom_generator: Option<GeneratorFactory>,
@@ -87,10 +88,10 @@ impl Workload {
     /// Returns the workload of a scenario that has none. It has no operations and no checks.
     pub(crate) fn without_operations() -> Self {
         Self {
-            name: "",
-            title: "",
-            doc: "",
-            text: "",
+            name: String::new(),
+            title: String::new(),
+            doc: String::new(),
+            text: String::new(),
             options: RunOptions::default(),
             checks: Vec::new(),
             bugs: Vec::new(),
@@ -98,17 +99,17 @@ impl Workload {
             variants: VariantTables::new(),
             availability: AvailabilityRule::default(),
             base: None,
-            operations: Box::leak(Box::default()),
+            operations: Arc::default(),
             custom_generator: None,
         }
     }
 
     /// Creates the operation generator for a run.
     #[must_use]
-    pub fn generator(&self, setup: &RunSetup<'_>) -> Box<dyn Generator> {
+    pub fn generator(&self, setup: &RunSetup<'_>) -> Box<dyn Generator + '_> {
         match self.custom_generator {
             Some(factory) => (factory.create)(setup),
-            None => Box::new(TemplateGenerator::new(self.operations, setup)),
+            None => Box::new(TemplateGenerator::new(&self.operations, setup)),
         }
     }
 
@@ -137,7 +138,7 @@ impl Workload {
     /// Returns the message types of the read-only requests if `is_read_only` is set, and of the
     /// updates otherwise, in file order.
     #[must_use]
-    pub fn request_types(&self, is_read_only: bool) -> Vec<&'static str> {
+    pub fn request_types(&self, is_read_only: bool) -> Vec<&str> {
         self.operations.request_types(is_read_only)
     }
 
@@ -225,8 +226,8 @@ impl Workload {
     }
 
     /// Returns the names of the checks that `--without` can skip.
-    pub fn optional_checks(&self) -> impl Iterator<Item = &'static str> + Clone {
-        let own = self.checks.iter().map(|check| check.name);
+    pub fn optional_checks(&self) -> impl Iterator<Item = &str> + Clone {
+        let own = self.checks.iter().map(|check| check.name.as_str());
         own.chain(["progress", "availability", "side-channel"])
     }
 
@@ -250,11 +251,11 @@ impl Workload {
 #[derive(Debug, Clone)]
 pub struct Requirement {
     /// The `NAME` of its `[requirement.NAME]` table.
-    pub name: &'static str,
+    pub name: String,
     /// The requirement, as a sentence for students.
-    pub text: &'static str,
+    pub text: String,
     /// The name of the check that enforces it.
-    pub check: &'static str,
+    pub check: String,
     /// A bug that violates this requirement and no other. An inherited requirement keeps the bug of
     /// the extended workload.
     pub bug: Option<Bug>,
@@ -276,7 +277,7 @@ pub struct AvailabilityRule {
     /// The nodes that must also complete requests during the scheduled faults of a scenario.
     pub(crate) during_scheduled_faults: Vec<String>,
     /// The error codes that are legitimate refusals, for each function in the history.
-    pub(crate) refusals: BTreeMap<&'static str, Vec<i64>>,
+    pub(crate) refusals: BTreeMap<String, Vec<i64>>,
 }
 
 impl AvailabilityRule {
@@ -301,18 +302,18 @@ impl AvailabilityRule {
 #[derive(Debug, Clone)]
 pub struct CheckDef {
     /// The name used in results.
-    pub name: &'static str,
+    pub name: String,
     /// A description of the property that it checks.
-    pub doc: &'static str,
+    pub doc: String,
     pub(crate) kind: CheckKind,
 }
 
 impl CheckDef {
     pub(crate) fn from_rule(name: &str, rule: Rule) -> Self {
         Self {
-            name: leak_single_line(name),
-            doc: leak_single_line(&format!("{}.", rule.title)),
-            kind: CheckKind::Rule(Box::leak(Box::new(rule))),
+            name: single_line(name),
+            doc: single_line(&format!("{}.", rule.title)),
+            kind: CheckKind::Rule(Arc::new(rule)),
         }
     }
 
@@ -335,7 +336,7 @@ impl CheckDef {
     /// Returns the message patterns that the check refers to. Empty unless the check is a rule.
     #[must_use]
     pub fn message_patterns(&self) -> Vec<String> {
-        match self.kind {
+        match &self.kind {
             CheckKind::Rule(rule) => rule.format_patterns_with_roles(),
             _ => Vec::new(),
         }
@@ -352,18 +353,18 @@ pub(crate) enum CheckKind {
     /// Runs a monitor, written in Rust, over all events.
     Monitor(MonitorFactory),
     /// Runs a monitor with settings from the workload file, such as a `[raft]` table.
-    ConfiguredMonitor(&'static dyn MonitorSettings),
+    ConfiguredMonitor(Arc<dyn MonitorSettings>),
     /// Evaluates a message rule from the workload file.
-    Rule(&'static Rule),
+    Rule(Arc<Rule>),
 }
 
 /// A custom model, with the operations that it covers.
 #[derive(Debug, Clone)]
 pub struct CustomModelSpec {
     /// The path of the program.
-    pub path: &'static str,
+    pub path: String,
     /// The functions that are checked, in the form of [`GuaranteeSpec::functions`].
-    pub functions: Vec<(&'static str, &'static str)>,
+    pub functions: Vec<(String, String)>,
 }
 
 /// A guarantee, with the operations that it covers and the parameters of its model.
@@ -373,7 +374,7 @@ pub struct GuaranteeSpec {
     pub guarantee: Guarantee,
     /// Pairs of a function name in the history and the model's name for it. Operations with other
     /// functions are not checked.
-    pub functions: Vec<(&'static str, &'static str)>,
+    pub functions: Vec<(String, String)>,
     /// The initial value of a register.
     pub(crate) initial: Value,
     /// The number of permits of a semaphore.
@@ -396,10 +397,10 @@ impl GuaranteeSpec {
 pub struct Bug {
     /// The name of the workload, which is also that of its reference node.
     #[serde(skip)]
-    pub node: &'static str,
+    pub node: String,
     /// The name of the bug.
     #[serde(skip)]
-    pub name: &'static str,
+    pub name: String,
     /// A one-sentence description of the bug.
     #[serde(default)]
     pub doc: String,

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use strum::{EnumMessage, EnumString, IntoStaticStr, VariantArray};
 
 use crate::options::unknown_name_message;
-use crate::syntax::toml_file::{TomlFile, leak_single_line};
+use crate::syntax::toml_file::{TomlFile, single_line};
 
 /// A change to the behavior of a correct program, made at the protocol level.
 #[derive(
@@ -183,7 +183,7 @@ pub(crate) fn resolve(
             );
         }
         for reason in table.allowed.iter_mut().chain(&mut table.forbidden) {
-            *reason = leak_single_line(reason).to_owned();
+            *reason = single_line(reason);
         }
     }
     tables

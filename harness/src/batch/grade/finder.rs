@@ -33,7 +33,7 @@ pub(crate) struct Finder<'a> {
     /// The builds, by entry point.
     built: BTreeMap<PathBuf, Result<Program, PrepareError>>,
     /// The probes, by entry point and workload.
-    probed: BTreeMap<(PathBuf, &'static str), Probed>,
+    probed: BTreeMap<(PathBuf, String), Probed>,
     /// The real time that probes and their builds have taken.
     probe_time: Duration,
 }
@@ -212,12 +212,13 @@ impl<'a> Finder<'a> {
         workload: &Workload,
         prober: Prober,
     ) -> Result<bool, PrepareError> {
-        let is_similar = |it: &&Workload| {
-            it.is_from_maelstrom()
-                && it.request_types(false) == workload.request_types(false)
-                && it.request_types(true) == workload.request_types(true)
-        };
-        for other in built_in_workloads().filter(is_similar) {
+        for other in built_in_workloads() {
+            let is_similar = other.is_from_maelstrom()
+                && other.request_types(false) == workload.request_types(false)
+                && other.request_types(true) == workload.request_types(true);
+            if !is_similar {
+                continue;
+            }
             if self.probe(path, other, prober).await?.0 == ProbeResult::Passed {
                 return Ok(true);
             }
@@ -229,10 +230,10 @@ impl<'a> Finder<'a> {
     async fn probe(
         &mut self,
         path: &Path,
-        workload: &'static Workload,
+        workload: &Workload,
         prober: Prober,
     ) -> Result<Probed, PrepareError> {
-        let key = (path.to_owned(), workload.name);
+        let key = (path.to_owned(), workload.name.clone());
         if let Some(known) = self.probed.get(&key) {
             return Ok(known.clone());
         }
@@ -265,7 +266,7 @@ impl<'a> Finder<'a> {
             .into_iter()
             .chain(subcommands(workload).into_iter().map(Some))
         {
-            let mut program = built.for_item("", workload.name);
+            let mut program = built.for_item("", &workload.name);
             program.args.extend(subcommand.clone());
             let result = prober.probe(&program, workload).await?;
             if result > probed.0 {

@@ -106,7 +106,7 @@ pub(super) fn keywords(workload: &Workload) -> Vec<String> {
 
 /// Returns the subcommands with which a single program may select `workload`.
 pub(super) fn subcommands(workload: &Workload) -> Vec<String> {
-    let name = workload.name;
+    let name = workload.name.as_str();
     let words = name.split('-').filter(|it| it.len() > 2);
     let mut all = Vec::from_iter(
         [name, name.trim_end_matches('s')]

@@ -50,7 +50,7 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
 fn item() -> Item {
     let text = "[suite]\nname='s'\ntitle='t'\n[[item]]\nid='i'\npoints=7\nkind='run'\n\
                 workload='echo'\n";
-    Suite::parse(text, &workloads::scenario_by_name)
+    Suite::parse(text, &workloads::resolve_built_in)
         .unwrap()
         .items
         .remove(0)
@@ -195,7 +195,7 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
         clock: crate::run::ClockMode::Auto,
         sub_suites: BTreeMap::new(),
         item_programs: BTreeMap::new(),
-        suite: Suite::parse(SUITE, &workloads::scenario_by_name).unwrap(),
+        suite: Suite::parse(SUITE, &workloads::resolve_built_in).unwrap(),
         program: Some(Program {
             bin,
             args: Vec::new(),

@@ -54,8 +54,6 @@ pub(super) fn derive(variant: Variant, target: &MutationTarget) -> Option<GradeR
     }
     let tables = Table::from_iter([("fault".to_owned(), faults.into())]);
     let extended = extend_scenario(scenario, None, tables).ok()?;
-    run.options
-        .workload_text
-        .clone_from(&extended.options.workload_text);
+    run.options.workload_text = extended.run_options().workload_text;
     Some(request)
 }

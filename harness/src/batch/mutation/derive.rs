@@ -77,6 +77,7 @@ fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Opt
         requests,
         players: target
             .workload
+            .as_deref()
             .map_or(&[][..], Workload::simulated_nodes)
             .to_vec(),
         delay_ms: delay_ms(variant, target),
@@ -88,6 +89,7 @@ fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Opt
 fn needs_retransmission(target: &MutationTarget) -> bool {
     target
         .workload
+        .as_deref()
         .is_some_and(|it| it.availability.under_faults)
 }
 
@@ -125,7 +127,7 @@ fn untested_reason(variant: Variant, baselines: &[Baseline]) -> UntestedReason {
         _ if targets().any(|target| target.node_count() > 1) => {
             UntestedReason::NotApplicable("The program sends no messages to peers.")
         }
-        _ if targets().all(|target| target.workload.is_some_and(is_for_one_node)) => {
+        _ if targets().all(|target| target.workload.as_deref().is_some_and(is_for_one_node)) => {
             UntestedReason::NotApplicable("The workload has a single node.")
         }
         _ => UntestedReason::CoverageGap("No item runs more than one node."),
@@ -135,7 +137,7 @@ fn untested_reason(variant: Variant, baselines: &[Baseline]) -> UntestedReason {
 /// Returns the request types that a variant changes. The workload defines which ones are read-only.
 /// Without a workload, each request of a transcript counts as both a read and an update.
 fn affected_request_types(variant: Variant, target: &MutationTarget) -> Vec<String> {
-    let Some(workload) = target.workload else {
+    let Some(workload) = &target.workload else {
         return transcript_request_types(target);
     };
     let (reads, updates) = (workload.request_types(true), workload.request_types(false));
@@ -183,6 +185,7 @@ fn delay_ms(variant: Variant, target: &MutationTarget) -> u64 {
             ItemKind::Run(_)
                 if target
                     .workload
+                    .as_deref()
                     .is_some_and(Workload::converges_without_reads) =>
             {
                 configured.unwrap_or(EVENTUAL_DELAY_MS)

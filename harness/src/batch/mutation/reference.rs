@@ -23,5 +23,5 @@ pub(crate) fn reference_program(name: &str, bug: Option<&str>) -> io::Result<Pro
 
 /// Returns whether `bug` belongs to a built-in reference node rather than a user-supplied program.
 pub(crate) fn is_reference_bug(bug: &Bug) -> bool {
-    workload_by_name(bug.node).is_ok_and(|workload| workload.bugs.contains(bug))
+    workload_by_name(&bug.node).is_ok_and(|workload| workload.bugs.contains(bug))
 }

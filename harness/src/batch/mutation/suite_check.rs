@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use results::document::SuiteCheckDocument;
+use workloads::Variant;
 use workloads::random::Seed;
-use workloads::{Bug, Variant};
 
 use super::reference::{ACK_ONLY_NODE, is_reference_bug, reference_program};
 use super::{Baseline, Mutant, MutationTarget, derive_mutant};
@@ -108,18 +108,15 @@ impl SuiteCheck<'_> {
 /// Returns a mutant for each bug listed in the workload files. If there are none, falls back to
 /// `ACK_ONLY_NODE`, a node that only acknowledges requests.
 fn bug_mutants(targets: &[MutationTarget]) -> Result<Vec<Mutant>, FatalError> {
-    let target_bugs = |target: &MutationTarget| -> &'static [Bug] {
-        target.workload.map_or(&[], |workload| &workload.bugs)
-    };
-    let bugs = targets.iter().flat_map(target_bugs);
-    let names = bugs.filter(|bug| !bug.rare).map(|bug| bug.name);
+    let bugs = targets.iter().flat_map(MutationTarget::bugs);
+    let names = bugs.filter(|bug| !bug.rare).map(|bug| bug.name.as_str());
     let mut mutants = Vec::new();
     for name in names.collect::<BTreeSet<_>>() {
         let mut requests = Vec::new();
         for target in targets {
-            let program = match target_bugs(target).iter().find(|bug| bug.name == name) {
+            let program = match target.bugs().iter().find(|bug| bug.name == name) {
                 Some(bug) if is_reference_bug(bug) => {
-                    Some(reference_program(bug.node, Some(name))?)
+                    Some(reference_program(&bug.node, Some(name))?)
                 }
                 Some(_) => target.request.program.clone().map(|mut program| {
                     program.args.extend(["--bug", name].map(String::from));

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use protocol::Service;
 use results::document::{ItemCoverage, ItemResult};
@@ -27,7 +28,7 @@ pub struct MutationTarget {
     pub request: GradeRequest,
     /// The item's workload. An item that is not a run uses the workload of the first run in its
     /// suite.
-    pub workload: Option<&'static Workload>,
+    pub workload: Option<Arc<Workload>>,
     /// The `[variant.NAME]` tables that apply: outer suites first, the workload last.
     tables: Vec<(String, VariantTable)>,
 }
@@ -119,6 +120,14 @@ impl MutationTarget {
         })
     }
 
+    /// Returns the bugs that the item's workload lists.
+    pub(super) fn bugs(&self) -> &[workloads::Bug] {
+        match &self.workload {
+            Some(workload) => &workload.bugs,
+            None => &[],
+        }
+    }
+
     /// Returns the suite item.
     pub(super) fn item(&self) -> &Item {
         &self.request.suite.items[0]
@@ -188,9 +197,9 @@ fn applicable_tables(tables: &VariantTables, item: &Item) -> Vec<(String, Varian
         .collect()
 }
 
-fn item_workload(item: &Item) -> Option<&'static Workload> {
+fn item_workload(item: &Item) -> Option<Arc<Workload>> {
     match &item.kind {
-        ItemKind::Run(run) => resolve_workload(&run.options).ok(),
+        ItemKind::Run(run) => resolve_workload(&run.options).ok().cloned(),
         _ => None,
     }
 }

@@ -10,6 +10,7 @@ use results::campaign::{Cell, Manifest, Shard};
 use results::{Exit, render};
 use serde_json::{Value, json};
 use workloads::campaign::{Campaign, PlannedRun, ProgramSpec};
+use workloads::loader::FileLoader;
 use workloads::random::Seed;
 use workloads::{Scenario, resolve_scenario};
 
@@ -173,7 +174,8 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, FatalErro
     let text = std::fs::read_to_string(file)
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
     let base_dir = std::path::absolute(file)?.with_file_name("");
-    let find = |name: &str| scenario::load(&base_dir, name).map_err(|error| error.message);
+    let loader = FileLoader::default();
+    let find = |name: &str| scenario::load(&loader, &base_dir, name).map_err(|error| error.message);
     let campaign = Campaign::parse(&text, args.seed, &find)
         .map_err(|errors| FatalError::invalid_file("campaign", &name, &errors))?;
     let mut plan = CampaignPlan::new(campaign, base_dir, args.time);

@@ -179,7 +179,7 @@ fn correct_program(args: &CheckSuiteArgs, suite: &Suite) -> Result<Option<Progra
     let bugs =
         workloads.filter_map(|workload| workload.bugs.iter().find(|bug| is_reference_bug(bug)));
     let mut nodes = bugs
-        .map(|bug| bug.node)
+        .map(|bug| bug.node.as_str())
         .collect::<BTreeSet<_>>()
         .into_iter();
     Ok(match (nodes.next(), nodes.next()) {

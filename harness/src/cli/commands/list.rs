@@ -1,7 +1,5 @@
 //! `splitbrain list`: prints tables of built-in workloads, faults, suites and other items.
 
-use std::path::Path;
-
 use checker::Guarantee;
 use checker::models::ModelKind;
 use clap::ValueEnum;
@@ -75,7 +73,9 @@ fn row(name: impl Into<String>, text: impl Into<String>) -> Row {
 }
 
 fn workload_rows() -> Vec<Row> {
-    built_in_workloads().map(|w| row(w.name, w.title)).collect()
+    built_in_workloads()
+        .map(|workload| row(&workload.name, &workload.title))
+        .collect()
 }
 
 fn fault_rows() -> Vec<Row> {
@@ -121,7 +121,7 @@ fn render_models(output: &Output) -> String {
 
 fn scenario_rows() -> Result<Vec<Row>, FatalError> {
     let title = |built_in: &scenario::BuiltInScenario| {
-        let loaded = crate::cli::scenario::load(Path::new(""), built_in.name)?;
+        let loaded = workloads::scenario_by_name(built_in.name).map_err(FatalError::usage)?;
         Ok(row(built_in.name, &loaded.title))
     };
     scenario::BUILT_IN.iter().map(title).collect()
@@ -139,9 +139,9 @@ fn suite_rows() -> Result<Vec<Row>, FatalError> {
 fn node_rows() -> Vec<Row> {
     let stdio = nodes::NODES.iter().chain(nodes::RAFT_VARIANTS);
     let stdio = stdio.map(|n| row(n.name, n.title));
-    let in_python = built_in_workloads().filter(|w| nodes::exercise_program(w.name).is_some());
+    let in_python = built_in_workloads().filter(|w| nodes::exercise_program(&w.name).is_some());
     stdio
-        .chain(in_python.map(|w| row(w.name, format!("{} (requires python3)", w.title))))
+        .chain(in_python.map(|w| row(&w.name, format!("{} (requires python3)", w.title))))
         .chain([row(
             crate::batch::mutation::reference::ACK_ONLY_NODE,
             "Acknowledges every request without acting on it",

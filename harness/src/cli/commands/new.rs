@@ -30,7 +30,7 @@ pub(crate) fn run(
     if let Some(files) = server_files(workload) {
         return write_server(language, &files, dir.unwrap_or(Path::new(workload)), output);
     }
-    let workload = workload::from_argument(workload)?;
+    let workload = &workload::from_argument(workload)?;
     if workload.is_http() {
         return Err(FatalError::usage(format!(
             "{0} uses HTTP, but the starters use stdin and stdout. Run `splitbrain explain {0}` to \
@@ -47,7 +47,7 @@ pub(crate) fn run(
         messages: &messages,
         description: &description,
     };
-    let dir = dir.unwrap_or(Path::new(workload.name));
+    let dir = dir.unwrap_or(Path::new(&workload.name));
     // If the workload is a TOML file, copy it into the new directory next to the starter node.
     let file = Path::new(name_or_path)
         .file_name()

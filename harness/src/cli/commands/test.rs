@@ -1,6 +1,7 @@
 //! `splitbrain test`: runs one workload or scenario, once or with several seeds.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use checker::Verdict;
 use checker::report::Score;
@@ -10,6 +11,7 @@ use results::outcome::CommandOutcome;
 use results::run_dir::DirLock;
 use results::{Exit, VerdictDocument, render};
 use workloads::event::{MessageEvent, MessageEventKind};
+use workloads::loader::FileLoader;
 use workloads::{Event, Scenario};
 
 use crate::batch::executor::{Executor, ProgressLine};
@@ -84,26 +86,26 @@ pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, FatalError> 
     args.program.validate(args.program.bin.is_some())?;
     let program = args.program.to_program();
     let scenario = match &args.scenario {
-        Some(name) => scenario::load(base, name)?,
+        Some(name) => scenario::load(&FileLoader::default(), base, name)?,
         None => scenario::load_workload(base, name)?,
     };
-    let program = scenario::select_programs(scenario, base, program, args.dir.clone())?;
+    let program = scenario::select_programs(&scenario, base, program, args.dir.clone())?;
     if args.run.workload().is_none() && args.scenario.is_none() {
         output.info(&format!(
             "Note: testing the default workload, {name}. Use -w to choose another."
         ));
     }
-    run_seeds(args, scenario, program, output)
+    run_seeds(args, &scenario, program, output)
 }
 
 /// Runs the test with each seed. Stops at the first run that does not pass.
 fn run_seeds(
     args: &TestArgs,
-    scenario: &Scenario,
+    scenario: &Arc<Scenario>,
     program: Program,
     output: &Output,
 ) -> Result<Exit, FatalError> {
-    let mut options = args.run.to_options(&scenario.options)?;
+    let mut options = args.run.to_options(&scenario.run_options())?;
     if args.crash_points.is_some() && options.power_at_sync.replace(0).is_some() {
         let error = "--crash-points cannot be combined with the option `power_at_sync`";
         return Err(FatalError::usage(error));

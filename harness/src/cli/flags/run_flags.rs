@@ -331,7 +331,12 @@ mod tests {
             };
             let file =
                 |line: &str| format!("workload.extends = '{base}'\n[options]\n{context}\n{line}");
-            let load = |line: &str| &load_workload("w.toml", &file(line)).expect(line).options;
+            let load = |line: &str| {
+                load_workload("w.toml", &file(line))
+                    .expect(line)
+                    .options
+                    .clone()
+            };
             let variants = [
                 load(""),
                 load(&format!("{key} = {first}")),
@@ -342,8 +347,8 @@ mod tests {
                 variants[0].to_fields().get(key)
             );
             // A workload file may have any value as its default, and a run may have any other.
-            for defaults in variants {
-                for options in variants {
+            for defaults in &variants {
+                for options in &variants {
                     let options = RunOptions {
                         workload_text: defaults.workload_text.clone(),
                         ..options.clone()

@@ -60,13 +60,15 @@ impl Strictness {
     ) -> Result<(), FatalError> {
         let (mut known, mut ignored) = (std::collections::BTreeSet::new(), Vec::new());
         for options in runs {
-            let scenario = resolve_scenario(options).map_err(FatalError::usage)?;
             self.apply(options);
+            let scenario = resolve_scenario(options).map_err(FatalError::usage)?;
             ignored.push(scenario.ignored_options(options, |key| sets_field(self, key)));
-            let checks = scenario.workload.optional_checks();
-            options
-                .without
-                .retain(|name| checks.clone().any(|own| own == name));
+            let checks: Vec<String> = scenario
+                .workload
+                .optional_checks()
+                .map(str::to_owned)
+                .collect();
+            options.without.retain(|name| checks.contains(name));
             known.extend(checks);
             options
                 .validate()
@@ -87,7 +89,7 @@ impl Strictness {
             Some(name) => Err(FatalError::usage(unknown_name_message(
                 "check",
                 name,
-                known.into_iter(),
+                known.iter().map(String::as_str),
             ))),
             None => Ok(()),
         }

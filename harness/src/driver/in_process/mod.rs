@@ -30,7 +30,7 @@ use storage::Storage;
 /// Fails if the node or the bug is unknown.
 pub fn run(
     plan: &Plan,
-    scenario: &'static Scenario,
+    scenario: &Scenario,
     node: &str,
     bug: Option<&str>,
     sink: &mut dyn FnMut(&Event),

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use protocol::FieldEncoding;
+use smol_str::SmolStr;
 use workloads::event::{Problem, Symptom};
 
 use super::responses::Response;
@@ -16,7 +17,7 @@ use crate::engine::recorder::ProblemDetails;
 /// Maps an operation name and a response field to the first response that omitted the field. The
 /// value becomes `None` once any response contains the field.
 #[derive(Default)]
-pub(super) struct OmittedFields(BTreeMap<(&'static str, &'static str), Option<MissingField>>);
+pub(super) struct OmittedFields(BTreeMap<(SmolStr, SmolStr), Option<MissingField>>);
 
 /// A deferred problem report about a response that omitted a field.
 struct MissingField {
@@ -31,11 +32,11 @@ impl OmittedFields {
         &mut self,
         cx: &mut Context<'_>,
         response: &Response<'_>,
-        encodings: Vec<(&'static str, FieldEncoding)>,
+        encodings: Vec<(SmolStr, FieldEncoding)>,
     ) {
         let (node, details) = (response.from, response.details());
         for (field, encoding) in encodings {
-            let key = (response.pending.op.f, field);
+            let key = (response.pending.op.f.clone(), field.clone());
             let problem = match encoding {
                 FieldEncoding::Canonical => {
                     self.0.insert(key, None);
@@ -47,7 +48,7 @@ impl OmittedFields {
             };
             let symptom = Symptom::FieldEncoding {
                 exchange: response.exchange(),
-                field: field.to_owned(),
+                field: field.to_string(),
             };
             if encoding == FieldEncoding::Omitted {
                 self.0.entry(key).or_insert_with(|| {

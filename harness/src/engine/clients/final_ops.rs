@@ -10,7 +10,7 @@ use crate::engine::node_state::Node;
 /// Maximum number of operations that are generated in order to find an update.
 const MAX_DRAWS: usize = 100;
 
-impl Clients {
+impl Clients<'_> {
     /// Starts a pass of final reads.
     pub(in crate::engine) fn start_final_pass(&mut self) {
         self.unanswered_final_ops = 0;

@@ -14,7 +14,7 @@ use crate::engine::context::Context;
 use crate::engine::ids::ClientId;
 use crate::engine::node_state::Node;
 
-impl Clients {
+impl Clients<'_> {
     /// Returns the request to send on the connection that a client has asked for.
     pub(in crate::engine) fn on_connection_opened(
         &mut self,
@@ -59,7 +59,7 @@ impl Clients {
             let body = decode_response(http.status, &http.headers, &http.body);
             let reply = Reply::new(match self.workload.is_http() {
                 true => body,
-                false => response_to_message(body, pending.op.reply_kind),
+                false => response_to_message(body, &pending.op.reply_kind),
             });
             let (from, message) = (state.node, &http.message);
             self.on_response(

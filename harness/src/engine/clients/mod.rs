@@ -62,10 +62,10 @@ pub(super) enum AdapterResult {
 }
 
 /// All clients of a run, with the generator of their operations and their history.
-pub(super) struct Clients {
+pub(super) struct Clients<'a> {
     all: Vec<Client>,
-    workload: &'static Workload,
-    generator: Box<dyn Generator>,
+    workload: &'a Workload,
+    generator: Box<dyn Generator + 'a>,
     /// The remaining requests of each client, if the scenario has a script.
     scripts: Option<Vec<VecDeque<ScriptedRequest>>>,
     history: OpRecorder,
@@ -153,9 +153,9 @@ impl Client {
     }
 }
 
-impl Clients {
-    pub(super) fn new(plan: &Plan, scenario: &Scenario) -> Self {
-        let workload = scenario.workload;
+impl<'a> Clients<'a> {
+    pub(super) fn new(plan: &Plan, scenario: &'a Scenario) -> Self {
+        let workload = &scenario.workload;
         let scripts = scenario.script(&plan.layout, &plan.options, plan.seed);
         let mut generator = workload.generator(&RunSetup {
             options: &plan.options,
@@ -339,7 +339,7 @@ impl Clients {
             index,
             time_ns: cx.now_ns,
             process,
-            f: op.f.to_owned(),
+            f: op.f.to_string(),
             key: op.key.clone(),
             value: op.value.clone(),
             node: cx.plan.layout.ids[self.all[client.0].node].clone(),

@@ -23,7 +23,7 @@ const MAX_TIMEOUTS_PER_OP: u64 = 10;
 /// Backoff after a request to an unreachable node, so that the client does not spin.
 const NODE_DOWN_BACKOFF_NS: TimeNs = 50 * NS_PER_MS;
 
-impl Clients {
+impl Clients<'_> {
     /// Records the invocation of `op` and sends its request. Fails it if the node is unreachable.
     pub(super) fn invoke(
         &mut self,

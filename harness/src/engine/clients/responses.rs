@@ -41,7 +41,7 @@ impl Response<'_> {
     }
 }
 
-impl Clients {
+impl Clients<'_> {
     /// Handles a message from the process `from` to a client that responds to the request `msg_id`.
     pub(in crate::engine) fn on_message(
         &mut self,

@@ -8,7 +8,7 @@ use crate::engine::ids::ClientId;
 use crate::engine::node_state::Node;
 use crate::engine::{TimeNs, Timer};
 
-impl Clients {
+impl Clients<'_> {
     /// Returns whether every scripted request has been sent. The main phase waits for that.
     pub(in crate::engine) fn is_script_sent(&self) -> bool {
         self.scripts.iter().flatten().all(VecDeque::is_empty)

@@ -36,13 +36,13 @@ pub(super) enum CheckAction {
 
 /// The progress of a scenario's checks.
 #[derive(Default)]
-pub(super) struct FinalChecks {
+pub(super) struct FinalChecks<'a> {
     /// Each check, with the process that it is about.
-    checks: Vec<(&'static Check, usize)>,
+    checks: Vec<(&'a Check, usize)>,
     /// The routes over which data has been delivered.
     used_routes: BTreeSet<Route>,
     /// The traffic conditions with a request pattern that have not been met yet.
-    awaited_traffic: Vec<&'static TrafficCondition>,
+    awaited_traffic: Vec<&'a TrafficCondition>,
     /// The outcomes of the checks that have been evaluated in the current round.
     outcomes: Vec<Outcome>,
     /// The connection on which the current check waits for a response.
@@ -50,8 +50,8 @@ pub(super) struct FinalChecks {
     is_reported: bool,
 }
 
-impl FinalChecks {
-    pub(super) fn new(scenario: &'static Scenario, layout: &Layout) -> Self {
+impl<'a> FinalChecks<'a> {
+    pub(super) fn new(scenario: &'a Scenario, layout: &Layout) -> Self {
         let subject = |check: &Check| check.subject(layout).expect("the plan has been validated");
         let conditions = scenario.checks.iter().flat_map(|it| match &it.target {
             CheckTarget::Traffic(all) => all.as_slice(),

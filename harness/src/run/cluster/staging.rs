@@ -190,7 +190,7 @@ mod tests {
         let scenario = workloads::load_scenario("s.toml", text).expect("valid scenario");
         let layout = scenario.layout(&scenario.options).expect("a layout");
         stage(
-            &Programs::new(scenario, &layout, given),
+            &Programs::new(&scenario, &layout, given),
             Root::Project,
             None,
             to,

@@ -81,7 +81,7 @@ pub(super) fn annotate_run(dir: &Path, trace: &mut Trace) -> Option<()> {
     let (history, model, functions) = match workload.custom_model() {
         Some(spec) => (
             read()?,
-            Linearizer::Custom(Box::new(launch_model(spec.path).ok()?)),
+            Linearizer::Custom(Box::new(launch_model(&spec.path).ok()?)),
             &spec.functions,
         ),
         None => {
@@ -96,7 +96,9 @@ pub(super) fn annotate_run(dir: &Path, trace: &mut Trace) -> Option<()> {
     };
     let is_covered = |number: &u32| {
         let f = &*history.functions[usize::from(history.ops()[*number as usize].function)];
-        functions.contains(&(f, f))
+        functions
+            .iter()
+            .any(|(recorded, in_model)| recorded == f && in_model == f)
     };
     let covered = history.subhistory((0..history.ops().len() as u32).filter(is_covered));
     annotate(trace, &covered, &model);

@@ -12,10 +12,10 @@ pub(crate) fn render_requirements() -> String {
     let suites = suites.filter(|suite| !suite.requirements.is_empty());
     let sections = suites.map(|suite| {
         let rows = suite.requirements.iter().map(|requirement| {
-            let bug = requirement.bug.as_ref().map(|bug| inline_code(bug.name));
+            let bug = requirement.bug.as_ref().map(|bug| inline_code(&bug.name));
             vec![
                 requirement.text.to_owned(),
-                inline_code(requirement.check),
+                inline_code(&requirement.check),
                 bug.unwrap_or_default(),
             ]
         });

@@ -113,7 +113,7 @@ fn render_delays() -> String {
     let rows = built_in_workloads().flat_map(|workload| {
         workload.variants.iter().filter_map(|(name, table)| {
             let delay = format!("{} ms", table.delay_ms?);
-            Some(vec![inline_code(workload.name), inline_code(name), delay])
+            Some(vec![inline_code(&workload.name), inline_code(name), delay])
         })
     });
     format!(

@@ -41,8 +41,8 @@ pub(crate) fn render_page(info: &Workload) -> String {
     let mut sections = vec![format!(
         "# {}: {}\n\n{GENERATED_NOTICE}\n{}",
         info.name,
-        lowercase_first(info.title),
-        paragraph(info.doc)
+        lowercase_first(&info.title),
+        paragraph(&info.doc)
     )];
     sections.extend(requirements_section(info));
     sections.push(format!("## Requests\n\n{}", requests_section(info)));
@@ -52,7 +52,7 @@ pub(crate) fn render_page(info: &Workload) -> String {
             .into_iter()
             .map(|message| format!("<br>{}", inline_code(&message)));
         vec![
-            inline_code(c.name),
+            inline_code(&c.name),
             c.doc.to_owned() + &messages.collect::<String>(),
         ]
     });
@@ -61,7 +61,7 @@ pub(crate) fn render_page(info: &Workload) -> String {
         table(&["Check", "Description"], checks)
     ));
     sections
-        .extend(suites_for_workload(info.name).map(|(name, suite)| suite_section(name, &suite)));
+        .extend(suites_for_workload(&info.name).map(|(name, suite)| suite_section(name, &suite)));
     sections.push(format!("## Try it\n\n{}", try_it_section(info)));
     sections.join("\n")
 }
@@ -76,7 +76,7 @@ fn requirements_section(info: &Workload) -> Option<String> {
         let text = requirement.text.to_owned();
         vec![
             text,
-            inline_code(requirement.check),
+            inline_code(&requirement.check),
             bug.unwrap_or_default(),
         ]
     };
@@ -110,7 +110,7 @@ fn requests_section(info: &Workload) -> String {
     let mut required: Vec<String> = info
         .required_functions()
         .iter()
-        .map(|op| inline_code(op.kind))
+        .map(|op| inline_code(&op.kind))
         .collect();
     required.dedup();
     let required_note = paragraph(&format!(
@@ -154,7 +154,8 @@ fn suite_section(name: &str, suite: &Suite) -> String {
 }
 
 fn try_it_section(info: &Workload) -> String {
-    let (name, bug) = (info.name, info.bugs.first());
+    let name = info.name.as_str();
+    let bug = info.bugs.first();
     let mut lines = vec![
         format!("splitbrain new python {name}"),
         format!("splitbrain test -w {name} --bin {name}/node.py"),

@@ -49,8 +49,8 @@ fn rare_section() -> String {
         .filter(|bug| bug.rare && bug.node != QUORUM_KV)
         .map(|bug| {
             vec![
-                inline_code(bug.node),
-                inline_code(bug.name),
+                inline_code(&bug.node),
+                inline_code(&bug.name),
                 bug.doc.clone(),
             ]
         });
@@ -66,7 +66,7 @@ fn quorum_section() -> String {
     );
     let row = |bug: &Bug| {
         vec![
-            inline_code(bug.name),
+            inline_code(&bug.name),
             bug.doc.clone(),
             format_list(&bug.anomalies),
         ]
@@ -92,7 +92,7 @@ fn bug_row(bug: &Bug) -> Vec<String> {
         .filter(|seed| detects_bug(bug, *seed))
         .count();
     vec![
-        inline_code(bug.name),
+        inline_code(&bug.name),
         bug.doc.clone(),
         bug.node_count.to_string(),
         if bug.nemesis.is_empty() {
@@ -114,8 +114,8 @@ fn exercises_section() -> String {
     let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);
     let row = |bug: &Bug| {
         Some(vec![
-            inline_code(bug.node),
-            inline_code(bug.name),
+            inline_code(&bug.node),
+            inline_code(&bug.name),
             bug.doc.clone(),
             inline_code(bug.fails.as_ref()?),
         ])

@@ -264,13 +264,13 @@ fn explanations_are_accurate_for_zoo_bugs() {
                 .iter()
                 .filter(|fault| **fault != Fault::Partition),
         );
-        let options = run_options(bug.node, 2 + run as usize % 3, 15.0, &nemesis);
+        let options = run_options(&bug.node, 2 + run as usize % 3, 15.0, &nemesis);
         let mut log = RunLog::default();
         let mut sink = |event: &Event| log.push(event);
-        let report = simulate(bug.node, Some(bug.name), Seed(run), options, &mut sink);
+        let report = simulate(&bug.node, Some(&bug.name), Seed(run), options, &mut sink);
         let mut checked = Vec::new();
         for anomaly in update_anomalies(&report.expect("a run")) {
-            let is_complete = check_zoo_explanation(anomaly, &log, bug.name);
+            let is_complete = check_zoo_explanation(anomaly, &log, &bug.name);
             checked.extend(
                 is_complete.map(|complete| (complete, format!("run {run}: {}", anomaly.summary))),
             );

@@ -182,7 +182,9 @@ fn median_failure_report_is_short() {
     let mut lengths = Vec::new();
     let bugs = workloads.flat_map(|workload| &workload.bugs);
     for bug in bugs.filter(|bug| !bug.rare).step_by(step) {
-        let (node, name, count) = (bug.node, bug.name, bug.node_count);
+        let node = &bug.node;
+        let name = &bug.name;
+        let count = bug.node_count;
         let faults: Vec<_> = bug.nemesis.iter().map(|fault| fault.as_str()).collect();
         let faults = match faults.is_empty() {
             true => String::new(),

@@ -26,7 +26,7 @@ pub(super) fn assert_bugs_caught(node: &str) {
     let bugs = workload_bugs(node);
     assert!(bugs.len() >= 3, "{node} has only {} bugs", bugs.len());
     let undetected = bugs.iter().filter(|bug| !is_caught(bug));
-    let undetected: Vec<&str> = undetected.map(|bug| bug.name).collect();
+    let undetected: Vec<&str> = undetected.map(|bug| bug.name.as_str()).collect();
     assert!(
         undetected.is_empty(),
         "{node}: not caught by {MAX_SEEDS} seeds: {undetected:?}"
@@ -38,12 +38,12 @@ pub(super) fn assert_bugs_caught(node: &str) {
 #[expect(clippy::print_stderr, reason = "prints a hint for developers")]
 fn is_caught(bug: &Bug) -> bool {
     let mut rows = DETECTING_SEEDS.iter();
-    let row = rows.find(|(node, name, _)| (*node, *name) == (bug.node, bug.name));
+    let row = rows.find(|(node, name, _)| *node == bug.node && *name == bug.name);
     let stored = row.map_or(0, |(.., seed)| *seed);
     let mut seeds = iter::once(stored).chain((0..MAX_SEEDS).filter(|seed| *seed != stored));
     let found = seeds.find(|seed| detects_bug(bug, *seed));
     if let Some(seed) = found.filter(|seed| *seed != stored) {
-        let row = (bug.node, bug.name, seed);
+        let row = (&bug.node, &bug.name, seed);
         eprintln!(
             "To save a search, put {row:?} into DETECTING_SEEDS in {}.",
             file!()

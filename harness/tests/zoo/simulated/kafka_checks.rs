@@ -18,7 +18,7 @@ use crate::zoo::trial::trial_options;
 
 /// Feeds instantly completing operations to the checks of a `kafka` run.
 struct CheckDriver {
-    checks: RunChecks,
+    checks: RunChecks<'static>,
     recorder: OpRecorder,
     is_final: bool,
 }
@@ -292,7 +292,7 @@ impl RandomizedServer {
                 committed.map(|committed| json!(committed + u64::from(self.lists_next_offset)));
             entries.extend(listed.or(self.no_commit.clone()).map(|it| (key, it)));
         }
-        json!({"type": op.reply_kind, "msgs": entries, "offsets": entries})
+        json!({"type": op.reply_kind.as_str(), "msgs": entries, "offsets": entries})
     }
 
     /// Serves the workload's clients and returns the result of the checks. One request in ten gets
@@ -337,7 +337,7 @@ impl RandomizedServer {
             let reply = Reply::new(serde_json::from_value(body).expect("a body"));
             let response = clients.interpret_response(context(slot), &op, &reply);
             assert!(!matches!(response, OpOutcome::Malformed(_)), "{response:?}");
-            driver.record(slot, op.f, op.key, op.value, response);
+            driver.record(slot, &op.f, op.key, op.value, response);
         }
         driver.finish()
     }

@@ -29,7 +29,7 @@ fn run_bug(workload: &str, bug: &str, lenient: bool) -> (Verdict, bool) {
         lenient,
         ..trial_options(workload, bug.node_count, &bug.nemesis)
     };
-    let report = run_trial(workload, Some(bug.name), 1, options);
+    let report = run_trial(workload, Some(&bug.name), 1, options);
     let mut summaries = report.checks.iter().map(|check| &check.summary);
     let has_note = summaries.any(|text| text.contains("Maelstrom would pass this"));
     (overall_verdict(&report), has_note)

@@ -111,7 +111,7 @@ fn workload_files_list_exactly_the_injectable_bugs() {
             .expect("built in")
             .bugs
         {
-            let built = nodes::build(node.name, Some(bug.name), Default::default());
+            let built = nodes::build(node.name, Some(&bug.name), Default::default());
             assert_eq!(built.err(), None, "{}", node.name);
             unlisted.retain(|name| *name != bug.name);
         }

@@ -141,7 +141,7 @@ impl Script {
     fn check_with(&self, table: &str) -> &'static str {
         let file = format!("[workload]\nextends = \"raft\"\n{table}");
         let workload = load_workload("mine.toml", &file).expect("a valid file");
-        let result = check_workload(workload, self.node_count, &self.events);
+        let result = check_workload(&workload, self.node_count, &self.events);
         let anomaly = result.anomalies.first();
         anomaly.map_or(result.verdict.as_str(), |one| one.kind.as_str())
     }

@@ -1,6 +1,8 @@
 //! Checks that the Raft checker accepts every correct execution, whatever its index conventions,
 //! and detects bugs beyond those in the zoo.
 
+use std::sync::Arc;
+
 use checker::Verdict;
 use checker::report::CheckResult;
 use protocol::RawValue;
@@ -17,12 +19,12 @@ fn check_raft(node_count: usize, events: &[Event]) -> CheckResult {
 
 /// Returns the result of the `raft` check of `workload`.
 pub(super) fn check_workload(
-    workload: &'static Workload,
+    workload: &Arc<Workload>,
     node_count: usize,
     events: &[Event],
 ) -> CheckResult {
     let options = &trial_options("raft", node_count, &[]);
-    let scenario = scenario_of(workload);
+    let scenario = &scenario_of(workload);
     let mut checks = RunChecks::new(
         scenario,
         options,

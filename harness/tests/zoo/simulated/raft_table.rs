@@ -61,7 +61,7 @@ fn check(file: &str, run: u64, node_count: usize, bug: Option<RaftBug>) -> Check
         }
     }
     let workload = load_workload("mine.toml", file).expect("a valid file");
-    check_workload(workload, node_count, &events)
+    check_workload(&workload, node_count, &events)
 }
 
 /// Runs with `$SEEDS` seeds (default 24).

@@ -43,7 +43,8 @@ fn swarm_cell(node: &str, keys: &str) -> MatrixCell {
         "[campaign]\nname = 'c'\nminutes = 1\n[[program]]\nname = 'p'\nbin = 'p'\n\
          [[run]]\nworkload = 'raft'\n{keys}"
     );
-    let mut campaign = Campaign::parse(&text, Seed(1), &scenario_by_name).expect("a campaign");
+    let mut campaign =
+        Campaign::parse(&text, Seed(1), &workloads::resolve_built_in).expect("a campaign");
     MatrixCell {
         timing: calibrate(node, "raft").expect("a timing"),
         ..campaign.cells.remove(0)
@@ -250,7 +251,10 @@ fn raft_suite_catches_the_original_bugs() {
     let (suite, mut missed) = (suite.expect("a suite"), Vec::new());
     for node in ["raft", "raft-slow"] {
         let timing = calibrate(node, "raft").expect("a timing");
-        for bug in workload_bugs("raft")[..9].iter().map(|bug| bug.name) {
+        for bug in workload_bugs("raft")[..9]
+            .iter()
+            .map(|bug| bug.name.as_str())
+        {
             let catches = |seed: u64, item: &suite::Item| {
                 let ItemKind::Run(item) = &item.kind else {
                     return false;
@@ -288,7 +292,7 @@ fn minimal_campaign_plans_faults_for_every_workload_and_scenario() {
             "campaign = {{ name = 'c', minutes = 1 }}\nprogram = [{{ name = 'p', bin = 'p' }}]\n\
              run = [{{ workload = '{name}' }}]"
         );
-        let campaign = Campaign::parse(&text, Seed(1), &scenario_by_name).expect(name);
+        let campaign = Campaign::parse(&text, Seed(1), &workloads::resolve_built_in).expect(name);
         for run in (0..10).map(|number| campaign.plan_run(0, number)) {
             let plan = Plan::generate(vec![], run.seed, run.options).expect(name);
             assert!(plan.faults.iter().any(|it| !it.is_scheduled), "{name}");

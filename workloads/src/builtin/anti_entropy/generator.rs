@@ -313,7 +313,7 @@ impl Generator for AntiEntropyGenerator {
         reply: &Reply,
     ) -> Result<Value, Expected> {
         let node = process.node;
-        match op.f {
+        match op.f.as_str() {
             "broadcast" => {
                 self.known[node].extend(number::to_u64(&op.value));
                 Ok(op.value.clone())
@@ -360,22 +360,22 @@ fn parse_integers(list: &Value) -> impl Iterator<Item = u64> {
 
 fn broadcast_op(number: u64) -> GeneratedOp {
     GeneratedOp {
-        f: "broadcast",
+        f: "broadcast".into(),
         key: None,
         value: number.into(),
         request: Request::new("broadcast").with("message", number),
-        reply_kind: "broadcast_ok",
+        reply_kind: "broadcast_ok".into(),
         is_read_only: false,
     }
 }
 
 fn digest_op() -> GeneratedOp {
     GeneratedOp {
-        f: "digest",
+        f: "digest".into(),
         key: None,
         value: Value::Null,
         request: Request::new("digest"),
-        reply_kind: "digest_ok",
+        reply_kind: "digest_ok".into(),
         is_read_only: true,
     }
 }
@@ -384,11 +384,11 @@ fn sync_op(remote_digest: &Value, remote_messages: Option<&BTreeSet<u64>>) -> Ge
     let list = json!(remote_messages);
     let request = Request::new("digest_sync").with("remote_digest", remote_digest.clone());
     GeneratedOp {
-        f: "digest_sync",
+        f: "digest_sync".into(),
         key: None,
         value: json!({"remote_digest": remote_digest, "remote_messages": list}),
         request: request.with("remote_messages", list),
-        reply_kind: "digest_sync_ok",
+        reply_kind: "digest_sync_ok".into(),
         // The node may merge the list into its set, so only a missing or empty list is read-only.
         is_read_only: remote_messages.is_none_or(BTreeSet::is_empty),
     }

@@ -133,11 +133,11 @@ impl Generator for KafkaGenerator {
     ) -> Result<Value, Expected> {
         let result = wire::parse_result(op, reply)?;
         if let Some(reader) = self.readers.get_mut(process.slot) {
-            reader.on_result(op.f, &result);
+            reader.on_result(&op.f, &result);
             return Ok(result);
         }
         let consumer = &mut self.consumers[process.slot];
-        match op.f {
+        match op.f.as_str() {
             SEND => {
                 if let Some(log) = self.logs.get_mut(wire::key_str(op.key.as_ref())) {
                     log.max_acked_offset = log.max_acked_offset.max(result[0].as_u64());

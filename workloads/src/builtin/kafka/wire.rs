@@ -19,11 +19,11 @@ pub(super) type Offsets = BTreeMap<String, u64>;
 
 pub(super) fn send_op(key: &str, message: u64) -> GeneratedOp {
     GeneratedOp {
-        f: SEND,
+        f: SEND.into(),
         key: Some(key.into()),
         value: message.into(),
         request: Request::new(SEND).with("key", key).with("msg", message),
-        reply_kind: "send_ok",
+        reply_kind: "send_ok".into(),
         is_read_only: false,
     }
 }
@@ -43,11 +43,11 @@ pub(super) fn list_op<'a>(keys: impl Iterator<Item = &'a String>) -> GeneratedOp
 
 fn multi_key_op([f, reply_kind]: [&'static str; 2], field: &str, value: Value) -> GeneratedOp {
     GeneratedOp {
-        f,
+        f: f.into(),
         key: None,
         request: Request::new(f).with(field, value.clone()),
         value,
-        reply_kind,
+        reply_kind: reply_kind.into(),
         is_read_only: f != COMMIT,
     }
 }
@@ -60,7 +60,7 @@ fn multi_key_op([f, reply_kind]: [&'static str; 2], field: &str, value: Value) -
 /// If the response is malformed, returns the requirement that it does not meet.
 pub(super) fn parse_result(op: &GeneratedOp, reply: &Reply) -> Result<Value, Expected> {
     let mut result = Map::new();
-    match op.f {
+    match op.f.as_str() {
         SEND => {
             return Ok(json!([
                 reply.get_integer("offset", number::to_u64)?,

@@ -310,7 +310,7 @@ impl Generator for LwwKvGenerator {
         reply: &Reply,
     ) -> Result<Value, Expected> {
         let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
-        match op.f {
+        match op.f.as_str() {
             "write" => {
                 let ts = Timestamp::from_json(reply.get("ts"))
                     .ok_or_else(|| Shape::Number.in_field("ts"))?;
@@ -398,33 +398,33 @@ fn sample_key<'a>(keys: &'a [String], random: &mut RandomStream) -> &'a str {
 
 fn write_op(key: &str, value: &str) -> GeneratedOp {
     GeneratedOp {
-        f: "write",
+        f: "write".into(),
         key: Some(key.into()),
         value: value.into(),
         request: Request::new("write").with("key", key).with("value", value),
-        reply_kind: "write_ok",
+        reply_kind: "write_ok".into(),
         is_read_only: false,
     }
 }
 
 fn read_op(key: &str) -> GeneratedOp {
     GeneratedOp {
-        f: "kv_read",
+        f: "kv_read".into(),
         key: Some(key.into()),
         value: Value::Null,
         request: Request::new("kv_read").with("key", key),
-        reply_kind: "kv_read_ok",
+        reply_kind: "kv_read_ok".into(),
         is_read_only: true,
     }
 }
 
 fn merge_op(entries: Map<String, Value>) -> GeneratedOp {
     GeneratedOp {
-        f: "kv_merge",
+        f: "kv_merge".into(),
         key: None,
         value: entries.clone().into(),
         request: Request::new("kv_merge").with("entries", entries),
-        reply_kind: "kv_merge_ok",
+        reply_kind: "kv_merge_ok".into(),
         is_read_only: false,
     }
 }

@@ -23,8 +23,8 @@ const ESSENTIAL_VARIABLES: [&str; 6] = [
 ];
 
 /// The messages and fields that nodes have sent to each other.
-pub(super) struct Coverage {
-    table: &'static RaftTable,
+pub(super) struct Coverage<'a> {
+    table: &'a RaftTable,
     kinds: Vec<Kind>,
     /// The JSON of the `type` fields.
     types: BTreeSet<String>,
@@ -34,8 +34,8 @@ pub(super) struct Coverage {
     has_guessed_snapshot: bool,
 }
 
-impl Coverage {
-    pub(super) fn new(table: &'static RaftTable) -> Self {
+impl<'a> Coverage<'a> {
+    pub(super) fn new(table: &'a RaftTable) -> Self {
         let patterns = table.messages.iter().filter(|_| table.is_custom);
         let unseen = patterns.flat_map(|(kind, pattern)| {
             let used = kind

@@ -46,7 +46,7 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] =
     &[(NAME, |setup| RaftTable::built_in().create(setup))];
 
 impl MonitorSettings for RaftTable {
-    fn create(&'static self, setup: &RunSetup<'_>) -> Box<dyn Monitor> {
+    fn create(&self, setup: &RunSetup<'_>) -> Box<dyn Monitor + '_> {
         Box::new(RaftMonitor::new(self, setup.node_ids))
     }
 }
@@ -103,18 +103,18 @@ impl SafetyViolation {
 }
 
 /// The monitor that checks Raft's rules on the messages that a table describes.
-pub(crate) struct RaftMonitor {
-    table: &'static RaftTable,
+pub(crate) struct RaftMonitor<'a> {
+    table: &'a RaftTable,
     names: Vec<String>,
     rules: Rules,
-    coverage: Coverage,
+    coverage: Coverage<'a>,
     /// The first violation (`Ok`), or the reason that no verdict is possible (`Err`). `None` until
     /// either is found.
     outcome: Option<Result<Anomaly, String>>,
 }
 
-impl RaftMonitor {
-    pub(crate) fn new(table: &'static RaftTable, names: &[String]) -> Self {
+impl<'a> RaftMonitor<'a> {
+    pub(crate) fn new(table: &'a RaftTable, names: &[String]) -> Self {
         let stranger = table.initial_voters.iter().find(|one| !names.contains(one));
         Self {
             table,
@@ -178,7 +178,7 @@ impl RaftMonitor {
     }
 }
 
-impl Monitor for RaftMonitor {
+impl Monitor for RaftMonitor<'_> {
     fn name(&self) -> &'static str {
         NAME
     }

@@ -79,10 +79,10 @@ fn read_micro_op(key: u64) -> Value {
 
 fn txn_op(micro_ops: Vec<Value>) -> GeneratedOp {
     GeneratedOp {
-        f: "txn",
+        f: "txn".into(),
         key: None,
         request: Request::new("txn").with("txn", micro_ops.clone()),
-        reply_kind: "txn_ok",
+        reply_kind: "txn_ok".into(),
         is_read_only: micro_ops.iter().all(|micro_op| micro_op[0] == "r"),
         value: micro_ops.into(),
     }

@@ -301,7 +301,7 @@ impl Generator for VectorKvGenerator {
         reply: &Reply,
     ) -> Result<Value, Expected> {
         let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
-        match op.f {
+        match op.f.as_str() {
             "kv_put" => {
                 let parsed = parse_put_response(reply)?;
                 if let (Some(sibling), true) = (Sibling::from_value(&op.value), parsed.1) {
@@ -415,22 +415,22 @@ fn write_op(
     };
     let request = Request::new(f).with("key", key).with("value", value);
     GeneratedOp {
-        f,
+        f: f.into(),
         key: Some(key.into()),
         value: sibling.to_value(),
         request: request.with("clock", clock.0.clone()),
-        reply_kind,
+        reply_kind: reply_kind.into(),
         is_read_only: false,
     }
 }
 
 fn get_op(key: &str) -> GeneratedOp {
     GeneratedOp {
-        f: "kv_get",
+        f: "kv_get".into(),
         key: Some(key.into()),
         value: Value::Null,
         request: Request::new("kv_get").with("key", key),
-        reply_kind: "kv_get_ok",
+        reply_kind: "kv_get_ok".into(),
         is_read_only: true,
     }
 }

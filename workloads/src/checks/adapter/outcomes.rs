@@ -121,7 +121,7 @@ impl Outcomes {
     /// Describes a mistake of the adapter. `has_failed` is whether another check has failed.
     pub(super) fn find_mistake(&self, has_failed: bool) -> Option<String> {
         let in_function = self.by_function.iter().find_map(|(f, tally)| {
-            tally.find_mistake(f, self.required.iter().any(|required| required.f == f))
+            tally.find_mistake(f, self.required.iter().any(|required| required.f == *f))
         });
         let in_types = || {
             let is_wrong = has_failed && self.has_sent == (true, false);

@@ -1,5 +1,7 @@
 //! The availability rule on synthetic runs: three nodes, 100 requests per second.
 
+use std::sync::Arc;
+
 use checker::history::{Completion, Invocation, OpError};
 use checker::{EventKind, Verdict};
 use serde_json::Value;
@@ -14,7 +16,7 @@ const STEP_NS: u64 = 10_000_000;
 const TIMEOUT: i64 = -1;
 
 struct TestRun {
-    workload: &'static Workload,
+    workload: Arc<Workload>,
     options: RunOptions,
     /// A fault on n0, with the indices of the requests at which it starts and ends.
     fault: Option<(Fault, u64, u64)>,
@@ -22,10 +24,10 @@ struct TestRun {
 
 impl TestRun {
     fn from_name(workload: &str) -> Self {
-        Self::new(workload_by_name(workload).expect("a workload"))
+        Self::new(Arc::clone(workload_by_name(workload).expect("a workload")))
     }
 
-    fn new(workload: &'static Workload) -> Self {
+    fn new(workload: Arc<Workload>) -> Self {
         Self {
             workload,
             options: RunOptions::default(),
@@ -40,7 +42,7 @@ impl TestRun {
 
     /// Checks 2,000 requests of one kind. Request `n` goes to node `n % 3` and gets `error(n)`.
     fn check(&self, kind: &str, error: impl Fn(u64) -> Option<i64>) -> CheckResult {
-        let mut check = new_monitor(self.workload, &self.options).expect("a check");
+        let mut check = new_monitor(&self.workload, &self.options).expect("a check");
         for n in 0..2000 {
             if let Some((fault, from, _)) = self.fault.filter(|f| n == f.1 || n == f.2) {
                 check.on_event(&Event::Fault(FaultEvent {
@@ -192,7 +194,7 @@ fn workload_file_sets_or_disables_threshold() {
     };
     assert!(TestRun::new(load("0.5")).passes("write", |n| (n % 5 == 4).then_some(11)));
     assert!(!TestRun::new(load("1")).passes("write", |n| (n == 77).then_some(11)));
-    assert!(new_monitor(load("0"), &RunOptions::default()).is_none());
+    assert!(new_monitor(&load("0"), &RunOptions::default()).is_none());
 }
 
 #[test]

@@ -29,7 +29,7 @@ const MIN_COMPLETED_PERCENT: u64 = 10;
 const ENOUGH_OPS: u64 = 100;
 
 /// Observes the faults and the operations of a run, in `O(log n)` time per event.
-pub(super) struct Coverage {
+pub(super) struct Coverage<'a> {
     faults: FaultCoverage,
     needs_faults: bool,
     /// The description of the scheduled faults that never started, if there are any.
@@ -44,15 +44,15 @@ pub(super) struct Coverage {
     /// Whether the latest operation belongs to the main phase, outside of which services never
     /// fail.
     is_main_phase: bool,
-    rule: &'static AvailabilityRule,
+    rule: &'a AvailabilityRule,
     /// The operations before the final phase, whose retries would distort the ratio.
     attempted: u64,
     /// Those that succeeded, or were refused because of the data.
     completed: u64,
 }
 
-impl Coverage {
-    pub(super) fn new(scenario: &Scenario, options: &RunOptions, layout: &Layout) -> Self {
+impl<'a> Coverage<'a> {
+    pub(super) fn new(scenario: &'a Scenario, options: &RunOptions, layout: &Layout) -> Self {
         Self {
             faults: FaultCoverage::new(scenario, options, layout),
             // With `power_at_sync = 0`, syncs are only counted.
@@ -175,7 +175,7 @@ impl Coverage {
 /// Returns whether identical nodes must share their data, but the only client uses one of them. The
 /// nodes of a scenario with its own commands may have different roles.
 fn lacks_replicas(scenario: &Scenario, layout: &Layout) -> bool {
-    let workload = scenario.workload;
+    let workload = &scenario.workload;
     let shares_data = workload.converges_without_reads()
         || workload.is_transactional()
         || workload.linearizable_guarantee().is_some();

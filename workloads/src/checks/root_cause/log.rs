@@ -24,7 +24,7 @@ pub(super) struct EventLog {
     pub(super) ops: Vec<LoggedOp>,
     /// Each fault, with its end time if it has ended.
     pub(super) faults: Vec<(FaultEvent, Option<u64>)>,
-    functions: Vec<(&'static str, &'static str)>,
+    functions: Vec<(String, String)>,
     bytes: usize,
 }
 

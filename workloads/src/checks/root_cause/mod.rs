@@ -34,7 +34,7 @@ const MAX_EVIDENCE: usize = 10;
 
 /// Records a run, and explains the anomalies of its replicated counter or set.
 pub(super) struct CauseAnalyzer {
-    check_name: &'static str,
+    check_name: String,
     log: EventLog,
 }
 
@@ -58,7 +58,7 @@ impl CauseAnalyzer {
             let model = guaranteed.guarantee.model;
             let is_supported = matches!(model, ModelKind::Counter | ModelKind::GSet);
             (is_supported && guaranteed.guarantee.level == Level::Eventual).then(|| Self {
-                check_name: check.name,
+                check_name: check.name.clone(),
                 log: EventLog::new(guaranteed, setup.node_ids),
             })
         })

@@ -13,8 +13,8 @@ use crate::event::{CheckEvent, CheckFailure, Event, NodeEventKind};
 use crate::workload::scenario::{Check, CheckTarget, Scenario, TaskPhase};
 
 /// Collects the outcomes that the engine reports for the checks of a scenario.
-pub(super) struct ScenarioResults {
-    scenario: &'static Scenario,
+pub(super) struct ScenarioResults<'a> {
+    scenario: &'a Scenario,
     /// Each outcome, with the process that the check is about.
     outcomes: Vec<(CheckEvent, Arc<str>)>,
     /// A sentence for each word that `randomize` has replaced.
@@ -25,8 +25,8 @@ pub(super) struct ScenarioResults {
     faults: Vec<String>,
 }
 
-impl ScenarioResults {
-    pub(super) fn new(scenario: &'static Scenario) -> Self {
+impl<'a> ScenarioResults<'a> {
+    pub(super) fn new(scenario: &'a Scenario) -> Self {
         Self {
             scenario,
             outcomes: Vec::new(),

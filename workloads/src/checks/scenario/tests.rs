@@ -36,7 +36,7 @@ invoke = { method = "GET", path = "/total" }
 ok = { status = 200, body = { total = "{value}" } }
 "#;
 
-fn load(rest: &str) -> &'static Scenario {
+fn load(rest: &str) -> Arc<Scenario> {
     let text = format!("[scenario]\nname='s'\n{rest}{PROCESSES}");
     load_scenario("s.toml", &text).unwrap_or_else(|errors| panic!("{errors}"))
 }
@@ -45,11 +45,7 @@ fn with_counter(workload: &str) -> String {
     format!("workload='counter.toml'\n[embedded]\nworkload='''{workload}'''\n")
 }
 
-fn check_with(
-    scenario: &'static Scenario,
-    options: &RunOptions,
-    events: &[Event],
-) -> Vec<CheckResult> {
+fn check_with(scenario: &Scenario, options: &RunOptions, events: &[Event]) -> Vec<CheckResult> {
     let mut checks = RunChecks::new(
         scenario,
         options,
@@ -59,7 +55,7 @@ fn check_with(
     checks.finish().checks
 }
 
-fn check(scenario: &'static Scenario, events: &[Event]) -> Vec<CheckResult> {
+fn check(scenario: &Scenario, events: &[Event]) -> Vec<CheckResult> {
     check_with(scenario, &scenario.options, events)
 }
 
@@ -105,7 +101,7 @@ fn names(checks: &[CheckResult]) -> Vec<&str> {
 
 #[test]
 fn score_sums_passed_checks_unless_the_run_is_void() {
-    let score = |events: &[Event]| Score::total(&check(load(CHECKS), events));
+    let score = |events: &[Event]| Score::total(&check(&load(CHECKS), events));
     let [a, b] = [0, 1].map(|index| move |has_passed| checked(index, has_passed));
     assert_eq!(score(&[a(true), b(true)]), (5, 5));
     assert_eq!(score(&[a(true), b(false)]), (2, 5));
@@ -125,7 +121,7 @@ fn score_sums_passed_checks_unless_the_run_is_void() {
 
 #[test]
 fn checks_follow_start_and_crash_even_if_one_is_skipped() {
-    let workload = load(CHECKS);
+    let workload = &load(CHECKS);
     assert_eq!(
         names(&check(workload, &[])),
         ["start", "crash", "a", "b", "coverage"]
@@ -142,7 +138,7 @@ fn checks_follow_start_and_crash_even_if_one_is_skipped() {
 
 #[test]
 fn rule_applies_to_http_messages() {
-    let workload = load(&format!(
+    let workload = &load(&format!(
         "{CHECKS}[rule.ok]\ntitle='No errors'\nwhen={{status=500}}\nat_most=0\n"
     ));
     let verdict = |status: u16| {
@@ -159,7 +155,7 @@ fn rule_applies_to_http_messages() {
 
 #[test]
 fn http_workload_file_generates_and_interprets_operations() {
-    let workload = load(&with_counter(COUNTER)).workload;
+    let workload = &load(&with_counter(COUNTER)).workload;
     let (options, node_ids) = (&workload.options, &["n0", "n1"].map(String::from));
     let mut generator = workload.generator(&RunSetup { options, node_ids });
     let mut random = Seed(1).stream("clients");
@@ -197,7 +193,7 @@ fn failed_check_of_the_workload_voids_the_points() {
         let outcomes = [checked(0, true), checked(1, true)];
         let events = to_events(history).chain(outcomes);
         Score::total(&check(
-            load(&(with_counter(COUNTER) + CHECKS)),
+            &load(&(with_counter(COUNTER) + CHECKS)),
             &events.collect::<Vec<_>>(),
         ))
     };
@@ -206,7 +202,7 @@ fn failed_check_of_the_workload_voids_the_points() {
 
 /// Returns the outcome of a `quorum-kv` operation `f` that gets this response.
 fn quorum_outcome(f: &str, status: u16, body: &str) -> OpOutcome {
-    let workload = load("workload='quorum-kv'\n").workload;
+    let workload = &load("workload='quorum-kv'\n").workload;
     let (options, node_ids) = (&workload.options, &["n0".to_owned()]);
     let mut generator = workload.generator(&RunSetup { options, node_ids });
     generator.set_read_share(0, f64::from(f == "read"));
@@ -269,7 +265,7 @@ fn two_values_with_one_version_are_a_tie() {
             }
             events.push(event);
         }
-        let checks = check(load("workload='quorum-kv'\n"), &events);
+        let checks = check(&load("workload='quorum-kv'\n"), &events);
         let check = checks.into_iter().find(|it| it.name == "versions");
         check.expect("the workload has versions").anomalies
     };

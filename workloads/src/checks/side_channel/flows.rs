@@ -41,7 +41,10 @@ pub(super) enum FlowRole {
 
 impl FlowRole {
     fn from_op(op: &OpDef, has_own_clients: bool) -> Self {
-        match (op.model, op.function.map_or(op.f, |function| function.f)) {
+        match (
+            op.model,
+            op.function.map_or(op.f.as_str(), |function| function.f),
+        ) {
             (None, "kv_read") if has_own_clients => Self::Returns("/value"),
             (None, "kv_get") if has_own_clients => Self::ReturnsEach("/value"),
             (None, "digest_sync") if has_own_clients => Self::Returns("/local_messages"),
@@ -93,10 +96,10 @@ pub(super) fn visit_scalars(value: &Value, visit: &mut impl FnMut(&str)) {
 }
 
 /// Returns the data flow of each function, or `None` if the workload has no values to track.
-pub(super) fn workload_flows(workload: &Workload) -> Option<BTreeMap<&'static str, DataFlow>> {
+pub(super) fn workload_flows(workload: &Workload) -> Option<BTreeMap<String, DataFlow>> {
     let mut all = BTreeMap::<_, DataFlow>::new();
     for op in &workload.operations.ops {
-        let flow = all.entry(op.f).or_default();
+        let flow = all.entry(op.f.to_string()).or_default();
         flow.role = FlowRole::from_op(op, workload.custom_generator.is_some());
         flow.is_opaque |= op.forwards_response_data();
     }

@@ -56,7 +56,7 @@ pub(crate) struct SideChannelResult {
 /// A monitor that tracks which client requests each node can know of, and checks responses against
 /// them.
 pub(crate) struct SideChannelMonitor {
-    flows: BTreeMap<&'static str, DataFlow>,
+    flows: BTreeMap<String, DataFlow>,
     nodes: Vec<String>,
     node_indices: FxHashMap<String, usize>,
     /// The participant index of each service key.

@@ -18,8 +18,8 @@ use crate::random::{RandomStream, Seed};
 use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
 
 /// Generates client requests from operation definitions and interprets the responses.
-pub(crate) struct TemplateGenerator {
-    operations: &'static Operations,
+pub(crate) struct TemplateGenerator<'a> {
+    operations: &'a Operations,
     node_ids: Vec<String>,
     reader_count: usize,
     /// The values of `{nodes}` and `{topology}`.
@@ -57,8 +57,8 @@ struct ClientState {
     final_ops: Option<VecDeque<BoundOp>>,
 }
 
-impl TemplateGenerator {
-    pub(crate) fn new(operations: &'static Operations, setup: &RunSetup<'_>) -> Self {
+impl<'a> TemplateGenerator<'a> {
+    pub(crate) fn new(operations: &'a Operations, setup: &RunSetup<'_>) -> Self {
         let clients = setup.options.client_count();
         let nodes = setup
             .node_ids
@@ -140,7 +140,7 @@ impl TemplateGenerator {
             };
             match value {
                 Some(value) => bindings.set(name, value),
-                None => recalled.push(*name),
+                None => recalled.push(name.as_str()),
             }
         }
         if !recalled.is_empty() {
@@ -153,11 +153,11 @@ impl TemplateGenerator {
         self.keys
             .extend(key.clone().map(|key| (to_plain_string(&key), key)));
         let client_op = GeneratedOp {
-            f: op.f,
+            f: op.f.clone(),
             key,
             value: op.argument.fill(&bindings),
             request: build_request(&op.exchange.invoke, &bindings),
-            reply_kind: op.exchange.reply_kind(),
+            reply_kind: op.exchange.reply_kind().into(),
             is_read_only: op.is_read_only,
         };
         let slot = &mut self.slots[process.slot];
@@ -295,7 +295,7 @@ fn build_request(template: &Pattern, bindings: &OwnedBindings) -> Request {
     }
 }
 
-impl Generator for TemplateGenerator {
+impl Generator for TemplateGenerator<'_> {
     fn init_fields(&self, node: usize) -> Body {
         let init = self.operations.init.as_ref();
         let mut body = init.map_or_else(Body::new, |init| {
@@ -310,16 +310,13 @@ impl Generator for TemplateGenerator {
         body
     }
 
-    fn setup_requests(&self, node: usize) -> Vec<(Request, &'static str)> {
-        let setup = self.operations.setup.iter();
-        setup
-            .map(|one| {
-                (
-                    build_request(&one.invoke, &self.node_bindings(node)),
-                    one.reply_kind(),
-                )
-            })
-            .collect()
+    fn setup_requests(&self, node: usize) -> Vec<(Request, String)> {
+        let mut requests = Vec::new();
+        for exchange in &self.operations.setup {
+            let request = build_request(&exchange.invoke, &self.node_bindings(node));
+            requests.push((request, exchange.reply_kind().to_owned()));
+        }
+        requests
     }
 
     fn set_read_share(&mut self, slot: usize, share: f64) {

@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::ModelKind;
 use serde_json::Value;
+use smol_str::SmolStr;
 
 use super::exchange::{Exchange, ResponseKind};
 use super::functions::{ModelFunction, ValueShape};
 use super::sources::ValueSource;
 use crate::syntax::pattern::{Pattern, VarName};
-use crate::syntax::toml_file::leak_single_line;
+use crate::syntax::toml_file::single_line;
 
 /// Built-in variables, which Splitbrain provides.
-pub(super) const BUILTIN_VARIABLES: [VarName; 4] = ["client", "node", "nodes", "topology"];
+pub(super) const BUILTIN_VARIABLES: [&str; 4] = ["client", "node", "nodes", "topology"];
 
 /// All requests that the clients of a workload send.
 #[derive(Debug, Default)]
@@ -24,7 +25,7 @@ pub(crate) struct Operations {
     /// The names of the clients that act as peer nodes.
     pub(crate) peer_clients: Vec<String>,
     /// The path of the program that implements the model, if it is not built in.
-    pub(crate) custom_model: Option<&'static str>,
+    pub(crate) custom_model: Option<String>,
     pub(crate) ops: Vec<OpDef>,
 }
 
@@ -32,10 +33,10 @@ pub(crate) struct Operations {
 #[derive(Debug)]
 pub(crate) struct OpDef {
     /// The operation's name in the workload file.
-    pub(crate) name: &'static str,
+    pub(crate) name: String,
     /// The function name recorded in histories.
-    pub(crate) f: &'static str,
-    pub(super) doc: &'static str,
+    pub(crate) f: SmolStr,
+    pub(super) doc: String,
     /// The model that the operation acts on. This and `function` are `None` if no model checks it.
     pub(crate) model: Option<ModelKind>,
     pub(crate) function: Option<ModelFunction>,
@@ -75,7 +76,7 @@ pub(super) struct Variables {
     /// are looked up by key.
     pub(super) sources: Vec<(VarName, ValueSource)>,
     /// The built-in variables that the operation uses.
-    pub(super) builtins: Vec<VarName>,
+    pub(super) builtins: Vec<&'static str>,
     /// Variables that are generated as numbers but are embedded in strings in responses.
     pub(super) numbers_in_strings: BTreeSet<VarName>,
 }
@@ -91,21 +92,21 @@ pub(super) enum FinalMode {
 }
 
 /// A function that must succeed at least once for a run to pass.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub struct RequiredOp {
     /// The function name recorded in histories.
-    pub f: &'static str,
+    pub f: String,
     /// The message type of its requests.
-    pub kind: &'static str,
+    pub kind: String,
     /// A variable that must be captured from a response before the function can be invoked.
-    pub waits_for: Option<&'static str>,
+    pub waits_for: Option<String>,
 }
 
 impl OpDef {
     /// Lets the custom model check the operation. Its argument consists of the variables of the
     /// request, and its result of those that the response captures.
     pub(super) fn attach_to_custom_model(&mut self, f: Option<&str>) {
-        let template = |names: BTreeSet<VarName>| {
+        let template = |names: BTreeSet<&str>| {
             let fields = names
                 .iter()
                 .map(|name| ((*name).to_owned(), format!("{{{name}}}").into()));
@@ -119,8 +120,11 @@ impl OpDef {
         let mut inputs = self.exchange.invoke.variables();
         self.result = template(&self.exchange.response_variables(ResponseKind::Ok) - &inputs);
         inputs.remove("key");
-        (self.argument, self.is_custom) = (template(inputs), true);
-        self.f = f.map_or(self.f, leak_single_line);
+        self.argument = template(inputs);
+        self.is_custom = true;
+        if let Some(f) = f {
+            self.f = single_line(f).into();
+        }
     }
 
     /// Returns whether the operation sends a request. The expiry of a lease does not.
@@ -139,7 +143,7 @@ impl OpDef {
     /// arguments.
     pub(crate) fn forwards_response_data(&self) -> bool {
         let is_model_argument =
-            |name| self.model.is_some() && ["key", "value", "from", "offset"].contains(name);
+            |name: &str| self.model.is_some() && ["key", "value", "from", "offset"].contains(&name);
         self.variables.sources.iter().any(|(name, source)| {
             let all = match source {
                 ValueSource::Mostly(both) => &both[..],
@@ -198,18 +202,18 @@ impl Operations {
     }
 
     /// Returns the functions that must succeed at least once, without duplicates.
-    pub(crate) fn required_ops(&'static self) -> Vec<RequiredOp> {
+    pub(crate) fn required_ops(&self) -> Vec<RequiredOp> {
         let mut all: Vec<RequiredOp> = Vec::new();
         for op in self.ops.iter().filter(|op| op.is_required) {
             let mut sources = op.variables.sources.iter();
             let dependency = sources
                 .rfind(|(_, source)| matches!(source, ValueSource::Seen | ValueSource::Inherited));
             if all.iter().all(|other| other.f != op.f) {
-                let kind = op.exchange.invoke.message_type().unwrap_or(op.f);
+                let kind = op.exchange.invoke.message_type().unwrap_or(&op.f);
                 all.push(RequiredOp {
-                    f: op.f,
-                    kind,
-                    waits_for: dependency.map(|(name, _)| *name),
+                    f: op.f.to_string(),
+                    kind: kind.to_owned(),
+                    waits_for: dependency.map(|(name, _)| name.to_string()),
                 });
             }
         }

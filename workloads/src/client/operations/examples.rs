@@ -6,7 +6,7 @@ use super::definition::{OpDef, Operations};
 use super::exchange::{Exchange, ResponseKind};
 use super::functions::ValueShape;
 use super::sources::canonical_name;
-use crate::syntax::pattern::{OwnedBindings, Pattern, VarName};
+use crate::syntax::pattern::{OwnedBindings, Pattern};
 
 /// An example request and its possible responses, as JSON message bodies.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,12 +57,12 @@ impl Operations {
         for op in self.ops.iter().filter(|op| op.expires_ns.is_none()) {
             let bindings = self.example_bindings(op, builtins.clone());
             let Some(poll) = &op.poll else {
-                all.push(rpc_example(op.doc, &op.exchange, &bindings));
+                all.push(rpc_example(&op.doc, &op.exchange, &bindings));
                 continue;
             };
             let [first, repeated] = split_exchange(&op.exchange, poll);
             let doc = "The client polls with this request until the operation completes.";
-            all.push(rpc_example(op.doc, &first, &bindings));
+            all.push(rpc_example(&op.doc, &first, &bindings));
             all.push(rpc_example(doc, &repeated, &bindings));
         }
         all
@@ -71,15 +71,16 @@ impl Operations {
     /// Returns example values for the variables of `op`. A variable without an example stays
     /// unbound and is shown as a placeholder.
     fn example_bindings(&self, op: &OpDef, mut bindings: OwnedBindings) -> OwnedBindings {
-        let source_example = |name: VarName| {
+        let source_example = |name: &str| {
             let sources = [op]
                 .into_iter()
                 .chain(&self.ops)
                 .flat_map(|op| &op.variables.sources);
-            let mut sources = sources.filter(|one| canonical_name(one.0) == canonical_name(name));
+            let mut sources =
+                sources.filter(|(other, _)| canonical_name(other) == canonical_name(name));
             sources.find_map(|(_, source)| source.example())
         };
-        let explicit_example = |name: VarName| {
+        let explicit_example = |name: &str| {
             [op].into_iter()
                 .chain(&self.ops)
                 .find_map(|op| op.example.get(name))
@@ -92,7 +93,7 @@ impl Operations {
                         .example_value()
                         .filter(|_| !part.variables().is_empty())
                 {
-                    bindings.set(variable.name, sample);
+                    bindings.set(&variable.name, sample);
                 }
             });
             for name in pattern.variables() {

@@ -9,7 +9,7 @@ use strum::IntoStaticStr;
 
 use crate::options::unknown_name_message;
 use crate::syntax::pattern::raw::{one_or_many, parse_message, parse_pattern, parse_template};
-use crate::syntax::pattern::{OwnedBindings, Pattern, VarName, to_plain_string};
+use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
 use crate::syntax::toml_file::TableCursor;
 
 /// A request and its possible responses.
@@ -68,7 +68,7 @@ impl Exchange {
     }
 
     /// Returns the variables in the response patterns of the given kind.
-    pub(crate) fn response_variables(&self, kind: ResponseKind) -> BTreeSet<VarName> {
+    pub(crate) fn response_variables(&self, kind: ResponseKind) -> BTreeSet<&str> {
         self.patterns(kind).flat_map(Pattern::variables).collect()
     }
 
@@ -227,12 +227,20 @@ fn reject_unknown_fields<'a>(
 
 /// Returns a new variable of `response` that is one edit away from a variable of `request`, with
 /// the latter. Names such as `keys` and `key`, or `value1` and `value2`, differ on purpose.
-fn find_misspelled_variable(request: &Pattern, response: &Pattern) -> Option<(VarName, VarName)> {
-    let (sent, received) = (request.variables(), response.variables());
-    let stem = |name: VarName| name.trim_end_matches(|c: char| c == 's' || c.is_ascii_digit());
-    received.difference(&sent).find_map(|own| {
-        let is_near =
-            |it: &&VarName| it.len() > 4 && strsim::osa_distance(stem(own), stem(it)) == 1;
-        Some((*own, *sent.difference(&received).find(is_near)?))
-    })
+fn find_misspelled_variable<'a>(
+    request: &'a Pattern,
+    response: &'a Pattern,
+) -> Option<(&'a str, &'a str)> {
+    let sent = request.variables();
+    let received = response.variables();
+    let stem = |name: &'a str| name.trim_end_matches(|c: char| c == 's' || c.is_ascii_digit());
+
+    for &written in received.difference(&sent) {
+        for &meant in sent.difference(&received) {
+            if meant.len() > 4 && strsim::osa_distance(stem(written), stem(meant)) == 1 {
+                return Some((written, meant));
+            }
+        }
+    }
+    None
 }

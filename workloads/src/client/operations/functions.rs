@@ -60,7 +60,7 @@ impl ModelFunction {
 
     /// Returns the function name to pass to the checker for an operation recorded as `f`. The name
     /// `broadcast` is kept, because the checker uses it in its messages.
-    pub(crate) fn checker_name(&self, f: &'static str) -> &'static str {
+    pub(crate) fn checker_name<'a>(&self, f: &'a str) -> &'a str {
         if (self.f, f) == ("add", "broadcast") {
             f
         } else {

@@ -13,7 +13,7 @@ use super::variables;
 use crate::options::unknown_name_message;
 use crate::syntax::pattern::Pattern;
 use crate::syntax::pattern::raw::{one_or_many, parse_template};
-use crate::syntax::toml_file::{TableCursor, TomlFile, leak_single_line};
+use crate::syntax::toml_file::{TableCursor, TomlFile, single_line};
 
 impl Operations {
     /// Parses the operations of a workload file. If it defines none, uses all functions of its
@@ -70,7 +70,7 @@ impl Operations {
                 .as_ref()
                 .map(|init| parse_template(at, "init", init)),
             peer_clients: peer_clients.into_iter().collect(),
-            custom_model: custom_model.map(leak_single_line),
+            custom_model: custom_model.map(single_line),
             ops,
         };
         operations
@@ -200,15 +200,16 @@ impl RawOp {
             &exchange.response_variables(ResponseKind::Ok) - &exchange.invoke.variables();
         let result = format!("\"{{{}}}\"", captured.first().unwrap_or(&"value"));
         let op = OpDef {
-            name: leak_single_line(name),
+            name: single_line(name),
             // An operation is recorded under its function name only if it acts on the workload's
             // default model. Otherwise, it is recorded under its own name.
-            f: leak_single_line(if model == default_model && function.is_some() {
+            f: single_line(if model == default_model && function.is_some() {
                 f
             } else {
                 name
-            }),
-            doc: leak_single_line(&self.doc),
+            })
+            .into(),
+            doc: single_line(&self.doc),
             model: model.filter(|_| function.is_some()),
             function,
             argument: Pattern::from_json_str(
@@ -281,11 +282,15 @@ fn resolve_predecessors(file: &mut TomlFile<'_>, raw: &[(&str, &RawOp)], ops: &m
         ops[index].after = match &op.after {
             Some(before) => ops
                 .iter()
-                .position(|other| other.name == before)
+                .position(|other| other.name == *before)
                 .or_else(|| {
                     at.error(
                         "after",
-                        unknown_name_message("operation", before, ops.iter().map(|op| op.name)),
+                        unknown_name_message(
+                            "operation",
+                            before,
+                            ops.iter().map(|op| op.name.as_str()),
+                        ),
                     );
                     None
                 }),

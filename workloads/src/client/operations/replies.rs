@@ -19,7 +19,7 @@ impl OpDef {
     /// If the response is malformed, returns a description of a valid one, phrased to follow
     /// "expected".
     pub(super) fn match_response(
-        &'static self,
+        &self,
         reply: &Reply,
         bindings: &OwnedBindings,
     ) -> Result<Option<(ResponseKind, OwnedBindings)>, Expected> {
@@ -53,7 +53,7 @@ impl OpDef {
     /// from JSON.
     fn field_default(
         &self,
-        name: &'static str,
+        name: &str,
         field: &Pattern,
         reply: &Reply,
         bindings: &OwnedBindings,

@@ -48,7 +48,7 @@ pub(super) enum ValueSource {
 
 /// Returns the name under which a variable is recorded. The `from` and `to` of a compare-and-set
 /// both map to `value`.
-pub(super) fn canonical_name(name: VarName) -> VarName {
+pub(super) fn canonical_name(name: &str) -> &str {
     match name {
         "from" | "to" => "value",
         other => other,
@@ -190,7 +190,7 @@ impl ValueSampler {
     pub(super) fn sample(
         &mut self,
         source: &ValueSource,
-        (slot, name): (usize, VarName),
+        (slot, name): (usize, &VarName),
         bindings: &OwnedBindings,
         random: &mut RandomStream,
     ) -> Option<Value> {
@@ -223,8 +223,8 @@ impl ValueSampler {
     }
 
     /// Increments and returns the counter of a client's variable. The first result is 1.
-    fn next_count(&mut self, slot: usize, name: VarName) -> u64 {
-        let count = self.counts.entry((slot, name)).or_default();
+    fn next_count(&mut self, slot: usize, name: &VarName) -> u64 {
+        let count = self.counts.entry((slot, name.clone())).or_default();
         *count += 1;
         *count
     }
@@ -247,7 +247,7 @@ impl ValueSampler {
     /// the most recent one.
     pub(super) fn sample_record(
         &self,
-        names: &[VarName],
+        names: &[&str],
         bindings: &OwnedBindings,
         random: &mut RandomStream,
     ) -> Option<&OwnedBindings> {

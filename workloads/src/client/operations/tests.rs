@@ -6,9 +6,10 @@ use protocol::{Body, Reply};
 use serde_json::{Value, json};
 
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup};
-use crate::loader::registry::workload_by_name;
+use crate::loader::registry::{load_workload, workload_by_name};
 use crate::options::RunOptions;
 use crate::random::{RandomStream, Seed};
+use crate::workload::Workload;
 
 fn new_generator(workload: &str, setup: &RunSetup<'_>) -> Box<dyn Generator> {
     workload_by_name(workload)
@@ -88,7 +89,8 @@ fn run_lin_kv_client(read_response: &Value) -> Vec<(GeneratedOp, OpOutcome)> {
             .is_read_only
             .then(|| read_response.as_object().cloned())
             .flatten();
-        let body = read.unwrap_or_else(|| Body::from_iter([("type".into(), op.reply_kind.into())]));
+        let body = read
+            .unwrap_or_else(|| Body::from_iter([("type".into(), op.reply_kind.as_str().into())]));
         let outcome = clients.interpret_response(process, &op, &Reply::new(body));
         Some((op, outcome))
     };
@@ -103,7 +105,7 @@ fn lin_kv_generates_reads_writes_and_cas() {
     for (op, outcome) in &all {
         let body = Value::from(op.request.body.clone());
         let key = op.key.as_ref().expect("a key");
-        let (expected, result) = match op.f {
+        let (expected, result) = match op.f.as_str() {
             "read" => (json!({"type": "read", "key": key}), json!(5)),
             "write" => (
                 json!({"type": "write", "key": key, "value": op.value}),
@@ -140,9 +142,8 @@ fn missing_key_reads_as_null() {
     }
 }
 
-/// Loads a workload file and generates the first operation of its first client.
-fn first_op(text: &str) -> (Box<dyn Generator>, ClientContext, GeneratedOp) {
-    let workload = crate::loader::registry::load_workload("my.toml", text).expect("a workload");
+/// Generates the first operation of a workload's first client.
+fn first_op(workload: &Workload) -> (Box<dyn Generator + '_>, ClientContext, GeneratedOp) {
     let (options, node_ids) = (&workload.options, &workload.options.node_ids());
     let mut clients = workload.generator(&RunSetup { options, node_ids });
     let view = ClientContext {
@@ -162,12 +163,15 @@ fn reply(body: &Value) -> Reply {
 
 #[test]
 fn number_embedded_in_string_is_captured_as_number() {
-    let (mut clients, view, op) = first_op(
+    let workload = load_workload(
+        "my.toml",
         "workload = { model = 'g-set', level = 'eventual' }\n\
          op.add = { share = 0, invoke = { type = 'add', name = 'slot-{value}' } }\n\
          op.other = { model = 'none', ok = { name = 'slot-{value}' } }\n\
          op.read = { share = 0 }",
-    );
+    )
+    .expect("a workload");
+    let (mut clients, view, op) = first_op(&workload);
     let outcome = clients.interpret_response(
         view,
         &op,
@@ -178,9 +182,9 @@ fn number_embedded_in_string_is_captured_as_number() {
 
 #[test]
 fn poll_uses_variables_from_previous_response() {
-    let (mut clients, view, _) = first_op(
-        "[op.start]\nnot_yet = { job = '{job}' }\npoll = { type = 'ask', job = '{job}' }\nok = { type = 'done' }",
-    );
+    let workload = load_workload("my.toml",
+        "[op.start]\nnot_yet = { job = '{job}' }\npoll = { type = 'ask', job = '{job}' }\nok = { type = 'done' }",).expect("a workload");
+    let (mut clients, view, _) = first_op(&workload);
     let poll = clients.follow_up_request(view, &reply(&json!({"type": "start_ok", "job": 9})));
     assert_eq!(poll, Some(protocol::Request::new("ask").with("job", 9)));
 }

@@ -38,7 +38,7 @@ pub(super) fn resolve(
         let variables = op.resolve_variables(&own, &file_sources, &before);
         for name in own
             .keys()
-            .filter(|name| variables.sources.iter().all(|one| one.0 != *name))
+            .filter(|name| variables.sources.iter().all(|(used, _)| used != *name))
         {
             at.error(
                 name,
@@ -54,27 +54,30 @@ pub(super) fn resolve(
         }
         ops[index].variables = variables;
     }
-    let sources = || ops.iter().flat_map(|op| &op.variables.sources);
-    let names_where = |predicate: fn(&ValueSource) -> bool| -> BTreeSet<VarName> {
-        sources()
-            .filter(|one| predicate(&one.1))
-            .map(|one| canonical_name(one.0))
-            .collect()
-    };
-    let numbers = names_where(ValueSource::is_number);
-    let mut available =
-        names_where(|source| !matches!(source, ValueSource::Seen | ValueSource::Inherited));
-    available.extend(
-        ops.iter().flat_map(|op| {
-            &op.exchange.response_variables(ResponseKind::Ok) - &op.input_variables()
-        }),
-    );
+
+    let mut numbers = BTreeSet::<VarName>::new();
+    let mut available = BTreeSet::<VarName>::new();
+    for op in ops.iter() {
+        for (name, source) in &op.variables.sources {
+            if source.is_number() {
+                numbers.insert(canonical_name(name).into());
+            }
+            if !matches!(source, ValueSource::Seen | ValueSource::Inherited) {
+                available.insert(canonical_name(name).into());
+            }
+        }
+        let captured = &op.exchange.response_variables(ResponseKind::Ok) - &op.input_variables();
+        available.extend(captured.into_iter().map(VarName::from));
+    }
+
     for op in ops {
-        let in_strings = op
+        op.variables.numbers_in_strings = op
             .exchange
             .patterns(ResponseKind::Ok)
-            .flat_map(Pattern::interpolated_variables);
-        op.variables.numbers_in_strings = &in_strings.collect() & &numbers;
+            .flat_map(Pattern::interpolated_variables)
+            .filter(|name| numbers.contains(*name))
+            .map(VarName::from)
+            .collect();
         op.validate_variables(&mut file.cursor(&format!("op.{}", op.name)), &available);
     }
 }
@@ -89,16 +92,16 @@ fn parse_sources(at: &mut TableCursor<'_, '_>, raw: &BTreeMap<String, Value>) ->
 
 impl OpDef {
     /// Returns the variables that the client fills in.
-    fn input_variables(&self) -> BTreeSet<VarName> {
+    fn input_variables(&self) -> BTreeSet<&str> {
         self.variables
             .sources
             .iter()
-            .map(|(name, _)| *name)
+            .map(|(name, _)| name.as_str())
             .collect()
     }
 
     /// Returns the variables that are bound after the operation succeeds.
-    fn bound_variables(&self) -> BTreeSet<VarName> {
+    fn bound_variables(&self) -> BTreeSet<&str> {
         &self.input_variables() | &self.exchange.response_variables(ResponseKind::Ok)
     }
 
@@ -106,7 +109,7 @@ impl OpDef {
         &self,
         own: &Sources,
         file_sources: &Sources,
-        inherited: &BTreeSet<VarName>,
+        inherited: &BTreeSet<&str>,
     ) -> Variables {
         let polled = self
             .poll
@@ -120,11 +123,11 @@ impl OpDef {
             .responses
             .iter()
             .flat_map(|(_, response)| response.variables());
-        let in_responses: BTreeSet<VarName> = in_responses.collect();
+        let in_responses: BTreeSet<&str> = in_responses.collect();
         // The model may need a variable that is not in the request, such as a constant amount, or
         // the key when a response lists all keys.
         if self.function.is_some() {
-            let has_source = |name: &VarName| {
+            let has_source = |name: &&str| {
                 own.contains_key(*name)
                     || file_sources.contains_key(*name)
                     || inherited.contains(canonical_name(name))
@@ -139,7 +142,7 @@ impl OpDef {
                 || in_responses.contains("key");
             names.extend(has_key.then_some("key"));
         }
-        let source = |name: VarName| match (own.get(name), file_sources.get(name)) {
+        let source = |name: &str| match (own.get(name), file_sources.get(name)) {
             (None, _)
                 if inherited.contains(name) || name == "from" && inherited.contains("value") =>
             {
@@ -152,7 +155,7 @@ impl OpDef {
             .iter()
             .filter(|name| !BUILTIN_VARIABLES.contains(name));
         let mut sources: Vec<(VarName, ValueSource)> =
-            sampled.map(|name| (*name, source(name))).collect();
+            sampled.map(|&name| (name.into(), source(name))).collect();
         sources.sort_by_key(|(name, _)| *name != "key");
         let given = BUILTIN_VARIABLES
             .into_iter()
@@ -177,7 +180,12 @@ impl OpDef {
             }
         }
         for (kind, response) in &self.exchange.responses {
-            validate_operands(at, kind.as_str(), response, &mut self.input_variables());
+            let mut bound = self
+                .input_variables()
+                .into_iter()
+                .map(VarName::from)
+                .collect();
+            validate_operands(at, kind.as_str(), response, &mut bound);
         }
         // A string literal that equals a variable's name is probably missing its braces.
         for (field, value) in self
@@ -187,7 +195,7 @@ impl OpDef {
             .filter(|(field, _)| *field != "type")
         {
             let is_variable =
-                |word: &&str| available.contains(word) || ["key", "value"].contains(word);
+                |word: &&str| available.contains(*word) || ["key", "value"].contains(word);
             if let Some(word) = value.as_str().filter(is_variable) {
                 let error = format!(
                     "`{field}` is the literal string \"{word}\": use \"{{{word}}}\" to substitute \

@@ -145,7 +145,7 @@ impl ExpectedLine {
         }
     }
 
-    pub(super) fn variables(&self) -> BTreeSet<VarName> {
+    pub(super) fn variables(&self) -> BTreeSet<&str> {
         match &self.matcher {
             LineMatcher::Json(_, patterns) => patterns[1].variables(),
             _ => BTreeSet::new(),

@@ -116,6 +116,7 @@ impl Case {
                 .expected
                 .iter()
                 .flat_map(ExpectedLine::variables)
+                .map(Into::into)
                 .collect(),
         )
     }

@@ -34,7 +34,7 @@ pub(super) fn collect_strings(value: &Value) -> Vec<&str> {
 
 fn variable_names(text: &str) -> BTreeSet<VarName> {
     Pattern::parse(&text.into())
-        .map(|pattern| pattern.variables())
+        .map(|pattern| pattern.variables().into_iter().map(VarName::from).collect())
         .unwrap_or_default()
 }
 

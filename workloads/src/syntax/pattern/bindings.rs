@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 
 use protocol::number;
 use serde_json::Value;
+use smol_str::SmolStr;
 
-/// The name of a variable. Names are leaked, which is acceptable because a process parses few
-/// files.
-pub(crate) type VarName = &'static str;
+/// The name of a variable. Matching copies names, which a `SmolStr` does without allocating.
+pub(crate) type VarName = SmolStr;
 
 /// A stack of variables and their values. During matching, values are borrowed from the message.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -20,12 +20,12 @@ pub(crate) type OwnedBindings = Bindings<'static>;
 
 impl<'a> Bindings<'a> {
     /// Creates bindings that borrow `values`, with spare capacity for variables captured later.
-    pub(crate) fn from_borrowed(values: impl IntoIterator<Item = (VarName, &'a Value)>) -> Self {
+    pub(crate) fn from_borrowed(values: impl IntoIterator<Item = (&'a str, &'a Value)>) -> Self {
         let mut all = Vec::with_capacity(8);
         all.extend(
             values
                 .into_iter()
-                .map(|(name, value)| (name, Cow::Borrowed(value))),
+                .map(|(name, value)| (name.into(), Cow::Borrowed(value))),
         );
         Self(all)
     }
@@ -47,13 +47,13 @@ impl<'a> Bindings<'a> {
     }
 
     /// Binds a variable, replacing any previous value.
-    pub(crate) fn set(&mut self, name: VarName, value: Value) {
+    pub(crate) fn set(&mut self, name: &str, value: Value) {
         self.retain(|other, _| other != name);
-        self.0.push((name, Cow::Owned(value)));
+        self.0.push((name.into(), Cow::Owned(value)));
     }
 
     /// Keeps only the variables for which `keep` returns true.
-    pub(crate) fn retain(&mut self, keep: impl Fn(VarName, &Value) -> bool) {
+    pub(crate) fn retain(&mut self, keep: impl Fn(&str, &Value) -> bool) {
         self.0.retain(|(name, value)| keep(name, value));
     }
 
@@ -65,9 +65,11 @@ impl<'a> Bindings<'a> {
 
     /// Converts to owned bindings by cloning the borrowed values.
     pub(crate) fn into_owned(self) -> OwnedBindings {
-        let all = self.0.into_iter();
-        all.map(|(name, value)| (name, value.into_owned()))
-            .collect()
+        let owned = self
+            .0
+            .into_iter()
+            .map(|(name, value)| (name, Cow::Owned(value.into_owned())));
+        Bindings(owned.collect())
     }
 
     /// Converts the named variables back to integers if they were captured from inside a string.
@@ -87,12 +89,12 @@ impl<'a> Bindings<'a> {
     }
 }
 
-impl FromIterator<(VarName, Value)> for OwnedBindings {
-    fn from_iter<T: IntoIterator<Item = (VarName, Value)>>(values: T) -> Self {
+impl<'n> FromIterator<(&'n str, Value)> for OwnedBindings {
+    fn from_iter<T: IntoIterator<Item = (&'n str, Value)>>(values: T) -> Self {
         let values = values.into_iter();
         Self(
             values
-                .map(|(name, value)| (name, Cow::Owned(value)))
+                .map(|(name, value)| (name.into(), Cow::Owned(value)))
                 .collect(),
         )
     }

@@ -58,10 +58,12 @@ impl Pattern {
         }
         let (mut pattern, mut bound) = (self.to_example(bindings).to_string(), Vec::new());
         if let Self::Variable(variable) = self {
-            let names = [variable.name].into_iter().chain(variable.operands());
+            let names = [variable.name.as_str()]
+                .into_iter()
+                .chain(variable.operands());
             let with_value = |name: &str| Some((name.to_owned(), bindings.get(name)?.to_string()));
             (pattern, bound) = (
-                variable.source.to_owned(),
+                variable.source.to_string(),
                 names.filter_map(with_value).collect(),
             );
         }
@@ -136,7 +138,7 @@ impl Pattern {
             parts += 1;
             match part {
                 Self::Literal(_) => fixed += 1,
-                Self::Variable(variable) if bindings.contains(variable.name) => fixed += 1,
+                Self::Variable(variable) if bindings.contains(&variable.name) => fixed += 1,
                 Self::Variable(variable) if variable.has_conditions() => conditions += 1,
                 _ => names += part.fields().count(),
             }

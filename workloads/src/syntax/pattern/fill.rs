@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::bindings::{Bindings, VarName, to_plain_string};
+use super::bindings::{Bindings, to_plain_string};
 use super::syntax::{ANY_ORDER_MARKER, Pattern, REST_MARKER};
 
 impl Pattern {
@@ -35,9 +35,9 @@ impl Pattern {
         let render = |part: &Self| part.render(bindings, unbound);
         match self {
             Self::Literal(value) => value.clone(),
-            Self::Variable(variable) => match bindings.get(variable.name) {
+            Self::Variable(variable) => match bindings.get(&variable.name) {
                 Some(value) => variable.encode(value),
-                None => unbound(variable.source),
+                None => unbound(&variable.source),
             },
             Self::Interpolated(first, pieces) => {
                 let pieces = pieces.iter().map(|(name, after)| match bindings.get(name) {
@@ -49,11 +49,14 @@ impl Pattern {
             Self::Element(item) => {
                 let lists = item.list_variables().into_iter();
                 let lists = lists.filter_map(|name| Some((name, bindings.get(name)?.as_array()?)));
-                let lists: Vec<(VarName, &Vec<Value>)> = lists.collect();
+                let lists: Vec<(&str, &Vec<Value>)> = lists.collect();
                 let count = lists.iter().map(|(_, list)| list.len()).min().unwrap_or(1);
                 let element = |at: usize| {
                     let own = lists.iter().map(|(name, list)| (*name, &list[at]));
-                    let outer = bindings.0.iter().map(|(name, value)| (*name, &**value));
+                    let outer = bindings
+                        .0
+                        .iter()
+                        .map(|(name, value)| (name.as_str(), &**value));
                     item.render(&Bindings::from_borrowed(own.chain(outer)), unbound)
                 };
                 (0..count).map(element).collect()

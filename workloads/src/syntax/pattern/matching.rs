@@ -74,7 +74,7 @@ impl Pattern {
                     true => Some(Cow::Borrowed(value)),
                     false => variable.decode(value).map(Cow::Owned),
                 };
-                value.is_some_and(|value| bind(variable.name, value, bindings, on_match))
+                value.is_some_and(|value| bind(&variable.name, value, bindings, on_match))
             }
             (Self::Interpolated(..), Value::String(text)) => {
                 self.match_string(text, bindings, on_match)
@@ -129,7 +129,7 @@ impl Pattern {
                 .iter()
                 .any(|value| self.search(value, bindings, on_match));
         }
-        let mut lists: Vec<(VarName, Vec<Value>)> =
+        let mut lists: Vec<(&str, Vec<Value>)> =
             names.iter().map(|name| (*name, Vec::new())).collect();
         let mut outer = bindings.clone();
         outer.retain(|name, _| !names.contains(name));
@@ -228,7 +228,7 @@ fn match_fields<'a>(
 }
 
 fn bind<'a>(
-    name: VarName,
+    name: &VarName,
     value: Cow<'a, Value>,
     bindings: &mut Bindings<'a>,
     on_match: OnMatch<'_, 'a>,
@@ -237,7 +237,7 @@ fn bind<'a>(
         Some(bound) => number::json_eq(bound, &value) && on_match(bindings),
         None if name == ANONYMOUS => on_match(bindings),
         None => {
-            bindings.0.push((name, value));
+            bindings.0.push((name.clone(), value));
             let stop = on_match(bindings);
             bindings.0.pop();
             stop

@@ -133,7 +133,7 @@ impl Pattern {
         }
         let mut plain = EMBEDDED_VARIABLE_REGEX.split(text).map(str::to_owned);
         let names = EMBEDDED_VARIABLE_REGEX.find_iter(text);
-        let names = names.map(|name| &*name.as_str().trim_matches(['{', '}']).to_owned().leak());
+        let names = names.map(|name| VarName::from(name.as_str().trim_matches(['{', '}'])));
         Self::Interpolated(plain.next().unwrap_or_default(), names.zip(plain).collect())
     }
 
@@ -154,31 +154,33 @@ impl Pattern {
     }
 
     /// Returns the variables of the parts for which `predicate` returns true.
-    fn variables_where(&self, predicate: impl Fn(&Self) -> bool) -> BTreeSet<VarName> {
+    fn variables_where(&self, predicate: impl Fn(&Self) -> bool) -> BTreeSet<&str> {
         let mut names = BTreeSet::new();
         self.visit(&mut |part| match part {
             _ if !predicate(part) => {}
-            Self::Variable(variable) => _ = names.insert(variable.name),
-            Self::Interpolated(_, pieces) => names.extend(pieces.iter().map(|(name, _)| name)),
+            Self::Variable(variable) => _ = names.insert(variable.name.as_str()),
+            Self::Interpolated(_, pieces) => {
+                names.extend(pieces.iter().map(|(name, _)| name.as_str()));
+            }
             _ => {}
         });
         names
     }
 
     /// Returns all variables that the pattern binds, excluding `_`.
-    pub(crate) fn variables(&self) -> BTreeSet<VarName> {
+    pub(crate) fn variables(&self) -> BTreeSet<&str> {
         let mut names = self.variables_where(|_| true);
         names.remove(ANONYMOUS);
         names
     }
 
     /// Returns the variables that are embedded in strings. These are always captured as strings.
-    pub(crate) fn interpolated_variables(&self) -> BTreeSet<VarName> {
+    pub(crate) fn interpolated_variables(&self) -> BTreeSet<&str> {
         self.variables_where(|part| matches!(part, Self::Interpolated(..)))
     }
 
     /// Returns the `{name*}` variables, which collect one value per list element.
-    pub(crate) fn list_variables(&self) -> BTreeSet<VarName> {
+    pub(crate) fn list_variables(&self) -> BTreeSet<&str> {
         self.variables_where(
             |part| matches!(part, Self::Variable(variable) if variable.is_repeated),
         )
@@ -202,14 +204,14 @@ impl Pattern {
 
     /// Returns the first variable that is used in a comparison before it is bound. Adds the
     /// pattern's variables to `bound`.
-    pub(crate) fn first_unbound_operand(&self, bound: &mut BTreeSet<VarName>) -> Option<VarName> {
+    pub(crate) fn first_unbound_operand(&self, bound: &mut BTreeSet<VarName>) -> Option<&str> {
         let mut free = None;
         self.visit(&mut |part| {
             if let Self::Variable(variable) = part {
-                free = free.or(variable.operands().find(|name| !bound.contains(name)));
+                free = free.or(variable.operands().find(|name| !bound.contains(*name)));
             }
             if let Self::Variable(_) | Self::Interpolated(..) = part {
-                bound.extend(part.variables());
+                bound.extend(part.variables().into_iter().map(VarName::from));
             }
         });
         free

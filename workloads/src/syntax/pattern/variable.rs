@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use checker::json_integer;
 use regex::Regex;
 use serde_json::Value;
+use smol_str::SmolStr;
 
 use super::bindings::{Bindings, VarName, compare_values};
 
@@ -16,7 +17,7 @@ pub(super) const ANONYMOUS: &str = "_";
 #[derive(Debug, Clone)]
 pub(crate) struct Variable {
     /// The source text, including the braces.
-    pub(super) source: &'static str,
+    pub(super) source: SmolStr,
     pub(crate) name: VarName,
     /// Whether this is a `{name*}` variable, which collects one value per element of the enclosing
     /// list.
@@ -77,11 +78,11 @@ impl Variable {
         else {
             return Ok(None);
         };
-        let source: &'static str = text.to_owned().leak();
-        let part = |n| parts.get(n).map_or("", |part| source[part.range()].trim());
+
+        let part = |n| parts.get(n).map_or("", |part| part.as_str().trim());
         Ok(Some(Self {
-            source,
-            name: part(2),
+            source: text.into(),
+            name: part(2).into(),
             is_repeated: part(3) == "*",
             sign: if part(1) == "-" { -1 } else { 1 },
             offset: part(3).parse().unwrap_or(0),
@@ -118,11 +119,11 @@ impl Variable {
     }
 
     /// Returns the variables that this one is compared with.
-    pub(super) fn operands(&self) -> impl Iterator<Item = VarName> {
+    pub(super) fn operands(&self) -> impl Iterator<Item = &str> {
         self.conditions
             .iter()
             .filter_map(|condition| match condition {
-                Condition::Comparison(_, Operand::Variable(name)) => Some(*name),
+                Condition::Comparison(_, Operand::Variable(name)) => Some(name.as_str()),
                 _ => None,
             })
     }
@@ -159,7 +160,7 @@ impl Variable {
     }
 }
 
-fn parse_conditions(text: &'static str) -> Result<Vec<Condition>, String> {
+fn parse_conditions(text: &str) -> Result<Vec<Condition>, String> {
     if let Some(regex) = text
         .strip_prefix('/')
         .and_then(|rest| rest.strip_suffix('/'))
@@ -184,14 +185,14 @@ fn parse_conditions(text: &'static str) -> Result<Vec<Condition>, String> {
 }
 
 /// Parses one condition. A range becomes two comparisons.
-fn parse_condition(text: &'static str) -> Option<Vec<Condition>> {
-    let parse_comparison = |orders, text: &'static str| {
+fn parse_condition(text: &str) -> Option<Vec<Condition>> {
+    let parse_comparison = |orders, text: &str| {
         let text = text.trim();
         let is_name =
             !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         let operand = match text.parse() {
             Ok(number) => Operand::Number(Value::Number(number)),
-            Err(_) => is_name.then_some(Operand::Variable(text))?,
+            Err(_) => is_name.then_some(Operand::Variable(text.into()))?,
         };
         Some(Condition::Comparison(orders, operand))
     };

@@ -26,10 +26,9 @@ pub(crate) fn number<const N: u16, T: From<u16>>() -> T {
     N.into()
 }
 
-/// Collapses all whitespace in `text`, including line breaks, to single spaces. Leaks the result to
-/// give it a `'static` lifetime.
-pub(crate) fn leak_single_line(text: &str) -> &'static str {
-    text.split_whitespace().collect::<Vec<_>>().join(" ").leak()
+/// Collapses all whitespace in `text`, including line breaks, to single spaces.
+pub(crate) fn single_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// Returns whether `path` is relative and has no `..`.

@@ -201,8 +201,14 @@ impl Scenario {
 
     /// Returns the keys in the `[options]` tables of the scenario file and the workload file.
     pub(crate) fn option_keys(&self) -> Vec<String> {
-        let texts = self.text.iter().chain(&self.workload.options.workload_text);
-        texts.flat_map(|text| option_keys(text)).collect()
+        let mut keys = Vec::new();
+        if let Some(text) = &self.text {
+            keys.extend(option_keys(text));
+        }
+        if let Some(text) = &self.workload.options.workload_text {
+            keys.extend(option_keys(text));
+        }
+        keys
     }
 }
 

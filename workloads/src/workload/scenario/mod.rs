@@ -33,6 +33,7 @@ mod transport;
 mod validate;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use checker::report::AnomalyKind;
 
@@ -71,7 +72,9 @@ pub struct Scenario {
     /// The TOML source, or `None` if the scenario consists only of its workload.
     pub text: Option<String>,
     /// The workload, extended with the scenario's rules. It has no operations if there is none.
-    pub workload: &'static Workload,
+    pub workload: Arc<Workload>,
+    /// The workload as its own file defines it, without the scenario's changes.
+    pub(crate) original_workload: Arc<Workload>,
     /// The way in which clients reach the nodes, or `None` if there is no workload.
     pub transport: Option<Transport>,
     /// The default options of a run.
@@ -129,15 +132,16 @@ impl ScenarioError {
 impl Scenario {
     /// Returns the scenario in which every node runs the program of `--bin` against `workload`.
     #[must_use]
-    pub fn from_workload(workload: &'static Workload) -> Self {
-        let transport = Transport::of_workload(workload);
+    pub fn from_workload(workload: Arc<Workload>) -> Self {
+        let transport = Transport::of_workload(&workload);
         Self {
-            name: workload.name.to_owned(),
-            title: workload.title.to_owned(),
+            name: workload.name.clone(),
+            title: workload.title.clone(),
             text: None,
-            workload,
             transport: Some(transport),
             options: workload.options.clone(),
+            original_workload: Arc::clone(&workload),
+            workload,
             processes: vec![Process::from_bin(transport)],
             files: Vec::new(),
             prepare: Vec::new(),
@@ -155,6 +159,17 @@ impl Scenario {
             redirects: Vec::new(),
             each: BTreeMap::new(),
         }
+    }
+
+    /// Returns the default options for a run. Unlike a clone of `options`, they hold on to this
+    /// scenario, so that resolving them does not parse its file again.
+    #[must_use]
+    pub fn run_options(self: &Arc<Self>) -> RunOptions {
+        let mut options = self.options.clone();
+        if let Some(text) = &mut options.workload_text {
+            *text = text.with_parsed(Arc::<Self>::clone(self));
+        }
+        options
     }
 
     /// Returns whether the nodes have addresses and can connect to each other over TCP. That is

@@ -1,6 +1,7 @@
 //! Parses a scenario from TOML.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use checker::report::AnomalyKind;
 use schemars::JsonSchema;
@@ -123,7 +124,8 @@ struct Embedded {
 /// Returns all errors in the file, in line order.
 pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, FileErrors> {
     TomlFile::parse(text, |file, raw: ScenarioFile| {
-        let (workload, transport) = resolve_workload(file, &raw, find);
+        let found = find_workload(file, &raw.scenario, find);
+        let (workload, transport) = extend_workload(file, &raw, found.as_deref());
         let header = raw.scenario;
         let mut scenario = Scenario {
             title: header.title.unwrap_or_else(|| header.name.clone()),
@@ -142,7 +144,8 @@ pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
             clients: raw.client,
             redirects: raw.call,
             each: raw.each,
-            ..Scenario::from_workload(Box::leak(Box::new(workload)))
+            original_workload: found.unwrap_or_else(|| Arc::new(Workload::without_operations())),
+            ..Scenario::from_workload(Arc::new(workload))
         };
         if scenario.processes.is_empty() {
             scenario
@@ -173,18 +176,29 @@ pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
     })
 }
 
+/// Loads the workload that the scenario names, if any, and reports a failure.
+fn find_workload(
+    file: &mut TomlFile<'_>,
+    header: &RawHeader,
+    find: WorkloadResolver<'_>,
+) -> Option<Arc<Workload>> {
+    let name = header.workload.as_deref()?;
+    match find(name) {
+        Ok(workload) => Some(workload),
+        Err(error) => {
+            file.cursor("scenario").error("workload", error);
+            None
+        }
+    }
+}
+
 /// Returns the workload with the scenario's additions, and the transport of its clients.
-fn resolve_workload(
+fn extend_workload(
     file: &mut TomlFile<'_>,
     raw: &ScenarioFile,
-    find: WorkloadResolver<'_>,
+    found: Option<&Workload>,
 ) -> (Workload, Option<Transport>) {
     let header = &raw.scenario;
-    let found = header.workload.as_deref().map(find);
-    let found = found.and_then(|it| {
-        it.map_err(|e| file.cursor("scenario").error("workload", e))
-            .ok()
-    });
     let mut workload = found.cloned().unwrap_or_else(Workload::without_operations);
     CheckDef::add_rules(file, &raw.rule, &mut workload.checks);
     if header.workload.is_none() {

@@ -17,9 +17,10 @@ pub(crate) fn run(name: &str, as_file: bool, output: &Output) -> Result<Exit, Fa
     let concept = concepts::explain(name, output);
     let is_workload = workloads::workload_by_name(name).is_ok();
     if as_file {
-        output.print(workload::from_argument(name)?.text)?;
+        output.print(&workload::from_argument(name)?.text)?;
     } else if is_workload || name.ends_with(".toml") {
-        workload::print_spec(workload::from_argument(name)?, output)?;
+        let workload = workload::from_argument(name)?;
+        workload::print_spec(&workload, output)?;
         if let Some(concept) = concept {
             output.print(&format!(
                 "\nThere is also a model with this name:\n\n{concept}"

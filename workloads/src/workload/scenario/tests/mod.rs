@@ -45,13 +45,11 @@ const TIERS: &str = "[scenario]\nname = 'app'\nworkload = 'quorum-kv'\n\
                      listen = [6379]\n\
                      [[process]]\nname = 'api'\non = ['a', 'b']\ncommand = ['api']\nports = 1\n";
 
-fn load(base: &str, rest: &str) -> (&'static Scenario, Layout) {
+fn load(base: &str, rest: &str) -> (Arc<Scenario>, Layout) {
     let scenario = load_scenario("s.toml", &format!("{base}{rest}"));
     let scenario = scenario.unwrap_or_else(|errors| panic!("{errors}"));
-    (
-        scenario,
-        scenario.layout(&scenario.options).expect("a layout"),
-    )
+    let layout = scenario.layout(&scenario.options).expect("a layout");
+    (scenario, layout)
 }
 
 fn link_names(layout: &Layout) -> Vec<String> {
@@ -250,7 +248,7 @@ fn variables_expand_and_other_braces_stay() {
         SERVER,
         "[each]\nall = { text = '{number}={address}', between = ' ' }",
     );
-    let variables = Variables::new(scenario, &layout, 1, "/app");
+    let variables = Variables::new(&scenario, &layout, 1, "/app");
     for (text, expected) in [
         ("{node} {number} {address} {project}", "n1 2 10.0.0.2 /app"),
         ("{n0}:{all}", "10.0.0.1:1=10.0.0.1 2=10.0.0.2"),
@@ -299,11 +297,8 @@ fn extension_appends_tables_and_replaces_the_workload() {
         .parse()
         .unwrap();
     let workload = crate::workload_by_name("g-set").ok();
-    let extended = crate::extend_scenario(base, workload, tables).expect("a scenario");
-    let summary = (
-        extended.faults.len(),
-        extended.options.node_count,
-        extended.workload.name,
-    );
-    assert_eq!(summary, (2, 4, "g-set"));
+    let extended = crate::extend_scenario(&base, workload, tables).expect("a scenario");
+    assert_eq!(extended.faults.len(), 2);
+    assert_eq!(extended.options.node_count, 4);
+    assert_eq!(extended.workload.name, "g-set");
 }
