@@ -36,7 +36,7 @@ pub mod suite;
 pub mod syntax;
 mod workload;
 
-pub use checks::custom_model::{ModelLauncher, refuse_model};
+pub use checks::custom_model::{ModelLaunchError, ModelLauncher, refuse_model};
 pub use checks::maelstrom::PASS_REASON_KEY as MAELSTROM_PASSES;
 pub use checks::side_channel::SIDE_CHANNEL;
 pub use client::generator::{
@@ -51,8 +51,8 @@ pub use loader::registry::{
     workload_by_name, workload_names,
 };
 pub use loader::scenarios::{
-    extend_scenario, load_scenario, resolve_built_in, resolve_scenario, resolve_workload,
-    scenario_by_name, scenario_of,
+    LoadError, extend_scenario, load_scenario, resolve_built_in, resolve_scenario,
+    resolve_workload, scenario_by_name, scenario_of,
 };
 pub use monitor::Monitor;
 pub use options::RunOptions;

@@ -3,13 +3,16 @@
 use results::Exit;
 use results::render::SerializeError;
 use results::run_dir::RunDirError;
+use workloads::LoadError;
+use workloads::options::UnknownNameError;
 use workloads::syntax::FileErrors;
 
 use crate::run::RunError;
 use crate::run::recorded_run::OpenRunError;
 
 /// An error that ends a command, with the message to print and the exit code.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
 pub(crate) struct FatalError {
     pub(crate) exit: Exit,
     pub(crate) message: String,
@@ -45,6 +48,18 @@ impl FatalError {
     }
 }
 
+impl From<LoadError> for FatalError {
+    fn from(error: LoadError) -> Self {
+        Self::usage(error.to_string())
+    }
+}
+
+impl From<UnknownNameError> for FatalError {
+    fn from(error: UnknownNameError) -> Self {
+        Self::usage(error.to_string())
+    }
+}
+
 impl From<SerializeError> for FatalError {
     fn from(error: SerializeError) -> Self {
         Self::new(Exit::Internal, error.to_string())
@@ -67,7 +82,7 @@ impl From<std::io::Error> for FatalError {
 impl From<RunError> for FatalError {
     fn from(error: RunError) -> Self {
         let exit = match &error {
-            RunError::Workload(_) | RunError::Plan(_) => Exit::Usage,
+            RunError::Workload(_) | RunError::UnknownCheck(_) | RunError::Plan(_) => Exit::Usage,
             RunError::Directory(error) => error.exit_code(),
             RunError::Clock(_) => Exit::Usage,
             RunError::Copy { .. } | RunError::Packages(_) => Exit::NoInput,
@@ -97,8 +112,8 @@ impl From<RunDirError> for FatalError {
 pub(crate) fn catch_internal(
     command: impl FnOnce() -> Result<Exit, FatalError>,
 ) -> Result<Exit, FatalError> {
-    workloads::checks::catch_panic(command).unwrap_or_else(|message| {
-        let message = format!("internal error: {message}. This is a bug in Splitbrain.");
+    workloads::checks::catch_panic(command).unwrap_or_else(|panic| {
+        let message = format!("internal error: {panic}. This is a bug in Splitbrain.");
         Err(FatalError::new(Exit::Internal, message))
     })
 }

@@ -51,9 +51,8 @@ fn load_with_files(
     if !is_scenario_file(&text) && workloads::loader::is_workload_file(&text) {
         return Ok(scenario_of(&workload::find(loader, base, name)?));
     }
-    let find = |name: &str| {
-        workload::find(loader, &path.with_file_name(""), name).map_err(|error| error.message)
-    };
+    let find =
+        |name: &str| workload::find(loader, &path.with_file_name(""), name).map_err(Box::from);
     let invalid = |errors| FatalError::invalid_file("scenario", name, &errors);
     let complete = inputs::remember(&path, Fact::SelfContainedText, || {
         let scenario = loader
@@ -71,9 +70,7 @@ pub(crate) fn load_workload(base: &Path, name: &str) -> Result<Arc<Scenario>, Fa
         Err(_) if built_in(name).is_some() || name.ends_with(".toml") => {
             load(&FileLoader::default(), base, name)
         }
-        Err(error) => {
-            Err(names::wrong_kind_error(name, "workload").unwrap_or(FatalError::usage(error)))
-        }
+        Err(error) => Err(names::wrong_kind_error(name, "workload").unwrap_or(error.into())),
     }
 }
 

@@ -51,9 +51,7 @@ pub(crate) fn load(name: &str) -> Result<Suite, FatalError> {
         return Ok(Suite::from_workload(&workload));
     }
     let base = path.parent().unwrap_or(Path::new(""));
-    let find = |name: &str| {
-        scenario::load_for_suite(&files, base, name).map_err(|failure| failure.message)
-    };
+    let find = |name: &str| scenario::load_for_suite(&files, base, name).map_err(Box::from);
     let mut suite = Suite::parse(&text, &find).map_err(invalid_file)?;
     for item in &mut suite.items {
         resolve_paths(&mut item.kind, base)?;

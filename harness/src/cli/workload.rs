@@ -21,7 +21,7 @@ pub(crate) fn find(
     name: &str,
 ) -> Result<Arc<Workload>, FatalError> {
     if !name.ends_with(".toml") {
-        return workload_by_name(name).cloned().map_err(FatalError::usage);
+        return Ok(Arc::clone(workload_by_name(name)?));
     }
     let path = base.join(name);
     let text = inputs::read_to_string(&path);

@@ -11,16 +11,18 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use checker::ProgramModel;
+use workloads::ModelLaunchError;
 
 use crate::program::Program;
 use crate::sandbox_policy::state_dir;
 pub(crate) use process::{MODEL_TIMEOUT, start_model};
-use process::{build_model, start_built_model};
+use process::{build_model, start_built_model, start_error};
 
 /// The models that this process approved, in case the state directory is not writable.
 static APPROVED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
-/// The program of each approved model by path, or the sentence that explains why there is none.
+/// The program of each approved model by path, or the message of its failed build. Workers get
+/// this map as JSON.
 pub(crate) type BuiltModels = BTreeMap<String, Result<Program, String>>;
 
 static BUILT: OnceLock<BuiltModels> = OnceLock::new();
@@ -32,10 +34,12 @@ pub(crate) fn build_approved() -> &'static BuiltModels {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
-        paths
-            .iter()
-            .map(|path| (path.clone(), build_model(path.as_ref())))
-            .collect()
+        let mut models = BuiltModels::new();
+        for path in paths {
+            let built = build_model(path.as_ref()).map_err(|error| error.to_string());
+            models.insert(path, built);
+        }
+        models
     })
 }
 
@@ -66,9 +70,12 @@ pub(crate) fn approve(path: &str) {
 }
 
 /// Starts the model at `path` if the user has approved it.
-pub(crate) fn launch(path: &str) -> Result<ProgramModel, String> {
+pub(crate) fn launch(path: &str) -> Result<ProgramModel, ModelLaunchError> {
     if let Some(built) = BUILT.get().and_then(|models| models.get(path)) {
-        return start_built_model(Path::new(path), &built.clone()?, MODEL_TIMEOUT);
+        return match built {
+            Ok(program) => start_built_model(Path::new(path), program, MODEL_TIMEOUT),
+            Err(reason) => Err(start_error(Path::new(path), reason)),
+        };
     }
 
     let is_approved = APPROVED
@@ -76,10 +83,7 @@ pub(crate) fn launch(path: &str) -> Result<ProgramModel, String> {
         .unwrap_or_else(PoisonError::into_inner)
         .contains(path);
     if !is_approved && !marker(path).is_some_and(|marker| marker.exists()) {
-        return Err(format!(
-            "The model {path} was not started, because only a recorded run names it. If you trust \
-             it, run `splitbrain test -w FILE` once with a workload file that names it."
-        ));
+        return Err(ModelLaunchError::NotApproved(path.to_owned()));
     }
     start_model(Path::new(path), MODEL_TIMEOUT)
 }

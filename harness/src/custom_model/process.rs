@@ -16,6 +16,7 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use results::quote::escape_and_truncate_end;
+use workloads::ModelLaunchError;
 
 use crate::prepare::{BuildOptions, prepare_program};
 use crate::program::{Program, program_argv};
@@ -33,9 +34,13 @@ const MAX_STDERR_LINES: usize = 4;
 ///
 /// # Errors
 ///
-/// Returns a sentence for the report if the model cannot be built or started, or does not respond.
-pub(crate) fn start_model(path: &Path, timeout: Duration) -> Result<ProgramModel, String> {
-    start_built_model(path, &build_model(path)?, timeout)
+/// Fails if the model cannot be built or started, or does not respond.
+pub(crate) fn start_model(
+    path: &Path,
+    timeout: Duration,
+) -> Result<ProgramModel, ModelLaunchError> {
+    let program = build_model(path).map_err(|error| start_error(path, &error))?;
+    start_built_model(path, &program, timeout)
 }
 
 /// Like [`start_model`], for the `program` that [`build_model`] has returned.
@@ -43,21 +48,24 @@ pub(super) fn start_built_model(
     path: &Path,
     program: &Program,
     timeout: Duration,
-) -> Result<ProgramModel, String> {
+) -> Result<ProgramModel, ModelLaunchError> {
     let process =
         ModelProcess::spawn(program, timeout).map_err(|error| start_error(path, &error))?;
-    ProgramModel::new(Box::new(process)).map_err(|error| error.to_string())
+    ProgramModel::new(Box::new(process)).map_err(ModelLaunchError::Handshake)
 }
 
-fn start_error(path: &Path, error: &dyn std::error::Error) -> String {
-    format!(
-        "The model {} could not be started: {error}.",
-        path.display()
-    )
+/// Returns the error for the model at `path`, which could not be built or started.
+pub(super) fn start_error(path: &Path, reason: &dyn std::fmt::Display) -> ModelLaunchError {
+    ModelLaunchError::StartFailed {
+        path: path.display().to_string(),
+        reason: reason.to_string(),
+    }
 }
 
 /// Returns the program of the model at `path`, with absolute paths.
-pub(super) fn build_model(path: &Path) -> Result<Program, String> {
+pub(super) fn build_model(
+    path: &Path,
+) -> Result<Program, Box<dyn std::error::Error + Send + Sync>> {
     let given = Program {
         bin: std::path::absolute(path).unwrap_or_else(|_| path.to_owned()),
         ..Program::default()
@@ -65,7 +73,7 @@ pub(super) fn build_model(path: &Path) -> Result<Program, String> {
     // The caller may already be inside a runtime, which cannot be entered twice on one thread.
     let outcome = std::thread::scope(|scope| scope.spawn(|| prepare_in_new_runtime(given)).join());
     match outcome {
-        Ok(result) => result.map_err(|error| start_error(path, &*error)),
+        Ok(result) => result,
         Err(panic) => std::panic::resume_unwind(panic),
     }
 }

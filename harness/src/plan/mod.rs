@@ -21,8 +21,8 @@ use workloads::fault::Fault;
 use workloads::options::{Liveness, NemesisTarget, OutOfRangeError};
 use workloads::random::Seed;
 
-use workloads::scenario::{Layout, ScenarioError};
-use workloads::{RunOptions, Scenario, resolve_scenario};
+use workloads::scenario::{Layout, ScenarioError, TargetError};
+use workloads::{LoadError, RunOptions, Scenario, resolve_scenario};
 
 pub use fork::Fork;
 pub use nemesis::{PlannedFault, Trigger, Until};
@@ -121,6 +121,12 @@ pub enum PlanError {
         /// The reason why virtual time is not used.
         reason: String,
     },
+    /// The workload or the scenario cannot be loaded.
+    #[error(transparent)]
+    Load(#[from] LoadError),
+    /// A scheduled fault has no target in this run.
+    #[error(transparent)]
+    Target(#[from] TargetError),
     /// The options conflict with the scenario.
     #[error(transparent)]
     Scenario(#[from] ScenarioError),
@@ -163,8 +169,7 @@ impl Plan {
             is_graded: false,
             auth_tag: None,
         };
-        plan.faults =
-            plan.scheduled_faults(resolve_scenario(&plan.options).map_err(PlanError::Invalid)?)?;
+        plan.faults = plan.scheduled_faults(resolve_scenario(&plan.options)?)?;
         let targets = plan.target_ids();
         let mut drawn = plan.random_schedule();
         plan.aim_faults(&mut drawn)?;
@@ -227,7 +232,7 @@ impl Plan {
 /// Validates `options`, and returns their scenario.
 fn validate_options(options: &RunOptions) -> Result<&Scenario, PlanError> {
     options.validate()?;
-    let scenario = resolve_scenario(options).map_err(PlanError::Invalid)?;
+    let scenario = resolve_scenario(options)?;
     let workload = &scenario.workload;
     let can_converge =
         options.liveness == Some(Liveness::All) && workload.converges_without_reads();

@@ -3,7 +3,7 @@
 use workloads::fault::{FaultAction, LinkFault};
 use workloads::random::RandomStream;
 use workloads::scenario::{
-    FaultEnd, FaultRequest, FaultStart, Scenario, ScheduledFault, TaskPhase,
+    FaultEnd, FaultRequest, FaultStart, Scenario, ScheduledFault, TargetError, TaskPhase,
 };
 
 use super::{Plan, PlanError, PlannedFault, Trigger, Until};
@@ -22,7 +22,7 @@ impl Plan {
             let mut random = self.seed.stream(&format!("faults/timed/{index}"));
             for begin_s in self.start_times(scheduled) {
                 let faults = self.compile_effect(scheduled, &mut random);
-                let faults = faults.map_err(PlanError::Invalid)?.into_iter();
+                let faults = faults?.into_iter();
                 all.extend(faults.map(|fault| self.schedule(fault, scheduled, begin_s)));
             }
         }
@@ -95,7 +95,7 @@ impl Plan {
         &self,
         scheduled: &ScheduledFault,
         random: &mut RandomStream,
-    ) -> Result<Vec<PlannedFault>, String> {
+    ) -> Result<Vec<PlannedFault>, TargetError> {
         match &scheduled.effect {
             FaultRequest::Nemesis(kind, target) => {
                 let victim = self.layout.find_victim(*kind, target)?;

@@ -40,8 +40,9 @@ use checker::Verdict;
 use results::VerdictDocument;
 use results::run_dir::{EventWriter, NODES_DIR, RunDirError};
 use workloads::checks::RunReport;
+use workloads::options::UnknownNameError;
 use workloads::random::Seed;
-use workloads::{Event, RunOptions, resolve_scenario, resolve_workload};
+use workloads::{Event, LoadError, RunOptions, resolve_scenario, resolve_workload};
 
 use crate::driver::cancellation::Cancellation;
 use crate::driver::virtual_time::Probes;
@@ -84,9 +85,9 @@ pub struct RunRequest {
 impl RunRequest {
     /// Generates the plan of the run.
     pub(crate) fn to_plan(&self) -> Result<Plan, RunError> {
-        resolve_workload(&self.options)
-            .and_then(|workload| workload.validate_check_names(&self.options.without))
-            .map_err(RunError::Workload)?;
+        resolve_workload(&self.options)?
+            .validate_check_names(&self.options.without)
+            .map_err(RunError::UnknownCheck)?;
         let bin = program_argv(self.program.as_given());
         let mut plan = Plan::generate(bin, self.seed, self.options.clone())?;
         plan.dir.clone_from(&self.program.cluster_dir);
@@ -112,8 +113,11 @@ pub type EventCallback<'a> = &'a mut dyn FnMut(&Event);
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
     /// The workload is unknown or misconfigured.
-    #[error("{0}")]
-    Workload(String),
+    #[error(transparent)]
+    Workload(#[from] LoadError),
+    /// The options skip a check that the workload does not have.
+    #[error(transparent)]
+    UnknownCheck(UnknownNameError),
     /// No valid plan can be generated from the options.
     #[error(transparent)]
     Plan(#[from] PlanError),
@@ -196,7 +200,7 @@ pub(crate) async fn run_with_probes(
     stop: &mut Cancellation,
     probes: &mut Probes,
 ) -> Result<(VerdictDocument, Milestones), RunError> {
-    let scenario = resolve_scenario(&plan.options).map_err(RunError::Workload)?;
+    let scenario = resolve_scenario(&plan.options)?;
     let length_s = match plan.layout.has_network {
         true => plan.options.time_limit.max(cluster::NOMINAL_DURATION_S),
         false => plan.options.time_limit,
@@ -265,6 +269,20 @@ pub(crate) async fn run_with_probes(
     Ok((verdict, milestones))
 }
 
+/// The reason why a run cannot be simulated in this process.
+#[derive(Debug, thiserror::Error)]
+pub enum SimulationError {
+    /// The workload is unknown or misconfigured.
+    #[error(transparent)]
+    Workload(#[from] LoadError),
+    /// No valid plan can be generated from the options.
+    #[error(transparent)]
+    Plan(#[from] PlanError),
+    /// The reference node or its bug does not exist.
+    #[error(transparent)]
+    Node(#[from] nodes::BuildNodeError),
+}
+
 /// Runs a reference node in this process under a simulated clock, and checks the history. If `bug`
 /// is given, that bug is injected into the node. No files are written.
 ///
@@ -277,9 +295,9 @@ pub fn simulate(
     seed: Seed,
     options: RunOptions,
     watcher: EventCallback<'_>,
-) -> Result<RunReport, String> {
+) -> Result<RunReport, SimulationError> {
     let bin = vec![node.to_owned()];
-    let plan = Plan::generate(bin, seed, options).map_err(|e| e.to_string())?;
+    let plan = Plan::generate(bin, seed, options)?;
     simulate_plan(&plan, node, bug, watcher)
 }
 
@@ -293,8 +311,8 @@ pub fn simulate_plan(
     node: &str,
     bug: Option<&str>,
     watcher: EventCallback<'_>,
-) -> Result<RunReport, String> {
+) -> Result<RunReport, SimulationError> {
     let scenario = resolve_scenario(&plan.options)?;
-    let run = in_process::run(plan, scenario, node, bug, watcher);
-    run.map(|checked| checked.report).map_err(|e| e.to_string())
+    let outcome = in_process::run(plan, scenario, node, bug, watcher)?;
+    Ok(outcome.report)
 }

@@ -22,7 +22,7 @@ pub fn recheck(
     let RecordedRun {
         directory, plan, ..
     } = recorded;
-    let scenario = resolve_scenario(&plan.options).map_err(RunError::Workload)?;
+    let scenario = resolve_scenario(&plan.options)?;
     let launcher = recorded.model_launcher();
     let mut checks =
         RunChecks::with_model_launcher(scenario, &plan.options, &plan.layout, launcher);

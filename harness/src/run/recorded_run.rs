@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use results::document::{EnvironmentDocument, FileRole, TimeMode};
 use results::run_dir::{NODES_DIR, PLAN_FILE, RunDirError, read_text};
 use results::{RunDir, VerdictDocument};
-use workloads::ModelLauncher;
+use workloads::{ModelLaunchError, ModelLauncher};
 
 use super::auth_tag::environment_tag;
 use super::plan_file;
@@ -190,12 +190,7 @@ impl RecordedRun {
         if self.is_recorded_by_current_user() {
             return custom_model::launch;
         }
-        |path| {
-            Err(format!(
-                "The model {path} was not started, because the run was not recorded by you on this \
-                 machine. To check its history, name a model with --model."
-            ))
-        }
+        |path| Err(ModelLaunchError::ForeignRun(path.to_owned()))
     }
 
     /// Returns true if the run used real time, and is therefore not exactly reproducible.

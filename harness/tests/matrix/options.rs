@@ -171,7 +171,7 @@ fn option_of_a_generator_is_refused_exactly_if_it_has_no_effect() {
         product(&workloads, &options),
         3,
         |&(name, (key, value, _))| {
-            let scenario = scenario_by_name(name)?;
+            let scenario = scenario_by_name(name).expect("built in");
             let baseline = RunOptions {
                 time_limit: 0.5,
                 rate: 100.0,
@@ -179,7 +179,9 @@ fn option_of_a_generator_is_refused_exactly_if_it_has_no_effect() {
                 ..scenario.options.clone()
             };
             let mut changed = baseline.clone();
-            changed.assign(&format!("{key}={value}"))?;
+            changed
+                .assign(&format!("{key}={value}"))
+                .expect("a valid assignment");
             let is_refused = !scenario
                 .ignored_options(&changed, |it| it == key)
                 .is_empty();
@@ -215,7 +217,7 @@ fn resolve(
     text: &str,
     lines: &str,
 ) -> Result<RunOptions, Box<dyn std::error::Error>> {
-    let find = |name: &str| load_scenario(name, text).map_err(|it| it.to_string());
+    let find = |name: &str| load_scenario(name, text).map_err(Box::from);
     Ok(match place {
         Place::Workload => {
             let workload = load_workload(
@@ -285,10 +287,11 @@ fn option_in_a_file_reaches_the_plan_or_is_refused() {
                 other => other.map_err(|error| error.to_string())?,
             };
             let mut expected = options.clone();
-            expected.assign(&assignment)?;
+            expected.assign(&assignment).expect("a valid assignment");
             // A scenario may have a default that only a flag activates.
-            let ignored =
-                workloads::resolve_scenario(&options)?.ignored_options(&options, |it| it == key);
+            let ignored = workloads::resolve_scenario(&options)
+                .expect("a scenario")
+                .ignored_options(&options, |it| it == key);
             let is_used = ignored.is_empty() || matches!(place, Place::Workload | Place::Scenario);
             (options == expected && is_used)
                 .then_some(())

@@ -18,4 +18,4 @@ pub use anomalies::{AnomalyCount, Category};
 pub use changes::{Change, ChangeStatus, Changes};
 pub use directory::{CAMPAIGN_FILE, CampaignDir, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR};
 pub use document::{CampaignDocument, CellResult, ControlResult};
-pub use records::{Cell, Manifest, Origin, Records, RunRecord, Shard};
+pub use records::{Cell, Manifest, Origin, ParseShardError, Records, RunRecord, Shard};

@@ -117,10 +117,17 @@ impl Shard {
     }
 }
 
-impl FromStr for Shard {
-    type Err = String;
+/// A text that does not describe a shard.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("invalid shard `{text}`: expected I/N with I between 1 and N, such as 2/8")]
+pub struct ParseShardError {
+    text: String,
+}
 
-    fn from_str(text: &str) -> Result<Self, String> {
+impl FromStr for Shard {
+    type Err = ParseShardError;
+
+    fn from_str(text: &str) -> Result<Self, ParseShardError> {
         match text
             .split_once('/')
             .map(|(index, count)| (index.parse(), count.parse()))
@@ -128,9 +135,9 @@ impl FromStr for Shard {
             Some((Ok(index @ 1..), Ok(count @ ..=Self::MAX_COUNT))) if index <= count => {
                 Ok(Self { index, count })
             }
-            _ => Err(format!(
-                "invalid shard `{text}`: expected I/N with I between 1 and N, such as 2/8"
-            )),
+            _ => Err(ParseShardError {
+                text: text.to_owned(),
+            }),
         }
     }
 }
@@ -142,9 +149,9 @@ impl fmt::Display for Shard {
 }
 
 impl TryFrom<String> for Shard {
-    type Error = String;
+    type Error = ParseShardError;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn try_from(text: String) -> Result<Self, ParseShardError> {
         text.parse()
     }
 }
@@ -153,6 +160,13 @@ impl From<Shard> for String {
     fn from(shard: Shard) -> Self {
         shard.to_string()
     }
+}
+
+/// A manifest that plans more runs than any campaign may have.
+#[derive(Debug, thiserror::Error)]
+#[error("it plans {planned} runs, but the limit is {MAX_PLANNED_RUNS}")]
+pub(super) struct TooManyRunsError {
+    planned: u64,
 }
 
 impl Manifest {
@@ -190,14 +204,12 @@ impl Manifest {
     }
 
     /// Returns an error message if no campaign file could have produced this manifest.
-    pub(super) fn validate(&self) -> Result<(), String> {
+    pub(super) fn validate(&self) -> Result<(), TooManyRunsError> {
         let planned: u64 = self.cells.iter().map(|cell| u64::from(cell.planned)).sum();
-        match planned <= MAX_PLANNED_RUNS {
-            true => Ok(()),
-            false => Err(format!(
-                "it plans {planned} runs, but the limit is {MAX_PLANNED_RUNS}"
-            )),
+        if planned > MAX_PLANNED_RUNS {
+            return Err(TooManyRunsError { planned });
         }
+        Ok(())
     }
 }
 

@@ -193,11 +193,11 @@ impl RunMatrix {
                 .ok()?;
             given.workload = canonical_workload_name(&given.workload).to_owned();
             let scenario = find(&given.workload)
-                .map_err(|error| at.error("workload", error))
+                .map_err(|error| at.error("workload", error.to_string()))
                 .ok()?;
             (scenario.workload)
                 .validate_check_names(&given.without)
-                .unwrap_or_else(|error| at.error("without", error));
+                .unwrap_or_else(|error| at.error("without", error.to_string()));
             Some(given.resolve(at, &scenario.run_options()))
         });
         parsed.collect()

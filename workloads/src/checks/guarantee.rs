@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 
 use checker::history::{HistoryBuilder, Invocation, Operation};
-use checker::report::{CheckResult, Report};
+use checker::report::CheckResult;
 use checker::{Budget, Guarantee, Level, Settings, Verdict};
 
 use crate::checks::custom_model::ModelLauncher;
@@ -121,40 +121,51 @@ impl<'a> GuaranteeMonitor<'a> {
 
     /// Checks every level and returns the first result with the worst verdict.
     fn check(&self) -> CheckResult {
-        let history = self.history.history();
-        let run = |check: &dyn Fn(&Budget<'_>) -> Result<Report, String>| match Budget::DEFAULT
-            .with_step_limit(MAX_STEPS, check)
-        {
-            Ok(report) => report.into_check_result(self.name, history),
-            Err(error) => CheckResult::unknown(self.name, error),
-        };
         match &self.subject {
-            Subject::Custom(path, launch) => {
-                run(&|budget| Ok(launch(path)?.check(history, budget, false)))
-            }
+            Subject::Custom(path, launch) => self.check_custom_model(path, *launch),
             Subject::BuiltIn {
                 guarantee,
                 extra_levels,
                 settings,
                 ..
             } => {
-                let check_level = |&level: &Level| {
-                    let guarantee = Guarantee {
-                        level,
-                        ..*guarantee
-                    };
-                    run(&|budget| {
-                        guarantee
-                            .check(settings, history, budget)
-                            .map_err(|it| it.to_string())
-                    })
-                };
-                let others = extra_levels.iter().map(check_level);
-                others.fold(check_level(&guarantee.level), |worst, other| {
-                    std::cmp::max_by_key(other, worst, |result| result.verdict)
-                })
+                let mut worst = self.check_guarantee(*guarantee, settings);
+                for &level in extra_levels {
+                    let result = self.check_guarantee(
+                        Guarantee {
+                            level,
+                            ..*guarantee
+                        },
+                        settings,
+                    );
+                    if result.verdict > worst.verdict {
+                        worst = result;
+                    }
+                }
+                worst
             }
         }
+    }
+
+    fn check_guarantee(&self, guarantee: Guarantee, settings: &Settings) -> CheckResult {
+        let history = self.history.history();
+        let outcome = Budget::DEFAULT.with_step_limit(MAX_STEPS, |budget| {
+            guarantee.check(settings, history, budget)
+        });
+        match outcome {
+            Ok(report) => report.into_check_result(self.name, history),
+            Err(error) => CheckResult::unknown(self.name, error.to_string()),
+        }
+    }
+
+    fn check_custom_model(&self, path: &str, launch: ModelLauncher) -> CheckResult {
+        let history = self.history.history();
+        let report = match launch(path) {
+            Ok(model) => Budget::DEFAULT
+                .with_step_limit(MAX_STEPS, |budget| model.check(history, budget, false)),
+            Err(error) => return CheckResult::unknown(self.name, error.to_string()),
+        };
+        report.into_check_result(self.name, history)
     }
 }
 

@@ -42,7 +42,7 @@ use stats::StatsCollector;
 use deadline::RecoveryDeadline;
 use guarantee::GuaranteeMonitor;
 pub(crate) use guarantee::MAX_STEPS;
-pub use panic_guard::catch_panic;
+pub use panic_guard::{CaughtPanic, catch_panic};
 use panic_guard::{PanicGuard, panic_result};
 use root_cause::CauseAnalyzer;
 use stale_responses::StaleResponses;
@@ -236,9 +236,9 @@ impl<'a> RunChecks<'a> {
         }));
         // A panic while explaining an anomaly must not lose the verdict.
         if let Some(causes) = &self.causes
-            && let Err(message) = catch_panic(|| causes.explain(&mut checks))
+            && let Err(panic) = catch_panic(|| causes.explain(&mut checks))
         {
-            checks.push(panic_result("root-cause", &message));
+            checks.push(panic_result("root-cause", panic.message()));
         }
         // A stale response cannot explain the failure of a basic check.
         for check in &mut checks {

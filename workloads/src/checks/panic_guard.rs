@@ -1,5 +1,6 @@
 //! Isolates panics in a check, so that the other checks still produce results.
 
+use std::any::Any;
 use std::cell::OnceCell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -57,7 +58,7 @@ impl<'a, R> PanicGuard<'a, R> {
 fn guard<T>(panic: &OnceCell<String>, action: impl FnOnce() -> T) -> Result<T, &String> {
     match panic.get() {
         Some(message) => Err(message),
-        None => catch_panic(action).map_err(|message| panic.get_or_init(|| message)),
+        None => catch_panic(action).map_err(|caught| panic.get_or_init(|| caught.to_string())),
     }
 }
 
@@ -73,12 +74,26 @@ pub(super) fn panic_result(name: &str, message: &str) -> CheckResult {
 ///
 /// # Errors
 ///
-/// Returns the message of the panic if `action` panics.
-pub fn catch_panic<T>(action: impl FnOnce() -> T) -> Result<T, String> {
-    catch_unwind(AssertUnwindSafe(action)).map_err(|panic| {
-        let text = panic.downcast_ref::<&str>().copied();
-        text.or_else(|| panic.downcast_ref::<String>().map(String::as_str))
-            .unwrap_or("no panic message")
-            .to_owned()
-    })
+/// Fails if `action` panics.
+pub fn catch_panic<T>(action: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
+    catch_unwind(AssertUnwindSafe(action)).map_err(|payload| CaughtPanic { payload })
+}
+
+/// A panic that [`catch_panic`] has stopped.
+#[derive(Debug, thiserror::Error)]
+#[error("{}", self.message())]
+pub struct CaughtPanic {
+    payload: Box<dyn Any + Send>,
+}
+
+impl CaughtPanic {
+    pub(super) fn message(&self) -> &str {
+        if let Some(message) = self.payload.downcast_ref::<&str>() {
+            message
+        } else if let Some(message) = self.payload.downcast_ref::<String>() {
+            message
+        } else {
+            "no panic message"
+        }
+    }
 }

@@ -58,10 +58,8 @@ impl FileLoader {
         }
 
         let find = |name: &str| match embedded_workload(text) {
-            Some(file) => self
-                .load_workload(name, &file)
-                .map_err(|errors| errors.to_string()),
-            None => workload_by_name(name).cloned(),
+            Some(file) => Ok(self.load_workload(name, &file)?),
+            None => Ok(Arc::clone(workload_by_name(name)?)),
         };
         let mut scenario = scenario::parse(text, &find)?;
         scenario.options.workload = path.to_owned();

@@ -108,7 +108,8 @@ pub(crate) fn parse(name: &str, text: &str) -> Result<Workload, FileErrors> {
                 .clone()
                 .filter(|check| !crate::workload::COMMON_CHECKS.contains(&check.as_str()));
             if let Err(error) = workload.validate_check_names(fails.as_slice()) {
-                file.cursor(&format!("bug.{name}")).error("fails", error);
+                file.cursor(&format!("bug.{name}"))
+                    .error("fails", error.to_string());
             }
             workload.bugs.push(Bug {
                 node: workload.name.clone(),
@@ -153,7 +154,7 @@ fn resolve_base(file: &mut TomlFile<'_>, base: &str) -> Option<&'static Arc<Work
         }
     }
     registry::workload_by_name(base)
-        .map_err(|error| file.cursor("workload").error("extends", error))
+        .map_err(|error| file.cursor("workload").error("extends", error.to_string()))
         .ok()
 }
 

@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use super::scenarios::scenario_of;
 use crate::loader;
-use crate::options::unknown_name_message;
+use crate::options::UnknownNameError;
 use crate::syntax::toml_file::FileErrors;
 use crate::workload::Workload;
 use crate::workload::scenario::Scenario;
@@ -85,17 +85,19 @@ pub fn canonical_workload_name(name: &str) -> &str {
 ///
 /// # Errors
 ///
-/// Returns a message that suggests similar names if there is no such workload.
-pub fn workload_by_name(name: &str) -> Result<&'static Arc<Workload>, String> {
+/// Fails if there is no such workload.
+pub fn workload_by_name(name: &str) -> Result<&'static Arc<Workload>, UnknownNameError> {
     Ok(&scenario_of_built_in_workload(name)?.workload)
 }
 
 /// Returns the scenario of identical nodes that run the built-in workload with this name or alias.
-pub(super) fn scenario_of_built_in_workload(name: &str) -> Result<&'static Arc<Scenario>, String> {
+pub(super) fn scenario_of_built_in_workload(
+    name: &str,
+) -> Result<&'static Arc<Scenario>, UnknownNameError> {
     let name = canonical_workload_name(name);
     match workload_names().position(|known| known == name) {
         Some(index) => Ok(parsed_file(index)),
-        None => Err(unknown_name_message("workload", name, workload_names())),
+        None => Err(UnknownNameError::new("workload", name, workload_names())),
     }
 }
 

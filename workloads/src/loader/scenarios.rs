@@ -3,20 +3,32 @@
 //! The text of a loaded scenario is self-contained: its `[embedded]` table holds the workload file.
 //! A run directory therefore needs only that text for a replay.
 
+use std::error::Error;
 use std::sync::{Arc, OnceLock};
 
 use toml::{Table, Value};
 
 use super::FileLoader;
 use super::registry::scenario_of_built_in_workload;
-use crate::options::RunOptions;
+use crate::options::{RunOptions, UnknownNameError};
 use crate::syntax::toml_file::FileErrors;
 use crate::workload::Workload;
 use crate::workload::scenario::{BUILT_IN, BuiltInScenario, Scenario};
 
 /// A function that resolves a scenario or a workload by name or path. Its error lists the known
 /// names or describes the problems in the file.
-pub type ScenarioResolver<'a> = &'a dyn Fn(&str) -> Result<Arc<Scenario>, String>;
+pub type ScenarioResolver<'a> = &'a dyn Fn(&str) -> Result<Arc<Scenario>, Box<dyn Error>>;
+
+/// The reason why the options of a run select no scenario.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum LoadError {
+    /// The options have no file, and no built-in workload has the name.
+    #[error(transparent)]
+    UnknownWorkload(#[from] UnknownNameError),
+    /// The scenario or workload file has errors.
+    #[error(transparent)]
+    InvalidFile(FileErrors),
+}
 
 /// Returns whether `text` is a scenario file.
 #[must_use]
@@ -31,12 +43,12 @@ pub fn is_scenario_file(text: &str) -> bool {
 /// # Errors
 ///
 /// Fails if the name is unknown or the file is invalid.
-pub fn resolve_scenario(options: &RunOptions) -> Result<&Scenario, String> {
+pub fn resolve_scenario(options: &RunOptions) -> Result<&Scenario, LoadError> {
     let Some(text) = &options.workload_text else {
         return Ok(scenario_of_built_in_workload(&options.workload)?);
     };
     text.get_or_parse(|| load_scenario(&options.workload, text))
-        .map_err(|errors| errors.to_string())
+        .map_err(LoadError::InvalidFile)
 }
 
 /// Returns the workload of the scenario that `options` selects.
@@ -44,7 +56,7 @@ pub fn resolve_scenario(options: &RunOptions) -> Result<&Scenario, String> {
 /// # Errors
 ///
 /// See [`resolve_scenario`].
-pub fn resolve_workload(options: &RunOptions) -> Result<&Arc<Workload>, String> {
+pub fn resolve_workload(options: &RunOptions) -> Result<&Arc<Workload>, LoadError> {
     Ok(&resolve_scenario(options)?.workload)
 }
 
@@ -52,8 +64,8 @@ pub fn resolve_workload(options: &RunOptions) -> Result<&Arc<Workload>, String> 
 ///
 /// # Errors
 ///
-/// Returns a message that suggests similar workloads if there is neither.
-pub fn scenario_by_name(name: &str) -> Result<&'static Arc<Scenario>, String> {
+/// Fails if there is neither.
+pub fn scenario_by_name(name: &str) -> Result<&'static Arc<Scenario>, UnknownNameError> {
     static PARSED: [OnceLock<Arc<Scenario>>; BUILT_IN.len()] = [const { OnceLock::new() }; _];
 
     match BUILT_IN.iter().position(|built_in| built_in.name == name) {
@@ -67,8 +79,8 @@ pub fn scenario_by_name(name: &str) -> Result<&'static Arc<Scenario>, String> {
 /// # Errors
 ///
 /// See [`scenario_by_name`].
-pub fn resolve_built_in(name: &str) -> Result<Arc<Scenario>, String> {
-    scenario_by_name(name).cloned()
+pub fn resolve_built_in(name: &str) -> Result<Arc<Scenario>, Box<dyn Error>> {
+    Ok(Arc::clone(scenario_by_name(name)?))
 }
 
 /// Parses a built-in scenario, with its workload and the files of its adapter embedded.
@@ -111,12 +123,12 @@ pub fn load_scenario(path: &str, text: &str) -> Result<Arc<Scenario>, FileErrors
 ///
 /// # Errors
 ///
-/// Returns the message of the first error in the result.
+/// Returns the errors in the result.
 pub fn extend_scenario(
     base: &Scenario,
     replacement: Option<&Arc<Workload>>,
     tables: Table,
-) -> Result<Arc<Scenario>, String> {
+) -> Result<Arc<Scenario>, FileErrors> {
     let mut root: Table = match &base.text {
         Some(text) => text.parse().expect("the scenario has been parsed"),
         None => {
@@ -132,7 +144,6 @@ pub fn extend_scenario(
 
     FileLoader::with_workload(Arc::clone(workload))
         .load_scenario(&base.options.workload, &root.to_string())
-        .map_err(|mut invalid| invalid.errors.swap_remove(0).message)
 }
 
 /// Makes the scenario document `root` name `workload`, and embeds it unless it is built in.

@@ -8,7 +8,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::unknown_name_message;
+use super::UnknownNameError;
 
 /// Consistency or isolation levels, all of which must hold. There is at least one, and none implies
 /// another.
@@ -50,15 +50,15 @@ impl From<Level> for ConsistencyModels {
 }
 
 impl FromStr for ConsistencyModels {
-    type Err = String;
+    type Err = UnknownNameError;
 
     /// Parses a comma-separated list, dropping levels that another listed level implies.
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, UnknownNameError> {
         let level = |name: &str| {
             let known = known_levels().map(Level::as_str);
             Level::from_name(name)
                 .filter(|level| known_levels().any(|other| other == *level))
-                .ok_or_else(|| unknown_name_message("consistency model", name, known))
+                .ok_or_else(|| UnknownNameError::new("consistency model", name, known))
         };
         let requested = text.split(',').map(str::trim).map(level);
         let requested = requested.collect::<Result<Vec<_>, _>>()?;
@@ -67,9 +67,9 @@ impl FromStr for ConsistencyModels {
 }
 
 impl TryFrom<Value> for ConsistencyModels {
-    type Error = String;
+    type Error = UnknownNameError;
 
-    fn try_from(raw: Value) -> Result<Self, String> {
+    fn try_from(raw: Value) -> Result<Self, UnknownNameError> {
         let to_text = |one: &Value| one.as_str().map_or_else(|| one.to_string(), str::to_owned);
         match &raw {
             Value::Array(all) => all

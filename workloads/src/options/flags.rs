@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
-use super::{RunOptions, unknown_name_message};
+use super::{AssignError, RunOptions, UnknownNameError};
 
 /// The keys of the options that have a flag of the same name, separated by spaces.
 const KEYS_WITH_FLAGS: &str = "availability concurrency consistency_models duplicate explore \
@@ -44,12 +44,13 @@ impl RunOptions {
     /// # Errors
     ///
     /// Fails if the key is unknown or the value has the wrong type. Ranges are not checked.
-    pub fn assign(&mut self, assignment: &str) -> Result<(), String> {
-        let (key, text) =
-            (assignment.split_once('=')).ok_or("expected KEY=VALUE, such as nemesis_delay=200")?;
+    pub fn assign(&mut self, assignment: &str) -> Result<(), AssignError> {
+        let (key, text) = assignment
+            .split_once('=')
+            .ok_or(AssignError::MissingValue)?;
         let schemas = option_schemas();
         let schema = schemas.get(key).ok_or_else(|| {
-            unknown_name_message("option", key, schemas.keys().map(String::as_str))
+            UnknownNameError::new("option", key, schemas.keys().map(String::as_str))
         })?;
         let value = serde_json::from_str(text).unwrap_or_else(|_| match text {
             _ if schema["type"] == "array" => text.split(',').filter(|it| !it.is_empty()).collect(),
@@ -58,7 +59,7 @@ impl RunOptions {
         });
         let mut fields = self.to_fields();
         fields.insert(key.to_owned(), value);
-        let options = serde_json::from_value(fields.into()).map_err(|error| error.to_string())?;
+        let options = serde_json::from_value(fields.into())?;
         *self = Self {
             workload_text: self.workload_text.take(),
             ..options
@@ -113,7 +114,11 @@ mod tests {
     fn invalid_assignments_are_rejected() {
         let error = |text| RunOptions::default().assign(text).expect_err(text);
         insta::assert_snapshot!(error("rate"), @"expected KEY=VALUE, such as nemesis_delay=200");
-        assert!(error("servces=false").contains("did you mean services"));
+        assert!(
+            error("servces=false")
+                .to_string()
+                .contains("did you mean services")
+        );
         for text in ["workload=echo", "workload_text=x", "rate=", "nemesis=kil"] {
             error(text);
         }

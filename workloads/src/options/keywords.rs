@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr, VariantArray};
 
-use super::unknown_name_message;
+use super::UnknownNameError;
 use crate::fault::Fault;
 
 /// Returns the one of `variants` that `text` names. The error calls an unknown keyword a `noun`.
@@ -12,18 +12,18 @@ fn parse_keyword<T: Copy + Into<&'static str>>(
     noun: &str,
     text: &str,
     variants: &[T],
-) -> Result<T, String> {
+) -> Result<T, UnknownNameError> {
     let names = variants.iter().map(|&variant| variant.into());
     match names.clone().position(|name| name == text) {
         Some(index) => Ok(variants[index]),
-        None => Err(unknown_name_message(noun, text, names)),
+        None => Err(UnknownNameError::new(noun, text, names)),
     }
 }
 
 impl std::str::FromStr for Fault {
-    type Err = String;
+    type Err = UnknownNameError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, UnknownNameError> {
         parse_keyword("fault", text, Self::ALL)
     }
 }
@@ -40,9 +40,9 @@ macro_rules! keyword_enum {
         pub enum $name $variants
 
         impl std::str::FromStr for $name {
-            type Err = String;
+            type Err = UnknownNameError;
 
-            fn from_str(text: &str) -> Result<Self, String> {
+            fn from_str(text: &str) -> Result<Self, UnknownNameError> {
                 parse_keyword($noun, text, Self::VARIANTS)
             }
         }

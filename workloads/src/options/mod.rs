@@ -1,6 +1,7 @@
 //! Run options, which come from the flags of `test` or the keys of a suite.
 
 mod consistency_models;
+mod error;
 mod flags;
 mod keywords;
 mod range;
@@ -19,6 +20,7 @@ use serde_json::{Map, Value};
 use crate::fault::Fault;
 
 pub use consistency_models::ConsistencyModels;
+pub use error::{AssignError, ParseOptionError, UnknownNameError};
 pub use flags::argument_name;
 pub use keywords::{LatencyDist, Liveness, NemesisTarget, Topology};
 pub use range::{
@@ -250,18 +252,15 @@ impl fmt::Display for Concurrency {
 }
 
 impl FromStr for Concurrency {
-    type Err = String;
+    type Err = ParseOptionError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ParseOptionError> {
         let (digits, per_node) = match text.strip_suffix('n') {
             Some(rest) => (rest, true),
             None => (text, false),
         };
         match digits.parse() {
-            Ok(0) | Err(_) => Err(format!(
-                "invalid number of clients `{text}`: expected a positive integer such as 10, or \
-                 2n for two per node"
-            )),
+            Ok(0) | Err(_) => Err(ParseOptionError::Concurrency(text.to_owned())),
             Ok(n) if per_node => Ok(Self::PerNode(n)),
             Ok(n) => Ok(Self::Total(n)),
         }
@@ -302,9 +301,9 @@ impl From<Concurrency> for String {
 pub struct Availability(pub f64);
 
 impl FromStr for Availability {
-    type Err = String;
+    type Err = ParseOptionError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, ParseOptionError> {
         let share = if text == "total" {
             Some(1.0)
         } else {
@@ -312,9 +311,7 @@ impl FromStr for Availability {
         };
         match share {
             Some(share) if (0.0..=1.0).contains(&share) => Ok(Self(share)),
-            _ => Err(format!(
-                "invalid availability `{text}`: expected `total` or a number from 0 to 1"
-            )),
+            _ => Err(ParseOptionError::Availability(text.to_owned())),
         }
     }
 }
@@ -347,7 +344,7 @@ impl From<Availability> for String {
 /// Deserializes a string or a number by parsing its string form.
 fn deserialize_string_or_number<'de, T, D>(deserializer: D) -> Result<T, D::Error>
 where
-    T: FromStr<Err = String>,
+    T: FromStr<Err = ParseOptionError>,
     D: Deserializer<'de>,
 {
     match Value::deserialize(deserializer)? {

@@ -27,7 +27,8 @@ use strum::IntoStaticStr;
 
 use crate::loader::scenarios::{ScenarioResolver, resolve_scenario, scenario_of};
 use crate::options::{MAX_SEEDS, RunOptions};
-use crate::random::Seed;
+use crate::random::{ParseSeedError, Seed};
+use crate::syntax::pattern::to_plain_string;
 use crate::syntax::toml_file::{FileErrors, strict_schema};
 use crate::workload::scenario::Scenario;
 use crate::workload::variant::VariantTables;
@@ -183,20 +184,30 @@ impl Default for Seeds {
     }
 }
 
-impl TryFrom<Value> for Seeds {
-    type Error = String;
+/// An invalid value of `seeds`.
+#[derive(Debug, thiserror::Error)]
+pub enum SeedsError {
+    /// The value is neither a list nor a number of runs.
+    #[error(transparent)]
+    Count(#[from] serde_json::Error),
+    /// An element of the list is not a seed.
+    #[error(transparent)]
+    Seed(#[from] ParseSeedError),
+}
 
-    fn try_from(value: Value) -> Result<Self, String> {
+impl TryFrom<Value> for Seeds {
+    type Error = SeedsError;
+
+    fn try_from(value: Value) -> Result<Self, SeedsError> {
         let Value::Array(list) = value else {
-            let count = serde_json::from_value(value);
-            return count.map(Self::Count).map_err(|e| e.to_string());
+            return Ok(Self::Count(serde_json::from_value(value)?));
         };
-        let seed = |value: &Value| match value {
-            Value::String(text) => text.parse::<Seed>(),
-            number => number.to_string().parse(),
-        };
-        let seeds: Result<_, _> = list.iter().map(seed).collect();
-        seeds.map(Self::List).map_err(|e| e.to_string())
+
+        let mut seeds = Vec::new();
+        for seed in list {
+            seeds.push(to_plain_string(&seed).parse()?);
+        }
+        Ok(Self::List(seeds))
     }
 }
 

@@ -91,7 +91,9 @@ impl RawRun {
         };
         let (base, replacement) = match &self.scenario {
             Some(name) => (
-                find(name).map_err(|error| at.error("scenario", error)).ok(),
+                find(name)
+                    .map_err(|error| at.error("scenario", error.to_string()))
+                    .ok(),
                 workload.as_ref(),
             ),
             None => (workload.as_ref().map(scenario_of), None),
@@ -113,7 +115,7 @@ impl RawRun {
         run.options.workload = defaults.workload;
         if let Some(scenario) = scenario {
             if let Err(error) = scenario.workload.validate_check_names(&run.options.without) {
-                at.error("without", error);
+                at.error("without", error.to_string());
             }
             if is_valid {
                 scenario.reject_ignored_options(at, &run.options, Scope::Run);
@@ -136,7 +138,7 @@ pub(super) fn find_workload(
     let message = match find(name) {
         Ok(scenario) if scenario.text.is_none() => return Some(Arc::clone(&scenario.workload)),
         Ok(_) => format!("{name} is a scenario: write scenario = \"{name}\" in an item"),
-        Err(error) => error,
+        Err(error) => error.to_string(),
     };
     at.error("workload", message);
     None
@@ -162,6 +164,11 @@ fn extend(
         return Some(base);
     }
     tables.insert("options".to_owned(), options.into());
-    let extended = extend_scenario(&base, workload, tables);
-    extended.map_err(|error| at.error("", error)).ok()
+    match extend_scenario(&base, workload, tables) {
+        Ok(extended) => Some(extended),
+        Err(invalid) => {
+            at.error("", &invalid.errors[0].message);
+            None
+        }
+    }
 }

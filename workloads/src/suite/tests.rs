@@ -77,9 +77,8 @@ fn item_options_override_workload_defaults() {
         "{HEADER}[[item]]\nid='a'\nkind='run'\nworkload='mine.toml'\nnode_count=5\nseeds=2\n"
     );
     let find = |name: &str| {
-        (name == "mine.toml")
-            .then_some(crate::scenario_of(&workload))
-            .ok_or_else(String::new)
+        assert_eq!(name, "mine.toml");
+        Ok(crate::scenario_of(&workload))
     };
     let suite = Suite::parse(&text, &find).expect("the suite is valid");
     let ItemKind::Run(run) = &suite.items[0].kind else {

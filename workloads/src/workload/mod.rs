@@ -4,6 +4,7 @@ pub mod scenario;
 pub(crate) mod variant;
 
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::sync::Arc;
 
 use checker::history::{Operation, ValueTable};
@@ -16,14 +17,14 @@ use crate::client::generator::{Generator, GeneratorFactory, RunSetup};
 use crate::client::operations::{Operations, RequiredOp, RpcExample, TemplateGenerator};
 use crate::fault::Fault;
 use crate::monitor::{MonitorFactory, MonitorSettings};
-use crate::options::{RunOptions, unknown_name_message};
+use crate::options::{RunOptions, UnknownNameError};
 use crate::rules::{RawRule, Rule};
 use crate::syntax::toml_file::{TomlFile, number, single_line};
 use variant::VariantTables;
 
 /// A function that resolves a workload by name or path. Its error lists the known workloads or
 /// describes the problems in the file.
-pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<Arc<Workload>, String>;
+pub type WorkloadResolver<'a> = &'a dyn Fn(&str) -> Result<Arc<Workload>, Box<dyn Error>>;
 
 /// The names of the checks that are available for every workload.
 pub(crate) const COMMON_CHECKS: [&str; 8] = [
@@ -235,15 +236,14 @@ impl Workload {
     ///
     /// # Errors
     ///
-    /// Returns a message about the first unknown name, with suggestions.
-    pub fn validate_check_names(&self, names: &[String]) -> Result<(), String> {
-        let known = || self.optional_checks();
-        let unknown_name = names
-            .iter()
-            .find(|name| !known().any(|check| check == *name));
-        unknown_name.map_or(Ok(()), |name| {
-            Err(unknown_name_message("check", name, known()))
-        })
+    /// Fails at the first unknown name.
+    pub fn validate_check_names(&self, names: &[String]) -> Result<(), UnknownNameError> {
+        for name in names {
+            if !self.optional_checks().any(|check| check == name) {
+                return Err(UnknownNameError::new("check", name, self.optional_checks()));
+            }
+        }
+        Ok(())
     }
 }
 

@@ -10,7 +10,7 @@ use workloads::resolve_scenario;
 
 use crate::batch::executor::LimitFlags;
 use crate::batch::store::now;
-use crate::plan::Plan;
+use crate::plan::{Plan, PlanError};
 use crate::prepare::hash_sources;
 use crate::run::ClockMode;
 
@@ -23,6 +23,14 @@ pub(crate) struct CampaignPlan {
     /// The directory of the campaign file, against which relative paths are resolved.
     pub(crate) base_dir: PathBuf,
     pub(super) clock: ClockMode,
+}
+
+/// A cell of a campaign whose runs cannot be planned.
+#[derive(Debug, thiserror::Error)]
+#[error("{workload}: {source}")]
+pub(crate) struct InvalidCellError {
+    workload: String,
+    source: PlanError,
 }
 
 impl CampaignPlan {
@@ -50,16 +58,24 @@ impl CampaignPlan {
 
     /// Returns an error if the options of a cell cannot take effect together. Its runs might not
     /// notice, because each draws only some of them.
-    pub(crate) fn validate(&self) -> Result<(), String> {
+    pub(crate) fn validate(&self) -> Result<(), InvalidCellError> {
         let is_virtual = self.clock.is_virtual();
-        for cell in self.campaign.cells.iter().filter(|it| it.control.is_none()) {
-            let scenario = resolve_scenario(&cell.options)?;
-            let describe = |error| format!("{}: {error}", cell.options.workload);
+        for cell in self
+            .campaign
+            .cells
+            .iter()
+            .filter(|cell| cell.control.is_none())
+        {
+            let invalid_cell = |source| InvalidCellError {
+                workload: cell.options.workload.clone(),
+                source,
+            };
             let plan = Plan::generate(Vec::new(), self.campaign.seed, cell.options.clone())
-                .map_err(describe)?;
+                .map_err(invalid_cell)?;
             if !is_virtual {
+                let scenario = resolve_scenario(&plan.options).expect("the plan has loaded it");
                 plan.validate_for_real_time(scenario, "virtual time is off or unavailable")
-                    .map_err(describe)?;
+                    .map_err(invalid_cell)?;
             }
         }
         Ok(())

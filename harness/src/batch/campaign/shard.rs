@@ -7,27 +7,76 @@ use results::campaign::Shard;
 const SHARD_COUNT_VAR: &str = "SPLITBRAIN_SHARDS";
 const SLURM: &str = "Slurm";
 
-/// The supported schedulers, as (name, index variable, count variable, first index).
-const SCHEDULERS: [(&str, &str, &str, u32); 8] = [
-    (SLURM, "SLURM_ARRAY_TASK_ID", "SLURM_ARRAY_TASK_COUNT", 0),
-    ("Kubernetes", "JOB_COMPLETION_INDEX", SHARD_COUNT_VAR, 0),
-    ("GitLab", "CI_NODE_INDEX", "CI_NODE_TOTAL", 1),
-    ("CircleCI", "CIRCLE_NODE_INDEX", "CIRCLE_NODE_TOTAL", 0),
-    (
+/// A job scheduler, with the environment variables in which it numbers its jobs.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Scheduler {
+    name: &'static str,
+    index_var: &'static str,
+    count_var: &'static str,
+    first_index: u32,
+}
+
+const fn scheduler(
+    name: &'static str,
+    index_var: &'static str,
+    count_var: &'static str,
+    first_index: u32,
+) -> Scheduler {
+    Scheduler {
+        name,
+        index_var,
+        count_var,
+        first_index,
+    }
+}
+
+/// The supported schedulers.
+const SCHEDULERS: [Scheduler; 8] = [
+    scheduler(SLURM, "SLURM_ARRAY_TASK_ID", "SLURM_ARRAY_TASK_COUNT", 0),
+    scheduler("Kubernetes", "JOB_COMPLETION_INDEX", SHARD_COUNT_VAR, 0),
+    scheduler("GitLab", "CI_NODE_INDEX", "CI_NODE_TOTAL", 1),
+    scheduler("CircleCI", "CIRCLE_NODE_INDEX", "CIRCLE_NODE_TOTAL", 0),
+    scheduler(
         "Buildkite",
         "BUILDKITE_PARALLEL_JOB",
         "BUILDKITE_PARALLEL_JOB_COUNT",
         0,
     ),
-    ("AWS Batch", "AWS_BATCH_JOB_ARRAY_INDEX", SHARD_COUNT_VAR, 0),
-    (
+    scheduler("AWS Batch", "AWS_BATCH_JOB_ARRAY_INDEX", SHARD_COUNT_VAR, 0),
+    scheduler(
         "Open MPI",
         "OMPI_COMM_WORLD_RANK",
         "OMPI_COMM_WORLD_SIZE",
         0,
     ),
-    ("GNU parallel", "PARALLEL_SEQ", SHARD_COUNT_VAR, 1),
+    scheduler("GNU parallel", "PARALLEL_SEQ", SHARD_COUNT_VAR, 1),
 ];
+
+/// The reason why the environment does not determine a shard.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DetectShardError {
+    #[error("none of these variables is set: {}", list_index_vars(&SCHEDULERS))]
+    NoScheduler,
+    #[error("more than one of these variables is set: {}", list_index_vars(.0))]
+    SeveralSchedulers(Vec<Scheduler>),
+    #[error("{} is set, but {} (the number of shards) is not", .0.index_var, .0.count_var)]
+    MissingCount(Scheduler),
+    #[error("{variable} is `{text}`, which is not a number")]
+    NotANumber {
+        variable: &'static str,
+        text: String,
+    },
+    #[error("{origin} do not describe a valid shard")]
+    OutOfRange { origin: String },
+}
+
+fn list_index_vars(schedulers: &[Scheduler]) -> String {
+    let names: Vec<&str> = schedulers
+        .iter()
+        .map(|scheduler| scheduler.index_var)
+        .collect();
+    names.join(", ")
+}
 
 /// Detects the shard from the environment. Returns it with a message that names the variables used.
 ///
@@ -37,49 +86,47 @@ const SCHEDULERS: [(&str, &str, &str, u32); 8] = [
 /// detected. Falling back to a default could make every job run the whole campaign unnoticed.
 pub(crate) fn detect_shard(
     get_var: impl Fn(&str) -> Option<String>,
-) -> Result<(Shard, String), String> {
-    let found: Vec<_> = SCHEDULERS
+) -> Result<(Shard, String), DetectShardError> {
+    let found: Vec<Scheduler> = SCHEDULERS
         .into_iter()
-        .filter(|scheduler| get_var(scheduler.1).is_some())
+        .filter(|scheduler| get_var(scheduler.index_var).is_some())
         .collect();
-    let [(name, index, count, first)] = found[..] else {
-        let names = |all: &[(_, &str, _, _)]| {
-            all.iter()
-                .map(|scheduler| scheduler.1)
-                .collect::<Vec<_>>()
-                .join(", ")
-        };
-        return Err(match found.len() {
-            0 => format!("none of these variables is set: {}", names(&SCHEDULERS)),
-            _ => format!("more than one of these variables is set: {}", names(&found)),
-        });
+    let scheduler = match found[..] {
+        [] => return Err(DetectShardError::NoScheduler),
+        [scheduler] => scheduler,
+        _ => return Err(DetectShardError::SeveralSchedulers(found)),
     };
-    let parse_var = |name: &str| {
-        let text = get_var(name).ok_or(format!(
-            "{index} is set, but {name} (the number of shards) is not"
-        ))?;
+    let Scheduler {
+        name,
+        index_var,
+        count_var,
+        mut first_index,
+    } = scheduler;
+
+    let parse_var = |variable: &'static str| {
+        let text = get_var(variable).ok_or(DetectShardError::MissingCount(scheduler))?;
         text.parse::<u32>()
-            .map_err(|_| format!("{name} is `{text}`, which is not a number"))
+            .map_err(|_| DetectShardError::NotANumber { variable, text })
     };
+    let index = parse_var(index_var)?;
+    let count = parse_var(count_var)?;
+
     // A Slurm job array can have any first index and step.
-    let slurm_var_or = |variable, default| {
-        parse_var(variable)
-            .ok()
-            .filter(|_| name == SLURM)
-            .unwrap_or(default)
+    let mut step = 1;
+    if name == SLURM {
+        first_index = parse_var("SLURM_ARRAY_TASK_MIN").unwrap_or(first_index);
+        step = parse_var("SLURM_ARRAY_TASK_STEP").unwrap_or(1).max(1);
+    }
+
+    let origin = format!("{index_var}={index} and {count_var}={count} ({name})");
+    let Some(offset) = index.checked_sub(first_index) else {
+        return Err(DetectShardError::OutOfRange { origin });
     };
-    let (first, step) = (
-        slurm_var_or("SLURM_ARRAY_TASK_MIN", first),
-        slurm_var_or("SLURM_ARRAY_TASK_STEP", 1).max(1),
-    );
-    let (at, total) = (parse_var(index)?, parse_var(count)?);
-    let source = format!("{index}={at} and {count}={total} ({name})");
-    let shard = at
-        .checked_sub(first)
-        .and_then(|at| format!("{}/{total}", u64::from(at / step) + 1).parse().ok());
-    shard
-        .map(|shard| (shard, format!("shard {shard}, from {source}")))
-        .ok_or(format!("{source} do not describe a valid shard"))
+    let number = u64::from(offset / step) + 1;
+    match format!("{number}/{count}").parse() {
+        Ok(shard) => Ok((shard, format!("shard {shard}, from {origin}"))),
+        Err(_) => Err(DetectShardError::OutOfRange { origin }),
+    }
 }
 
 #[cfg(test)]
@@ -120,7 +167,10 @@ mod tests {
                 vars.split(' ')
                     .find_map(|pair| Some(pair.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
             };
-            let message = detect_shard(get_var).map_or_else(|error| error, |(_, source)| source);
+            let message = match detect_shard(get_var) {
+                Ok((_, origin)) => origin,
+                Err(error) => error.to_string(),
+            };
             assert!(message.contains(expected), "{vars}: {message}");
         }
     }

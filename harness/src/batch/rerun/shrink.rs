@@ -14,7 +14,9 @@ use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
 use crate::driver::virtual_time::Probes;
 use crate::explore::shrink::report::to_json;
-use crate::explore::shrink::{FailureSignature, OperationCollector, Shrinker, TrialOutcome};
+use crate::explore::shrink::{
+    FailureSignature, NoFailureError, OperationCollector, Shrinker, TrialOutcome,
+};
 use crate::plan::Plan;
 use crate::program::Program;
 use crate::run::recorded_run::RecordedRun;
@@ -78,14 +80,14 @@ pub(crate) fn shrink(
 
 /// Returns the failure that a shrunk run must reproduce.
 pub(crate) fn shrink_target(recorded: &RecordedRun) -> Result<FailureSignature, FatalError> {
-    let stopped = || "the run was stopped before it reached a verdict".to_owned();
-    let verdict = recorded.verdict.as_ref().ok_or_else(stopped);
-    verdict
-        .and_then(FailureSignature::from_verdict)
-        .map_err(|reason| {
-            let run = recorded.directory.path().display();
-            FatalError::new(Exit::BadData, format!("cannot shrink {run}: {reason}."))
-        })
+    let signature = match &recorded.verdict {
+        Some(verdict) => FailureSignature::from_verdict(verdict),
+        None => Err(NoFailureError::Stopped),
+    };
+    signature.map_err(|reason| {
+        let run = recorded.directory.path().display();
+        FatalError::new(Exit::BadData, format!("cannot shrink {run}: {reason}."))
+    })
 }
 
 fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> FatalError {

@@ -164,7 +164,9 @@ fn resolve_shard(flag: Option<&str>, output: &Output) -> Result<Shard, FatalErro
             output.info(&source);
             Ok(shard)
         }
-        Some(text) => text.parse().map_err(FatalError::usage),
+        Some(text) => text
+            .parse::<Shard>()
+            .map_err(|error| FatalError::usage(error.to_string())),
     }
 }
 
@@ -175,7 +177,7 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, FatalErro
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
     let base_dir = std::path::absolute(file)?.with_file_name("");
     let loader = FileLoader::default();
-    let find = |name: &str| scenario::load(&loader, &base_dir, name).map_err(|error| error.message);
+    let find = |name: &str| scenario::load(&loader, &base_dir, name).map_err(Box::from);
     let campaign = Campaign::parse(&text, args.seed, &find)
         .map_err(|errors| FatalError::invalid_file("campaign", &name, &errors))?;
     let mut plan = CampaignPlan::new(campaign, base_dir, args.time);
@@ -201,7 +203,7 @@ fn build_programs(plan: &CampaignPlan) -> Result<Vec<Program>, FatalError> {
         let program = match built.entry((&spec.bin, &spec.args, &spec.dir, workload)) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
-                let scenario = resolve_scenario(&cell.options).map_err(FatalError::usage)?;
+                let scenario = resolve_scenario(&cell.options)?;
                 let program = resolve_program(&plan.base_dir, spec, scenario)?;
                 new.insert(prepare(program, &scenario.name)?)
             }

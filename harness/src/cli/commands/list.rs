@@ -121,7 +121,7 @@ fn render_models(output: &Output) -> String {
 
 fn scenario_rows() -> Result<Vec<Row>, FatalError> {
     let title = |built_in: &scenario::BuiltInScenario| {
-        let loaded = workloads::scenario_by_name(built_in.name).map_err(FatalError::usage)?;
+        let loaded = workloads::scenario_by_name(built_in.name)?;
         Ok(row(built_in.name, &loaded.title))
     };
     scenario::BUILT_IN.iter().map(title).collect()

@@ -82,7 +82,7 @@ impl RerunProgram {
             .as_deref()
             .map(scenario::validate_dir)
             .transpose()?;
-        let scenario = resolve_scenario(&plan.options).map_err(FatalError::usage)?;
+        let scenario = resolve_scenario(&plan.options)?;
         let has_commands = plan.has_commands();
         if self.dir.is_some() && !has_commands {
             return Err(FatalError::ignored_flag(
@@ -132,12 +132,7 @@ impl RerunProgram {
                     .map_err(|error| FatalError::new(Exit::BadData, error.message))?;
             }
         }
-        crate::cli::program::prepare(
-            program,
-            &resolve_scenario(&plan.options)
-                .map_err(FatalError::usage)?
-                .name,
-        )
+        crate::cli::program::prepare(program, &resolve_scenario(&plan.options)?.name)
     }
 
     /// Asks whether to run the commands that someone else recorded, some of which may be in `file`.

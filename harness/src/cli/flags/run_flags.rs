@@ -6,6 +6,7 @@ use serde_json::json;
 use workloads::fault::Fault;
 use workloads::options::{
     Concurrency, ConsistencyModels, LatencyDist, Liveness, NemesisTarget, Topology,
+    UnknownNameError,
 };
 use workloads::{RunOptions, Scenario};
 
@@ -152,7 +153,7 @@ struct JepsenFlags {
 struct FaultList(Vec<Fault>);
 
 /// Parses a comma-separated list of faults, ignoring whitespace and empty entries.
-fn parse_faults(text: &str) -> Result<FaultList, String> {
+fn parse_faults(text: &str) -> Result<FaultList, UnknownNameError> {
     let words = text
         .split(',')
         .map(str::trim)

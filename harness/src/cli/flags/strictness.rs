@@ -61,7 +61,7 @@ impl Strictness {
         let (mut known, mut ignored) = (std::collections::BTreeSet::new(), Vec::new());
         for options in runs {
             self.apply(options);
-            let scenario = resolve_scenario(options).map_err(FatalError::usage)?;
+            let scenario = resolve_scenario(options)?;
             ignored.push(scenario.ignored_options(options, |key| sets_field(self, key)));
             let checks: Vec<String> = scenario
                 .workload

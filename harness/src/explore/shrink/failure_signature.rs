@@ -13,19 +13,31 @@ pub struct FailureSignature {
     anomaly: Option<AnomalyKind>,
 }
 
+/// The reason why a run has no failure to shrink.
+#[derive(Debug, thiserror::Error)]
+pub enum NoFailureError {
+    /// The run has no verdict.
+    #[error("the run was stopped before it reached a verdict")]
+    Stopped,
+    /// The verdict is `unknown`, with this summary.
+    #[error("its result is UNKNOWN ({0}), and only a failed run can be shrunk")]
+    Undecided(String),
+    /// The run has this verdict, and none of its checks failed.
+    #[error("its result is {}, and only a failed run can be shrunk", .0.label())]
+    NoFailedCheck(Verdict),
+}
+
 impl FailureSignature {
     /// Returns the signature of the worst finding in `verdict`.
     ///
     /// # Errors
     ///
     /// Returns a message for the user if no check failed.
-    pub fn from_verdict(verdict: &VerdictDocument) -> Result<Self, String> {
-        let label = match verdict.verdict {
-            Verdict::Unknown => format!("UNKNOWN ({})", verdict.summary),
-            other => other.label().to_owned(),
-        };
-        Self::from_checks(&verdict.checks)
-            .ok_or_else(|| format!("its result is {label}, and only a failed run can be shrunk"))
+    pub fn from_verdict(verdict: &VerdictDocument) -> Result<Self, NoFailureError> {
+        Self::from_checks(&verdict.checks).ok_or_else(|| match verdict.verdict {
+            Verdict::Unknown => NoFailureError::Undecided(verdict.summary.clone()),
+            other => NoFailureError::NoFailedCheck(other),
+        })
     }
 
     /// Returns the signature of the worst finding, or `None` if no check failed.

@@ -22,7 +22,7 @@ mod step;
 use std::collections::BTreeSet;
 
 use crate::plan::Plan;
-pub use failure_signature::FailureSignature;
+pub use failure_signature::{FailureSignature, NoFailureError};
 pub use issued_ops::OperationCollector;
 use premises::Premises;
 pub use size::PlanSize;

@@ -82,7 +82,7 @@ pub async fn run_transcript(
     cancellation: &mut Cancellation,
 ) -> Result<TranscriptRun, RunError> {
     let (started, plan) = (Instant::now(), plan_for(case)?);
-    let scenario = resolve_scenario(&plan.options).map_err(RunError::Workload)?;
+    let scenario = resolve_scenario(&plan.options)?;
     // A program must not see the files of an earlier case.
     plan.layout
         .ids

@@ -24,7 +24,7 @@ fn parses_comma_separated_models_and_aliases() {
         levels("PL-CS,read-atomic"),
         Ok(vec![ReadAtomic, CursorStability])
     );
-    let error = levels("read-comitted").expect_err("a typo");
+    let error = levels("read-comitted").expect_err("a typo").to_string();
     assert!(error.contains("did you mean read-committed"), "{error}");
 }
 

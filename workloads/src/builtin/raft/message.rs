@@ -72,6 +72,12 @@ pub(super) struct Reply {
     pub(super) index: Option<i64>,
 }
 
+/// A field of a message that is missing or has an invalid value.
+pub(super) struct InvalidField {
+    /// The dotted path of the field.
+    pub(super) path: String,
+}
+
 /// A message that matches a pattern of the table.
 pub(super) struct Message<'a> {
     pub(super) kind: Kind,
@@ -106,7 +112,7 @@ impl<'a> Message<'a> {
     /// # Errors
     ///
     /// Returns the path of a missing or invalid field.
-    pub(super) fn request(&self) -> Result<(Request, Vec<Payload<'a>>), String> {
+    pub(super) fn request(&self) -> Result<(Request, Vec<Payload<'a>>), InvalidField> {
         let [term, index] = match self.kind {
             Kind::Vote => ["last_log_term", "last_log_index"],
             Kind::Snapshot => ["last_included_term", "last_included_index"],
@@ -120,7 +126,7 @@ impl<'a> Message<'a> {
         let mut request = Request {
             kind: self.kind,
             msg_id: self.id("msg_id"),
-            term: term.ok_or_else(|| self.path("term"))?,
+            term: term.ok_or_else(|| self.invalid_field("term"))?,
             base,
             entries: Vec::new(),
             commit: match self.kind {
@@ -134,12 +140,15 @@ impl<'a> Message<'a> {
             _ => Some("[]"),
         };
         let entries = entries.and_then(|json| serde_json::from_str(json).ok());
-        let entries: Vec<&RawValue> = entries.ok_or_else(|| self.path("entries"))?;
+        let entries: Vec<&RawValue> = entries.ok_or_else(|| self.invalid_field("entries"))?;
         let mut payloads = Vec::new();
         for entry in entries {
             let (term, payload) = self.entry(entry).ok_or_else(|| {
                 let term = self.table.entry.path_of("term").unwrap_or_default();
-                format!("{}[].{term}", self.path("entries"))
+                let entries = self.pattern.path_of("entries").unwrap_or_default();
+                InvalidField {
+                    path: format!("{entries}[].{term}"),
+                }
             })?;
             let index = request.last().index.saturating_add(1);
             request.entries.push(LogPosition { term, index });
@@ -170,15 +179,15 @@ impl<'a> Message<'a> {
     /// # Errors
     ///
     /// Returns the path of a missing or invalid field.
-    pub(super) fn reply(&self) -> Result<Reply, String> {
+    pub(super) fn reply(&self) -> Result<Reply, InvalidField> {
         let flags = ["success", "vote_granted", "rejected"];
         let flag = flags
             .into_iter()
             .find(|name| self.pattern.has_variable(name));
         let is_success = flag.map(|name| {
             let value = self.value(name, "false").and_then(|text| text.parse().ok());
-            let value: bool = value.ok_or_else(|| self.path(name))?;
-            Ok::<_, String>(value != (name == "rejected"))
+            let value: bool = value.ok_or_else(|| self.invalid_field(name))?;
+            Ok::<_, InvalidField>(value != (name == "rejected"))
         });
         Ok(Reply {
             kind: self.kind.request().unwrap_or(self.kind),
@@ -189,9 +198,11 @@ impl<'a> Message<'a> {
         })
     }
 
-    /// Returns the path of the field that holds `variable`.
-    pub(super) fn path(&self, variable: &str) -> String {
-        self.pattern.path_of(variable).unwrap_or_default()
+    /// Returns the error for the field that holds `variable`.
+    pub(super) fn invalid_field(&self, variable: &str) -> InvalidField {
+        InvalidField {
+            path: self.pattern.path_of(variable).unwrap_or_default(),
+        }
     }
 
     /// Returns the JSON of `variable`. A null, such as the last term of an empty log, is `zero`.
@@ -202,9 +213,9 @@ impl<'a> Message<'a> {
         value.or(is_zero.then_some(zero))
     }
 
-    fn integer(&self, variable: &str) -> Result<i64, String> {
+    fn integer(&self, variable: &str) -> Result<i64, InvalidField> {
         let value = self.value(variable, "0").and_then(parse_integer_text);
-        value.ok_or_else(|| self.path(variable))
+        value.ok_or_else(|| self.invalid_field(variable))
     }
 
     fn id(&self, variable: &str) -> Option<u64> {

@@ -36,7 +36,7 @@ use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::{Monitor, MonitorFactory, MonitorSettings};
 use crate::rules::RawFields;
 use coverage::Coverage;
-use message::Message;
+use message::{InvalidField, Message};
 use rules::Rules;
 use table::Kind;
 pub(crate) use table::{RaftTable, RawRaftTable};
@@ -132,7 +132,7 @@ impl<'a> RaftMonitor<'a> {
 
     /// Checks a message between two nodes, whose indices are `link = [source, destination]`. Fails
     /// with the path of a missing or invalid field.
-    fn on_message(&mut self, event: &MessageEvent, link: [usize; 2]) -> Result<(), String> {
+    fn on_message(&mut self, event: &MessageEvent, link: [usize; 2]) -> Result<(), InvalidField> {
         let (fields, [src, dest]) = (RawFields::from_body(&event.body), link);
         let Some(message) = Message::recognize(self.table, &fields) else {
             if self.coverage.on_unrecognized(&fields) {
@@ -165,7 +165,7 @@ impl<'a> RaftMonitor<'a> {
                 match self.rules.on_reply(link, id, &reply, &self.names) {
                     Some(result) => result,
                     None if reply.kind == Kind::Snapshot => Ok(()),
-                    None => return Err(message.path("in_reply_to")),
+                    None => return Err(message.invalid_field("in_reply_to")),
                 }
             }
             (true, false) => Ok(()),
@@ -190,10 +190,10 @@ impl Monitor for RaftMonitor<'_> {
                 if let (Some(src), Some(dest)) =
                     (node_index(&message.src), node_index(&message.dest))
                     && src != dest
-                    && let Err(field) = self.on_message(message, [src, dest])
+                    && let Err(InvalidField { path }) = self.on_message(message, [src, dest])
                 {
                     self.outcome = Some(Err(format!(
-                        "Not tested: `{field}` is missing or invalid in this message from {}: \
+                        "Not tested: `{path}` is missing or invalid in this message from {}: \
                          {:.200}",
                         message.src,
                         message.body.get()

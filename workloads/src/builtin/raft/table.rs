@@ -308,7 +308,7 @@ fn parse_variable(text: &str, variables: &[&str]) -> Result<Pattern, FieldError>
     }
 
     let value = Value::from(text);
-    let pattern = Pattern::parse(&value).map_err(field_error)?;
+    let pattern = Pattern::parse(&value).map_err(|error| field_error(error.to_string()))?;
     let operand = pattern.first_unbound_operand(&mut BTreeSet::new());
     match &pattern {
         Pattern::Variable(variable) if variable.has_conditions() && operand.is_none() => {

@@ -3,7 +3,7 @@
 
 use checker::ModelKind;
 
-use crate::options::unknown_name_message;
+use crate::options::UnknownNameError;
 
 /// A function of a model, such as `read` or `cas`. `argument`, `result`, `invoke` and `ok` hold
 /// patterns as JSON text.
@@ -254,8 +254,8 @@ const UNIQUE_IDS: &[ModelFunction] = &[function(
 ///
 /// # Errors
 ///
-/// Returns a message that suggests similar names if the model has no such function.
-pub(super) fn find_function(model: ModelKind, f: &str) -> Result<ModelFunction, String> {
+/// Fails if the model has no such function.
+pub(super) fn find_function(model: ModelKind, f: &str) -> Result<ModelFunction, UnknownNameError> {
     let f = if (model, f) == (ModelKind::GSet, "broadcast") {
         "add"
     } else {
@@ -264,7 +264,7 @@ pub(super) fn find_function(model: ModelKind, f: &str) -> Result<ModelFunction, 
     let all = model_functions(model).iter().copied();
     let noun = format!("{} function", model.as_str());
     let found = all.clone().find(|function| function.f == f);
-    found.ok_or_else(|| unknown_name_message(&noun, f, all.map(|function| function.f)))
+    found.ok_or_else(|| UnknownNameError::new(&noun, f, all.map(|function| function.f)))
 }
 
 /// Returns the functions of `model`. The list is empty if the model needs a custom generator.

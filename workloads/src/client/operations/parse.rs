@@ -184,10 +184,13 @@ impl RawOp {
         let model = self.resolve_model(at, default_model);
         let f = self.f.as_deref().unwrap_or(name);
         let function = model.and_then(|model| {
-            let hint = ". Set the function, as in f = \"read\", or set model = \"none\" to send \
+            let hint = "Set the function, as in f = \"read\", or set model = \"none\" to send \
                         the request without checking it";
             find_function(model, f)
-                .map_err(|error| at.error("f", (error + hint).replace("?.", "?")))
+                .map_err(|error| {
+                    let period = if error.has_suggestion() { "" } else { "." };
+                    at.error("f", format!("{error}{period} {hint}"));
+                })
                 .ok()
         });
         let [invoke, ok] = function.map_or([json!({"type": name}), json!({})], |function| {

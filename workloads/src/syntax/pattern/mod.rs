@@ -11,6 +11,7 @@
 
 mod bindings;
 mod compare;
+mod error;
 mod fill;
 mod matching;
 pub(crate) mod raw;

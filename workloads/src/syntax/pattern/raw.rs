@@ -42,7 +42,7 @@ pub(crate) fn parse_pattern(
     key: &str,
     message: Map<String, Value>,
 ) -> Pattern {
-    let pattern = Pattern::parse(&message.into()).map_err(|error| at.error(key, error));
+    let pattern = Pattern::parse(&message.into()).map_err(|error| at.error(key, error.to_string()));
     pattern.unwrap_or(Pattern::Map(Vec::new()))
 }
 

@@ -7,6 +7,7 @@ use regex::Regex;
 use serde_json::Value;
 
 use super::bindings::VarName;
+use super::error::PatternError;
 use super::variable::{ANONYMOUS, Variable};
 
 /// A list marker that allows additional elements.
@@ -44,8 +45,8 @@ impl Pattern {
     ///
     /// # Errors
     ///
-    /// Returns a message that describes the syntax error and how to fix it.
-    pub(crate) fn parse(value: &Value) -> Result<Self, String> {
+    /// Fails at the first syntax error.
+    pub(crate) fn parse(value: &Value) -> Result<Self, PatternError> {
         Self::parse_with_literals(value, &|_| false)
     }
 
@@ -71,14 +72,12 @@ impl Pattern {
     pub(crate) fn parse_with_literals(
         value: &Value,
         is_literal: &dyn Fn(&Value) -> bool,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, PatternError> {
         let parse = |value: &Value| Self::parse_with_literals(value, is_literal);
         Ok(match value {
             _ if is_literal(value) => Self::Literal(value.clone()),
             Value::String(text) if Self::is_list_marker(text) => {
-                return Err(format!(
-                    "\"{text}\" is only allowed in a list: use \"{{_}}\" to match any value"
-                ));
+                return Err(PatternError::MarkerOutsideList(text.clone()));
             }
             Value::String(text) => {
                 Variable::parse(text)?.map_or_else(|| Self::parse_string(text), Self::Variable)

@@ -9,6 +9,7 @@ use serde_json::Value;
 use smol_str::SmolStr;
 
 use super::bindings::{Bindings, VarName, compare_values};
+use super::error::PatternError;
 
 /// The wildcard variable, which matches any value without capturing it.
 pub(super) const ANONYMOUS: &str = "_";
@@ -69,8 +70,8 @@ impl Variable {
     ///
     /// # Errors
     ///
-    /// Returns a message if a condition is invalid.
-    pub(super) fn parse(text: &str) -> Result<Option<Self>, String> {
+    /// Fails if a condition is invalid.
+    pub(super) fn parse(text: &str) -> Result<Option<Self>, PatternError> {
         let Some(parts) = text
             .starts_with('{')
             .then(|| VARIABLE_REGEX.captures(text))
@@ -86,8 +87,7 @@ impl Variable {
             is_repeated: part(3) == "*",
             sign: if part(1) == "-" { -1 } else { 1 },
             offset: part(3).parse().unwrap_or(0),
-            conditions: parse_conditions(part(4))
-                .map_err(|error| format!("in \"{text}\", {error}"))?,
+            conditions: parse_conditions(text, part(4))?,
         }))
     }
 
@@ -160,28 +160,34 @@ impl Variable {
     }
 }
 
-fn parse_conditions(text: &str) -> Result<Vec<Condition>, String> {
-    if let Some(regex) = text
-        .strip_prefix('/')
-        .and_then(|rest| rest.strip_suffix('/'))
+/// Parses `text`, which is the part of `variable` after the colon.
+fn parse_conditions(variable: &str, text: &str) -> Result<Vec<Condition>, PatternError> {
+    if let Some(rest) = text.strip_prefix('/')
+        && let Some(regex) = rest.strip_suffix('/')
     {
         let regex = Regex::new(regex).map_err(|error| {
-            let error = error.to_string();
-            let reason = error.rsplit("error: ").next().unwrap_or_default();
-            format!("invalid regular expression {text}: {reason}")
+            let message = error.to_string();
+            let reason = message.rsplit("error: ").next().unwrap_or_default();
+            PatternError::InvalidRegex {
+                variable: variable.to_owned(),
+                regex: text.to_owned(),
+                reason: reason.to_owned(),
+            }
         })?;
         return Ok(vec![Condition::Regex(regex)]);
     }
-    let mut all = Vec::new();
+
+    let mut conditions = Vec::new();
     for part in text.split_terminator(',').map(str::trim) {
-        all.extend(parse_condition(part).ok_or_else(|| {
-            format!(
-                "invalid condition `{part}`: expected 1..5, > 0, >= other, != other, /regex/, or \
-                 one of any, int, number, text, bool, list"
-            )
-        })?);
+        let Some(parsed) = parse_condition(part) else {
+            return Err(PatternError::InvalidCondition {
+                variable: variable.to_owned(),
+                condition: part.to_owned(),
+            });
+        };
+        conditions.extend(parsed);
     }
-    Ok(all)
+    Ok(conditions)
 }
 
 /// Parses one condition. A range becomes two comparisons.

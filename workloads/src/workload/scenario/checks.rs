@@ -7,6 +7,7 @@ use serde::Deserialize;
 use super::expected::ExpectedText;
 use super::layout::{Layout, Role, Target};
 use super::tables::NodeFile;
+use super::target_error::TargetError;
 use super::template::{Variables, variable_names};
 use super::traffic::{RawTraffic, TrafficCondition};
 use super::{Process, TaskPhase};
@@ -91,8 +92,8 @@ impl Check {
     ///
     /// # Errors
     ///
-    /// Returns a message if `layout` has no such process or link, or if the check is ambiguous.
-    pub fn subject(&self, layout: &Layout) -> Result<usize, String> {
+    /// Fails if `layout` has no such process or link, or if the check is ambiguous.
+    pub fn subject(&self, layout: &Layout) -> Result<usize, TargetError> {
         let process = match &self.target {
             CheckTarget::File { path, .. } => return layout.find_file_owner(&self.on, path),
             CheckTarget::Traffic(all) => {
@@ -105,12 +106,12 @@ impl Check {
         };
         let (id, spec) = (&layout.ids[process], &layout.processes[process]);
         match self.target {
-            CheckTarget::Exit(_) if spec.role != Role::Task => Err(format!(
-                "cannot check the exit code of background process `{id}`"
-            )),
-            CheckTarget::Http { .. } if spec.ports.is_empty() => Err(format!(
-                "`{id}` has no port for the request: set `ports = 1` or `listen` in its [[process]]"
-            )),
+            CheckTarget::Exit(_) if spec.role != Role::Task => {
+                Err(TargetError::NoExitCode(id.clone()))
+            }
+            CheckTarget::Http { .. } if spec.ports.is_empty() => {
+                Err(TargetError::NoPort(id.clone()))
+            }
             _ => Ok(process),
         }
     }

@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use super::fault_kinds::{FaultEnd, FaultRequest, FaultStart, ResponseCount, ScheduledFault};
 use super::layout::{Layout, Role, Target, Victim};
+use super::target_error::TargetError;
 use super::traffic::compile_request_pattern;
 use super::transport::Transport;
 use crate::fault::{FailureMode, Fault, FaultParameters, LinkFault};
@@ -270,8 +271,8 @@ impl Layout {
     ///
     /// # Errors
     ///
-    /// Returns a message unless there is exactly one.
-    pub fn find_task(&self, name: &str) -> Result<usize, String> {
+    /// Fails unless there is exactly one.
+    pub fn find_task(&self, name: &str) -> Result<usize, TargetError> {
         let process = self.find_process(&Target {
             node: None,
             process: Some(name.to_owned()),
@@ -280,12 +281,8 @@ impl Layout {
             Role::Task if self.processes[process].phase.is_none() || self.is_test(process) => {
                 Ok(process)
             }
-            Role::Task => Err(format!(
-                "`{name}` runs before or after the faults: name a test"
-            )),
-            _ => Err(format!(
-                "`{name}` runs in the background: name a foreground process"
-            )),
+            Role::Task => Err(TargetError::OutsideTestPhase(name.to_owned())),
+            _ => Err(TargetError::NotATask(name.to_owned())),
         }
     }
 
@@ -293,12 +290,10 @@ impl Layout {
     ///
     /// # Errors
     ///
-    /// Returns a message if the run has no such target, or the fault cannot be aimed at it.
-    pub fn find_victim(&self, fault: Fault, target: &Target) -> Result<Victim, String> {
+    /// Fails if the run has no such target, or the fault cannot be aimed at it.
+    pub fn find_victim(&self, fault: Fault, target: &Target) -> Result<Victim, TargetError> {
         if !fault.targets_nodes() && self.node_count < 2 {
-            return Err(format!(
-                "`{fault}` needs at least 2 nodes: raise `node_count`"
-            ));
+            return Err(TargetError::TooFewNodes(fault));
         }
         let keyword = target
             .node
@@ -310,17 +305,17 @@ impl Layout {
             node,
             process: target.process.clone(),
         });
-        let found = found.map_err(|error| match keyword {
-            Some(_) if !is_special => {
-                format!("{error} (\"leader\", \"all\" and \"client\" also work)")
-            }
-            _ => error,
+        let is_unknown_node = keyword.is_some() && !is_special;
+        let found = found.map_err(|error| match error {
+            TargetError::UnknownName(name) if is_unknown_node => TargetError::UnknownVictim(name),
+            other => other,
         })?;
+
         let mut hosts = Vec::from_iter(found.iter().map(|it| self.processes[*it].host));
         match keyword {
             Some("all") => return Ok(Victim::All),
             Some("leader") if matches!(self.transport, Some(Transport::Http) | None) => {
-                return Err("only an adapter or nodes that use stdin and stdout reveal the leader: name a node".to_owned());
+                return Err(TargetError::LeaderUnknown);
             }
             Some("leader") => return Ok(Victim::Leader),
             Some(_) => hosts.retain(|it| self.client_of(*it).is_some()),
@@ -330,16 +325,16 @@ impl Layout {
         hosts.sort_unstable();
         hosts.dedup();
         match hosts.first() {
-            None => Err(
-                "only a client with an adapter can be paused, and it has no `process`".to_owned(),
-            ),
+            None => Err(TargetError::NoAdapter),
             Some(host) if self.client_of(*host).is_some() && !fault.can_target_client() => {
-                Err("a client can only be paused".to_owned())
+                Err(TargetError::NotForClients)
             }
-            Some(host) if *host >= self.node_count && !fault.targets_nodes() => Err(format!(
-                "`{fault}` applies to nodes: use kind = \"cut\" for the links of {}",
-                self.ids[*host]
-            )),
+            Some(host) if *host >= self.node_count && !fault.targets_nodes() => {
+                Err(TargetError::NotANode {
+                    fault,
+                    host: self.ids[*host].clone(),
+                })
+            }
             Some(_) => Ok(Victim::OneOf(hosts)),
         }
     }
@@ -348,31 +343,40 @@ impl Layout {
     ///
     /// # Errors
     ///
-    /// Returns a message if a name is unknown or one of the links does not exist.
+    /// Fails if a name is unknown or one of the links does not exist.
     pub fn find_links(
         &self,
         from: &[String],
         to: &[String],
-    ) -> Result<Vec<(usize, usize)>, String> {
+    ) -> Result<Vec<(usize, usize)>, TargetError> {
+        let is_single_link = from.len() == 1 && to.len() == 1;
         let mut links = Vec::new();
-        let pairs = from.iter().flat_map(|a| to.iter().map(move |b| (a, b)));
-        for (a, b) in pairs.filter(|(a, b)| a != b || from.len() * to.len() == 1) {
-            let link = (self.find_endpoint(a)?, self.find_endpoint(b)?);
-            if !self.has_link(link.0, link.1) {
-                if a == b {
-                    return Err(format!("`from` and `to` are both `{a}`: name two ends"));
+        for source in from {
+            for destination in to {
+                if source != destination || is_single_link {
+                    links.push(self.find_link(source, destination)?);
                 }
-                let list = if link.0 < self.processes.len() {
-                    "needs"
-                } else {
-                    "to"
-                };
-                return Err(format!(
-                    "there is no link from `{a}` to `{b}`: `{a}` does not have `{b}` in its `{list}`"
-                ));
             }
-            links.push(link);
         }
         Ok(links)
+    }
+
+    /// Returns the link between the endpoints with these names.
+    pub(super) fn find_link(&self, from: &str, to: &str) -> Result<(usize, usize), TargetError> {
+        let source = self.find_endpoint(from)?;
+        let destination = self.find_endpoint(to)?;
+        if self.has_link(source, destination) {
+            return Ok((source, destination));
+        }
+        if from == to {
+            return Err(TargetError::SameEnds(from.to_owned()));
+        }
+
+        let is_process = source < self.processes.len();
+        Err(TargetError::NoLink {
+            from: from.to_owned(),
+            to: to.to_owned(),
+            key: if is_process { "needs" } else { "to" },
+        })
     }
 }

@@ -10,14 +10,16 @@
 //! The endpoints of the network are the processes, followed by the HTTP clients.
 
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
 use super::TaskPhase;
 use super::tables::ExitPolicy;
+use super::target_error::TargetError;
 use super::transport::Transport;
-use crate::options::unknown_name_message;
+use crate::options::UnknownNameError;
 
 /// The name under which the `get` checks of a scenario send their requests.
 pub const PROBE_NAME: &str = "check";
@@ -291,40 +293,50 @@ impl Layout {
     ///
     /// # Errors
     ///
-    /// Returns a message with suggestions if there is none.
-    pub fn find_endpoint(&self, name: &str) -> Result<usize, String> {
-        let names = self.endpoint_names();
-        let is_endpoint = |it: &usize| self.processes.get(*it).is_none_or(|spec| spec.host == *it);
-        let mut all = (0..names.len()).filter(is_endpoint);
-        let known = all.clone().map(|it| names[it]);
-        (all.find(|it| names[*it] == name)).ok_or_else(|| unknown_name_message("node", name, known))
+    /// Fails if there is none.
+    pub fn find_endpoint(&self, name: &str) -> Result<usize, UnknownNameError> {
+        let mut known = Vec::new();
+        for (index, other) in self.endpoint_names().into_iter().enumerate() {
+            let shares_host = self
+                .processes
+                .get(index)
+                .is_some_and(|process| process.host != index);
+            if shares_host {
+                continue;
+            }
+            if other == name {
+                return Ok(index);
+            }
+            known.push(other);
+        }
+        Err(UnknownNameError::new("node", name, known))
     }
 
     /// Returns the processes that `target` matches. It may name no node, or no process.
     ///
     /// # Errors
     ///
-    /// Returns a message if it matches none.
-    pub(super) fn find_processes(&self, target: &Target) -> Result<Vec<usize>, String> {
-        let host = target.node.as_deref().map(|name| self.find_endpoint(name));
-        let candidates = match host.transpose()? {
-            Some(host) => Vec::from_iter(self.processes_on(host)),
-            None => Vec::from_iter(0..self.processes.len()),
+    /// Fails if it matches none.
+    pub(super) fn find_processes(&self, target: &Target) -> Result<Vec<usize>, TargetError> {
+        let mut processes: Vec<usize> = match &target.node {
+            Some(node) => self.processes_on(self.find_endpoint(node)?).collect(),
+            None => (0..self.processes.len()).collect(),
         };
-        let name_of = |it: &usize| self.processes[*it].name();
-        let wanted = target.process.as_deref();
-        let is_wanted = |it: &&usize| wanted.is_none() || name_of(it) == wanted;
-        let found = Vec::from_iter(candidates.iter().filter(is_wanted).copied());
-        match (found.is_empty(), wanted) {
-            (false, _) => Ok(found),
-            (true, Some(name)) => Err(unknown_name_message(
-                "process",
-                name,
-                std::collections::BTreeSet::from_iter(candidates.iter().filter_map(name_of))
-                    .into_iter(),
-            )),
-            (true, None) => Err("an HTTP client is not a process: name a node".to_owned()),
+
+        if let Some(name) = target.process.as_deref() {
+            let known: BTreeSet<&str> = processes
+                .iter()
+                .filter_map(|&process| self.processes[process].name())
+                .collect();
+            if !known.contains(name) {
+                return Err(UnknownNameError::new("process", name, known).into());
+            }
+            processes.retain(|&process| self.processes[process].name() == Some(name));
         }
+        if processes.is_empty() {
+            return Err(TargetError::HttpClient);
+        }
+        Ok(processes)
     }
 
     /// Returns the process that a check is about. A node stands for its first process, and a test
@@ -332,20 +344,17 @@ impl Layout {
     ///
     /// # Errors
     ///
-    /// Returns a message if `target` matches no process, or processes on several nodes.
-    pub fn find_process(&self, target: &Target) -> Result<usize, String> {
+    /// Fails if `target` matches no process, or processes on several nodes.
+    pub fn find_process(&self, target: &Target) -> Result<usize, TargetError> {
         let found = self.find_processes(target)?;
-        let host = |it: &usize| self.processes[*it].host;
-        match found
+        let host = self.processes[found[0]].host;
+        let is_ambiguous = found
             .iter()
-            .all(|it| host(it) == host(&found[0]) || self.is_test(*it))
-        {
-            true => Ok(found[0]),
-            false => Err(format!(
-                "the check could apply to several nodes: choose one, as in node = \"{}\"",
-                self.ids[host(&found[0])]
-            )),
+            .any(|&process| self.processes[process].host != host && !self.is_test(process));
+        if is_ambiguous {
+            return Err(TargetError::Ambiguous(self.ids[host].clone()));
         }
+        Ok(found[0])
     }
 
     /// Returns the process that is expected to write the file at `path`: the one that `target`
@@ -353,8 +362,8 @@ impl Layout {
     ///
     /// # Errors
     ///
-    /// Returns a message if several nodes have a directory in which the file could be.
-    pub fn find_file_owner(&self, target: &Target, path: &str) -> Result<usize, String> {
+    /// Fails if several nodes have a directory in which the file could be.
+    pub fn find_file_owner(&self, target: &Target, path: &str) -> Result<usize, TargetError> {
         let dirs = (0..).zip(&self.processes);
         let mut dirs = dirs.filter_map(|(index, it)| Some((index, it.dir.as_ref()?)));
         let first = dirs.clone().next();

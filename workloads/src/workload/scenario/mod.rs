@@ -25,6 +25,7 @@ mod placement;
 mod requests;
 mod shipped;
 mod tables;
+mod target_error;
 mod template;
 #[cfg(test)]
 mod tests;
@@ -58,6 +59,7 @@ pub use requests::ScriptedRequest;
 pub use shipped::{AmbiguousFile, FILES_VARIABLE, FileUser};
 pub use tables::{Adapter, ExitPolicy, NodeFile, NodeFilter, PrepareStep, Process, TaskPhase};
 pub(crate) use tables::{Client, Redirect};
+pub use target_error::TargetError;
 pub use template::Variables;
 pub use traffic::TrafficCondition;
 pub use transport::Transport;

@@ -186,7 +186,7 @@ fn find_workload(
     match find(name) {
         Ok(workload) => Some(workload),
         Err(error) => {
-            file.cursor("scenario").error("workload", error);
+            file.cursor("scenario").error("workload", error.to_string());
             None
         }
     }

@@ -10,6 +10,7 @@ use serde::Deserialize;
 use super::Scenario;
 use super::expected::ExpectedText;
 use super::layout::Layout;
+use super::target_error::TargetError;
 use crate::syntax::toml_file::TableCursor;
 
 /// A condition that traffic crossed at least one link from an endpoint in `from` to one in `to`.
@@ -45,20 +46,25 @@ impl TrafficCondition {
     }
 
     /// Checks that a link of `layout` can carry such traffic.
-    pub(super) fn validate(&self, layout: &Layout) -> Result<(), String> {
-        let find = |names: &[String]| -> Result<Vec<usize>, String> {
-            names.iter().map(|it| layout.find_endpoint(it)).collect()
+    pub(super) fn validate(&self, layout: &Layout) -> Result<(), TargetError> {
+        let find_endpoints = |names: &[String]| -> Result<Vec<usize>, _> {
+            names
+                .iter()
+                .map(|name| layout.find_endpoint(name))
+                .collect()
         };
-        let (from, to) = (find(&self.from)?, find(&self.to)?);
+        let sources = find_endpoints(&self.from)?;
+        let destinations = find_endpoints(&self.to)?;
+
+        let has_link = sources
+            .iter()
+            .any(|&from| destinations.iter().any(|&to| layout.has_link(from, to)));
         // Only HTTP has acknowledged requests.
-        let can_carry =
-            |a, b| layout.has_link(a, b) && (self.request.is_none() || layout.has_network);
-        match from.iter().any(|a| to.iter().any(|b| can_carry(*a, *b))) {
-            true => Ok(()),
-            false => Err(format!(
-                "no link can carry {self}: check `needs` in [[process]]"
-            )),
+        let fits_transport = self.request.is_none() || layout.has_network;
+        if !has_link || !fits_transport {
+            return Err(TargetError::NoLinkForTraffic(Box::new(self.clone())));
         }
+        Ok(())
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::fault_kinds::{FaultEnd, FaultRequest, FaultStart, ResponseCount, ScheduledFault};
 use super::layout::Layout;
+use super::target_error::TargetError;
 use super::template::Variables;
 use super::{Scenario, ScenarioError};
 use crate::options::{RunOptions, unknown_name_message};
@@ -23,8 +24,10 @@ impl Scenario {
             errors.extend(fault.validate(layout, options).err().map(error));
         }
         for (index, check) in self.checks.iter().enumerate() {
-            let error = |it| ScenarioError::new(format!("check.{index}"), "", it);
-            errors.extend(check.subject(layout).err().map(error));
+            if let Err(error) = check.subject(layout) {
+                let table = format!("check.{index}");
+                errors.push(ScenarioError::new(table, "", error.to_string()));
+            }
         }
         let nodes = layout.workload_node_ids();
         let available = &self.workload.availability.during_scheduled_faults;
@@ -115,10 +118,14 @@ impl ScheduledFault {
                 } else {
                     "process"
                 };
-                layout.find_victim(*fault, target).map_err(|it| (key, it))?;
+                layout
+                    .find_victim(*fault, target)
+                    .map_err(|error| (key, error.to_string()))?;
             }
             FaultRequest::Links { from, to, fault } => {
-                let links = layout.find_links(from, to).map_err(|it| ("from", it))?;
+                let links = layout
+                    .find_links(from, to)
+                    .map_err(|error| ("from", error.to_string()))?;
                 if fault.needs_tcp() && links.iter().any(|(a, b)| layout.is_message_link(*a, *b)) {
                     let message = "these nodes exchange messages, not TCP connections, so `slow`, \
                                    `how`, `after_bytes` and `count` do not apply";
@@ -129,11 +136,13 @@ impl ScheduledFault {
         if let FaultEnd::Responses(responses) = &self.end {
             responses
                 .validate(layout)
-                .map_err(|it| ("until_responses", it))?;
+                .map_err(|error| ("until_responses", error.to_string()))?;
         }
         let is_bounded = layout.transport.is_some() || self.every_s.is_some();
         match &self.start {
-            FaultStart::Responses(it) => it.validate(layout).map_err(|it| ("after_responses", it)),
+            FaultStart::Responses(it) => it
+                .validate(layout)
+                .map_err(|error| ("after_responses", error.to_string())),
             FaultStart::Seconds(at_s) if is_bounded && *at_s >= options.time_limit => Err((
                 "at_s",
                 format!(
@@ -145,20 +154,18 @@ impl ScheduledFault {
             FaultStart::Task(name) => layout
                 .find_task(name)
                 .map(drop)
-                .map_err(|it| ("during", it)),
+                .map_err(|error| ("during", error.to_string())),
             FaultStart::Boot | FaultStart::Seconds(_) => Ok(()),
         }
     }
 }
 
 impl ResponseCount {
-    fn validate(&self, layout: &Layout) -> Result<(), String> {
+    fn validate(&self, layout: &Layout) -> Result<(), TargetError> {
         if !layout.has_network {
-            return Err(
-                "only HTTP responses are counted, and this run has none: use a time".to_owned(),
-            );
+            return Err(TargetError::NoHttp);
         }
-        let [from, to] = [&self.from, &self.to].map(std::slice::from_ref);
-        layout.find_links(from, to).map(drop)
+        layout.find_link(&self.from, &self.to)?;
+        Ok(())
     }
 }

@@ -204,7 +204,7 @@ fn check_custom(args: &CheckArgs, path: &Path, history: &History, limits: &Check
         Err(error) => (
             name,
             Report {
-                unknown_reason: Some(error),
+                unknown_reason: Some(error.to_string()),
                 ..Report::default()
             },
             None,

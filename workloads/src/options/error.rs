@@ -1,0 +1,61 @@
+//! The errors for names and option values that a user has mistyped.
+
+use super::{similar_names, unknown_name_message};
+
+/// A name that is not among the known ones. The message suggests similar names, or lists them all.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", unknown_name_message(noun, name, known.iter().map(String::as_str)))]
+pub struct UnknownNameError {
+    /// The kind of name, such as `workload`.
+    noun: String,
+    name: String,
+    known: Vec<String>,
+}
+
+impl UnknownNameError {
+    pub(crate) fn new<'a>(
+        noun: &str,
+        name: &str,
+        known: impl IntoIterator<Item = &'a str>,
+    ) -> Self {
+        Self {
+            noun: noun.to_owned(),
+            name: name.to_owned(),
+            known: known.into_iter().map(str::to_owned).collect(),
+        }
+    }
+
+    /// Returns whether a known name is similar, in which case the message ends with a question.
+    pub(crate) fn has_suggestion(&self) -> bool {
+        let known: Vec<&str> = self.known.iter().map(String::as_str).collect();
+        !similar_names(&self.name, &known).is_empty()
+    }
+}
+
+/// A text that is not a valid value of a numeric option.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ParseOptionError {
+    /// The text is not a number of clients.
+    #[error(
+        "invalid number of clients `{0}`: expected a positive integer such as 10, or 2n for two \
+         per node"
+    )]
+    Concurrency(String),
+    /// The text is not a fraction of operations.
+    #[error("invalid availability `{0}`: expected `total` or a number from 0 to 1")]
+    Availability(String),
+}
+
+/// An invalid argument of `--option`.
+#[derive(Debug, thiserror::Error)]
+pub enum AssignError {
+    /// The argument has no `=`.
+    #[error("expected KEY=VALUE, such as nemesis_delay=200")]
+    MissingValue,
+    /// No option has the key.
+    #[error(transparent)]
+    UnknownKey(#[from] UnknownNameError),
+    /// The value does not have the type of the option.
+    #[error(transparent)]
+    InvalidValue(#[from] serde_json::Error),
+}
