@@ -62,8 +62,9 @@ impl World {
     /// Skews a node's clocks from `from_ns` onward, including across restarts. If the world or one
     /// of the node's processes is already past that time, the skew starts at the latest such time.
     pub fn set_clock_skew(&mut self, node: usize, skew: ClockSkew, from_ns: TimeNs) {
-        let node_processes = self.tasks.node_processes(node);
-        let latest_ns = node_processes
+        let latest_ns = self
+            .tasks
+            .node_processes(node)
             .map(|process| process.local_ns)
             .max()
             .unwrap_or(0);
@@ -149,10 +150,13 @@ impl World {
             .processes()
             .iter()
             .filter(|(_, process)| process.node == node && process.exit_status.is_none());
-        let (Some((id, process)), None) = (processes.next(), processes.next()) else {
+        let Some((id, process)) = processes.next() else {
             return false;
         };
-        process.threads.len() == 1
+        let is_only_process = processes.next().is_none();
+
+        is_only_process
+            && process.threads.len() == 1
             && process.posix_timers.is_empty()
             && self.timers.get(TimerKey::Alarm(*id)).is_none()
     }
@@ -161,20 +165,21 @@ impl World {
     /// is possible unless a sandbox confines its files.
     fn record_leftover_files(&mut self, node: usize) {
         let written = std::mem::take(&mut self.nodes[node].external_files);
-        if let Some(leftover) = written
-            .iter()
-            .find(|path| !self.nodes[node].is_confined && path.exists())
-        {
-            let reason = format!(
-                "left files outside its working directory, such as {}, which can affect the next \
-                 run",
-                leftover.display()
-            );
-            self.diagnostics.record_nondeterminism(Some(node), reason);
-            if self.settings.simulates_disks {
-                let reason = "a power loss cannot undo writes outside the working directory";
-                self.diagnostics.record_blind_spot(node, reason);
-            }
+        if self.nodes[node].is_confined {
+            return;
+        }
+        let Some(leftover) = written.iter().find(|path| path.exists()) else {
+            return;
+        };
+
+        let reason = format!(
+            "left files outside its working directory, such as {}, which can affect the next run",
+            leftover.display()
+        );
+        self.diagnostics.record_nondeterminism(Some(node), reason);
+        if self.settings.simulates_disks {
+            let reason = "a power loss cannot undo writes outside the working directory";
+            self.diagnostics.record_blind_spot(node, reason);
         }
     }
 

@@ -32,13 +32,17 @@ impl World {
         self.thread_mut(id).last_slice = self.stats.time_slices;
         self.mark_active(id);
         self.thread_process_mut(id).page_calls = 0;
+
         let now_ns = self.now_ns;
         let thread = self.thread_mut(id);
-        if thread.blocked_at_ns.take().is_some_and(|ns| ns < now_ns) {
+        let blocked_at_ns = thread.blocked_at_ns.take();
+        if blocked_at_ns.is_some_and(|blocked_ns| blocked_ns < now_ns) {
             thread.burst = Burst::default();
         }
-        (thread.state, thread.must_yield, thread.burst.futex_calls) =
-            (ThreadState::Running, false, 0);
+        thread.state = ThreadState::Running;
+        thread.must_yield = false;
+        thread.burst.futex_calls = 0;
+
         match std::mem::replace(&mut thread.resume, ResumeAction::Continue) {
             ResumeAction::RetrySyscall => self.handle_syscall(id, true),
             ResumeAction::Continue => self.resume_thread(id),
@@ -78,13 +82,11 @@ impl World {
             self.read_clock_page(id);
             self.debugger.hold_time_for_pdb(&mut self.tasks, id);
         }
+
         match stop {
             Stop::Seccomp => self.on_syscall_entry(id),
             Stop::Syscall => self.on_syscall_exit(id),
-            Stop::Clone {
-                child,
-                is_vfork: waits,
-            } => self.on_clone(id, child, waits),
+            Stop::Clone { child, is_vfork } => self.on_clone(id, child, is_vfork),
             Stop::Exec => self.on_exec(id),
             Stop::VforkDone => self.resume_thread(id),
             Stop::Signal(signal) => self.on_signal_stop(id, signal),
@@ -98,12 +100,14 @@ impl World {
             // The thread was killed while stopped. The next wait reports its exit.
             return;
         };
+
         let thread = self.thread_mut(id);
         thread.registers = registers;
         thread.at_syscall_entry = true;
         thread.bytes_written = 0;
         thread.burst.futile_retries = 0;
-        if std::mem::take(&mut thread.pass_next_syscall) {
+        if thread.pass_next_syscall {
+            thread.pass_next_syscall = false;
             self.pass_to_kernel(id);
         } else {
             sites::maybe_patch_call_site(self, id);
@@ -122,6 +126,7 @@ impl World {
         if is_retry && !matches!(action, SyscallAction::Block(..)) {
             self.thread_mut(id).watched_fds.clear();
         }
+
         // If the tracer handles this call itself, the thread has finished any earlier call that
         // blocked in the kernel. Reset the backoff for such calls.
         if !matches!(
@@ -130,6 +135,7 @@ impl World {
         ) {
             self.thread_mut(id).blocked_attempts = 0;
         }
+
         match action {
             SyscallAction::Return(woken @ 0..) if self.should_yield_after_wake(id) => {
                 self.thread_mut(id).wake_yields -= 1;
@@ -149,27 +155,8 @@ impl World {
                 self.thread_mut(id).fixups = fixups;
                 self.pass_to_kernel(id);
             }
-            SyscallAction::Block(..)
-                if self.thread(id).burst.futile_retries >= MAX_FUTILE_RETRIES
-                    && self.thread(id).bytes_written == 0 =>
-            {
-                self.postpone_syscall(id);
-            }
             SyscallAction::Block(wait, deadline_ns) => {
-                self.thread_mut(id).burst.futile_retries += u32::from(is_retry);
-                if wait != WaitReason::Futex {
-                    self.thread_mut(id).wake_yields = 0;
-                }
-                self.thread_mut(id).blocked_at_ns = Some(self.now_ns);
-                let has_slack = !is_retry && wait != WaitReason::Disk;
-                self.park(
-                    id,
-                    wait,
-                    deadline_ns.map(|ns| if has_slack { add_timer_slack(ns) } else { ns }),
-                );
-                if is_retry {
-                    self.apply_pending_signals(id);
-                }
+                self.block_in_syscall(id, wait, deadline_ns, is_retry);
             }
             SyscallAction::Yield => {
                 self.set_result(id, 0);
@@ -181,6 +168,38 @@ impl World {
             }
             SyscallAction::ExitThread => self.exit_thread(id),
             SyscallAction::ExitProcess => self.exit_process(id, 0),
+        }
+    }
+
+    /// Parks a thread whose system call cannot complete yet.
+    fn block_in_syscall(
+        &mut self,
+        id: ThreadId,
+        wait: WaitReason,
+        mut deadline_ns: Option<TimeNs>,
+        is_retry: bool,
+    ) {
+        let now_ns = self.now_ns;
+        let thread = self.thread_mut(id);
+        if thread.burst.futile_retries >= MAX_FUTILE_RETRIES && thread.bytes_written == 0 {
+            self.postpone_syscall(id);
+            return;
+        }
+
+        if is_retry {
+            thread.burst.futile_retries += 1;
+        }
+        if wait != WaitReason::Futex {
+            thread.wake_yields = 0;
+        }
+        thread.blocked_at_ns = Some(now_ns);
+
+        if !is_retry && wait != WaitReason::Disk {
+            deadline_ns = deadline_ns.map(add_timer_slack);
+        }
+        self.park(id, wait, deadline_ns);
+        if is_retry {
+            self.apply_pending_signals(id);
         }
     }
 
@@ -237,9 +256,13 @@ impl World {
         let thread = self.thread_mut(id);
         let number = thread.registers.syscall_number();
         thread.burst.calls += 1;
-        thread.burst.futex_calls += u64::from(number == libc::SYS_futex);
+        if number == libc::SYS_futex {
+            thread.burst.futex_calls += 1;
+        }
+
         if let Some(cost_ns) = thread.burst.end_slice() {
-            (thread.wake_yields, thread.must_yield) = (MAX_WAKE_YIELDS, true);
+            thread.wake_yields = MAX_WAKE_YIELDS;
+            thread.must_yield = true;
             self.charge_time(id, cost_ns);
             // The thread may have unblocked another one. Blocked threads are normally checked when
             // the run queue is empty, but a busy thread can prevent that indefinitely.
@@ -248,9 +271,8 @@ impl World {
             && self.has_contender(id)
             && !self.is_logging(id)
         {
-            self.thread_mut(id).must_yield =
-                self.scheduler
-                    .draw_yield(self.tasks.thread_name(id), number, path);
+            let name = self.tasks.thread_name(id);
+            self.thread_mut(id).must_yield = self.scheduler.draw_yield(name, number, path);
         }
     }
 
@@ -272,11 +294,16 @@ impl World {
     /// Returns whether the current call writes to stderr, or to the stdout of a network's host.
     fn is_logging(&self, id: ThreadId) -> bool {
         let registers = &self.thread(id).registers;
-        let fd = registers.arg(0) as i32;
-        matches!(
+        let is_write = matches!(
             registers.syscall_number(),
             libc::SYS_write | libc::SYS_writev
-        ) && (fd == libc::STDERR_FILENO || fd == libc::STDOUT_FILENO && self.network.has_hosts())
+        );
+        let fd = registers.arg(0) as i32;
+        match fd {
+            libc::STDERR_FILENO => is_write,
+            libc::STDOUT_FILENO => is_write && self.network.has_hosts(),
+            _ => false,
+        }
     }
 
     fn resume_or_yield(&mut self, id: ThreadId) {
@@ -308,6 +335,7 @@ impl World {
         } else {
             trace::cont
         };
+
         let thread = self.thread_mut(id);
         debug_assert_eq!(thread.state, ThreadState::Running);
         let signal = thread.signals.take_pending();
@@ -333,6 +361,7 @@ impl World {
         let Some(mut registers) = arch::get_registers(thread.tid) else {
             return;
         };
+
         for (index, value) in fixups.args.iter().enumerate() {
             if let Some(value) = value {
                 registers.restore_arg(index, *value);
@@ -344,14 +373,16 @@ impl World {
             registers.set_return_value(result);
         }
         arch::set_registers(thread.tid, &registers);
-        if let Some((at, value)) = fixups.memory
+
+        if let Some((address, value)) = fixups.memory
             && registers.return_value() >= 0
         {
-            TraceeMemory(thread.tid).write(at, &value.to_le_bytes());
+            TraceeMemory(thread.tid).write(address, &value.to_le_bytes());
         }
         if fixups.is_fork && registers.return_value() == -i64::from(libc::EAGAIN) {
             self.failures.on_fork_refused(self.stats.threads);
         }
+
         if let Some(sender) = fixups.sender
             && let Ok(result @ 1..) = u64::try_from(registers.return_value())
         {

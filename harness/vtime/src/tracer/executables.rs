@@ -36,9 +36,52 @@ pub(super) struct ExecutableCache(BTreeMap<(u64, u64, i64), RandomDevice>);
 #[derive(Debug, Clone, Copy)]
 enum RandomDevice {
     Unused,
-    /// Holds the link-time addresses of the imported `Elf64_Sym` and of the program's entry point.
-    Imported([u64; 2]),
+    Imported(Import),
     Embedded,
+}
+
+impl RandomDevice {
+    /// Examines the executable at `path`, which has `size` bytes.
+    fn scan(path: &str, size: u64) -> Self {
+        if let Some(import) = find_import(path) {
+            return Self::Imported(import);
+        }
+
+        if size <= MAX_SCAN_BYTES
+            && let Ok(bytes) = fs::read(path)
+            && contains_random_device(&bytes)
+        {
+            Self::Embedded
+        } else {
+            Self::Unused
+        }
+    }
+}
+
+/// The link-time addresses in an executable that imports `std::random_device`.
+#[derive(Debug, Clone, Copy)]
+struct Import {
+    /// The address of the imported `Elf64_Sym`.
+    symbol: u64,
+    /// The program's entry point.
+    entry: u64,
+}
+
+impl Import {
+    /// Points the symbol to the clock page, and returns whether that succeeded.
+    fn bind_to_clock_page(self, tid: Tid, loaded_entry: u64) -> bool {
+        // A hidden local function without a name, in section 1.
+        const HEADER: [u8; 8] = [0, 0, 0, 0, 2, 2, 1, 0];
+
+        if RANDOM_U32_CODE.is_empty() {
+            return false;
+        }
+
+        let bias = loaded_entry.wrapping_sub(self.entry);
+        let value = RANDOM_U32.wrapping_sub(bias);
+        let symbol = [HEADER, value.to_le_bytes()].concat();
+        poke(tid, self.symbol.wrapping_add(bias), &symbol)
+    }
 }
 
 impl ExecutableCache {
@@ -50,70 +93,59 @@ impl ExecutableCache {
         let Ok(metadata) = fs::metadata(&path) else {
             return true;
         };
-        let scan = || match find_import(&path) {
-            Some(addresses) => RandomDevice::Imported(addresses),
-            None if metadata.len() <= MAX_SCAN_BYTES
-                && fs::read(&path).is_ok_and(|it| contains_random_device(&it)) =>
-            {
-                RandomDevice::Embedded
-            }
-            None => RandomDevice::Unused,
-        };
-        match *self
+
+        let key = (metadata.dev(), metadata.ino(), metadata.mtime());
+        let usage = self
             .0
-            .entry((metadata.dev(), metadata.ino(), metadata.mtime()))
-            .or_insert_with(scan)
-        {
-            RandomDevice::Imported([symbol, linked_entry]) if !RANDOM_U32_CODE.is_empty() => {
-                // A hidden local function without a name, in section 1.
-                const HEADER: [u8; 8] = [0, 0, 0, 0, 2, 2, 1, 0];
-                let bias = entry.wrapping_sub(linked_entry);
-                poke(
-                    tid,
-                    symbol.wrapping_add(bias),
-                    &[HEADER, RANDOM_U32.wrapping_sub(bias).to_le_bytes()].concat(),
-                )
-            }
-            other => matches!(other, RandomDevice::Unused),
+            .entry(key)
+            .or_insert_with(|| RandomDevice::scan(&path, metadata.len()));
+        match usage {
+            RandomDevice::Unused => true,
+            RandomDevice::Imported(import) => import.bind_to_clock_page(tid, entry),
+            RandomDevice::Embedded => false,
         }
     }
 }
 
 /// Returns the addresses for [`RandomDevice::Imported`].
-fn find_import(path: &str) -> Option<[u64; 2]> {
+fn find_import(path: &str) -> Option<Import> {
     let file = &ReadCache::new(File::open(path).ok()?);
     let header = FileHeader64::<LittleEndian>::parse(file).ok()?;
-    (header.shnum(LittleEndian, file).ok()? <= MAX_SECTIONS).then_some(())?;
+    if header.shnum(LittleEndian, file).ok()? > MAX_SECTIONS {
+        return None;
+    }
+
     let sections = header.section_headers(LittleEndian, file).ok()?;
     let table = sections
         .iter()
-        .find(|it| it.sh_type(LittleEndian) == SHT_DYNSYM)?;
+        .find(|section| section.sh_type(LittleEndian) == SHT_DYNSYM)?;
     let names = sections.get(table.sh_link(LittleEndian) as usize)?;
-    (table.sh_size(LittleEndian).max(names.sh_size(LittleEndian)) <= MAX_SCAN_BYTES)
-        .then_some(())?;
-    let name = [
-        b"_ZN",
-        RANDOM_DEVICE_SYMBOL.trim_ascii_end(),
-        b"9_M_getvalEv\0",
-    ]
-    .concat();
-    let offset = memmem::find(names.data(LittleEndian, file).ok()?, &name)?;
+    if table.sh_size(LittleEndian).max(names.sh_size(LittleEndian)) > MAX_SCAN_BYTES {
+        return None;
+    }
+
+    let class = RANDOM_DEVICE_SYMBOL.trim_ascii_end();
+    let name = [b"_ZN", class, b"9_M_getvalEv\0"].concat();
+    let name_offset = memmem::find(names.data(LittleEndian, file).ok()?, &name)?;
     let symbols: &[Sym64<LittleEndian>] = table.data_as_array(LittleEndian, file).ok()?;
-    let index = symbols.iter().position(|it| {
-        it.st_name(LittleEndian) as usize == offset && it.is_undefined(LittleEndian)
+    let index = symbols.iter().position(|symbol| {
+        symbol.st_name(LittleEndian) as usize == name_offset && symbol.is_undefined(LittleEndian)
     })?;
-    Some([
-        table
-            .sh_addr(LittleEndian)
-            .wrapping_add(size_of_val(&symbols[..index]) as u64),
-        header.e_entry(LittleEndian),
-    ])
+
+    let symbol_offset = size_of_val(&symbols[..index]) as u64;
+    Some(Import {
+        symbol: table.sh_addr(LittleEndian).wrapping_add(symbol_offset),
+        entry: header.e_entry(LittleEndian),
+    })
 }
 
 fn contains_random_device(bytes: &[u8]) -> bool {
     let name = RANDOM_DEVICE_SYMBOL.trim_ascii_end();
-    memmem::find_iter(bytes, name)
-        .any(|at| bytes.get(at + name.len()).is_some_and(u8::is_ascii_digit))
+    memmem::find_iter(bytes, name).any(|start| {
+        bytes
+            .get(start + name.len())
+            .is_some_and(u8::is_ascii_digit)
+    })
 }
 
 /// Returns whether the executable of this process was built by Go 1.13 or later. The linker adds a
@@ -130,16 +162,16 @@ pub(super) fn has_section(tid: Tid, name: &[u8]) -> Option<bool> {
     if header.shnum(LittleEndian, file).ok()? > MAX_SECTIONS {
         return None;
     }
+
     let sections = header.section_headers(LittleEndian, file).ok()?;
     let names = sections.get(header.shstrndx(LittleEndian, file).ok()? as usize)?;
     let (start, size) = names.file_range(LittleEndian)?;
     // `FileHeader::sections` would read the whole name table, however large it claims to be.
     let names = StringTable::lazy(file, start, start.checked_add(size)?);
-    Some(
-        sections
-            .iter()
-            .any(|it| it.name(LittleEndian, names) == Ok(name)),
-    )
+    let is_present = sections
+        .iter()
+        .any(|section| section.name(LittleEndian, names) == Ok(name));
+    Some(is_present)
 }
 
 impl Footprint for ExecutableCache {

@@ -60,21 +60,21 @@ impl FileView {
     /// Returns a name for a real path, or for a link target such as `pipe:[123]`, that is the same
     /// in every run.
     pub(super) fn visible_name(&self, real: &[u8]) -> String {
-        let name = self.aliases.visible_path(real);
-        match &*String::from_utf8_lossy(name.as_deref().unwrap_or(real)) {
-            path if path.starts_with("/proc/") || self.stubs.contains(path) => "proc".to_owned(),
-            path if let Some((_, rest)) = path.split_once("/.shm/tmp-") => self.visible_name(
-                [
-                    "/tmp",
-                    rest.trim_start_matches(|character| character != '/'),
-                ]
-                .concat()
-                .as_bytes(),
-            ),
+        let aliased = self.aliases.visible_path(real);
+        let path = String::from_utf8_lossy(aliased.as_deref().unwrap_or(real));
+
+        if path.starts_with("/proc/") || self.stubs.contains(&path) {
+            "proc".to_owned()
+        } else if let Some((_, rest)) = path.split_once("/.shm/tmp-") {
+            let below_tmp = rest.trim_start_matches(|character| character != '/');
+            self.visible_name(format!("/tmp{below_tmp}").as_bytes())
+        } else if let Some((dir, _)) = path.split_once("/#") {
             // The name of an `O_TMPFILE` is its inode number.
-            path if let Some((dir, _)) = path.split_once("/#") => format!("{dir}/#"),
-            path if path.starts_with('/') => path.to_owned(),
-            _ => "anonymous".to_owned(),
+            format!("{dir}/#")
+        } else if path.starts_with('/') {
+            path.into_owned()
+        } else {
+            "anonymous".to_owned()
         }
     }
 }

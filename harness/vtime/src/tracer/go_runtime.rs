@@ -27,13 +27,18 @@ pub(super) fn nanosleep_deadline_ns(world: &mut World, id: ThreadId, duration_ns
         && duration_ns == FIRST_SLEEP_NS
         && tid != process.tid
     {
-        process.go_runtime = match executables::is_go_program(tid) {
-            true => GoRuntime::Present(id, GoMonitor::new()),
-            false => GoRuntime::Absent,
+        process.go_runtime = if executables::is_go_program(tid) {
+            GoRuntime::Present(id, GoMonitor::new())
+        } else {
+            GoRuntime::Absent
         };
     }
+
     let now_ns = process.local_ns;
-    as_go_monitor(world, id).map_or(deadline_ns, |monitor| monitor.on_sleep(now_ns, deadline_ns))
+    match as_go_monitor(world, id) {
+        Some(monitor) => monitor.on_sleep(now_ns, deadline_ns),
+        None => deadline_ns,
+    }
 }
 
 /// Wakes one waiter of the futex at `address`, as the monitor thread `id` requested in the
@@ -80,14 +85,20 @@ pub(super) fn alert_go_monitor(world: &mut World, id: ThreadId) {
     {
         return;
     }
+
     let requested = as_go_monitor(world, monitor).and_then(GoMonitor::on_processor_blocked);
-    let is_asleep = world.tasks.wait_reason(monitor) == Some(WaitReason::Sleep);
-    let Some(next_ns) = requested.filter(|_| is_asleep) else {
+    let Some(next_ns) = requested else {
         return;
     };
-    if next_ns <= world.now_ns {
-        return world.complete_wait(monitor, 0);
+    if world.tasks.wait_reason(monitor) != Some(WaitReason::Sleep) {
+        return;
     }
+
+    if next_ns <= world.now_ns {
+        world.complete_wait(monitor, 0);
+        return;
+    }
+
     world.thread_mut(monitor).deadline_ns = Some(next_ns);
     let timer = Timer {
         next_ns,
@@ -102,7 +113,11 @@ fn is_idle_go_thread(world: &World, id: ThreadId) -> bool {
     let registers = &world.thread(id).registers;
     match world.tasks.wait_reason(id) {
         // A mutex of libc uses the same operation, but waits for another value.
-        Some(WaitReason::Futex) => registers.arg(1) == FUTEX_WAIT_PRIVATE && registers.arg(2) == 0,
+        Some(WaitReason::Futex) => {
+            let operation = registers.arg(1);
+            let expected = registers.arg(2);
+            operation == FUTEX_WAIT_PRIVATE && expected == 0
+        }
         Some(WaitReason::Io) => is_go_netpoll(world, id),
         _ => false,
     }
@@ -122,9 +137,10 @@ fn is_go_netpoll(world: &World, id: ThreadId) -> bool {
 pub(super) fn poll_deadline_ns(world: &World, id: ThreadId, timeout_ns: u64) -> TimeNs {
     const NS_PER_MS: u64 = 1_000_000;
     // A timeout of one millisecond may have been rounded up.
-    match timeout_ns > NS_PER_MS && is_go_netpoll(world, id) {
-        true => world.relative_deadline_ns(id, timeout_ns + NS_PER_MS),
-        false => world.relative_deadline_ns(id, timeout_ns),
+    if timeout_ns > NS_PER_MS && is_go_netpoll(world, id) {
+        world.relative_deadline_ns(id, timeout_ns + NS_PER_MS)
+    } else {
+        world.relative_deadline_ns(id, timeout_ns)
     }
 }
 

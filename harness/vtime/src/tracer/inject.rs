@@ -24,8 +24,10 @@ impl World {
     /// exited.
     pub(crate) fn inject(&mut self, id: ThreadId, number: i64, args: [u64; 6]) -> Option<i64> {
         let thread = self.thread(id);
-        let (tid, saved, at_syscall_entry) =
-            (thread.tid, thread.registers, thread.at_syscall_entry);
+        let tid = thread.tid;
+        let saved = thread.registers;
+        let at_syscall_entry = thread.at_syscall_entry;
+
         let mut registers = saved;
         if at_syscall_entry {
             registers.set_syscall_number(number);
@@ -36,6 +38,7 @@ impl World {
             registers.set_arg(index, value);
         }
         arch::set_registers(tid, &registers);
+
         if !at_syscall_entry {
             self.verify_call_site(id);
             self.run_to_syscall_entry(id, number)?;
@@ -43,6 +46,7 @@ impl World {
         trace::cont_to_syscall(tid, 0);
         self.wait_for_stop(id, Stop::Syscall, trace::cont_to_syscall)?;
         let result = arch::get_registers(tid)?.return_value();
+
         let mut restored = saved;
         restored.restart_syscall(saved.syscall_number());
         arch::set_registers(tid, &restored);

@@ -5,7 +5,7 @@ use std::os::unix::net::UnixStream;
 
 use super::World;
 use super::debug::pdb::STOP_SIGNAL;
-use super::state::{ResumeAction, ThreadId};
+use super::state::{ProcessId, ResumeAction, ThreadId};
 use crate::command::{EventKind, Progress, TimeNs};
 use crate::debuggee::{Debuggee, Runtime};
 use crate::model::signals::SignalAction;
@@ -93,27 +93,40 @@ impl World {
     /// Returns the stack dump of the process that [`World::focus`] has just selected, in the format
     /// of its `runtime`, and kills its node. This changes the run, so its verdict must be known.
     pub fn dump_stacks(&mut self, runtime: Runtime) -> String {
-        let (id, saved) = (
-            self.debugger.focus(),
-            (self.now_ns, self.diagnostics.clone()),
-        );
-        let (node, process) = (self.node_index(id), self.thread(id).process);
+        let saved_now_ns = self.now_ns;
+        let saved_diagnostics = self.diagnostics.clone();
+        let id = self.debugger.focus();
+        let node = self.node_index(id);
+        let process = self.thread(id).process;
+
         if let Some(halted) = self.halt() {
             self.make_ready(halted, ResumeAction::Continue);
         }
-        for (index, it) in self.nodes.iter_mut().enumerate() {
-            (it.paused, it.is_awaited) = (index != node, false);
+        for (index, node_state) in self.nodes.iter_mut().enumerate() {
+            node_state.paused = index != node;
+            node_state.is_awaited = false;
         }
         self.watchdog.revoke_compute_allowance();
+
+        if self.tasks.threads().contains_key(&id) && !self.tasks.is_running(id) {
+            self.request_dump(id, runtime);
+        }
+        let dump = self.collect_dump(node, process, saved_now_ns + MAX_VIRTUAL_NS);
+
+        self.kill(node);
+        self.now_ns = saved_now_ns;
+        self.diagnostics = saved_diagnostics;
+        String::from_utf8_lossy(&dump).into_owned()
+    }
+
+    /// Asks the runtime of a stopped thread to print its stacks.
+    fn request_dump(&mut self, id: ThreadId, runtime: Runtime) {
+        let process = self.thread(id).process;
         match runtime {
-            _ if !self.tasks.threads().contains_key(&id) || self.tasks.is_running(id) => {}
             // Go omits the stack of a goroutine that runs on another thread.
             Runtime::Go => {
-                trace::tgkill(
-                    self.thread_process(id).tid,
-                    self.thread(id).tid,
-                    libc::SIGABRT,
-                );
+                let pid = self.thread_process(id).tid;
+                trace::tgkill(pid, self.thread(id).tid, libc::SIGABRT);
                 self.on_thread_signaled(id, libc::SIGABRT);
             }
             Runtime::Java => self.signal_process(process, libc::SIGQUIT),
@@ -121,27 +134,33 @@ impl World {
             Runtime::Python => self.request_python_dump(),
             Runtime::Native => {}
         }
-        let (end_ms, mut events, mut text) =
-            (coarse_time_ms() + MAX_REAL_MS, Vec::new(), Vec::new());
-        while coarse_time_ms() < end_ms && text.len() < MAX_BYTES {
+    }
+
+    /// Runs until `process` has printed its dump or a limit is reached. Returns the node's output.
+    fn collect_dump(&mut self, node: usize, process: ProcessId, end_ns: TimeNs) -> Vec<u8> {
+        let end_ms = coarse_time_ms() + MAX_REAL_MS;
+        let mut events = Vec::new();
+        let mut dump = Vec::new();
+        while coarse_time_ms() < end_ms && dump.len() < MAX_BYTES {
             let progress = self.run(&mut events);
-            for event in events.drain(..).filter(|it| it.node == node) {
+            for event in events.drain(..).filter(|event| event.node == node) {
                 if let EventKind::Stdout(bytes) | EventKind::Stderr(bytes) = event.kind {
-                    text.extend(bytes);
+                    dump.extend(bytes);
                 }
             }
+            if progress == Progress::Unfinished {
+                continue;
+            }
+
             // Only the JVM survives its dump.
             let is_done = !self.tasks.is_alive(process)
-                || memchr::memmem::find(&text, b"\nJNI global ref").is_some();
+                || memchr::memmem::find(&dump, b"\nJNI global ref").is_some();
             match self.next_deadline_ns() {
-                _ if progress == Progress::Unfinished => {}
-                Some(ns) if !is_done && ns < saved.0 + MAX_VIRTUAL_NS => self.advance_to(ns),
+                Some(next_ns) if !is_done && next_ns < end_ns => self.advance_to(next_ns),
                 _ => break,
             }
         }
-        self.kill(node);
-        (self.now_ns, self.diagnostics) = saved;
-        String::from_utf8_lossy(&text).into_owned()
+        dump
     }
 
     /// Makes a thread of the selected Python process print all stacks.

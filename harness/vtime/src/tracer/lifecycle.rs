@@ -22,6 +22,9 @@ const CLONE_VM: u64 = libc::CLONE_VM as u64;
 const CLONE_FILES: u64 = libc::CLONE_FILES as u64;
 const CLONE_THREAD: u64 = libc::CLONE_THREAD as u64;
 
+/// The index of the `parent_tid` argument of `clone`.
+const PARENT_TID_ARG: usize = 2;
+
 impl World {
     /// Handles the stop after the running thread has created a thread or process.
     pub(super) fn on_clone(&mut self, parent: ThreadId, child: Tid, is_vfork: bool) {
@@ -32,14 +35,18 @@ impl World {
         let parent_process = self.thread(parent).process;
         let process = if flags & CLONE_THREAD != 0 {
             // A pidfd leads only to the descriptors of the leader.
-            self.tasks.process_mut(parent_process).needs_injected_polls |= flags & CLONE_FILES == 0;
+            if flags & CLONE_FILES == 0 {
+                self.tasks.process_mut(parent_process).needs_injected_polls = true;
+            }
             parent_process
         } else {
-            self.tasks.process_mut(parent_process).sites.is_shared |=
-                flags & CLONE_VM != 0 && !is_vfork;
+            if flags & CLONE_VM != 0 && !is_vfork {
+                self.tasks.process_mut(parent_process).sites.is_shared = true;
+            }
             let node = self.node_index(parent);
             self.add_process(node, child, Some(parent_process))
         };
+
         // A new tracee stops before its first instruction.
         self.next_stop(process, child);
         let virtual_id = match self.add_thread(child, process) {
@@ -52,6 +59,7 @@ impl World {
             }
             None => child,
         };
+
         tracing::debug!(
             node = self.node_index(parent),
             tid,
@@ -60,12 +68,14 @@ impl World {
             flags,
             "clone"
         );
+
         if flags & CLONE_PARENT_SETTID != 0 {
-            TraceeMemory(tid).write(registers.arg(2), &virtual_id.to_le_bytes());
+            TraceeMemory(tid).write(registers.arg(PARENT_TID_ARG), &virtual_id.to_le_bytes());
         }
         if flags & CLONE_CHILD_SETTID != 0 {
             TraceeMemory(child).write(registers.arg(CHILD_TID_ARG), &virtual_id.to_le_bytes());
         }
+
         self.thread_mut(parent).fixups = Fixups {
             result: Some(i64::from(virtual_id)),
             ..Fixups::default()
@@ -80,17 +90,10 @@ impl World {
 
     /// Resumes the parent of a `vfork` child that has called `execve` or exited.
     fn resume_vfork_parent(&mut self, child: ProcessId) {
-        let parked =
-            |t: &super::state::Thread| t.state == ThreadState::Parked(WaitReason::Vfork(child));
-        let Some(id) = self
-            .tasks
-            .threads()
-            .iter()
-            .find(|(_, t)| parked(t))
-            .map(|(id, _)| *id)
-        else {
+        let Some(id) = self.tasks.find_vfork_parent(child) else {
             return;
         };
+
         let tid = self.thread(id).tid;
         loop {
             trace::cont_to_syscall(tid, 0);
@@ -100,10 +103,12 @@ impl World {
                 _ => return,
             }
         }
+
         // The child has written its own time to the clock page that it shared with the parent.
         // Reset the tracer's cached copy, so that the page is rewritten when the parent resumes.
-        let process = self.thread_process_mut(id);
-        process.page = process.page.map(|_| PageState::default());
+        if let Some(page) = &mut self.thread_process_mut(id).page {
+            *page = PageState::default();
+        }
         self.apply_fixups(id);
         self.make_ready(id, ResumeAction::Continue);
     }
@@ -114,7 +119,7 @@ impl World {
         let leader = self.thread_process(id).tid;
         for other in self.tasks.siblings(id) {
             let tid = self.thread(other).tid;
-            if tid != leader && thread_stat(tid).is_some_and(|d| d.state == 'Z') {
+            if tid != leader && thread_stat(tid).is_some_and(|stat| stat.state == 'Z') {
                 self.wait_for_exit(self.thread(id).process, tid);
                 self.remove_thread(other);
             }
@@ -129,19 +134,21 @@ impl World {
             tid = self.thread(id).tid,
             "exec"
         );
-        let others: Vec<ThreadId> = self.tasks.siblings(id);
-        for other in others {
+        for other in self.tasks.siblings(id) {
             self.wait_for_exit(process, self.thread(other).tid);
             self.remove_thread(other);
         }
+
         self.futexes.remove_process(process);
         self.timers
-            .retain(|key| !matches!(key, TimerKey::Posix(p, _) if *p == process));
+            .retain(|key| !matches!(key, TimerKey::Posix(owner, _) if *owner == process));
         let process_state = self.tasks.process_mut(process);
         process_state.signal_actions.on_exec();
         process_state.posix_timers.clear();
         let thread = self.thread_mut(id);
-        (thread.clear_child_tid, thread.fixups) = (0, Fixups::default());
+        thread.clear_child_tid = 0;
+        thread.fixups = Fixups::default();
+
         self.resume_vfork_parent(process);
         self.prepare_after_exec(id);
         self.resume_thread(id);
@@ -153,17 +160,17 @@ impl World {
         let leader = self.thread_process(id).tid;
         let tid = self.thread(id).tid;
         let process = self.thread(id).process;
-        if tid == leader || self.next_stop(process, leader) != Some(Stop::Exec) {
-            return self.reap(process);
+        let has_replaced_leader =
+            tid != leader && self.next_stop(process, leader) == Some(Stop::Exec);
+        if !has_replaced_leader {
+            self.reap(process);
+            return;
         }
-        let old: Vec<ThreadId> = self
-            .tasks
-            .siblings(id)
-            .into_iter()
-            .filter(|o| self.thread(*o).tid == leader)
-            .collect();
-        for old in old {
-            self.remove_thread(old);
+
+        for sibling in self.tasks.siblings(id) {
+            if self.thread(sibling).tid == leader {
+                self.remove_thread(sibling);
+            }
         }
         self.tasks.promote_to_leader(id);
         self.on_exec(id);
@@ -181,11 +188,12 @@ impl World {
             self.exit_process(id, 0);
             return;
         }
+
         self.resume_thread(id);
         if is_leader {
             // The kernel reports the leader's exit only after all other threads have exited.
             let tid = self.thread(id).tid;
-            while thread_stat(tid).is_some_and(|d| d.state != 'Z') {
+            while thread_stat(tid).is_some_and(|stat| stat.state != 'Z') {
                 std::thread::yield_now();
             }
             self.thread_mut(id).state = ThreadState::Zombie;
@@ -224,27 +232,28 @@ impl World {
     /// `CLONE_CHILD_CLEARTID` word.
     fn wake_joiners(&mut self, id: ThreadId) {
         let thread = self.thread(id);
-        let (process, address) = (thread.process, thread.clear_child_tid);
-        if address != 0 {
-            for woken in self
-                .futexes
-                .wake(FutexKey::Private { process, address }, 1, u32::MAX)
-            {
-                self.complete_wait(woken, 0);
-            }
+        if thread.clear_child_tid == 0 {
+            return;
+        }
+
+        let key = FutexKey::Private {
+            process: thread.process,
+            address: thread.clear_child_tid,
+        };
+        for woken in self.futexes.wake(key, 1, u32::MAX) {
+            self.complete_wait(woken, 0);
         }
     }
 
     /// Reaps all threads of an exiting process, the thread group leader last.
     pub(super) fn reap(&mut self, process: ProcessId) {
         let leader = self.tasks.process(process).tid;
-        let (last, rest): (Vec<ThreadId>, Vec<ThreadId>) = self
-            .tasks
-            .process(process)
-            .threads
+        let threads = &self.tasks.process(process).threads;
+        let (leader_ids, other_ids): (Vec<ThreadId>, Vec<ThreadId>) = threads
             .iter()
-            .partition(|id| self.tasks.thread(**id).tid == leader);
-        for id in rest {
+            .partition(|&&id| self.thread(id).tid == leader);
+
+        for id in other_ids {
             self.wait_for_exit(process, self.thread(id).tid);
             self.remove_thread(id);
         }
@@ -253,7 +262,9 @@ impl World {
         let status = self.tasks.process(process).reaped_status;
         let exit = status.unwrap_or(ExitStatus::Signal(libc::SIGKILL));
         self.failures.check_exit(self.tasks.process(process), exit);
-        last.into_iter().for_each(|id| self.remove_thread(id));
+        for id in leader_ids {
+            self.remove_thread(id);
+        }
         self.on_process_exit(process, exit);
     }
 
@@ -262,15 +273,20 @@ impl World {
         self.resume_vfork_parent(id);
         self.futexes.remove_process(id);
         self.timers.retain(|key| match key {
-            TimerKey::TimerFd(p, _) | TimerKey::Alarm(p) | TimerKey::Posix(p, _) => *p != id,
+            TimerKey::TimerFd(owner, _) | TimerKey::Alarm(owner) | TimerKey::Posix(owner, _) => {
+                *owner != id
+            }
             TimerKey::Thread(_) => true,
         });
         let process = self.tasks.process_mut(id);
         tracing::debug!(node = process.node, pid = process.tid, %exit, "process exited");
         process.exit_status = Some(exit);
-        (process.pidfd, process.page) = (None, None);
+        process.pidfd = None;
+        process.page = None;
         process.timer_fds.clear();
-        let (node, parent) = (process.node, process.parent);
+
+        let node = process.node;
+        let parent = process.parent;
         self.tasks.orphan_children(id);
         self.nodes[node].may_wake = true;
         self.nodes[node].may_have_events = true;
@@ -278,14 +294,14 @@ impl World {
             // The kernel notified the parent when the tracer reaped the process.
             Some(parent) if self.tasks.is_alive(parent) => {
                 self.on_process_signaled(parent, libc::SIGCHLD);
-                if self.tasks.process(parent).signal_actions.get(libc::SIGCHLD)
-                    == SignalAction::Ignore
-                {
+                let action = self.tasks.process(parent).signal_actions.get(libc::SIGCHLD);
+                if action == SignalAction::Ignore {
                     self.tasks.remove_process(id);
                 }
             }
             _ => self.tasks.remove_process(id),
         }
+
         if self.nodes[node].main == Some(id) {
             self.nodes.drain_output(node);
             self.kill_process_tree(node);
@@ -297,35 +313,28 @@ impl World {
     /// Kills and reaps all processes of a node.
     pub(super) fn kill_process_tree(&mut self, node: usize) {
         self.nodes[node].main = None;
-        loop {
-            let alive = |p: &&ProcessId| {
-                let process = self.tasks.process(**p);
-                process.node == node && process.exit_status.is_none()
-            };
-            let Some(id) = self.tasks.processes().keys().find(alive).copied() else {
-                break;
-            };
+        while let Some(id) = self.tasks.first_live_process(node) {
             self.tasks.send_sigkill(id);
             self.reap(id);
         }
-        let remaining: Vec<ProcessId> = self
+
+        let zombies: Vec<ProcessId> = self
             .tasks
             .processes()
             .iter()
-            .filter(|(_, p)| p.node == node)
+            .filter(|(_, process)| process.node == node)
             .map(|(id, _)| *id)
             .collect();
-        remaining
-            .into_iter()
-            .for_each(|id| self.tasks.remove_process(id));
+        for id in zombies {
+            self.tasks.remove_process(id);
+        }
+
         // The objects of an IPC namespace vanish with it, and their IDs mean something else here.
         let has_namespace = self.nodes[node].init.take().is_some();
-        for object in self.nodes[node]
-            .ipc_objects
-            .drain(..)
-            .filter(|it| it.key.is_some() && !has_namespace)
-        {
-            ipc::remove(object.control_call, object.id);
+        for object in self.nodes[node].ipc_objects.drain(..) {
+            if object.key.is_some() && !has_namespace {
+                ipc::remove(object.control_call, object.id);
+            }
         }
     }
 

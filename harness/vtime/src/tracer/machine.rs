@@ -45,6 +45,7 @@ impl Machine {
                  container's seccomp profile may block the personality system call)",
             );
         }
+
         if !tracee.traps_tsc {
             diagnostics.record_nondeterminism(
                 None,

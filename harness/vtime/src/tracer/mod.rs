@@ -31,6 +31,8 @@
 //! - `sites`: system calls that are handled at their call site.
 //! - `spins`: loops that wait without a system call.
 //! - `go_runtime`: longer sleeps for the monitor thread of Go programs.
+//!
+//! `fields` and `mappings` parse C structures and `/proc/PID/maps`.
 
 mod api;
 mod debug;
@@ -38,12 +40,14 @@ mod disk;
 mod dispatch;
 mod executables;
 mod failures;
+mod fields;
 mod files;
 mod go_runtime;
 mod inject;
 mod inspection;
 mod lifecycle;
 mod machine;
+mod mappings;
 mod network;
 mod network_actions;
 mod nodes;

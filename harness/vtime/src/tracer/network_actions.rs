@@ -5,7 +5,7 @@ use std::os::unix::ffi::OsStrExt;
 
 use super::World;
 use super::network::{Action, Network, SocketOwner};
-use super::state::{ResumeAction, WaitReason};
+use super::state::{Process, ResumeAction, WaitReason};
 use super::syscalls::fd_probe::socket_inode;
 use crate::command::{Event, EventKind};
 use crate::image::page;
@@ -64,18 +64,31 @@ impl World {
 
     /// Sends one byte from a program's socket, which a forked child may have inherited.
     fn send_from_program(&mut self, node: usize, owner: SocketOwner) -> Option<()> {
-        let (&id, process) = self.tasks.processes().iter().find(|(_, process)| {
-            let link = || std::fs::read_link(format!("/proc/{}/fd/{}", process.tid, owner.fd));
-            let inode = || socket_inode(link().ok()?.as_os_str().as_bytes());
-            process.node == node && inode() == Some(owner.inode)
-        })?;
+        let (&id, process) = self
+            .tasks
+            .processes()
+            .iter()
+            .find(|(_, process)| process.node == node && holds_socket(process, owner))?;
+
         if self.machine.capabilities.has_pidfd_getfd {
-            let socket = pidfd_getfd(process.pidfd.as_ref()?, owner.fd).ok()?;
-            return send_nonblocking(socket.as_fd(), &[0]).ok().map(drop);
+            let pidfd = process.pidfd.as_ref()?;
+            let socket = pidfd_getfd(pidfd, owner.fd).ok()?;
+            send_nonblocking(socket.as_fd(), &[0]).ok()?;
+        } else {
+            let thread = self.tasks.find_injectable_thread(id)?;
+            let flags = (libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL) as u64;
+            // The value of the byte does not matter, so any readable address works.
+            let args = [owner.fd as u64, page::LOCAL_TIME, 1, flags, 0, 0];
+            self.inject(thread, libc::SYS_sendto, args)?;
         }
-        let thread = self.tasks.find_injectable_thread(id)?;
-        let flags = (libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL) as u64;
-        let args = [owner.fd as u64, page::LOCAL_TIME, 1, flags, 0, 0];
-        self.inject(thread, libc::SYS_sendto, args).map(drop)
+        Some(())
     }
+}
+
+/// Returns whether the process has the socket open under its recorded descriptor.
+fn holds_socket(process: &Process, owner: SocketOwner) -> bool {
+    let Ok(target) = std::fs::read_link(format!("/proc/{}/fd/{}", process.tid, owner.fd)) else {
+        return false;
+    };
+    socket_inode(target.as_os_str().as_bytes()) == Some(owner.inode)
 }

@@ -71,9 +71,11 @@ impl Nodes {
         let Some(stdin) = &mut node_state.stdin else {
             return;
         };
+
         let mut broken = false;
         while !node_state.stdin_buffer.is_empty() {
-            match stdin.write(node_state.stdin_buffer.as_slices().0) {
+            let (front, _) = node_state.stdin_buffer.as_slices();
+            match stdin.write(front) {
                 Ok(0) => break,
                 Ok(count) => {
                     node_state.stdin_buffer.drain(..count);
@@ -85,7 +87,9 @@ impl Nodes {
                 }
             }
         }
-        if broken || node_state.stdin_closing && node_state.stdin_buffer.is_empty() {
+
+        let is_finished = node_state.stdin_closing && node_state.stdin_buffer.is_empty();
+        if broken || is_finished {
             node_state.stdin = None;
             node_state.stdin_buffer.clear();
             node_state.may_wake = true;
@@ -95,36 +99,36 @@ impl Nodes {
     /// Returns whether `name` (`pipe:[inode]`) is the stdout or stderr pipe of a node.
     pub(crate) fn is_output_pipe(&self, index: usize, name: &[u8]) -> bool {
         let node = &self.nodes[index];
-        let files = [&node.stdout, &node.stderr].into_iter().flatten();
-        files
-            .filter_map(|file| file.metadata().ok())
-            .any(|metadata| format!("pipe:[{}]", metadata.ino()).as_bytes() == name)
+        for pipe in [&node.stdout, &node.stderr] {
+            if let Some(file) = pipe
+                && let Ok(metadata) = file.metadata()
+                && format!("pipe:[{}]", metadata.ino()).as_bytes() == name
+            {
+                return true;
+            }
+        }
+        false
     }
 
     /// Drains a node's stdout and stderr pipes, so that it can keep writing.
     pub(super) fn drain_output(&mut self, node: usize) {
-        self.nodes[node].output_readable = [true; 2];
+        self.nodes[node].stdout_readable = true;
+        self.nodes[node].stderr_readable = true;
         self.drain_readable_output(node);
     }
 
-    /// Drains only the output pipes that are marked in `output_readable`.
-    pub(super) fn drain_readable_output(&mut self, node: usize) {
-        let node_state = &mut self.nodes[node];
-        let [out, err] = std::mem::take(&mut node_state.output_readable);
-        let any = out
-            && read_available(
-                &mut node_state.stdout,
-                &mut node_state.stdout_buffer,
-                &mut self.buffer,
-            );
-        node_state.may_wake |= any;
-        let any = err
-            && read_available(
-                &mut node_state.stderr,
-                &mut node_state.stderr_buffer,
-                &mut self.buffer,
-            );
-        node_state.may_wake |= any;
+    /// Drains only the output pipes that are marked as readable.
+    pub(super) fn drain_readable_output(&mut self, index: usize) {
+        let node = &mut self.nodes[index];
+        let buffer = &mut self.buffer;
+        if node.stdout_readable {
+            node.stdout_readable = false;
+            node.may_wake |= read_available(&mut node.stdout, &mut node.stdout_buffer, buffer);
+        }
+        if node.stderr_readable {
+            node.stderr_readable = false;
+            node.may_wake |= read_available(&mut node.stderr, &mut node.stderr_buffer, buffer);
+        }
     }
 }
 
@@ -136,6 +140,7 @@ fn read_available(pipe: &mut Option<File>, into: &mut BytesMut, buffer: &mut [u8
     let Some(file) = pipe else {
         return false;
     };
+
     let before = into.len();
     // A running thread can refill the pipe as fast as it is read.
     while into.len() - before < MAX_BUFFERED_OUTPUT_BYTES {

@@ -29,6 +29,7 @@ impl World {
         if let Some((id, samples)) = self.watchdog.take_interrupted() {
             self.handle_stops(id, samples);
         }
+
         loop {
             if self.watchdog.is_run_expired() {
                 self.emit_excess_output(events);
@@ -39,7 +40,11 @@ impl World {
             }
             if let Some(id) = self.pick_next_thread() {
                 self.run_thread(id);
-            } else if !self.wake_unblocked_threads() {
+                continue;
+            }
+
+            let woke_any = self.wake_unblocked_threads();
+            if !woke_any {
                 debug_assert_eq!(
                     self.watchdog.interrupted(),
                     None,
@@ -79,9 +84,10 @@ impl World {
         self.network.drain_events(events);
 
         for index in 0..self.nodes.len() {
-            if !std::mem::take(&mut self.nodes[index].may_have_events) {
+            if !self.nodes[index].may_have_events {
                 continue;
             }
+            self.nodes[index].may_have_events = false;
             self.nodes.drain_readable_output(index);
             let time_ns = self.node_time_ns(index);
             let node = &mut self.nodes[index];
@@ -122,15 +128,13 @@ impl World {
             let reason = "wrote megabytes of output without blocking, so it was read in chunks \
                         whose sizes vary between runs";
             self.diagnostics.record_nondeterminism(Some(index), reason);
-            let (out, err) = (
-                node.stdout_buffer.split().freeze(),
-                node.stderr_buffer.split().freeze(),
-            );
-            for kind in [EventKind::Stdout(out), EventKind::Stderr(err)] {
-                let node = index;
+
+            let stdout = EventKind::Stdout(node.stdout_buffer.split().freeze());
+            let stderr = EventKind::Stderr(node.stderr_buffer.split().freeze());
+            for kind in [stdout, stderr] {
                 events.push(Event {
                     time_ns,
-                    node,
+                    node: index,
                     kind,
                 });
             }
@@ -144,29 +148,37 @@ impl World {
     /// Virtual time and the diagnostics are restored afterward, so they exclude the grace period.
     /// After this call, the world should be used only to kill the remaining nodes.
     pub fn shut_down(&mut self, grace: Duration, mut on_event: impl FnMut(Event)) {
-        let (now_ns, diagnostics) = (self.now_ns, self.diagnostics.clone());
+        let saved_now_ns = self.now_ns;
+        let saved_diagnostics = self.diagnostics.clone();
         for node in 0..self.nodes.len() {
             self.resume(node);
             self.close_stdin(node);
         }
-        let end_ns = now_ns + grace.as_nanos() as u64;
-        let (mut last_exit_ms, mut events) = (coarse_time_ms(), Vec::new());
+
+        let end_ns = saved_now_ns + grace.as_nanos() as u64;
+        let mut last_exit_ms = coarse_time_ms();
+        let mut events = Vec::new();
         while u128::from(coarse_time_ms() - last_exit_ms) < grace.as_millis() {
             let progress = self.run(&mut events);
-            if events
+            let has_exit = events
                 .iter()
-                .any(|e| matches!(e.kind, EventKind::Exited(_)))
-            {
+                .any(|event| matches!(event.kind, EventKind::Exited(_)));
+            if has_exit {
                 last_exit_ms = coarse_time_ms();
             }
-            events.drain(..).for_each(&mut on_event);
+            for event in events.drain(..) {
+                on_event(event);
+            }
+
             if progress == Progress::Quiescent {
-                match self.next_deadline_ns().filter(|at_ns| *at_ns <= end_ns) {
-                    Some(at_ns) => self.advance_to(at_ns),
-                    None => break,
+                match self.next_deadline_ns() {
+                    Some(next_ns) if next_ns <= end_ns => self.advance_to(next_ns),
+                    _ => break,
                 }
             }
         }
-        (self.now_ns, self.diagnostics) = (now_ns, diagnostics);
+
+        self.now_ns = saved_now_ns;
+        self.diagnostics = saved_diagnostics;
     }
 }

@@ -17,24 +17,25 @@ const MIN_CALLS_BEFORE_PATCH: u32 = 32;
 /// during schedule exploration, which needs a stop at every intercepted call.
 pub(super) fn maybe_patch_call_site(world: &mut World, id: ThreadId) {
     let registers = world.thread(id).registers;
-    let (call, return_address) = (registers.syscall_number(), registers.instruction_pointer());
+    let call = registers.syscall_number();
     // The clock page handles futex calls only for the monitor thread of a Go program.
     if call == libc::SYS_futex && !go_runtime::is_go_monitor(&world.tasks, id) {
         return;
     }
+
     let is_fair = matches!(world.settings.schedule, SchedulingPolicy::Fair);
     let process = world.thread_process_mut(id);
     if !sites::PATCHABLE_SYSCALLS.contains(&call) || !is_fair || process.page.is_none() {
         return;
     }
     process.sites.calls += 1;
-    if process.sites.calls < MIN_CALLS_BEFORE_PATCH
-        || process.sites.is_shared
-        || !process.sites.seen.insert(return_address)
-    {
+    if process.sites.calls < MIN_CALLS_BEFORE_PATCH || process.sites.is_shared {
         return;
     }
-    if !world.tasks.is_vfork_child(id) {
+
+    let return_address = registers.instruction_pointer();
+    let is_new_site = process.sites.seen.insert(return_address);
+    if is_new_site && !world.tasks.is_vfork_child(id) {
         let site_address = return_address.wrapping_sub(SYSCALL_END_OFFSET);
         // Unrecognized code is left unpatched.
         let _patched = patch_call_site(world, id, call, site_address);
@@ -42,49 +43,41 @@ pub(super) fn maybe_patch_call_site(world: &mut World, id: ThreadId) {
 }
 
 fn patch_call_site(world: &mut World, id: ThreadId, call: i64, site_address: u64) -> Option<()> {
-    let memory = TraceeMemory(world.thread(id).tid);
+    let tid = world.thread(id).tid;
     let area = sites::trampoline_area(site_address)?;
-    let bytes = memory.read_array(site_address)?;
-    let next_slot = world
-        .thread_process(id)
-        .sites
-        .next_slots
-        .get(&area)
-        .copied();
+    let bytes = TraceeMemory(tid).read_array(site_address)?;
+    let next_slots = &world.thread_process(id).sites.next_slots;
+    let next_slot = next_slots.get(&area).copied();
     let trampoline_address = next_slot.unwrap_or(area);
     let patch = sites::build_patch(call, site_address, bytes, trampoline_address)?;
+
     if let Some(trampoline) = &patch.trampoline {
         if next_slot.is_none() {
             map_trampoline_area(world, id, area)?;
         }
-        let next = trampoline_address + TRAMPOLINE_BYTES;
-        if next > area + TRAMPOLINE_AREA_BYTES
-            || !arch::write_code(memory.0, trampoline_address, trampoline)
-        {
+        let trampoline_end = trampoline_address + TRAMPOLINE_BYTES;
+        if trampoline_end > area + TRAMPOLINE_AREA_BYTES {
             return None;
         }
-        world
-            .thread_process_mut(id)
-            .sites
-            .next_slots
-            .insert(area, next);
+        if !arch::write_code(tid, trampoline_address, trampoline) {
+            return None;
+        }
+
+        let process = world.thread_process_mut(id);
+        process.sites.next_slots.insert(area, trampoline_end);
     }
-    trace::poke(memory.0, patch.address, &patch.code).then_some(())
+
+    let is_patched = trace::poke(tid, patch.address, &patch.code);
+    is_patched.then_some(())
 }
 
 /// Injects an `mmap` call that allocates an area for trampolines.
 fn map_trampoline_area(world: &mut World, id: ThreadId, area: u64) -> Option<()> {
-    const READ_WRITE_EXECUTE: u64 = 7;
-    const PRIVATE_ANONYMOUS: u64 = 0x22;
-    const FIXED_NOREPLACE: u64 = 0x10_0000;
-    let flags = PRIVATE_ANONYMOUS | FIXED_NOREPLACE;
-    let args = [
-        area,
-        TRAMPOLINE_AREA_BYTES,
-        READ_WRITE_EXECUTE,
-        flags,
-        u64::MAX,
-        0,
-    ];
-    (world.inject(id, libc::SYS_mmap, args) == Some(area.cast_signed())).then_some(())
+    let protection = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
+    let flags = (libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE) as u64;
+    let no_fd = u64::MAX;
+    let args = [area, TRAMPOLINE_AREA_BYTES, protection, flags, no_fd, 0];
+
+    let address = world.inject(id, libc::SYS_mmap, args)?;
+    (address == area.cast_signed()).then_some(())
 }

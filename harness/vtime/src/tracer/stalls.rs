@@ -39,6 +39,9 @@ const SPIN_COST_NS: TimeNs = REPEAT_SPIN_TICKS * TICK_MS * 1_000_000;
 const INITIAL_RETRY_DELAY_NS: TimeNs = 1_000_000;
 const MAX_RETRY_DELAY_NS: TimeNs = 1_000_000_000;
 
+/// Keeps the doubled delay from overflowing.
+const MAX_DOUBLINGS: u32 = 20;
+
 /// The results from `-ERESTART_RESTARTBLOCK` to `-ERESTARTSYS`, which only a tracer sees.
 const RESTART_RESULTS: RangeInclusive<i64> = -516..=-512;
 
@@ -53,20 +56,24 @@ impl World {
         let Some(sample) = thread_stat(self.thread(id).tid) else {
             return;
         };
+
         let first = *samples.first.get_or_insert(sample);
         let previous = samples.last.replace(sample);
-        if sample.state == 'S' && previous == Some(sample) && self.try_park_on_full_buffer(id) {
+        let is_asleep = sample.state == 'S' && previous == Some(sample);
+        if is_asleep && self.try_park_on_full_buffer(id) {
             return;
         }
+
         let was_blocked = self.thread(id).last_attempt_slice.is_some();
         let has_spun = self.thread(id).preempted_at_ticks.is_some();
         if !was_blocked && !has_spun && !samples.ticks.is_multiple_of(CHECK_INTERVAL_TICKS) {
             return;
         }
+
         match sample.state {
             'Z' | 'X' => self.exit_process(id, -1),
             // A disk wait (state D) ends on its own, and the tracee cannot observe its duration.
-            'S' if previous == Some(sample) => self.on_blocked_in_kernel(id),
+            'S' if is_asleep => self.on_blocked_in_kernel(id),
             'R' => {
                 let limit = if has_spun {
                     REPEAT_SPIN_TICKS
@@ -89,6 +96,7 @@ impl World {
         let node = self.node_index(id);
         let start_ns = self.thread_process(id).local_ns;
         let previous_ticks = self.thread(id).preempted_at_ticks;
+
         // The slice began up to one tick before the first sample.
         let start_ticks = first_ticks
             .saturating_sub(1)
@@ -97,6 +105,7 @@ impl World {
         if !self.interrupt_thread(id) {
             return;
         }
+
         // A thread that reads the clock may be busy-waiting for a deadline. It sees time pass, so
         // this does not count as an endless loop.
         // The page is only sampled, because applying a clock's drift here would change the run.
@@ -104,11 +113,17 @@ impl World {
         let page_ns = TraceeMemory(thread.tid)
             .read_u64(LOCAL_TIME)
             .unwrap_or(start_ns);
-        let has_read_clock =
-            ![start_ns, std::mem::replace(&mut thread.sampled_ns, page_ns)].contains(&page_ns);
+        let has_read_clock = page_ns != start_ns && page_ns != thread.sampled_ns;
         let silent_ticks = if has_read_clock { 0 } else { ticks };
-        thread.preempted_at_ticks = previous_ticks.and(Some(last_ticks));
-        thread.slices_with_clock_reads += u32::from(has_read_clock);
+        thread.sampled_ns = page_ns;
+        if previous_ticks.is_some() {
+            thread.preempted_at_ticks = Some(last_ticks);
+        }
+
+        if has_read_clock {
+            thread.slices_with_clock_reads += 1;
+        }
+
         // One slice with a clock read does not imply busy-waiting, because the read may have come
         // before the computation.
         let needs_time =
@@ -117,13 +132,19 @@ impl World {
             // The node has no other thread or timer, so the thread can resume without virtual time
             // passing. The run stays deterministic.
             self.nodes[node].compute_ticks += silent_ticks;
-            return self.resume_thread(id);
+            self.resume_thread(id);
+            return;
         }
-        match self.may_end_by_itself(id, ticks) {
-            Some(true) => return self.resume_thread(id),
-            Some(false) => self.watchdog.revoke_compute_allowance(),
-            None => return,
+
+        let Some(may_continue) = self.may_end_by_itself(id, ticks) else {
+            return;
+        };
+        if may_continue {
+            self.resume_thread(id);
+            return;
         }
+
+        self.watchdog.revoke_compute_allowance();
         self.nodes[node].compute_ticks += silent_ticks;
 
         let reason = "ran in a loop without a system call, and was preempted at a point that \
@@ -168,6 +189,7 @@ impl World {
         if !self.interrupt_thread(id) {
             return true;
         }
+
         self.read_clock_page(id);
         let Some(registers) = arch::get_registers(tid) else {
             return true;
@@ -179,31 +201,40 @@ impl World {
             self.make_ready(id, ResumeAction::Continue);
             return true;
         }
-        let pidfd = self.thread_process(id).pidfd.as_ref();
-        let pidfd = pidfd.filter(|_| self.machine.capabilities.has_pidfd_getfd);
-        match pidfd.and_then(|pidfd| pidfd_getfd(pidfd, blocked.fd).ok()) {
-            Some(descriptor) => {
-                self.park(id, WaitReason::BufferSpace, None);
-                self.thread_mut(id).watched_fds = vec![state::WatchedFd {
-                    fd: blocked.fd,
-                    events: libc::POLLOUT,
-                    descriptor: Rc::new(descriptor),
-                }];
-            }
-            None => {
-                self.back_off(id);
-                if let Some(inode) = blocked.file.and_then(|file| socket_inode(file.as_bytes())) {
-                    self.network.add_blocked_writer(inode, id);
-                }
-            }
-        }
+        self.park_until_writable(id, &blocked);
         true
+    }
+
+    /// Parks an interrupted writer until its descriptor is ready, or else for a backoff delay.
+    fn park_until_writable(&mut self, id: ThreadId, blocked: &BlockedSyscall) {
+        if self.machine.capabilities.has_pidfd_getfd
+            && let Some(pidfd) = &self.thread_process(id).pidfd
+            && let Ok(descriptor) = pidfd_getfd(pidfd, blocked.fd)
+        {
+            self.park(id, WaitReason::BufferSpace, None);
+            self.thread_mut(id).watched_fds = vec![state::WatchedFd {
+                fd: blocked.fd,
+                events: libc::POLLOUT,
+                descriptor: Rc::new(descriptor),
+            }];
+            return;
+        }
+
+        self.back_off(id);
+        if let Some(file) = &blocked.file
+            && let Some(inode) = socket_inode(file.as_bytes())
+        {
+            self.network.add_blocked_writer(inode, id);
+        }
     }
 
     fn on_blocked_in_kernel(&mut self, id: ThreadId) {
         let node = self.node_index(id);
-        let call = BlockedSyscall::read(self.thread(id).tid);
-        let call = call.map_or_else(|| "the kernel".to_owned(), |call| call.to_string());
+        let call = match BlockedSyscall::read(self.thread(id).tid) {
+            Some(call) => call.to_string(),
+            None => "the kernel".to_owned(),
+        };
+
         let reason = format!("blocked in {call}, which virtual time does not simulate");
         self.diagnostics.record_nondeterminism(Some(node), reason);
         if self.interrupt_thread(id) {
@@ -219,8 +250,8 @@ impl World {
     }
 
     fn schedule_retry(&mut self, id: ThreadId) {
-        let tries = self.thread(id).blocked_attempts.min(20);
-        let delay_ns = (INITIAL_RETRY_DELAY_NS << tries).min(MAX_RETRY_DELAY_NS);
+        let doublings = self.thread(id).blocked_attempts.min(MAX_DOUBLINGS);
+        let delay_ns = (INITIAL_RETRY_DELAY_NS << doublings).min(MAX_RETRY_DELAY_NS);
         let deadline_ns = self.thread_process(id).local_ns + delay_ns;
         self.thread_mut(id).last_attempt_slice = Some(self.stats.time_slices);
         self.park(id, WaitReason::Kernel, Some(deadline_ns));
@@ -290,20 +321,25 @@ impl BlockedSyscall {
     fn read(tid: i32) -> Option<Self> {
         let text = std::fs::read_to_string(format!("/proc/{tid}/syscall")).ok()?;
         let mut words = text.split_ascii_whitespace();
-        let call = Sysno::new(words.next()?.parse().ok()?)?;
-        let fd = u64::from_str_radix(words.next()?.trim_start_matches("0x"), 16).ok()? as i32;
-        let file = std::fs::read_link(format!("/proc/{tid}/fd/{fd}")).ok();
-        let file = file.map(|path| path.to_string_lossy().into_owned());
+        let number = words.next()?.parse().ok()?;
+        let call = Sysno::new(number)?;
+        let first_arg = words.next()?.trim_start_matches("0x");
+        let fd = u64::from_str_radix(first_arg, 16).ok()? as i32;
+
+        let target = std::fs::read_link(format!("/proc/{tid}/fd/{fd}")).ok();
+        let file = target.map(|path| path.to_string_lossy().into_owned());
         Some(Self { call, fd, file })
     }
 
     fn is_pipe_or_socket_write(&self) -> bool {
-        let is_pipe_or_socket =
-            |file: &str| file.starts_with("pipe:") || file.starts_with("socket:");
-        matches!(
+        let Some(file) = &self.file else {
+            return false;
+        };
+        let is_write = matches!(
             self.call,
             Sysno::write | Sysno::writev | Sysno::sendto | Sysno::sendmsg
-        ) && self.file.as_deref().is_some_and(is_pipe_or_socket)
+        );
+        is_write && (file.starts_with("pipe:") || file.starts_with("socket:"))
     }
 }
 

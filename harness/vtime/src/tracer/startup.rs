@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::CString;
+use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
+
+use sandbox::Sandbox;
 
 use super::World;
 use super::state::{
@@ -30,6 +33,13 @@ use crate::sys::launch::{LaunchConfig, LaunchError, LaunchStep, launch};
 use crate::sys::trace;
 use crate::sys::trace::{Stop, Tid, WaitResult};
 
+/// The tracer's ends of a node's pipes.
+struct Pipes {
+    stdin: OwnedFd,
+    stdout: OwnedFd,
+    stderr: OwnedFd,
+}
+
 impl World {
     /// Spawns the node's first process and leaves it stopped before its first instruction.
     pub(super) fn launch(&mut self, node: usize, command: &Command) -> Result<(), Error> {
@@ -42,6 +52,7 @@ impl World {
         let (err_read, err_write) = pipe().map_err(pipe_error)?;
         let directory = CString::new(command.directory.as_os_str().as_bytes())
             .map_err(|error| setup_error("working directory", &error.into()))?;
+
         tracer_traps::disable();
         let tracee = launch(&LaunchConfig {
             program: &command.program,
@@ -58,18 +69,23 @@ impl World {
         .map_err(|error| start_error(error, command))?;
         tracing::debug!(node, pid = tracee.tid, program = ?command.program, "spawned a node");
         self.machine.on_launch(&tracee, &mut self.diagnostics);
-        self.nodes[node].init = tracee.init;
-        self.nodes[node].is_confined = command
-            .sandbox
-            .as_ref()
-            .is_some_and(sandbox::Sandbox::confines_files);
+
         let sandbox = command.sandbox.as_ref();
-        self.nodes[node].forbids_unix_sockets = sandbox.is_some_and(|it| !it.allows_unix_sockets());
-        self.nodes[node].tmp_entries = sandbox.and_then(|it| it.tmp_entries()).map(Vec::from);
-        self.nodes[node].shm_parent.clone_from(&command.shm_parent);
+        let node_state = &mut self.nodes[node];
+        node_state.init = tracee.init;
+        node_state.is_confined = sandbox.is_some_and(Sandbox::confines_files);
+        node_state.forbids_unix_sockets =
+            sandbox.is_some_and(|sandbox| !sandbox.allows_unix_sockets());
+        node_state.tmp_entries = sandbox.and_then(Sandbox::tmp_entries).map(Vec::from);
+        node_state.shm_parent.clone_from(&command.shm_parent);
         let canonical = command.directory.canonicalize();
-        self.nodes[node].directory = canonical.unwrap_or_else(|_| command.directory.clone());
-        let pipes = (in_write, out_read, err_read);
+        node_state.directory = canonical.unwrap_or_else(|_| command.directory.clone());
+
+        let pipes = Pipes {
+            stdin: in_write,
+            stdout: out_read,
+            stderr: err_read,
+        };
         self.register_main_process(node, tracee.tid, pipes)
             .map_err(pipe_error)
     }
@@ -78,20 +94,16 @@ impl World {
         &mut self,
         node: usize,
         tid: Tid,
-        pipes: (
-            std::os::fd::OwnedFd,
-            std::os::fd::OwnedFd,
-            std::os::fd::OwnedFd,
-        ),
+        pipes: Pipes,
     ) -> std::io::Result<()> {
         self.disks.on_node_start(node);
         let node_state = &mut self.nodes[node];
         node_state.start_count += 1;
         node_state.process_count = 0;
         node_state.compute_ticks = 0;
-        node_state.stdin = Some(into_nonblocking_file(pipes.0)?);
-        node_state.stdout = Some(into_nonblocking_file(pipes.1)?);
-        node_state.stderr = Some(into_nonblocking_file(pipes.2)?);
+        node_state.stdin = Some(into_nonblocking_file(pipes.stdin)?);
+        node_state.stdout = Some(into_nonblocking_file(pipes.stdout)?);
+        node_state.stderr = Some(into_nonblocking_file(pipes.stderr)?);
         node_state.stdin_closing = false;
         node_state.exit_status = None;
         let process = self.add_process(node, tid, None);
@@ -107,7 +119,8 @@ impl World {
     /// Schedules the first instruction of a node.
     fn schedule_start(&mut self, node: usize, thread: ThreadId) {
         if !self.settings.stagger_nodes {
-            return self.make_ready(thread, ResumeAction::Continue);
+            self.make_ready(thread, ResumeAction::Continue);
+            return;
         }
         let at_ns = self
             .nodes
@@ -132,31 +145,32 @@ impl World {
         );
         node_state.process_count += 1;
 
-        let parent_process = parent.and_then(|p| self.tasks.processes().get(&p));
+        let parent_process = parent.and_then(|id| self.tasks.processes().get(&id));
         let process = Process {
             node,
             tid,
             parent,
             threads: BTreeSet::new(),
             // For a node's first process, `register_main_process` sets the group and session.
-            group: parent_process.map_or(0, |p| p.group),
-            session: parent_process.map_or(0, |p| p.session),
+            group: parent_process.map_or(0, |parent| parent.group),
+            session: parent_process.map_or(0, |parent| parent.session),
             pidfd: self.failures.check_resources(pidfd_open(tid)),
-            needs_injected_polls: parent_process.is_some_and(|p| p.needs_injected_polls),
-            local_ns: parent_process.map_or(self.now_ns, |p| p.local_ns),
+            needs_injected_polls: parent_process.is_some_and(|parent| parent.needs_injected_polls),
+            local_ns: parent_process.map_or(self.now_ns, |parent| parent.local_ns),
             cpu_ns: 0,
             started_ns: self.now_ns,
-            page: parent_process.and_then(|p| p.page),
-            page_clock_offsets: parent_process.map_or([0; 12], |p| p.page_clock_offsets),
-            sites: parent_process.map_or_else(PatchState::default, |p| p.sites.clone()),
+            page: parent_process.and_then(|parent| parent.page),
+            page_clock_offsets: parent_process.map_or([0; 12], |parent| parent.page_clock_offsets),
+            sites: parent_process.map_or_else(PatchState::default, |parent| parent.sites.clone()),
             page_calls: 0,
             listings: BTreeMap::new(),
             go_runtime: GoRuntime::Unknown,
             entropy,
-            signal_actions: parent_process
-                .map_or_else(SignalActions::default, |p| p.signal_actions.clone()),
+            signal_actions: parent_process.map_or_else(SignalActions::default, |parent| {
+                parent.signal_actions.clone()
+            }),
             poll_backoff: PollBackoff::default(),
-            has_yielded: parent_process.is_some_and(|p| p.has_yielded),
+            has_yielded: parent_process.is_some_and(|parent| parent.has_yielded),
             timer_fds: BTreeMap::new(),
             posix_timers: BTreeMap::new(),
             next_timer_id: 0,
@@ -213,8 +227,10 @@ impl World {
     pub(super) fn prepare_after_exec(&mut self, id: ThreadId) {
         let tid = self.thread(id).tid;
         let process = self.thread_process_mut(id);
-        (process.page, process.sites) = (None, PatchState::default());
+        process.page = None;
+        process.sites = PatchState::default();
         process.go_runtime = GoRuntime::Unknown;
+
         // System calls can be injected only after `execve` has returned.
         if !step_to_syscall_stop(tid) {
             return;
@@ -222,42 +238,27 @@ impl World {
         let Some(mut registers) = arch::get_registers(tid) else {
             return;
         };
+
         let memory = TraceeMemory(tid);
-        let at = registers.stack_pointer();
-        let bytes = memory.read_to_unmapped(at);
+        let old_stack_pointer = registers.stack_pointer();
+        let bytes = memory.read_to_unmapped(old_stack_pointer);
         if bytes.is_empty() && arch::get_registers(tid).is_some() {
             // The executable is not readable, so the kernel hides the process from the tracer.
-            return self.abandon(self.thread(id).process, "its memory is unreadable");
+            self.abandon(self.thread(id).process, "its memory is unreadable");
+            return;
         }
-        let Some(mut stack) = InitialStack::parse(at, &bytes) else {
+
+        let Some(mut stack) = InitialStack::parse(old_stack_pointer, &bytes) else {
             self.diagnostics.record_nondeterminism(
                 Some(self.node_index(id)),
                 "the initial stack of the process could not be read",
             );
             return;
         };
-        let vdso_entry = stack
-            .values
-            .extract_if(.., |it| it.0 == libc::AT_SYSINFO_EHDR)
-            .next();
-        let image = vdso_entry.and_then(|(_, at)| Some((at, read_vdso(memory, at)?)));
-        if let Some((at, vdso)) = &image
-            && let Some(syscall) = vdso.syscall_offset()
-        {
-            let injector = SyscallInjector {
-                tid,
-                registers,
-                syscall_address: at + syscall,
-            };
-            let entry = stack.values.iter().find(|it| it.0 == libc::AT_ENTRY);
-            self.hide_cpu_features(id, &injector, entry.map_or(0, |it| it.1));
-            // Without the clock page, the vDSO stays hidden, so that clock reads trap.
-            if self.install_clock_page(id, &injector, *at, vdso) {
-                stack.values.extend(vdso_entry);
-            }
-        }
+        self.virtualize_vdso_and_cpu(id, &registers, &mut stack);
         self.virtualize_stack(id, &mut stack);
-        let (stack_pointer, bytes) = stack.encode(at);
+
+        let (stack_pointer, bytes) = stack.encode(old_stack_pointer);
         if memory.write(stack_pointer, &bytes) {
             registers.set_stack_pointer(stack_pointer);
             arch::set_registers(tid, &registers);
@@ -269,17 +270,53 @@ impl World {
         self.thread_mut(id).registers = registers;
     }
 
+    /// Hides CPU features and redirects the vDSO, through calls that are injected at the vDSO's
+    /// system call instruction.
+    fn virtualize_vdso_and_cpu(
+        &mut self,
+        id: ThreadId,
+        registers: &Registers,
+        stack: &mut InitialStack,
+    ) {
+        let tid = self.thread(id).tid;
+        let Some(vdso_address) = remove_auxiliary_value(stack, libc::AT_SYSINFO_EHDR) else {
+            return;
+        };
+        let Some(vdso) = read_vdso(TraceeMemory(tid), vdso_address) else {
+            return;
+        };
+        let Some(syscall_offset) = vdso.syscall_offset() else {
+            return;
+        };
+
+        let injector = SyscallInjector {
+            tid,
+            registers: *registers,
+            syscall_address: vdso_address + syscall_offset,
+        };
+        let entry = auxiliary_value(stack, libc::AT_ENTRY).unwrap_or(0);
+        self.hide_cpu_features(id, &injector, entry);
+
+        // Without the clock page, the vDSO stays hidden, so that clock reads trap.
+        let is_installed = self.install_clock_page(id, &injector, vdso_address, &vdso);
+        if is_installed {
+            stack.values.push((libc::AT_SYSINFO_EHDR, vdso_address));
+        }
+    }
+
     /// Replaces the host's paths, IDs and random bytes, and adds the arguments for a runtime.
     fn virtualize_stack(&mut self, id: ThreadId, stack: &mut InitialStack) {
         for text in stack.args.iter_mut().chain(&mut stack.env) {
             *text = self.aliases().visible_text(text);
         }
+
         for (kind, bytes) in &mut stack.strings {
             match *kind {
                 libc::AT_RANDOM => self.thread_process_mut(id).entropy.fill(bytes),
                 _ => *bytes = self.aliases().visible_text(bytes),
             }
         }
+
         for (kind, value) in &mut stack.values {
             match *kind {
                 libc::AT_UID..=libc::AT_EGID => *value = USER_ID.into(),
@@ -288,13 +325,14 @@ impl World {
                 _ => {}
             }
         }
+
         let program =
             std::fs::read_link(format!("/proc/{}/exe", self.thread(id).tid)).unwrap_or_default();
         let added = runtimes::extra_arguments(&program)
             .iter()
-            .map(|it| it.as_bytes().to_vec());
-        let second = stack.args.len().min(1);
-        stack.args.splice(second..second, added);
+            .map(|arg| arg.as_bytes().to_vec());
+        let after_name = stack.args.len().min(1);
+        stack.args.splice(after_name..after_name, added);
         if runtimes::from_name(&program) == Runtime::Python {
             self.debugger
                 .add_pdb_hook(&mut self.files.stubs, &mut stack.env);
@@ -303,14 +341,18 @@ impl World {
     }
 
     fn hide_cpu_features(&mut self, id: ThreadId, injector: &SyscallInjector, entry: u64) {
-        if !arch::hide_cpu_entropy(|number, args| injector.syscall(number, args)) {
-            let tid = self.thread(id).tid;
-            if !self.machine.avoid_hardware_rng(tid, entry) {
-                let node = self.node_index(id);
-                let reason = "uses std::random_device, which relies on RDRAND, and RDRAND cannot \
-                     be disabled on this CPU";
-                self.diagnostics.record_nondeterminism(Some(node), reason);
-            }
+        let is_hidden = arch::hide_cpu_entropy(|number, args| injector.syscall(number, args));
+        if is_hidden {
+            return;
+        }
+
+        let tid = self.thread(id).tid;
+        let is_avoided = self.machine.avoid_hardware_rng(tid, entry);
+        if !is_avoided {
+            let node = self.node_index(id);
+            let reason = "uses std::random_device, which relies on RDRAND, and RDRAND cannot \
+                          be disabled on this CPU";
+            self.diagnostics.record_nondeterminism(Some(node), reason);
         }
     }
 
@@ -321,31 +363,25 @@ impl World {
         vdso_address: u64,
         vdso: &Vdso,
     ) -> bool {
-        const READ_WRITE_EXECUTE: u64 = 7;
-        const PRIVATE_FIXED_ANONYMOUS: u64 = 0x32;
-        let args = [
-            ADDRESS,
-            page::MAPPED_BYTES,
-            READ_WRITE_EXECUTE,
-            PRIVATE_FIXED_ANONYMOUS,
-            u64::MAX,
-            0,
-        ];
-        if injector.syscall(libc::SYS_mmap, args) != Some(ADDRESS.cast_signed()) {
+        let protection = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
+        let flags = (libc::MAP_PRIVATE | libc::MAP_FIXED | libc::MAP_ANONYMOUS) as u64;
+        let no_fd = u64::MAX;
+        let args = [ADDRESS, page::MAPPED_BYTES, protection, flags, no_fd, 0];
+        let address = injector.syscall(libc::SYS_mmap, args);
+        if address != Some(ADDRESS.cast_signed()) {
             return false;
         }
+
         let clock_offsets = self.page_clock_offsets(id);
         let state = self.page_state(id);
         let page = page::build(state, &clock_offsets);
         if !arch::write_code(injector.tid, ADDRESS, &page[..]) {
             return false;
         }
+
         for (function, offset) in vdso.functions() {
-            trace::poke(
-                injector.tid,
-                vdso_address + offset,
-                &encode_vdso_redirect(page::entry_point(function)),
-            );
+            let redirect = encode_vdso_redirect(page::entry_point(function));
+            trace::poke(injector.tid, vdso_address + offset, &redirect);
         }
         let process = self.thread_process_mut(id);
         process.page = Some(state);
@@ -370,10 +406,15 @@ impl SyscallInjector {
             registers.set_arg(index, value);
         }
         arch::set_registers(self.tid, &registers);
-        let result = (step_to_syscall_stop(self.tid) && step_to_syscall_stop(self.tid))
-            .then(|| arch::get_registers(self.tid))
-            .flatten()
-            .map(|r| r.return_value());
+
+        let has_entered = step_to_syscall_stop(self.tid);
+        let has_returned = has_entered && step_to_syscall_stop(self.tid);
+        let result = if has_returned {
+            arch::get_registers(self.tid).map(|registers| registers.return_value())
+        } else {
+            None
+        };
+
         arch::set_registers(self.tid, &self.registers);
         result
     }
@@ -391,11 +432,25 @@ fn step_to_syscall_stop(tid: Tid) -> bool {
     }
 }
 
-fn read_vdso(memory: TraceeMemory, at: u64) -> Option<Vdso> {
+fn read_vdso(memory: TraceeMemory, address: u64) -> Option<Vdso> {
+    const PAGE_BYTES: usize = 4096;
     let bytes = memory
-        .read_vec(at, 8192)
-        .or_else(|| memory.read_vec(at, 4096))?;
+        .read_vec(address, 2 * PAGE_BYTES)
+        .or_else(|| memory.read_vec(address, PAGE_BYTES))?;
     Vdso::parse(&bytes)
+}
+
+/// Returns the value of an entry in the auxiliary vector.
+fn auxiliary_value(stack: &InitialStack, wanted: u64) -> Option<u64> {
+    let (_, value) = stack.values.iter().find(|(kind, _)| *kind == wanted)?;
+    Some(*value)
+}
+
+/// Removes an entry from the auxiliary vector, and returns its value.
+fn remove_auxiliary_value(stack: &mut InitialStack, wanted: u64) -> Option<u64> {
+    let index = stack.values.iter().position(|(kind, _)| *kind == wanted)?;
+    let (_, value) = stack.values.remove(index);
+    Some(value)
 }
 
 fn emulation_error(error: &std::io::Error) -> Error {

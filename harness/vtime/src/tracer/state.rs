@@ -144,6 +144,24 @@ pub(crate) enum WaitReason {
     Kernel,
 }
 
+impl WaitReason {
+    /// Returns whether a thread in this wait can run an injected system call.
+    pub(crate) fn allows_injection(self) -> bool {
+        !matches!(
+            self,
+            Self::GlobalClock | Self::Kernel | Self::BufferSpace | Self::Vfork(_)
+        )
+    }
+
+    /// Returns whether the tracer has to poll in order to notice the end of this wait.
+    pub(crate) fn needs_polling(self) -> bool {
+        matches!(
+            self,
+            Self::Io | Self::BufferSpace | Self::Child | Self::Retry
+        )
+    }
+}
+
 /// The action to take when a thread is next scheduled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ResumeAction {
@@ -345,8 +363,10 @@ pub(crate) struct Node {
     pub(crate) may_wake: bool,
     /// Whether the node may have events to report.
     pub(crate) may_have_events: bool,
-    /// Whether the stdout and stderr pipes, respectively, may have data to read.
-    pub(crate) output_readable: [bool; 2],
+    /// Whether the stdout pipe may have data to read.
+    pub(crate) stdout_readable: bool,
+    /// Whether the stderr pipe may have data to read.
+    pub(crate) stderr_readable: bool,
     /// Exit status of the main process, until it is reported.
     pub(crate) exit_status: Option<ExitStatus>,
 }

@@ -59,8 +59,11 @@ impl World {
     /// Waits until an exiting thread has terminated. A thread that stops instead is not resumed,
     /// because its system calls would go unchecked.
     pub(super) fn wait_for_exit(&mut self, process: ProcessId, tid: Tid) {
-        while !matches!(self.next_stop(process, tid), None | Some(Stop::Exited(_))) {
-            self.tasks.send_sigkill(process);
+        loop {
+            match self.next_stop(process, tid) {
+                None | Some(Stop::Exited(_)) => return,
+                Some(_) => self.tasks.send_sigkill(process),
+            }
         }
     }
 

@@ -120,10 +120,28 @@ impl Tasks {
 
     /// Returns the identity of a thread, which does not depend on what other nodes do.
     pub(crate) fn thread_name(&self, id: ThreadId) -> ThreadName {
-        (
-            self.node_index(id),
-            self.ids.to_virtual(self.thread(id).tid).unwrap_or(0),
-        )
+        (self.node_index(id), self.virtual_tid(id))
+    }
+
+    /// Returns the ID of a thread as tracees see it, or 0 if it has none.
+    pub(crate) fn virtual_tid(&self, id: ThreadId) -> i32 {
+        self.ids.to_virtual(self.thread(id).tid).unwrap_or(0)
+    }
+
+    /// Returns the process with this real PID, which may be a zombie.
+    pub(crate) fn find_process_by_tid(&self, tid: trace::Tid) -> Option<ProcessId> {
+        self.processes
+            .iter()
+            .find(|(_, process)| process.tid == tid)
+            .map(|(id, _)| *id)
+    }
+
+    /// Returns the oldest process of a node that has not exited.
+    pub(crate) fn first_live_process(&self, node: usize) -> Option<ProcessId> {
+        self.processes
+            .iter()
+            .find(|(_, process)| process.node == node && process.exit_status.is_none())
+            .map(|(id, _)| *id)
     }
 
     /// Returns the reason that a thread is parked, or `None` if it is not parked.
@@ -144,32 +162,25 @@ impl Tasks {
 
     /// Finds a thread of `process` that is parked in a system call and can run an injected call.
     pub(crate) fn find_injectable_thread(&self, process: ProcessId) -> Option<ThreadId> {
-        let is_injectable = |id: &&ThreadId| {
-            let wait = self.wait_reason(**id);
-            !matches!(
-                wait,
-                None | Some(
-                    WaitReason::GlobalClock
-                        | WaitReason::Kernel
-                        | WaitReason::BufferSpace
-                        | WaitReason::Vfork(_)
-                )
-            )
-        };
-        self.processes[&process]
-            .threads
-            .iter()
-            .find(is_injectable)
-            .copied()
+        let threads = &self.processes[&process].threads;
+        threads.iter().copied().find(|&id| {
+            self.wait_reason(id)
+                .is_some_and(WaitReason::allows_injection)
+        })
     }
 
     /// Returns whether the process is a `vfork` child that still shares its parent's memory.
     pub(crate) fn is_vfork_child(&self, id: ThreadId) -> bool {
-        let process = self.thread(id).process;
-        let parent_state = ThreadState::Parked(WaitReason::Vfork(process));
+        self.find_vfork_parent(self.thread(id).process).is_some()
+    }
+
+    /// Returns the thread that waits in `vfork` for `child`.
+    pub(crate) fn find_vfork_parent(&self, child: ProcessId) -> Option<ThreadId> {
+        let parent_state = ThreadState::Parked(WaitReason::Vfork(child));
         self.threads
-            .values()
-            .any(|thread| thread.state == parent_state)
+            .iter()
+            .find(|(_, thread)| thread.state == parent_state)
+            .map(|(id, _)| *id)
     }
 
     /// Returns the PID of a process as tracees see it.

@@ -27,20 +27,19 @@ impl World {
             self.now_ns = time_ns;
             self.disks.write_back(time_ns);
         }
-        for ExpiredTimer {
-            key,
-            expirations: times,
-        } in self.timers.expire(self.now_ns)
-        {
+
+        for ExpiredTimer { key, expirations } in self.timers.expire(self.now_ns) {
             match key {
                 TimerKey::Thread(id) => {
                     self.timers.clear(key);
                     self.on_wait_timeout(id);
                 }
-                TimerKey::TimerFd(process, fd) => self.on_timer_fd_expired(process, fd, times),
+                TimerKey::TimerFd(process, fd) => {
+                    self.on_timer_fd_expired(process, fd, expirations);
+                }
                 TimerKey::Alarm(process) => self.signal_process(process, libc::SIGALRM),
                 TimerKey::Posix(process, timer) => {
-                    self.on_posix_timer_expired(process, timer, times);
+                    self.on_posix_timer_expired(process, timer, expirations);
                 }
             }
         }
@@ -50,10 +49,12 @@ impl World {
         let Some(process) = self.tasks.processes().get(&id) else {
             return;
         };
+
         let node = process.node;
         let Some(timer) = process.timer_fds.get(&fd) else {
             return;
         };
+
         let info = fd_probe::eventfd_info(process.tid, fd);
         let Some(info) = info.filter(|info| info.id == timer.eventfd_id) else {
             // The timerfd was closed. Its number is now unused or refers to another file.
@@ -73,13 +74,14 @@ impl World {
 
     /// Returns the timestamp for output that the node has just written.
     pub(super) fn node_time_ns(&self, node: usize) -> TimeNs {
-        let main = self.nodes[node]
-            .main
-            .and_then(|id| self.tasks.processes().get(&id));
-        let latest = self.now_ns + self.settings.lookahead_ns;
-        main.map_or(self.now_ns, |p| {
-            p.event_time_ns().clamp(self.now_ns, latest)
-        })
+        if let Some(id) = self.nodes[node].main
+            && let Some(main) = self.tasks.processes().get(&id)
+        {
+            let latest_ns = self.now_ns + self.settings.lookahead_ns;
+            main.event_time_ns().clamp(self.now_ns, latest_ns)
+        } else {
+            self.now_ns
+        }
     }
 
     /// Returns whether the thread's process is ahead of the global clock by more than the
@@ -138,7 +140,8 @@ impl World {
         clock: i32,
         reading_ns: u64,
     ) -> TimeNs {
-        let (index, kind) = (self.node_index(id), ClockKind::from_id(clock));
+        let kind = ClockKind::from_id(clock);
+        let index = self.node_index(id);
         let node = &mut self.nodes[index];
         let deadline_ns = node.clock.to_world_time_ns(kind, reading_ns);
         if kind == ClockKind::Wall {
@@ -163,27 +166,30 @@ impl World {
         let tid = self.thread(id).tid;
         let clock = self.node_clock(id);
         let process = self.thread_process_mut(id);
-        if let Some(page) = &mut process.page
-            && let Some(bytes) = TraceeMemory(tid).read_array(page::LOCAL_TIME)
-        {
-            let was_open = page.wake_slot == WAKE_SLOT_OPEN;
-            page.update(bytes);
-            let ns = page.local_ns.min(MAX_PAGE_TIME_NS);
-            let wake_slot = page.wake_slot;
-            let calls = page
-                .calls
-                .wrapping_sub(std::mem::replace(&mut process.page_calls, page.calls));
-            process.poll_backoff.empty_polls = page.empty_polls;
-            let elapsed_ns = ns.saturating_sub(process.local_ns);
-            process.cpu_ns += elapsed_ns;
-            // The page's code counts time on the node's clock, without drift. Convert it to world
-            // time, so that a drifting clock never reads less than a value that the page already
-            // returned.
-            process.local_ns += clock.to_world_duration_ns(elapsed_ns);
-            self.thread_mut(id).burst.calls += u64::from(calls);
-            if was_open && wake_slot != WAKE_SLOT_OPEN {
-                go_runtime::perform_deferred_wake(self, id, wake_slot);
-            }
+        let Some(page) = &mut process.page else {
+            return;
+        };
+        let Some(bytes) = TraceeMemory(tid).read_array(page::LOCAL_TIME) else {
+            return;
+        };
+
+        let was_open = page.wake_slot == WAKE_SLOT_OPEN;
+        page.update(bytes);
+        let wake_slot = page.wake_slot;
+        let new_calls = page.calls.wrapping_sub(process.page_calls);
+        process.page_calls = page.calls;
+        process.poll_backoff.empty_polls = page.empty_polls;
+
+        let page_ns = page.local_ns.min(MAX_PAGE_TIME_NS);
+        let elapsed_ns = page_ns.saturating_sub(process.local_ns);
+        process.cpu_ns += elapsed_ns;
+        // The page's code counts time on the node's clock, without drift. Convert it to world time,
+        // so that a drifting clock never reads less than a value that the page already returned.
+        process.local_ns += clock.to_world_duration_ns(elapsed_ns);
+
+        self.thread_mut(id).burst.calls += u64::from(new_calls);
+        if was_open && wake_slot != WAKE_SLOT_OPEN {
+            go_runtime::perform_deferred_wake(self, id, wake_slot);
         }
     }
 
@@ -193,36 +199,38 @@ impl World {
         let Some(current) = self.thread_process(id).page else {
             return;
         };
-        let (offsets, state) = (self.page_clock_offsets(id), self.page_state(id));
+
+        let offsets = self.page_clock_offsets(id);
+        let state = self.page_state(id);
         let process = self.thread_process_mut(id);
         if current != state || process.sites.is_shared {
             process.page = Some(state);
             TraceeMemory(tid).write(page::LOCAL_TIME, &state.to_bytes());
         }
+
         if process.page_clock_offsets != offsets {
             process.page_clock_offsets = offsets;
-            let bytes: Vec<u8> = offsets.iter().flat_map(|b| b.to_le_bytes()).collect();
-            TraceeMemory(tid).write(page::CLOCK_OFFSETS, &bytes);
+            let words = offsets.map(u64::to_le_bytes);
+            TraceeMemory(tid).write(page::CLOCK_OFFSETS, words.as_flattened());
         }
     }
 
     /// Returns the state that the clock page must hold while this thread runs.
     pub(super) fn page_state(&self, id: ThreadId) -> PageState {
-        let (thread, process) = (self.thread(id), self.thread_process(id));
+        let thread = self.thread(id);
+        let process = self.thread_process(id);
         let to_virtual = |real| self.tasks.ids().to_virtual(real).unwrap_or(real);
         // Only the trampolines of patched call sites use the IDs and the wake slot.
         let has_trampolines = !process.sites.next_slots.is_empty();
+        let may_defer_wake = has_trampolines && go_runtime::is_go_monitor(&self.tasks, id);
+
         PageState {
             local_ns: process.local_ns,
             limit_ns: self.now_ns + self.settings.lookahead_ns,
             empty_polls: process.poll_backoff.empty_polls,
             calls: process.page_calls,
             has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),
-            wake_slot: if has_trampolines && go_runtime::is_go_monitor(&self.tasks, id) {
-                WAKE_SLOT_OPEN
-            } else {
-                0
-            },
+            wake_slot: if may_defer_wake { WAKE_SLOT_OPEN } else { 0 },
             trap_reads: process.needs_injected_polls || self.network.must_trap_reads(process.node),
             ids: if has_trampolines {
                 [to_virtual(process.tid), to_virtual(thread.tid)]
@@ -235,16 +243,16 @@ impl World {
     /// Returns the offsets that the clock page adds to local time, indexed by clock ID.
     pub(super) fn page_clock_offsets(&self, id: ThreadId) -> [u64; 12] {
         let local_ns = self.thread_process(id).local_ns;
-        let [wall, monotonic] = [libc::CLOCK_REALTIME, libc::CLOCK_MONOTONIC]
-            .map(|clock| self.clock_reading_ns(id, clock).wrapping_sub(local_ns));
+        let offset_ns = |clock| self.clock_reading_ns(id, clock).wrapping_sub(local_ns);
+        let wall = offset_ns(libc::CLOCK_REALTIME);
+        let monotonic = offset_ns(libc::CLOCK_MONOTONIC);
+
         // The offset of CPU time changes whenever the global clock advances, so the page falls back
         // to the system call for CPU clocks.
-        std::array::from_fn(
-            |clock| match ClockKind::from_id(i32::try_from(clock).unwrap_or(0)) {
-                ClockKind::Wall => wall,
-                ClockKind::Monotonic => monotonic,
-                ClockKind::Cpu => 0,
-            },
-        )
+        std::array::from_fn(|clock| match ClockKind::from_id(clock as i32) {
+            ClockKind::Wall => wall,
+            ClockKind::Monotonic => monotonic,
+            ClockKind::Cpu => 0,
+        })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::os::fd::AsFd;
 
-use super::state::{Node, Process, ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
+use super::state::{ResumeAction, ThreadId, ThreadState, TimerKey, WaitReason};
 use super::syscalls::blocked::{self, WaitProgress};
 use super::{World, go_runtime};
 use crate::arch;
@@ -24,21 +24,16 @@ impl World {
         );
         thread.state = ThreadState::Parked(wait);
         thread.deadline_ns = deadline_ns;
+
         let key = TimerKey::Thread(id);
-        match deadline_ns {
-            Some(next_ns) => {
-                let interval_ns = 0;
-                self.timers.set(
-                    key,
-                    Timer {
-                        next_ns,
-                        interval_ns,
-                    },
-                );
-            }
-            None => {
-                self.timers.clear(key);
-            }
+        if let Some(next_ns) = deadline_ns {
+            let timer = Timer {
+                next_ns,
+                interval_ns: 0,
+            };
+            self.timers.set(key, timer);
+        } else {
+            self.timers.clear(key);
         }
         go_runtime::alert_go_monitor(self, id);
     }
@@ -86,6 +81,7 @@ impl World {
         let Some(wait) = self.tasks.wait_reason(id) else {
             return;
         };
+
         let deadline_ns = self.thread(id).deadline_ns;
         debug_assert!(
             deadline_ns.is_some_and(|ns| ns <= self.now_ns),
@@ -119,6 +115,7 @@ impl World {
             self.nodes.flush_stdin(node);
         }
         self.flush_sockets();
+
         let mut woke_any = false;
         for id in self.find_wakeup_candidates() {
             let progress = match self.tasks.wait_reason(id) {
@@ -144,8 +141,9 @@ impl World {
             }
             woke_any = true;
         }
+
         if !woke_any {
-            for node in self.nodes.iter_mut().filter(|n| !n.paused) {
+            for node in self.nodes.iter_mut().filter(|node| !node.paused) {
                 node.may_wake = false;
             }
         }
@@ -155,54 +153,58 @@ impl World {
     /// Returns the parked threads worth rechecking in nodes with recent activity: those that watch
     /// a ready file descriptor or none at all. Also records which output pipes are readable.
     pub(super) fn find_wakeup_candidates(&mut self) -> Vec<ThreadId> {
+        let mut waiting = self.threads_to_poll();
+
+        // One `poll` covers the output pipes and then the watched descriptors.
         let mut poll_fds = Vec::new();
-        let active = |(index, node): (usize, &Node)| node.may_have_events.then_some(index);
-        let active: Vec<usize> = self.nodes.iter().enumerate().filter_map(active).collect();
-        for &index in &active {
-            let node = &self.nodes[index];
-            for file in [&node.stdout, &node.stderr] {
-                poll_fds.push((file.as_ref().map(AsFd::as_fd), libc::POLLIN));
+        for node in self.nodes.iter().filter(|node| node.may_have_events) {
+            for pipe in [&node.stdout, &node.stderr] {
+                poll_fds.push((pipe.as_ref().map(AsFd::as_fd), libc::POLLIN));
             }
         }
-        let may_wake = |p: &&Process| self.nodes[p.node].may_wake && !self.nodes[p.node].paused;
-        let is_pollable_wait = |id: &ThreadId| {
-            matches!(
-                self.tasks.wait_reason(*id),
-                Some(
-                    WaitReason::Io
-                        | WaitReason::BufferSpace
-                        | WaitReason::Child
-                        | WaitReason::Retry
-                )
-            )
-        };
-        let processes = self.tasks.processes().values().filter(may_wake);
-        let threads = processes.flat_map(|process| &process.threads).copied();
-        let mut waiting: Vec<ThreadId> = threads.filter(is_pollable_wait).collect();
+
+        for &id in &waiting {
+            for watched in &self.thread(id).watched_fds {
+                poll_fds.push((Some(watched.descriptor.as_fd()), watched.events));
+            }
+        }
+        let is_ready = poll_all(&poll_fds);
+
+        // The results have the same order.
+        let mut next = 0;
+        for node in self.nodes.iter_mut().filter(|node| node.may_have_events) {
+            node.stdout_readable = is_ready[next];
+            node.stderr_readable = is_ready[next + 1];
+            next += 2;
+        }
+
+        waiting.retain(|&id| {
+            let count = self.thread(id).watched_fds.len();
+            let results = &is_ready[next..next + count];
+            next += count;
+            results.is_empty() || results.contains(&true)
+        });
+        waiting
+    }
+
+    /// Returns the threads of active nodes whose waits must be polled, oldest first.
+    fn threads_to_poll(&self) -> Vec<ThreadId> {
+        let mut waiting = Vec::new();
+        for process in self.tasks.processes().values() {
+            let node = &self.nodes[process.node];
+            if !node.may_wake || node.paused {
+                continue;
+            }
+            for &id in &process.threads {
+                let wait = self.tasks.wait_reason(id);
+                if wait.is_some_and(WaitReason::needs_polling) {
+                    waiting.push(id);
+                }
+            }
+        }
+
         waiting.sort_unstable();
-        for id in &waiting {
-            let watched = &self.tasks.thread(*id).watched_fds;
-            poll_fds.extend(
-                watched
-                    .iter()
-                    .map(|w| (Some(w.descriptor.as_fd()), w.events)),
-            );
-        }
-        let mut results = poll_all(&poll_fds).into_iter();
-        let mut next_any_ready = |count| {
-            results
-                .by_ref()
-                .take(count)
-                .fold(false, |all, one| all | one)
-        };
-        for index in active {
-            self.nodes[index].output_readable = [next_any_ready(1), next_any_ready(1)];
-        }
-        let ready = |id: &ThreadId| {
-            let count = self.tasks.thread(*id).watched_fds.len();
-            count == 0 || next_any_ready(count)
-        };
-        waiting.into_iter().filter(ready).collect()
+        waiting
     }
 
     /// Marks the thread's node as active, and advances its process's local time to the global clock

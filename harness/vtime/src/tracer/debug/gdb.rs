@@ -11,15 +11,33 @@ use gdbstub::stub::state_machine::GdbStubStateMachine as Machine;
 use gdbstub::stub::{GdbStub, MultiThreadStopReason as Reason};
 
 use super::Debugger;
-use super::target::{Inferior, open_memory};
+use super::target::{Inferior, InferiorThread, open_memory};
 use crate::arch::{self, BREAKPOINT_CODE, BREAKPOINT_PC_OFFSET};
 use crate::command::ExitStatus;
 use crate::sys::{fd, trace};
+use crate::tracer::signals::siginfo;
 use crate::tracer::state::{ProcessId, ThreadId, ThreadState};
 use crate::tracer::tasks::Tasks;
 
 /// A connection that writes whole packets.
 struct Socket(BufWriter<UnixStream>);
+
+impl Socket {
+    /// Sends any buffered output, and waits for one byte from gdb.
+    fn read_byte(&mut self) -> io::Result<u8> {
+        self.0.flush()?;
+
+        let mut byte = [0];
+        self.0.get_mut().read_exact(&mut byte)?;
+        Ok(byte[0])
+    }
+
+    /// Returns whether gdb has sent something or hung up.
+    fn is_readable(&self) -> bool {
+        let socket = self.0.get_ref().as_fd();
+        fd::poll_all(&[(Some(socket), libc::POLLIN)]) == [true]
+    }
+}
 
 impl Connection for Socket {
     type Error = io::Error;
@@ -46,22 +64,20 @@ impl Session {
     /// Reports a stop unless gdb has just connected, and blocks until gdb resumes or leaves.
     fn serve(&mut self, reason: Reason<u64>) -> Option<()> {
         let mut machine = match self.machine.take()? {
-            Machine::Running(it) => it.report_stop(&mut self.inferior, reason).ok()?,
+            Machine::Running(running) => running.report_stop(&mut self.inferior, reason).ok()?,
             idle => idle,
         };
+
         while !matches!(machine, Machine::Running(_)) {
             machine = match machine {
-                Machine::Idle(mut it) => {
-                    let (Socket(socket), mut byte) = (it.borrow_conn(), [0]);
-                    socket
-                        .flush()
-                        .and_then(|()| socket.get_mut().read_exact(&mut byte))
-                        .ok()?;
-                    it.incoming_data(&mut self.inferior, byte[0]).ok()?
+                Machine::Idle(mut idle) => {
+                    let byte = idle.borrow_conn().read_byte().ok()?;
+                    idle.incoming_data(&mut self.inferior, byte).ok()?
                 }
-                Machine::CtrlCInterrupt(it) => {
+                Machine::CtrlCInterrupt(interrupted) => {
                     self.is_interrupted = true;
-                    it.interrupt_handled(&mut self.inferior, None::<Reason<u64>>)
+                    interrupted
+                        .interrupt_handled(&mut self.inferior, None::<Reason<u64>>)
                         .ok()?
                 }
                 _ => return None,
@@ -114,23 +130,27 @@ impl Debugger {
             return false;
         };
 
-        let Socket(socket) = machine.borrow_conn();
-        session.is_interrupted || fd::poll_all(&[(Some(socket.get_ref().as_fd()), libc::POLLIN)])[0]
+        session.is_interrupted || machine.borrow_conn().is_readable()
     }
 
     fn is_debugged(&self, tasks: &Tasks, id: ThreadId) -> bool {
-        let both = self.gdb.as_ref().zip(tasks.threads().get(&id));
-        both.is_some_and(|(gdb, it)| {
-            gdb.machine.is_some() && gdb.process == it.process && it.state != ThreadState::Zombie
-        })
+        let Some(gdb) = &self.gdb else {
+            return false;
+        };
+        let Some(thread) = tasks.threads().get(&id) else {
+            return false;
+        };
+        gdb.machine.is_some()
+            && gdb.process == thread.process
+            && thread.state != ThreadState::Zombie
     }
 
     /// Returns whether gdb wants the thread to stop after one instruction.
     pub(crate) fn is_stepping(&self, tasks: &Tasks, id: ThreadId) -> bool {
-        self.gdb
-            .as_ref()
-            .is_some_and(|it| it.inferior.stepping == Some(tasks.thread(id).tid))
-            && self.is_debugged(tasks, id)
+        let Some(gdb) = &self.gdb else {
+            return false;
+        };
+        gdb.inferior.stepping == Some(tasks.thread(id).tid) && self.is_debugged(tasks, id)
     }
 
     /// Reports that a thread has stopped with a signal. Returns `false` if it is not debugged.
@@ -147,17 +167,21 @@ impl Debugger {
         id: ThreadId,
         reason: impl Fn(GdbTid) -> Reason<u64>,
     ) -> bool {
-        let ids = [id]
-            .into_iter()
-            .chain(tasks.siblings(id))
-            .filter(|it| self.is_debugged(tasks, *it));
-        let threads = Vec::from_iter(ids.filter_map(|it| {
-            Some((
-                GdbTid::new(tasks.thread_name(it).1 as usize)?,
-                tasks.thread(it).tid,
-            ))
-        }));
-        let (Some(gdb), Some(&(stopped, _))) = (&mut self.gdb, threads.first()) else {
+        let mut threads = Vec::new();
+        for thread in std::iter::once(id).chain(tasks.siblings(id)) {
+            if !self.is_debugged(tasks, thread) {
+                continue;
+            }
+            if let Some(virtual_id) = GdbTid::new(tasks.virtual_tid(thread) as usize) {
+                let tid = tasks.thread(thread).tid;
+                threads.push(InferiorThread { virtual_id, tid });
+            }
+        }
+
+        let Some(gdb) = &mut self.gdb else {
+            return false;
+        };
+        let Some(stopped) = threads.first().map(|thread| thread.virtual_id) else {
             return false;
         };
         gdb.inferior.threads = threads;
@@ -167,16 +191,22 @@ impl Debugger {
 
     /// Handles a `SIGTRAP` of the running thread. Returns `None` if gdb has not caused it.
     pub(crate) fn on_trap(&mut self, tasks: &Tasks, id: ThreadId) -> Option<()> {
-        let (gdb, tid) = (self.gdb.as_ref()?, tasks.thread(id).tid);
-        let code = i32::from_le_bytes(trace::signal_info(tid)?.as_chunks().0[2]);
+        let gdb = self.gdb.as_ref()?;
+        let tid = tasks.thread(id).tid;
+        let code = siginfo::code(&trace::signal_info(tid)?);
+
         if code == BREAKPOINT_CODE {
             let mut registers = arch::get_registers(tid)?;
-            let at = registers.instruction_pointer() - BREAKPOINT_PC_OFFSET;
-            let original = *gdb.inferior.originals.get(&at)?;
-            registers.set_instruction_pointer(at);
+            let address = registers.instruction_pointer() - BREAKPOINT_PC_OFFSET;
+            let original = *gdb.inferior.originals.get(&address)?;
+            registers.set_instruction_pointer(address);
             arch::set_registers(tid, &registers);
-            if !self.report_stop(tasks, id, Reason::SwBreak) {
-                open_memory(tid).ok()?.write_all_at(&original, at).ok()?;
+
+            let is_reported = self.report_stop(tasks, id, Reason::SwBreak);
+            if !is_reported {
+                // A forked child has inherited the breakpoint, or gdb is gone.
+                let memory = open_memory(tid).ok()?;
+                memory.write_all_at(&original, address).ok()?;
             }
         } else if self.is_stepping(tasks, id) {
             self.report_signal(tasks, id, libc::SIGTRAP);
@@ -188,7 +218,9 @@ impl Debugger {
 
     /// Tells gdb if its process has ended.
     pub(crate) fn report_exit(&mut self, process: ProcessId, exit: ExitStatus) {
-        if let Some(gdb) = self.gdb.as_mut().filter(|it| it.process == process) {
+        if let Some(gdb) = &mut self.gdb
+            && gdb.process == process
+        {
             gdb.serve(match exit {
                 ExitStatus::Code(code) => Reason::Exited(code as u8),
                 ExitStatus::Signal(signal) => Reason::Terminated(to_gdb_signal(signal)),
@@ -200,7 +232,8 @@ impl Debugger {
 fn to_gdb_signal(signal: i32) -> Signal {
     match signal {
         libc::SIGBUS => Signal::SIGBUS,
-        libc::SIGUSR1 | libc::SIGUSR2 | 16.. => Signal::UNKNOWN,
+        // gdb numbers these signals differently than Linux.
+        libc::SIGUSR1 | libc::SIGUSR2 | libc::SIGSTKFLT.. => Signal::UNKNOWN,
         _ => Signal(signal as u8),
     }
 }

@@ -88,35 +88,43 @@ impl Debugger {
         candidates: &[ThreadId],
     ) -> Option<Debuggee> {
         let is_alive = |id: &ThreadId| tasks.thread(*id).state != ThreadState::Zombie;
-        let ids = tasks.threads().keys().copied().filter(is_alive);
-        let id = ids
-            .filter(|id| tasks.node_index(*id) == node)
-            .max_by_key(|id| {
-                let thread = tasks.thread(*id);
-                let has_input = candidates.contains(id) && !thread.watched_fds.is_empty();
-                (
-                    tasks.is_running(*id),
-                    has_input,
-                    self.activity(tasks, *id) == Activity::Running,
-                    thread.last_slice,
-                )
-            })?;
-        let (tid, siblings) = (
-            tasks.thread(id).tid,
-            tasks.thread_process(id).threads.iter().copied(),
-        );
-        let threads = siblings
-            .filter(is_alive)
-            .map(|it| (tasks.thread_name(it).1, self.activity(tasks, it)))
-            .collect();
+        let priority = |&id: &ThreadId| {
+            let thread = tasks.thread(id);
+            let has_input = candidates.contains(&id) && !thread.watched_fds.is_empty();
+            let is_runnable = self.activity(tasks, id) == Activity::Running;
+            (
+                tasks.is_running(id),
+                has_input,
+                is_runnable,
+                thread.last_slice,
+            )
+        };
+
+        let id = tasks
+            .threads()
+            .keys()
+            .copied()
+            .filter(|id| is_alive(id) && tasks.node_index(*id) == node)
+            .max_by_key(priority)?;
+
+        let mut threads = Vec::new();
+        for &thread in &tasks.thread_process(id).threads {
+            if is_alive(&thread) {
+                threads.push((tasks.virtual_tid(thread), self.activity(tasks, thread)));
+            }
+        }
+
+        let tid = tasks.thread(id).tid;
         let executable = std::fs::read_link(format!("/proc/{tid}/exe")).ok()?;
+        let runtime = if executables::is_go_program(tid) {
+            Runtime::Go
+        } else {
+            runtimes::from_name(&executable)
+        };
+
         self.focus = id;
         Some(Debuggee {
-            runtime: if executables::is_go_program(tid) {
-                Runtime::Go
-            } else {
-                runtimes::from_name(&executable)
-            },
+            runtime,
             has_lines: executables::has_section(tid, b".debug_line") == Some(true),
             executable,
             threads,
@@ -124,8 +132,11 @@ impl Debugger {
     }
 
     fn activity(&self, tasks: &Tasks, id: ThreadId) -> Activity {
+        if self.crash.is_some_and(|crash| crash.thread == id) {
+            return Activity::Crashed;
+        }
+
         match tasks.wait_reason(id) {
-            _ if self.crash.is_some_and(|crash| crash.thread == id) => Activity::Crashed,
             None | Some(WaitReason::GlobalClock | WaitReason::Kernel) => Activity::Running,
             Some(WaitReason::Futex) if tasks.thread(id).deadline_ns.is_none() => Activity::Blocked,
             Some(_) => Activity::Waiting,

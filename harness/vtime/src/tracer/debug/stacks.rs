@@ -14,6 +14,7 @@ use crate::memory::TraceeMemory;
 use crate::sys::fd::open_in_root;
 use crate::sys::procfs;
 use crate::sys::trace::Tid;
+use crate::tracer::mappings::Mapping;
 use crate::tracer::state::{Fixups, ResumeAction, ThreadId};
 use crate::tracer::tasks::Tasks;
 
@@ -31,6 +32,7 @@ impl Debugger {
             [arch::legacy::SYS_epoll_wait, libc::SYS_epoll_pwait].contains(&call)
                 && self.activity(tasks, *id) == super::Activity::Waiting
         };
+
         let event_loop = tasks
             .thread_process(self.focus)
             .threads
@@ -44,9 +46,16 @@ impl Debugger {
                 ("PyGILState_Ensure", ""),
             ]);
         }
+
         let id = event_loop.unwrap_or(self.focus);
-        let find = |(name, text)| Some((find_python_symbol(tasks.thread(id).tid, name)?, text));
-        self.calls = calls.into_iter().map_while(find).collect();
+        self.calls.clear();
+        for (name, argument) in calls {
+            let Some(function) = find_python_symbol(tasks.thread(id).tid, name) else {
+                break;
+            };
+            self.calls.push((function, argument));
+        }
+
         self.focus = id;
         id
     }
@@ -54,14 +63,21 @@ impl Debugger {
     /// Makes the selected thread abandon its work and call the next function, if there is one.
     /// The function returns to address 0, which stops the thread with `SIGSEGV`.
     pub(crate) fn start_next_call(&mut self, tasks: &mut Tasks, id: ThreadId) -> Option<()> {
-        let (function, text) = self.calls.pop_if(|_| id == self.focus)?;
+        if id != self.focus {
+            return None;
+        }
+        let (function, text) = self.calls.pop()?;
+
         let thread = tasks.thread_mut(id);
-        let (memory, mut registers) = (TraceeMemory(thread.tid), arch::get_registers(thread.tid)?);
+        let memory = TraceeMemory(thread.tid);
+        let mut registers = arch::get_registers(thread.tid)?;
         memory.write(SCRATCH, &[text.as_bytes(), &[0]].concat());
         registers.prepare_call(function, memory);
         registers.set_arg(0, SCRATCH);
         arch::set_registers(thread.tid, &registers);
-        (thread.resume, thread.fixups) = (ResumeAction::Continue, Fixups::default());
+
+        thread.resume = ResumeAction::Continue;
+        thread.fixups = Fixups::default();
         Some(())
     }
 }
@@ -69,19 +85,24 @@ impl Debugger {
 /// Returns the address of a function in the interpreter or in `libpython`.
 fn find_python_symbol(tid: Tid, name: &str) -> Option<u64> {
     let maps = procfs::read_text(tid, "maps").ok()?;
-    maps.lines().find_map(|line| {
-        let path = Path::new(line.split_once(" /")?.1);
-        let data = ReadCache::new(open_python_binary(tid, path)?);
-        let file = ElfFile64::<LittleEndian, _>::parse(&data).ok()?;
-        let symbol = file
-            .dynamic_symbols()
-            .find(|symbol| symbol.is_definition() && symbol.name() == Ok(name))?;
-        if file.kind() != ObjectKind::Dynamic {
-            return Some(symbol.address());
-        }
-        let start = u64::from_str_radix(line.split('-').next()?, 16).ok()?;
-        symbol.address().checked_add(start)
-    })
+    maps.lines()
+        .find_map(|line| find_symbol_in_mapping(tid, line, name))
+}
+
+/// Looks for a function of Python in the file that a line of `/proc/PID/maps` names.
+fn find_symbol_in_mapping(tid: Tid, line: &str, name: &str) -> Option<u64> {
+    let (_, path) = line.split_once(" /")?;
+    let data = ReadCache::new(open_python_binary(tid, Path::new(path))?);
+    let file = ElfFile64::<LittleEndian, _>::parse(&data).ok()?;
+    let symbol = file
+        .dynamic_symbols()
+        .find(|symbol| symbol.is_definition() && symbol.name() == Ok(name))?;
+    if file.kind() != ObjectKind::Dynamic {
+        return Some(symbol.address());
+    }
+
+    let load_address = Mapping::parse(line)?.start;
+    symbol.address().checked_add(load_address)
 }
 
 /// Opens a file that a tracee has mapped, if it is named like the interpreter or `libpython`.

@@ -17,10 +17,17 @@ use crate::sys::trace::Tid;
 
 type GdbRegisters = <GdbArch as Arch>::Registers;
 
+/// The IDs of a debugged thread.
+pub(super) struct InferiorThread {
+    /// The ID that gdb and the program see.
+    pub(super) virtual_id: GdbTid,
+    pub(super) tid: Tid,
+}
+
 #[derive(Default)]
 pub(super) struct Inferior {
-    /// The virtual and the real ID of each thread, starting with the one that has stopped.
-    pub(super) threads: Vec<(GdbTid, Tid)>,
+    /// The threads, starting with the one that has stopped.
+    pub(super) threads: Vec<InferiorThread>,
     /// The original code at every address that has had a breakpoint. A forked child may still
     /// have one that gdb has removed.
     pub(super) originals: BTreeMap<u64, [u8; BREAKPOINT.len()]>,
@@ -38,11 +45,12 @@ pub(super) fn open_memory(tid: Tid) -> io::Result<File> {
 
 impl Inferior {
     fn real_id(&self, id: GdbTid) -> Option<Tid> {
-        self.threads.iter().find(|it| it.0 == id).map(|it| it.1)
+        let thread = self.threads.iter().find(|thread| thread.virtual_id == id)?;
+        Some(thread.tid)
     }
 
     fn memory(&self) -> io::Result<File> {
-        open_memory(self.threads[0].1)
+        open_memory(self.threads[0].tid)
     }
 }
 
@@ -80,23 +88,28 @@ impl ext::MultiThreadBase for Inferior {
         Err(TargetError::NonFatal)
     }
 
-    fn read_addrs(&mut self, at: u64, out: &mut [u8], _: GdbTid) -> TargetResult<usize, Self> {
-        let count = self.memory()?.read_at(out, at)?;
-        for (address, code) in self.originals.range(at..at.saturating_add(count as u64)) {
-            out[(address - at) as usize..]
-                .iter_mut()
-                .zip(code)
-                .for_each(|(byte, old)| *byte = *old);
+    fn read_addrs(&mut self, address: u64, out: &mut [u8], _: GdbTid) -> TargetResult<usize, Self> {
+        let count = self.memory()?.read_at(out, address)?;
+
+        // Show the original code in place of the breakpoints.
+        let end = address.saturating_add(count as u64);
+        for (breakpoint, code) in self.originals.range(address..end) {
+            let offset = (breakpoint - address) as usize;
+            for (byte, original) in out[offset..].iter_mut().zip(code) {
+                *byte = *original;
+            }
         }
         Ok(count)
     }
 
-    fn write_addrs(&mut self, at: u64, data: &[u8], _: GdbTid) -> TargetResult<(), Self> {
-        Ok(self.memory()?.write_all_at(data, at)?)
+    fn write_addrs(&mut self, address: u64, data: &[u8], _: GdbTid) -> TargetResult<(), Self> {
+        Ok(self.memory()?.write_all_at(data, address)?)
     }
 
     fn list_active_threads(&mut self, add: &mut dyn FnMut(GdbTid)) -> Result<(), Infallible> {
-        self.threads.iter().for_each(|it| add(it.0));
+        for thread in &self.threads {
+            add(thread.virtual_id);
+        }
         Ok(())
     }
 
@@ -155,27 +168,27 @@ impl breakpoints::Breakpoints for Inferior {
 }
 
 impl breakpoints::SwBreakpoint for Inferior {
-    fn add_sw_breakpoint(&mut self, at: u64, _: usize) -> TargetResult<bool, Self> {
-        let (memory, mut code) = (self.memory()?, BREAKPOINT);
-        memory.read_exact_at(&mut code, at)?;
+    fn add_sw_breakpoint(&mut self, address: u64, _: usize) -> TargetResult<bool, Self> {
+        let memory = self.memory()?;
+        let mut code = BREAKPOINT;
+        memory.read_exact_at(&mut code, address)?;
         if code != BREAKPOINT {
-            self.originals.insert(at, code);
+            self.originals.insert(address, code);
         }
-        Ok(memory.write_all_at(&BREAKPOINT, at).is_ok())
+        Ok(memory.write_all_at(&BREAKPOINT, address).is_ok())
     }
 
-    fn remove_sw_breakpoint(&mut self, at: u64, _: usize) -> TargetResult<bool, Self> {
-        Ok(self
-            .memory()?
-            .write_all_at(self.originals.get(&at).ok_or(())?, at)
-            .is_ok())
+    fn remove_sw_breakpoint(&mut self, address: u64, _: usize) -> TargetResult<bool, Self> {
+        let memory = self.memory()?;
+        let original = self.originals.get(&address).ok_or(())?;
+        Ok(memory.write_all_at(original, address).is_ok())
     }
 }
 
 impl auxv::Auxv for Inferior {
     fn get_auxv(&self, offset: u64, length: usize, out: &mut [u8]) -> TargetResult<usize, Self> {
         let length = length.min(out.len());
-        Ok(File::open(format!("/proc/{}/auxv", self.threads[0].1))?
-            .read_at(&mut out[..length], offset)?)
+        let auxv = File::open(format!("/proc/{}/auxv", self.threads[0].tid))?;
+        Ok(auxv.read_at(&mut out[..length], offset)?)
     }
 }

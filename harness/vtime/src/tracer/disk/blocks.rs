@@ -12,6 +12,9 @@ use crate::model::disk::{BLOCK_BYTES, ZERO_BLOCK};
 /// The number of bytes in one read.
 const CHUNK_BYTES: u64 = 16 * BLOCK_BYTES;
 
+/// The unit of `st_blocks`.
+const SECTOR_BYTES: usize = 512;
+
 /// Calls `visit` with the offset and the contents of each block in `range` that is not all zeros.
 /// The range must start at a block. Holes are skipped without being read.
 pub(super) fn for_each_block(
@@ -19,16 +22,14 @@ pub(super) fn for_each_block(
     mut range: Range<u64>,
     mut visit: impl FnMut(u64, &[u8]),
 ) {
-    while let Ok(data) = lseek(file, range.start as i64, Whence::SeekData)
-        && let start = data as u64 / BLOCK_BYTES * BLOCK_BYTES
-        && start < range.end
-    {
-        let mut chunk = vec![
-            0;
-            (range.end - start)
-                .min(CHUNK_BYTES)
-                .next_multiple_of(BLOCK_BYTES) as usize
-        ];
+    while let Ok(data) = lseek(file, range.start as i64, Whence::SeekData) {
+        let start = data as u64 / BLOCK_BYTES * BLOCK_BYTES;
+        if start >= range.end {
+            return;
+        }
+
+        let length = (range.end - start).min(CHUNK_BYTES);
+        let mut chunk = vec![0; length.next_multiple_of(BLOCK_BYTES) as usize];
         if read_block(file, start, &mut chunk).is_err() {
             return;
         }
@@ -60,7 +61,7 @@ pub(super) fn read_block(file: &File, offset: u64, block: &mut [u8]) -> io::Resu
 /// descriptor keeps that space in use, where the disk limit of a node does not see it.
 pub(super) fn deleted_bytes(file: &File) -> usize {
     match file.metadata() {
-        Ok(metadata) if metadata.nlink() == 0 => metadata.blocks() as usize * 512,
+        Ok(metadata) if metadata.nlink() == 0 => metadata.blocks() as usize * SECTOR_BYTES,
         _ => 0,
     }
 }

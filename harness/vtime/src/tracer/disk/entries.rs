@@ -42,23 +42,30 @@ pub(crate) enum RemovedEntry {
 impl RemovedEntry {
     /// Captures the entry at `path`. Returns `None` if there is none, or if it is a socket or FIFO.
     pub(crate) fn capture(root: &Dir, path: &Path) -> io::Result<Option<Self>> {
-        Ok(match root.symlink_metadata(path) {
-            Ok(entry) if entry.is_file() => {
-                let file = open_file(root, path, false)?;
-                Some(Self::File(file.metadata()?.ino(), file))
-            }
-            Ok(entry) if entry.is_dir() => Some(Self::Directory(entry.permissions())),
-            Ok(entry) if entry.is_symlink() => Some(Self::Symlink(root.read_link_contents(path)?)),
-            _ => None,
-        })
+        let Ok(metadata) = root.symlink_metadata(path) else {
+            return Ok(None);
+        };
+
+        let entry = if metadata.is_file() {
+            let file = open_file(root, path, false)?;
+            Self::File(file.metadata()?.ino(), file)
+        } else if metadata.is_dir() {
+            Self::Directory(metadata.permissions())
+        } else if metadata.is_symlink() {
+            Self::Symlink(root.read_link_contents(path)?)
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(entry))
     }
 
     /// Recreates the entry. For a file, returns the identities of the copy and of the original.
     fn restore(&self, root: &Dir, path: &Path) -> io::Result<Option<(FileId, FileId)>> {
         match self {
             Self::File(id, original) => {
-                let copy = root.open_with(path, OpenOptions::new().write(true).create_new(true))?;
-                let copy = copy.into_std();
+                let copy = root
+                    .open_with(path, OpenOptions::new().write(true).create_new(true))?
+                    .into_std();
                 copy_sparse(original, &copy)?;
                 copy.set_permissions(original.metadata()?.permissions())?;
                 return Ok(Some((copy.metadata()?.ino(), *id)));
@@ -102,9 +109,10 @@ impl EntryChange {
             Self::Remove(path, entry) => entry.restore(root, path),
             Self::Rename { from, to, replaced } => {
                 root.rename(to, root, from)?;
-                replaced
-                    .as_ref()
-                    .map_or(Ok(None), |entry| entry.restore(root, to))
+                match replaced {
+                    Some(entry) => entry.restore(root, to),
+                    None => Ok(None),
+                }
             }
         }
     }
@@ -147,14 +155,15 @@ pub(crate) fn open_file(root: &Dir, path: &Path, is_writable: bool) -> io::Resul
 /// Opens a file for writing even if it is read-only. A program can write to such a file through the
 /// descriptor that created it.
 pub(super) fn open_for_edit(root: &Dir, path: &Path) -> io::Result<File> {
-    open_file(root, path, true).or_else(|_| {
-        let read_only = open_file(root, path, false)?;
-        let permissions = read_only.metadata()?.permissions();
-        read_only.set_permissions(Permissions::from_mode(0o600))?;
-        let file = open_file(root, path, true);
-        read_only.set_permissions(permissions)?;
-        file
-    })
+    if let Ok(file) = open_file(root, path, true) {
+        return Ok(file);
+    }
+    let read_only = open_file(root, path, false)?;
+    let permissions = read_only.metadata()?.permissions();
+    read_only.set_permissions(Permissions::from_mode(0o600))?;
+    let file = open_file(root, path, true);
+    read_only.set_permissions(permissions)?;
+    file
 }
 
 /// Removes an entry and everything below it, without following symlinks.
@@ -199,10 +208,11 @@ mod tests {
     #[test]
     fn undo_does_not_follow_symlinks() {
         let temp = tempfile::tempdir().unwrap();
-        let [root, outside] = ["root", "outside"].map(|name| {
-            fs::create_dir(temp.path().join(name)).unwrap();
-            temp.path().join(name).canonicalize().unwrap()
-        });
+        let base = temp.path().canonicalize().unwrap();
+        let root = base.join("root");
+        let outside = base.join("outside");
+        fs::create_dir(&root).unwrap();
+        fs::create_dir(&outside).unwrap();
         fs::write(outside.join("file"), "text").unwrap();
         symlink(&outside, root.join("dir")).unwrap();
         symlink(outside.join("new"), root.join("dangling")).unwrap();
@@ -216,6 +226,7 @@ mod tests {
         assert!(removal.undo(&root).is_err());
         assert!(EntryChange::Create("dir/file".into()).undo(&root).is_err());
         assert!(EntryChange::Create("dir".into()).undo(&root).is_ok());
-        assert!(outside.join("file").exists() && !outside.join("new").exists());
+        assert!(outside.join("file").exists());
+        assert!(!outside.join("new").exists());
     }
 }

@@ -22,26 +22,35 @@ impl TrackedDisk {
             root.symlink_metadata(path)
                 .is_ok_and(|entry| entry.is_file())
         };
-        let own = self
-            .written
-            .iter()
-            .filter(|(path, writer)| *writer == node && fault.selects(path) && is_file(path));
-        let mut paths = Vec::from_iter(own.map(|it| it.0.clone()));
-        while !paths.is_empty() {
-            let path = paths.swap_remove(random.below(paths.len() as u64) as usize);
-            let file = open_for_edit(&root, &path)?;
-            if let Some((offset, byte)) = choose_byte(&file, random) {
-                // A power loss must not repair the damage.
-                self.forget_file(file.metadata()?.ino());
-                match fault.mode {
-                    DiskMode::Truncate => file.set_len(offset)?,
-                    DiskMode::Flip => file.write_all_at(&[byte ^ 1 << random.below(8)], offset)?,
-                    DiskMode::Write | DiskMode::Sync | DiskMode::Full | DiskMode::Slow(_) => {
-                        unreachable!("the mode is a corruption")
-                    }
-                }
-                return Ok((path, offset));
+
+        let mut paths = Vec::new();
+        for (path, writer) in &self.written {
+            if *writer == node && fault.selects(path) && is_file(path) {
+                paths.push(path.clone());
             }
+        }
+
+        while !paths.is_empty() {
+            let index = random.below(paths.len() as u64) as usize;
+            let path = paths.swap_remove(index);
+            let file = open_for_edit(&root, &path)?;
+            let Some((offset, byte)) = choose_byte(&file, random) else {
+                continue;
+            };
+
+            // A power loss must not repair the damage.
+            self.forget_file(file.metadata()?.ino());
+            match fault.mode {
+                DiskMode::Truncate => file.set_len(offset)?,
+                DiskMode::Flip => {
+                    let bit: u8 = 1 << random.below(8);
+                    file.write_all_at(&[byte ^ bit], offset)?;
+                }
+                DiskMode::Write | DiskMode::Sync | DiskMode::Full | DiskMode::Slow(_) => {
+                    unreachable!("the mode is a corruption")
+                }
+            }
+            return Ok((path, offset));
         }
         Err(io::ErrorKind::NotFound.into())
     }
@@ -50,11 +59,19 @@ impl TrackedDisk {
 /// Returns the offset and the value of a random byte that is not 0, because many files consist
 /// mostly of preallocated space. Uses reservoir sampling.
 fn choose_byte(file: &File, random: &mut Entropy) -> Option<(u64, u8)> {
-    let (mut total, mut chosen) = (0, None);
-    for_each_block(file, WHOLE_FILE, |at, block| {
-        let mut bytes = (at..).zip(block.iter().copied()).filter(|it| it.1 != 0);
-        total += bytes.clone().count() as u64;
-        chosen = bytes.nth(random.below(total) as usize).or(chosen);
+    let mut total = 0;
+    let mut chosen = None;
+    for_each_block(file, WHOLE_FILE, |offset, block| {
+        let mut candidates = (offset..)
+            .zip(block.iter().copied())
+            .filter(|&(_, byte)| byte != 0);
+        total += candidates.clone().count() as u64;
+
+        // An index beyond this block's candidates keeps the earlier choice.
+        let index = random.below(total) as usize;
+        if let Some(candidate) = candidates.nth(index) {
+            chosen = Some(candidate);
+        }
     });
     chosen
 }

@@ -27,8 +27,8 @@ pub(super) struct MappedFile {
 impl MappedFile {
     pub(super) fn new(node: usize, id: FileId, file: File) -> Self {
         let mut copy = BTreeMap::new();
-        for_each_block(&file, 0..u64::MAX, |at, block| {
-            copy.insert(at, block.to_vec());
+        for_each_block(&file, 0..u64::MAX, |offset, block| {
+            copy.insert(offset, block.to_vec());
         });
         Self {
             node,
@@ -40,35 +40,41 @@ impl MappedFile {
 
     /// Records the changes in `range` as writes that happen now.
     pub(super) fn record_changes(&mut self, disk: &mut Disk<EntryChange>, range: Range<u64>) {
-        let len = self.file.metadata().map_or(0, |it| it.len());
+        let len = self.file.metadata().map_or(0, |metadata| metadata.len());
+
         // The undo log already has the bytes that a truncation has removed.
         self.copy.split_off(&len);
-        if let Some(last) = self.copy.get_mut(&(len - len % BLOCK_BYTES)) {
-            last[(len % BLOCK_BYTES) as usize..].fill(0);
+        let tail_bytes = len % BLOCK_BYTES;
+        if let Some(last_block) = self.copy.get_mut(&(len - tail_bytes)) {
+            last_block[tail_bytes as usize..].fill(0);
         }
-        let range = range.start - range.start % BLOCK_BYTES..range.end;
-        let mut save = |at, old: &[u8]| {
-            disk.before_write(
-                (self.node, self.id),
-                len,
-                at..at + BLOCK_BYTES,
-                |_, block| {
-                    block.copy_from_slice(old);
-                    Ok::<_, Infallible>(())
-                },
-            );
+
+        let mut save = |offset, old: &[u8]| {
+            let read_old = |_, block: &mut [u8]| {
+                block.copy_from_slice(old);
+                Ok::<_, Infallible>(())
+            };
+            let block_range = offset..offset + BLOCK_BYTES;
+            disk.before_write((self.node, self.id), len, block_range, read_old);
         };
+
+        let aligned_start = range.start - range.start % BLOCK_BYTES;
+        let range = aligned_start..range.end;
         let mut before = BTreeMap::from_iter(self.copy.extract_if(range.clone(), |_, _| true));
-        for_each_block(&self.file, range, |at, block| {
-            let mut known = before.remove(&at).unwrap_or_else(|| ZERO_BLOCK.to_vec());
+        for_each_block(&self.file, range, |offset, block| {
+            let mut known = before
+                .remove(&offset)
+                .unwrap_or_else(|| ZERO_BLOCK.to_vec());
             if known != block {
-                save(at, &known);
+                save(offset, &known);
                 known.copy_from_slice(block);
             }
-            self.copy.insert(at, known);
+            self.copy.insert(offset, known);
         });
-        for (at, zeroed) in before {
-            save(at, &zeroed);
+
+        // The blocks that were not visited are now all zeros.
+        for (offset, old) in before {
+            save(offset, &old);
         }
     }
 }

@@ -111,6 +111,7 @@ impl TrackedDisk {
             let note = "lost power, but kept the changes of other processes in its directory";
             diagnostics.record_note(Some(node), note);
         }
+
         if let Err(error) = result {
             let reason = format!("the power loss could not undo all of its changes: {error}");
             diagnostics.record_nondeterminism(Some(node), reason);
@@ -141,15 +142,18 @@ impl TrackedDisk {
     pub(crate) fn before_write(
         &mut self,
         node: usize,
-        (path, metadata): (&Path, &Metadata),
+        path: &Path,
+        metadata: &Metadata,
         mut range: Range<u64>,
     ) {
         let id = metadata.ino();
-        let is_removed = |it: &EntryChange| it.removed_file().is_some_and(|(file, _)| file == id);
+        let is_removed =
+            |change: &EntryChange| change.removed_file().is_some_and(|(file, _)| file == id);
         let can_return = metadata.nlink() > 0 || self.model.directory_changes().any(is_removed);
         if !can_return || self.write_through.contains(&id) {
             return;
         }
+
         if let Some(mapped) = self.mapped.get_mut(&id) {
             // The copy reveals a write later, but not the bytes that a truncation removes.
             if range.end < u64::MAX {
@@ -157,14 +161,19 @@ impl TrackedDisk {
             }
             mapped.record_changes(&mut self.model, range.clone());
         }
+
         // An append saves nothing, so the file is opened on demand.
         let mut opened = None;
         let read = |offset, block: &mut [u8]| {
             let file = match &opened {
                 Some(file) => file,
-                None => opened.insert(File::open(path).inspect_err(|_| {
-                    self.blind_spots.insert(BlindSpot::Unreadable);
-                })?),
+                None => match File::open(path) {
+                    Ok(file) => opened.insert(file),
+                    Err(error) => {
+                        self.blind_spots.insert(BlindSpot::Unreadable);
+                        return Err(error);
+                    }
+                },
             };
             read_block(file, offset, block)
         };
@@ -200,10 +209,11 @@ impl TrackedDisk {
     }
 
     fn take_blind_spots(&mut self) -> BTreeSet<BlindSpot> {
-        let mut all = std::mem::take(&mut self.blind_spots);
-        let has_overflowed = std::mem::take(&mut self.model.has_overflowed);
-        all.extend(has_overflowed.then_some(BlindSpot::UndoLogFull));
-        all
+        if self.model.has_overflowed {
+            self.model.has_overflowed = false;
+            self.blind_spots.insert(BlindSpot::UndoLogFull);
+        }
+        std::mem::take(&mut self.blind_spots)
     }
 
     /// Records the stores to `range` of mapped files, so that the next sync covers them.
@@ -216,12 +226,14 @@ impl TrackedDisk {
     /// Starts a sync at `now_ns`, and returns the time at which it completes.
     pub(crate) fn begin_sync(&mut self, scope: SyncScope, now_ns: TimeNs) -> TimeNs {
         let writes_through = self.write_through.range(scope.files()).next().is_some();
-        let end_ns = match self.model.is_clean(scope) && !writes_through {
-            true => now_ns + MIN_SYNC_NS,
-            false => now_ns + sample_sync_ns(&mut self.random),
+        let duration_ns = if self.model.is_clean(scope) && !writes_through {
+            MIN_SYNC_NS
+        } else {
+            sample_sync_ns(&mut self.random)
         };
-        self.model.begin_sync(scope, end_ns);
 
+        let end_ns = now_ns + duration_ns;
+        self.model.begin_sync(scope, end_ns);
         end_ns
     }
 
@@ -241,6 +253,7 @@ impl TrackedDisk {
         let Some((node, change)) = self.unconfirmed.take() else {
             return;
         };
+
         let Ok(root) = entries::open_root(&self.root) else {
             self.blind_spots.insert(BlindSpot::Unreadable);
             return;
@@ -256,6 +269,7 @@ impl TrackedDisk {
         {
             self.forget_file(metadata.ino());
         }
+
         if let EntryChange::Rename { from, to, .. } = &change {
             self.rename_written(from, to);
         }
@@ -266,11 +280,15 @@ impl TrackedDisk {
     /// Moves the written files at or below `from` to `to`. The name `from` itself stays, because a
     /// power loss can restore a file that it has replaced.
     fn rename_written(&mut self, from: &Path, to: &Path) {
-        let following = self.written.range((from.to_owned(), 0)..);
-        let moved = following.take_while(|(path, _)| path.starts_with(from));
+        let moved: Vec<_> = self
+            .written
+            .range((from.to_owned(), 0)..)
+            .take_while(|(path, _)| path.starts_with(from))
+            .cloned()
+            .collect();
         let depth = from.iter().count();
 
-        for (path, node) in Vec::from_iter(moved.cloned()) {
+        for (path, node) in moved {
             let renamed = to.iter().chain(path.iter().skip(depth)).collect();
             if path != from {
                 self.written.remove(&(path, node));
@@ -283,7 +301,7 @@ impl TrackedDisk {
     fn forget_deleted_files(&mut self, committed: impl IntoIterator<Item = EntryChange>) {
         for change in committed {
             if let Some((id, file)) = change.removed_file()
-                && file.metadata().is_ok_and(|it| it.nlink() == 0)
+                && file.metadata().is_ok_and(|metadata| metadata.nlink() == 0)
             {
                 self.forget_file(id);
             }
@@ -299,11 +317,12 @@ impl TrackedDisk {
 
 impl Footprint for TrackedDisk {
     fn footprint_bytes(&self) -> usize {
-        let removed = self
+        let removed_bytes: usize = self
             .model
             .directory_changes()
-            .filter_map(EntryChange::removed_file);
-        let removed_bytes: usize = removed.map(|(_, file)| deleted_bytes(file)).sum();
+            .filter_map(EntryChange::removed_file)
+            .map(|(_, file)| deleted_bytes(file))
+            .sum();
 
         self.model.footprint_bytes()
             + removed_bytes

@@ -28,27 +28,36 @@ pub(super) fn apply(
     // Maps the copy of a restored file to the original, whose undo log applies to it.
     let mut originals = BTreeMap::new();
     for change in &loss.undone {
-        originals.extend(change.undo(&handle)?);
+        if let Some((copy, original)) = change.undo(&handle)? {
+            originals.insert(copy, original);
+        }
         lost.insert(0, change.to_lost_change());
     }
+
     if loss.files.is_empty() {
         return Ok(());
     }
+
     // A file with several hard links is rolled back once.
     let mut visited = BTreeSet::new();
     for (path, metadata) in list_files(root) {
-        let id = originals.get(&metadata.ino()).copied();
-        if visited.insert(metadata.ino())
-            && let Some(rollback) =
-                loss.roll_back(id.unwrap_or(metadata.ino()), metadata.len(), random)
-        {
-            let count = rewrite(&open_for_edit(&handle, &path)?, &metadata, &rollback)?;
-            let path = path.to_string_lossy().into_owned();
-            if rollback.undoes_truncation {
-                lost.push(LostChange::Truncation(path));
-            } else if count > 0 {
-                lost.push(LostChange::Bytes { path, count });
-            }
+        let inode = metadata.ino();
+        let is_first_link = visited.insert(inode);
+        if !is_first_link {
+            continue;
+        }
+        let id = originals.get(&inode).copied().unwrap_or(inode);
+        let Some(rollback) = loss.roll_back(id, metadata.len(), random) else {
+            continue;
+        };
+
+        let file = open_for_edit(&handle, &path)?;
+        let count = rewrite(&file, &metadata, &rollback)?;
+        let path = path.to_string_lossy().into_owned();
+        if rollback.undoes_truncation {
+            lost.push(LostChange::Truncation(path));
+        } else if count > 0 {
+            lost.push(LostChange::Bytes { path, count });
         }
     }
     Ok(())
@@ -57,12 +66,17 @@ pub(super) fn apply(
 /// Returns the regular files under `root`, ordered by relative path. Does not follow symlinks, and
 /// skips unreadable directories.
 fn list_files(root: &Path) -> BTreeMap<PathBuf, Metadata> {
-    let entries = WalkDir::new(root).into_iter().flatten();
-    let files = entries.filter_map(|entry| {
-        let metadata = entry.metadata().ok().filter(Metadata::is_file)?;
-        Some((entry.path().strip_prefix(root).ok()?.to_owned(), metadata))
-    });
-    files.collect()
+    let mut files = BTreeMap::new();
+    for entry in WalkDir::new(root) {
+        if let Ok(entry) = entry
+            && let Ok(metadata) = entry.metadata()
+            && metadata.is_file()
+            && let Ok(path) = entry.path().strip_prefix(root)
+        {
+            files.insert(path.to_owned(), metadata);
+        }
+    }
+    files
 }
 
 /// Edits a file, and returns the number of bytes that were changed or cut off.
@@ -70,6 +84,7 @@ fn rewrite(file: &File, metadata: &Metadata, rollback: &Rollback<'_>) -> io::Res
     if rollback.len != metadata.len() {
         file.set_len(rollback.len)?;
     }
+
     let mut count = metadata.len().saturating_sub(rollback.len);
     for &(offset, old) in &rollback.writes {
         let mut new = vec![0; old.len()];

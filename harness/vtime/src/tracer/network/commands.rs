@@ -7,8 +7,8 @@ use std::os::unix::net::UnixStream;
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, recv};
 
-use super::{Action, Network, SocketOwner, SocketState, TracerEnd};
-use crate::model::addresses::{Binding, choose_socket};
+use super::{Action, Network, PendingConnection, SocketOwner, SocketState, TracerEnd};
+use crate::model::addresses::choose_socket;
 use crate::socket::{ConnectError, ConnectionId, End, SocketCommand, SocketEvent};
 use crate::sys::fd::send_nonblocking;
 
@@ -40,21 +40,24 @@ impl Network {
                 self.close_end(End::client(connection));
             }
             SocketCommand::Write(end, bytes) => {
-                self.update_end(end, |it| it.outbox.extend(&bytes[..]));
+                self.update_end(end, |state| state.outbox.extend(&bytes[..]));
             }
-            SocketCommand::Shutdown(end) => self.update_end(end, |it| it.is_shut_down = true),
-            SocketCommand::Release(end) => self.update_end(end, |it| it.is_released = true),
+            SocketCommand::Shutdown(end) => self.update_end(end, |state| state.is_shut_down = true),
+            SocketCommand::Release(end) => self.update_end(end, |state| state.is_released = true),
             SocketCommand::Throttle(end, is_on) => {
-                self.update_end(end, |it| it.is_throttled = is_on);
+                self.update_end(end, |state| state.is_throttled = is_on);
             }
             SocketCommand::Reset(end) => self.reset(end),
             SocketCommand::TimeOut(end) => {
-                self.timed_out_nodes
-                    .extend(self.ends.get(&end).map(|it| it.node));
+                if let Some(state) = self.ends.get(&end) {
+                    self.timed_out_nodes.insert(state.node);
+                }
                 self.set_socket_state(end, SocketState::Failed(libc::ETIMEDOUT));
                 self.reset(end);
             }
-            SocketCommand::Deliver(node, datagram) => drop(self.deliver_datagram(node, datagram)),
+            SocketCommand::Deliver(node, datagram) => {
+                self.deliver_datagram(node, datagram);
+            }
         }
     }
 
@@ -72,8 +75,10 @@ impl Network {
     }
 
     fn set_socket_state(&mut self, end: End, state: SocketState) {
-        let socket = self.ends.get(&end).and_then(|it| it.socket.as_ref());
-        if let Some(socket) = socket.and_then(|(_, owner)| self.sockets.get_mut(&owner.inode)) {
+        if let Some(tracer_end) = self.ends.get(&end)
+            && let Some((_, owner)) = &tracer_end.socket
+            && let Some(socket) = self.sockets.get_mut(&owner.inode)
+        {
             socket.state = state;
         }
     }
@@ -81,36 +86,59 @@ impl Network {
     /// Adds a connection to the backlog of the listener at `to`, or reports that there is none.
     fn offer(&mut self, connection: ConnectionId, node: usize, from: SocketAddr, to: SocketAddr) {
         self.remove_closed_listeners();
-        let is_forwarded = self
-            .host(node)
-            .is_some_and(|host| host.forwarded_ports.contains(&to.port()));
-        let choose = |accepts: &dyn Fn(Binding) -> bool| {
-            let matching = self
-                .listeners_near(node)
-                .filter(|(_, it)| accepts(it.binding));
-            choose_socket(&Vec::from_iter(matching.map(|it| it.0)), from)
+        let index = match self.choose_listener(node, from, to) {
+            Some(index) if self.listeners[index].backlog.len() < MAX_BACKLOG => index,
+            _ => {
+                self.report(node, SocketEvent::Refused(connection));
+                return;
+            }
         };
-        let found = choose(&|it| it.accepts(to))
-            .or_else(|| choose(&|it| is_forwarded && it.address.port() == to.port()));
-        let Some(index) = found.filter(|it| self.listeners[*it].backlog.len() < MAX_BACKLOG) else {
-            return self.report(node, SocketEvent::Refused(connection));
-        };
+
         let listener = &mut self.listeners[index];
-        listener.backlog.push_back((connection, from, to));
+        listener.backlog.push_back(PendingConnection {
+            connection,
+            from,
+            to,
+        });
         // One byte keeps the socket readable. If the buffer is full, `accept` sends it again.
         let _ = send_nonblocking(listener.stream.as_fd(), &[0]);
-        let node = listener.node;
+        let server = listener.node;
+
         let state = TracerEnd {
-            node,
+            node: server,
             ..TracerEnd::default()
         };
         self.ends.insert(End::server(connection), state);
-        self.actions.push_back(Action::Wake(node));
-        self.report(node, SocketEvent::Accepted(connection));
+        self.actions.push_back(Action::Wake(server));
+        self.report(server, SocketEvent::Accepted(connection));
+
         // Within a host, the client is connected by the time that the server can accept it.
-        if self.is_local(node, from.ip()) {
+        if self.is_local(server, from.ip()) {
             self.establish(End::client(connection));
         }
+    }
+
+    /// Returns the index of the listener on the host of `node` that gets a connection.
+    fn choose_listener(&self, node: usize, from: SocketAddr, to: SocketAddr) -> Option<usize> {
+        let mut candidates = Vec::new();
+        for (index, listener) in self.listeners_near(node) {
+            if listener.binding.accepts(to) {
+                candidates.push(index);
+            }
+        }
+
+        // A forwarded port also reaches the listeners at other addresses.
+        let is_forwarded = self
+            .host(node)
+            .is_some_and(|host| host.forwarded_ports.contains(&to.port()));
+        if candidates.is_empty() && is_forwarded {
+            for (index, listener) in self.listeners_near(node) {
+                if listener.binding.address.port() == to.port() {
+                    candidates.push(index);
+                }
+            }
+        }
+        choose_socket(&candidates, from)
     }
 
     /// Pairs the server's end of a connection with the socket that `accept` returns. If the
@@ -121,21 +149,24 @@ impl Network {
 
     /// Drains the plug, which makes the client's socket writable.
     fn establish(&mut self, end: End) {
-        let Some(state) = self.ends.get_mut(&end).filter(|it| it.plug_bytes.is_some()) else {
+        let Some(state) = self.ends.get_mut(&end) else {
             return;
         };
-        let mut left = state.plug_bytes.take().unwrap_or(0);
-        while let (1.., Some((stream, _))) = (left, &state.socket) {
-            let length = left.min(self.buffer.len());
-            match recv(
-                stream.as_raw_fd(),
-                &mut self.buffer[..length],
-                MsgFlags::MSG_DONTWAIT,
-            ) {
-                Ok(count @ 1..) => left -= count,
+        let Some(mut unread) = state.plug_bytes.take() else {
+            return;
+        };
+
+        while unread > 0
+            && let Some((stream, _)) = &state.socket
+        {
+            let length = unread.min(self.buffer.len());
+            let buffer = &mut self.buffer[..length];
+            match recv(stream.as_raw_fd(), buffer, MsgFlags::MSG_DONTWAIT) {
+                Ok(count @ 1..) => unread -= count,
                 _ => break,
             }
         }
+
         self.actions.push_back(Action::Wake(state.node));
         self.readable.insert(end);
         self.set_socket_state(end, SocketState::JustConnected);
@@ -146,31 +177,44 @@ impl Network {
         let Some(state) = self.ends.get_mut(&end) else {
             return;
         };
+
         let node = state.node;
         if let Some((stream, _)) = &state.socket {
             while !state.outbox.is_empty() {
-                match send_nonblocking(stream.as_fd(), state.outbox.as_slices().0) {
-                    Ok(count) => drop(state.outbox.drain(..count)),
+                let (front, _) = state.outbox.as_slices();
+                match send_nonblocking(stream.as_fd(), front) {
+                    Ok(count) => {
+                        state.outbox.drain(..count);
+                    }
                     Err(Errno::EAGAIN) => break,
-                    Err(_) => return self.on_end_broken(end),
+                    Err(_) => {
+                        self.on_end_broken(end);
+                        return;
+                    }
                 }
                 self.actions.push_back(Action::Wake(node));
             }
-            if state.outbox.is_empty() && std::mem::take(&mut state.is_shut_down) {
+            if state.outbox.is_empty() && state.is_shut_down {
+                state.is_shut_down = false;
                 // This fails only if the program has closed its socket.
                 let _ = stream.shutdown(std::net::Shutdown::Write);
                 self.actions.push_back(Action::Wake(node));
             }
             if state.outbox.is_empty() && state.is_released {
-                return self.close_end(end);
+                self.close_end(end);
+                return;
             }
         }
-        match state.outbox.is_empty() {
-            true => self.backlogged.remove(&end),
-            false => self.backlogged.insert(end),
-        };
+
+        if state.outbox.is_empty() {
+            self.backlogged.remove(&end);
+        } else {
+            self.backlogged.insert(end);
+        }
+
         let is_congested = state.outbox.len() > MAX_OUTBOX_BYTES;
-        if std::mem::replace(&mut state.is_congested, is_congested) != is_congested {
+        if state.is_congested != is_congested {
+            state.is_congested = is_congested;
             self.report(node, SocketEvent::Congested(end, is_congested));
         }
     }

@@ -36,7 +36,10 @@ pub(crate) struct Mailbox {
 }
 
 fn payload(delivery: &Delivery) -> &[u8] {
-    delivery.as_ref().map_or(&[], |it| &it.bytes)
+    match delivery {
+        Ok(datagram) => &datagram.bytes,
+        Err(_) => &[],
+    }
 }
 
 impl Mailbox {
@@ -56,47 +59,62 @@ impl Mailbox {
 
     /// Removes the first entry. The caller has consumed the kernel's copy.
     pub(crate) fn pop(&mut self) {
-        self.queued_bytes -= self
-            .queue
-            .pop_front()
-            .map_or(0, |it| payload(&it).len() + OVERHEAD_BYTES);
+        if let Some(delivery) = self.queue.pop_front() {
+            self.queued_bytes -= payload(&delivery).len() + OVERHEAD_BYTES;
+        }
         self.announce();
     }
 
+    /// Gives the kernel a copy of the first entry, which makes the program's socket readable.
     fn announce(&self) {
-        // This fails only if the program has closed its socket.
-        let _ = self
-            .front()
-            .map(|it| send_nonblocking(self.tracer_end.as_fd(), payload(it)));
+        if let Some(delivery) = self.front() {
+            // This fails only if the program has closed its socket.
+            let _ = send_nonblocking(self.tracer_end.as_fd(), payload(delivery));
+        }
+    }
+
+    /// Returns whether the program has closed its socket.
+    fn is_closed(&self) -> bool {
+        poll(&self.tracer_end, libc::POLLRDHUP) != 0
     }
 }
 
 impl Network {
     /// Sends the datagrams of untrapped writes, and removes the mailboxes of closed sockets.
     pub(crate) fn collect_datagrams(&mut self) {
-        let ends = self
+        let ends: Vec<_> = self
             .mailboxes
             .iter()
-            .map(|it| (Some(it.tracer_end.as_fd()), libc::POLLIN));
-        let ready = poll_all(&Vec::from_iter(ends));
-        for index in (0..ready.len()).rev().filter(|it| ready[*it]) {
-            loop {
-                let end = &self.mailboxes[index].tracer_end;
-                match recv(end.as_raw_fd(), &mut self.buffer, MsgFlags::MSG_DONTWAIT) {
-                    Ok(0) if poll(end, libc::POLLRDHUP) != 0 => {
-                        self.mailboxes.remove(index);
-                        break;
-                    }
-                    // The write has already returned, so it cannot fail.
-                    Ok(count) => drop(self.send_datagram(
-                        index,
-                        None,
-                        Bytes::copy_from_slice(&self.buffer[..count]),
-                    )),
-                    // The program has closed its socket with unread data. Its datagrams follow.
-                    Err(Errno::ECONNRESET) => {}
-                    Err(_) => break,
+            .map(|mailbox| (Some(mailbox.tracer_end.as_fd()), libc::POLLIN))
+            .collect();
+        let is_ready = poll_all(&ends);
+
+        // Removing a mailbox shifts the later ones.
+        for index in (0..is_ready.len()).rev() {
+            if is_ready[index] {
+                self.collect_from_socket(index);
+            }
+        }
+    }
+
+    /// Sends what was written to the socket of a mailbox. Removes the mailbox if that is closed.
+    fn collect_from_socket(&mut self, index: usize) {
+        loop {
+            let mailbox = &self.mailboxes[index];
+            let fd = mailbox.tracer_end.as_raw_fd();
+            match recv(fd, &mut self.buffer, MsgFlags::MSG_DONTWAIT) {
+                Ok(0) if mailbox.is_closed() => {
+                    self.mailboxes.remove(index);
+                    return;
                 }
+                Ok(count) => {
+                    let bytes = Bytes::copy_from_slice(&self.buffer[..count]);
+                    // The write has already returned, so it cannot fail.
+                    let _ = self.send_datagram(index, None, bytes);
+                }
+                // The program has closed its socket with unread data. Its datagrams follow.
+                Err(Errno::ECONNRESET) => {}
+                Err(_) => return,
             }
         }
     }
@@ -111,11 +129,15 @@ impl Network {
     ) -> Result<(), i32> {
         let Mailbox { node, inode, .. } = self.mailboxes[index];
         let mut socket = self.sockets[&inode].clone();
-        if let (Protocol::Netlink(family), Some(local)) = (socket.protocol, socket.local) {
+        if let Protocol::Netlink(family) = socket.protocol
+            && let Some(local) = socket.local
+        {
             self.answer_netlink(index, family, local, &bytes);
             return Ok(());
         }
-        let (to, peer) = (to.or(socket.peer).ok_or(libc::EDESTADDRREQ)?, socket.peer);
+
+        let peer = socket.peer;
+        let to = to.or(peer).ok_or(libc::EDESTADDRREQ)?;
         if !self.has_route(to.ip()) {
             let note = format!(
                 "sent a datagram to {}, which is not a host of the simulated network",
@@ -124,15 +146,17 @@ impl Network {
             self.actions.push_back(Action::Note(node, note));
             return Err(libc::ENETUNREACH);
         }
+
         let from = self.choose_source(node, &mut socket, to.ip());
         self.sockets.insert(inode, socket);
         let datagram = Datagram { from, to, bytes };
         if !self.is_local(node, to.ip()) {
             self.report(node, SocketEvent::Datagram(datagram));
-        } else if !self.deliver_datagram(node, datagram)
-            && peer == Some(to)
-            && self.mailboxes[index].front().is_none()
-        {
+            return Ok(());
+        }
+
+        let is_delivered = self.deliver_datagram(node, datagram);
+        if !is_delivered && peer == Some(to) && self.mailboxes[index].front().is_none() {
             self.push_to_mailbox(index, Err(libc::ECONNREFUSED));
         }
         Ok(())
@@ -141,36 +165,61 @@ impl Network {
     fn answer_netlink(&mut self, index: usize, family: i32, to: SocketAddr, request: &[u8]) {
         let node = self.mailboxes[index].node;
         // `ss` reads `/proc/net` if its `NETLINK_SOCK_DIAG` request fails.
-        let all = (family == libc::NETLINK_ROUTE).then(|| interfaces::of_host(self.host(node)));
-        let answer =
-            interfaces::answer_netlink(all.as_deref().unwrap_or_default(), request, to.port());
-        if answer.is_err() && all.is_some() {
+        let is_routing = family == libc::NETLINK_ROUTE;
+        let links = if is_routing {
+            interfaces::of_host(self.host(node))
+        } else {
+            Vec::new()
+        };
+
+        let answer = interfaces::answer_netlink(&links, request, to.port());
+        if answer.is_err() && is_routing {
             let note = "made a netlink request other than listing links, addresses or routes";
             self.actions.push_back(Action::Note(node, note.to_owned()));
         }
+
+        let responses = match answer {
+            Ok(responses) => Vec::from(responses),
+            Err(error) => vec![error],
+        };
+
         let from = SocketAddr::new(to.ip(), 0);
-        let datagrams = answer
-            .map_or_else(|error| vec![error], Vec::from)
-            .into_iter();
-        for bytes in datagrams.filter(|it| !it.is_empty()).map(Bytes::from) {
-            self.push_to_mailbox(index, Ok(Datagram { from, to, bytes }));
+        for response in responses {
+            if !response.is_empty() {
+                let bytes = Bytes::from(response);
+                self.push_to_mailbox(index, Ok(Datagram { from, to, bytes }));
+            }
         }
     }
 
     /// Gives a datagram to a socket on the host of `node`. Returns `false` if none accepts it.
     pub(super) fn deliver_datagram(&mut self, node: usize, datagram: Datagram) -> bool {
-        let mut bound = self.bindings_near(node, Protocol::Udp);
-        let is_open = |index: usize| poll(&self.mailboxes[index].tracer_end, libc::POLLRDHUP) == 0;
-        bound.retain(|(index, it)| it.accepts(datagram.to) && is_open(*index));
-        let choose = |peer| {
-            let accepting = bound.iter().map(|it| it.0);
-            let has_peer = |index: &usize| self.sockets[&self.mailboxes[*index].inode].peer == peer;
-            addresses::choose_socket(&Vec::from_iter(accepting.filter(has_peer)), datagram.from)
+        let mut connected = Vec::new();
+        let mut unconnected = Vec::new();
+        for (index, binding) in self.bindings_near(node, Protocol::Udp) {
+            let mailbox = &self.mailboxes[index];
+            if !binding.accepts(datagram.to) || mailbox.is_closed() {
+                continue;
+            }
+            match self.sockets[&mailbox.inode].peer {
+                Some(peer) if peer == datagram.from => connected.push(index),
+                Some(_) => {}
+                None => unconnected.push(index),
+            }
+        }
+
+        // A socket that is connected to the sender takes precedence.
+        let candidates = if connected.is_empty() {
+            unconnected
+        } else {
+            connected
         };
-        let index = choose(Some(datagram.from)).or_else(|| choose(None));
-        index
-            .map(|it| self.push_to_mailbox(it, Ok(datagram)))
-            .is_some()
+
+        let Some(index) = addresses::choose_socket(&candidates, datagram.from) else {
+            return false;
+        };
+        self.push_to_mailbox(index, Ok(datagram));
+        true
     }
 
     fn push_to_mailbox(&mut self, index: usize, delivery: Delivery) {

@@ -19,7 +19,9 @@ impl Network {
     /// runnable, so that the boundaries between chunks are the same in every run.
     pub(crate) fn poll_sockets(&mut self) {
         self.has_pending_work = false;
-        let (mut has_closed_listener, mut has_datagrams) = (false, false);
+
+        let mut has_closed_listener = false;
+        let mut has_datagrams = false;
         let mut ready = [EpollEvent::empty(); 64];
         while let Some(hub) = &self.hub {
             let count = hub.epoll.wait(&mut ready, EpollTimeout::ZERO).unwrap_or(0);
@@ -27,59 +29,87 @@ impl Network {
                 match key {
                     LISTENER_KEY => has_closed_listener = true,
                     MAILBOX_KEY => has_datagrams = true,
-                    _ => drop(self.readable.insert(key_to_end(key))),
+                    _ => {
+                        self.readable.insert(key_to_end(key));
+                    }
                 }
             }
             if count < ready.len() {
                 break;
             }
         }
+
         if has_closed_listener {
             self.remove_closed_listeners();
         }
         if has_datagrams {
             self.collect_datagrams();
         }
+
         for end in std::mem::take(&mut self.readable) {
             self.report_timeouts(end);
-            let is_throttled = self.ends.get(&end).is_some_and(|it| it.is_throttled);
-            if is_throttled || (0..MAX_READS).all(|_| self.read_end(end)) {
+            let is_throttled = self.ends.get(&end).is_some_and(|state| state.is_throttled);
+            let may_have_more = is_throttled || self.read_end_repeatedly(end);
+            if may_have_more {
                 self.readable.insert(end);
             }
         }
     }
 
     /// Reports the timeouts of an established end, if they have changed.
-    fn report_timeouts(&mut self, end: End) -> Option<()> {
-        let state = self
-            .ends
-            .get_mut(&end)
-            .filter(|it| it.plug_bytes.is_none())?;
-        let (node, timeouts) = (
-            state.node,
-            self.sockets
-                .get(&state.socket.as_ref()?.1.inode)?
-                .timeouts(),
-        );
-        let has_changed = std::mem::replace(&mut state.timeouts, timeouts) != timeouts;
-        has_changed.then(|| self.report(node, SocketEvent::Timeouts(end, timeouts)))
+    fn report_timeouts(&mut self, end: End) {
+        let Some(state) = self.ends.get_mut(&end) else {
+            return;
+        };
+        if state.plug_bytes.is_some() {
+            return;
+        }
+        let Some((_, owner)) = &state.socket else {
+            return;
+        };
+        let Some(socket) = self.sockets.get(&owner.inode) else {
+            return;
+        };
+
+        let timeouts = socket.timeouts();
+        if state.timeouts != timeouts {
+            state.timeouts = timeouts;
+            let node = state.node;
+            self.report(node, SocketEvent::Timeouts(end, timeouts));
+        }
+    }
+
+    /// Reads up to [`MAX_READS`] times from an end. Returns whether there may be more.
+    fn read_end_repeatedly(&mut self, end: End) -> bool {
+        for _ in 0..MAX_READS {
+            let may_have_more = self.read_end(end);
+            if !may_have_more {
+                return false;
+            }
+        }
+        true
     }
 
     /// Reads once from an end and reports the result. Returns whether there may be more.
     pub(super) fn read_end(&mut self, end: End) -> bool {
-        let state = self.ends.get_mut(&end);
-        let Some(state) = state.filter(|it| it.plug_bytes.is_none() && !it.has_seen_eof) else {
+        let Some(state) = self.ends.get_mut(&end) else {
             return false;
         };
+        if state.plug_bytes.is_some() || state.has_seen_eof {
+            return false;
+        }
         let Some((stream, owner)) = &state.socket else {
             return false;
         };
-        let (node, inode) = (state.node, owner.inode);
+
+        let node = state.node;
+        let inode = owner.inode;
         // A `close` hangs up, but a `shutdown` of the writing side does not.
         let is_aborted = || {
             self.sockets[&inode].has_option(libc::SOL_SOCKET, libc::SO_LINGER)
                 && poll_all(&[(Some(stream.as_fd()), 0)]) == [true]
         };
+
         let event = match recv(stream.as_raw_fd(), &mut self.buffer, MsgFlags::MSG_DONTWAIT) {
             Err(Errno::EAGAIN) => return false,
             Ok(0) if !is_aborted() => {
@@ -94,6 +124,7 @@ impl Network {
                 SocketEvent::Reset(end)
             }
         };
+
         // Reading makes room in the program's send buffer.
         let has_data = matches!(event, SocketEvent::Data(..));
         if has_data {
@@ -107,17 +138,22 @@ impl Network {
 
     /// Removes the listeners that their programs have closed, and resets their backlogs.
     pub(crate) fn remove_closed_listeners(&mut self) {
-        let listeners = &mut self.listeners;
-        let streams = listeners
+        let streams: Vec<_> = self
+            .listeners
             .iter()
-            .map(|it| (Some(it.stream.as_fd()), libc::POLLRDHUP));
-        let mut is_closed = poll_all(&streams.collect::<Vec<_>>()).into_iter();
-        let closed: Vec<_> = listeners
-            .extract_if(.., |_| is_closed.next() == Some(true))
+            .map(|listener| (Some(listener.stream.as_fd()), libc::POLLRDHUP))
             .collect();
+
+        // `extract_if` visits the listeners in order, so each one gets its own result.
+        let mut hangups = poll_all(&streams).into_iter();
+        let closed: Vec<_> = self
+            .listeners
+            .extract_if(.., |_| hangups.next() == Some(true))
+            .collect();
+
         for listener in closed {
-            for (connection, ..) in listener.backlog {
-                let end = End::server(connection);
+            for pending in listener.backlog {
+                let end = End::server(pending.connection);
                 if self.remove_end(end).is_some() {
                     self.report(listener.node, SocketEvent::Reset(end));
                 }

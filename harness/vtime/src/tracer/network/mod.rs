@@ -112,35 +112,45 @@ pub(crate) enum Action {
 }
 
 struct Hub {
-    /// The listeners for `SOCK_STREAM` and for `SOCK_SEQPACKET`, with their paths.
-    listeners: [(UnixListener, PathBuf); 2],
+    stream: HubListener,
+    seqpacket: HubListener,
     /// Watches the tracer's ends, edge-triggered.
     epoll: Epoll,
 }
 
 impl Hub {
     fn new(directory: &Path) -> io::Result<Self> {
-        let create = |kind, name| -> io::Result<_> {
-            let (path, flags) = (
-                directory.join(name),
-                SockFlag::SOCK_NONBLOCK | SockFlag::SOCK_CLOEXEC,
-            );
-            let listener = nix::sys::socket::socket(AddressFamily::Unix, kind, flags, None)?;
-            bind(listener.as_raw_fd(), &UnixAddr::new(&path)?)?;
-            listen(&listener, Backlog::MAXCONN)?;
-            Ok((listener.into(), path))
-        };
         Ok(Self {
-            listeners: [
-                create(SockType::Stream, "tcp")?,
-                create(SockType::SeqPacket, "udp")?,
-            ],
+            stream: HubListener::bind(SockType::Stream, directory.join("tcp"))?,
+            seqpacket: HubListener::bind(SockType::SeqPacket, directory.join("udp"))?,
             epoll: Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?,
         })
     }
 
-    fn listener(&self, role: SocketRole) -> &(UnixListener, PathBuf) {
-        &self.listeners[usize::from(role == SocketRole::Mailbox)]
+    fn listener(&self, role: SocketRole) -> &HubListener {
+        match role {
+            SocketRole::End(_) | SocketRole::Listener => &self.stream,
+            SocketRole::Mailbox => &self.seqpacket,
+        }
+    }
+}
+
+/// The hub's listener for one type of socket.
+struct HubListener {
+    socket: UnixListener,
+    path: PathBuf,
+}
+
+impl HubListener {
+    fn bind(kind: SockType, path: PathBuf) -> io::Result<Self> {
+        let flags = SockFlag::SOCK_NONBLOCK | SockFlag::SOCK_CLOEXEC;
+        let socket = nix::sys::socket::socket(AddressFamily::Unix, kind, flags, None)?;
+        bind(socket.as_raw_fd(), &UnixAddr::new(&path)?)?;
+        listen(&socket, Backlog::MAXCONN)?;
+        Ok(Self {
+            socket: socket.into(),
+            path,
+        })
     }
 }
 
@@ -158,8 +168,15 @@ pub(crate) struct Listener {
     pub(crate) inode: u64,
     pub(crate) binding: Binding,
     pub(crate) stream: UnixStream,
-    /// The connections that wait to be accepted, each with its client's and its server's address.
-    pub(crate) backlog: VecDeque<(ConnectionId, SocketAddr, SocketAddr)>,
+    pub(crate) backlog: VecDeque<PendingConnection>,
+}
+
+/// A connection that waits to be accepted.
+#[derive(Clone, Copy)]
+pub(crate) struct PendingConnection {
+    pub(crate) connection: ConnectionId,
+    pub(crate) from: SocketAddr,
+    pub(crate) to: SocketAddr,
 }
 
 /// The location of a program's socket, which may have changed since it was recorded.
@@ -227,12 +244,9 @@ impl Network {
     /// Sets the hosts, and raises the descriptor limit of this process for their connections.
     pub(crate) fn set_hosts(&mut self, hosts: Vec<Host>) {
         if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+            let raised = soft.max(hard.min(MAX_OPEN_FILES));
             // With the old limit, the run ends with a resource error if it needs more.
-            let _ = setrlimit(
-                Resource::RLIMIT_NOFILE,
-                soft.max(hard.min(MAX_OPEN_FILES)),
-                hard,
-            );
+            let _ = setrlimit(Resource::RLIMIT_NOFILE, raised, hard);
         }
         self.hosts = hosts;
     }
@@ -248,11 +262,10 @@ impl Network {
 
     /// Returns the index of a node's host. Without hosts, each node is alone.
     pub(crate) fn host_index(&self, node: usize) -> usize {
-        let own = self
-            .hosts
+        self.hosts
             .iter()
-            .position(|host| host.nodes.contains(&node));
-        own.unwrap_or(self.hosts.len() + node)
+            .position(|host| host.nodes.contains(&node))
+            .unwrap_or(self.hosts.len() + node)
     }
 
     /// Returns a node's host, if it has one.
@@ -263,8 +276,10 @@ impl Network {
     /// Returns the listeners on a node's host, with their indices.
     pub(crate) fn listeners_near(&self, node: usize) -> impl Iterator<Item = (usize, &Listener)> {
         let host = self.host_index(node);
-        let all = self.listeners.iter().enumerate();
-        all.filter(move |(_, listener)| self.host_index(listener.node) == host)
+        self.listeners
+            .iter()
+            .enumerate()
+            .filter(move |(_, listener)| self.host_index(listener.node) == host)
     }
 
     /// Returns the addresses that a protocol's sockets occupy on a node's host, each with the index
@@ -273,29 +288,37 @@ impl Network {
         if protocol == Protocol::Tcp {
             return self
                 .listeners_near(node)
-                .map(|(index, it)| (index, it.binding))
+                .map(|(index, listener)| (index, listener.binding))
                 .collect();
         }
-        let binding = |(index, it): (usize, &Mailbox)| {
-            let socket = &self.sockets[&it.inode];
-            let is_near =
-                socket.protocol == protocol && self.host_index(it.node) == self.host_index(node);
-            Some((index, socket.binding(socket.local.filter(|_| is_near)?)))
-        };
-        self.mailboxes
-            .iter()
-            .enumerate()
-            .filter_map(binding)
-            .collect()
+
+        let host = self.host_index(node);
+        let mut bindings = Vec::new();
+        for (index, mailbox) in self.mailboxes.iter().enumerate() {
+            let socket = &self.sockets[&mailbox.inode];
+            if socket.protocol == protocol
+                && self.host_index(mailbox.node) == host
+                && let Some(local) = socket.local
+            {
+                bindings.push((index, socket.binding(local)));
+            }
+        }
+        bindings
     }
 
     /// Returns the next free ephemeral port on a node's host.
     pub(crate) fn allocate_port(&mut self, node: usize, protocol: Protocol) -> u16 {
-        let (host, taken) = (self.host_index(node), self.bindings_near(node, protocol));
+        let host = self.host_index(node);
+        let bindings = self.bindings_near(node, protocol);
         let next = self.next_ports.entry(host).or_insert(FIRST_EPHEMERAL_PORT);
         loop {
-            let port = std::mem::replace(next, next.checked_add(1).unwrap_or(FIRST_EPHEMERAL_PORT));
-            if taken.iter().all(|(_, it)| it.address.port() != port) {
+            let port = *next;
+            *next = port.checked_add(1).unwrap_or(FIRST_EPHEMERAL_PORT);
+
+            let is_taken = bindings
+                .iter()
+                .any(|(_, binding)| binding.address.port() == port);
+            if !is_taken {
                 return port;
             }
         }
@@ -309,11 +332,22 @@ impl Network {
         socket: &mut Socket,
         to: IpAddr,
     ) -> SocketAddr {
-        let wildcard = unspecified(socket.family).ip();
-        let local = *socket
-            .local
-            .get_or_insert_with(|| (wildcard, self.allocate_port(node, socket.protocol)).into());
-        let ip = match self.host(node).filter(|_| !to.is_loopback()) {
+        let local = match socket.local {
+            Some(local) => local,
+            None => {
+                let port = self.allocate_port(node, socket.protocol);
+                SocketAddr::new(unspecified(socket.family).ip(), port)
+            }
+        };
+        socket.local = Some(local);
+
+        let host = if to.is_loopback() {
+            None
+        } else {
+            self.host(node)
+        };
+
+        let ip = match host {
             Some(host) if to.is_ipv4() => host.ipv4.into(),
             Some(host) => host.ipv6.into(),
             None if local.ip().is_unspecified() || local.is_ipv4() != to.is_ipv4() => {
@@ -331,16 +365,13 @@ impl Network {
 
     /// Returns whether `ip` is an address of a node's own host.
     pub(crate) fn is_local(&self, node: usize, ip: IpAddr) -> bool {
-        ip.is_loopback() || self.host(node).is_some_and(|it| it.has_address(ip))
+        ip.is_loopback() || self.host(node).is_some_and(|host| host.has_address(ip))
     }
 
     /// Returns whether a read by `node` may have a result that only the tracer knows.
     pub(crate) fn must_trap_reads(&self, node: usize) -> bool {
-        self.timed_out_nodes.contains(&node)
-            || self
-                .mailboxes
-                .iter()
-                .any(|it| it.node == node && it.front().is_some())
+        let has_input = |mailbox: &Mailbox| mailbox.node == node && mailbox.front().is_some();
+        self.timed_out_nodes.contains(&node) || self.mailboxes.iter().any(has_input)
     }
 
     /// Returns a new even connection ID.
@@ -358,22 +389,24 @@ impl Network {
     ) -> io::Result<PathBuf> {
         let hub = match &mut self.hub {
             Some(hub) => hub,
-            none => none.insert(Hub::new(directory)?),
+            None => self.hub.insert(Hub::new(directory)?),
         };
-        let (listener, path) = hub.listener(role);
-        while listener.accept().is_ok() {}
-        Ok(path.clone())
+
+        let listener = hub.listener(role);
+        while listener.socket.accept().is_ok() {}
+        Ok(listener.path.clone())
     }
 
     /// Returns the tracer's end of the socket that was just connected to the hub, and watches it.
     pub(crate) fn accept_from_hub(&self, role: SocketRole) -> io::Result<UnixStream> {
         let hub = self.hub.as_ref().ok_or(io::ErrorKind::NotConnected)?;
-        let (stream, _) = hub.listener(role).0.accept()?;
+        let (stream, _) = hub.listener(role).socket.accept()?;
         let key = match role {
-            SocketRole::End(end) => 2 * end.connection + end.side as u64,
+            SocketRole::End(end) => end_to_key(end),
             SocketRole::Listener => LISTENER_KEY,
             SocketRole::Mailbox => MAILBOX_KEY,
         };
+
         let flags = EpollFlags::EPOLLIN | EpollFlags::EPOLLRDHUP | EpollFlags::EPOLLET;
         hub.epoll.add(&stream, EpollEvent::new(flags, key))?;
         Ok(stream)
@@ -405,10 +438,17 @@ impl Network {
 
 /// Returns the end that an epoll key stands for.
 fn key_to_end(key: u64) -> End {
-    match key % 2 == Side::Client as u64 {
-        true => End::client(key / 2),
-        false => End::server(key / 2),
+    let connection = key / 2;
+    if key % 2 == Side::Client as u64 {
+        End::client(connection)
+    } else {
+        End::server(connection)
     }
+}
+
+/// Returns the epoll key of an end.
+fn end_to_key(end: End) -> u64 {
+    2 * end.connection + end.side as u64
 }
 
 impl Footprint for Network {
@@ -417,6 +457,7 @@ impl Footprint for Network {
             EventKind::Socket(SocketEvent::Datagram(datagram)) => datagram.bytes.len(),
             _ => 0,
         };
+
         let sent_bytes: usize = self.events.iter().map(payload_bytes).sum();
         let outbox_bytes: usize = self.ends.values().map(|end| end.outbox.len()).sum();
         let entries = self.ends.len()

@@ -77,8 +77,11 @@ impl Socket {
 
     /// Returns the value of an option, or its default on an Ethernet link.
     pub(crate) fn option(&self, level: i32, name: i32) -> i32 {
+        if let Some(&value) = self.options.get(&(level, name)) {
+            return value;
+        }
+
         match (level, name) {
-            key if let Some(value) = self.options.get(&key) => *value,
             (IPPROTO_TCP, libc::TCP_NODELAY) => 1,
             (IPPROTO_TCP, libc::TCP_MAXSEG) => 1448,
             (IPPROTO_TCP, libc::TCP_KEEPIDLE) => 7200,
@@ -96,24 +99,29 @@ impl Socket {
 
     /// Returns the binding that the socket has at `address`.
     pub(crate) fn binding(&self, address: SocketAddr) -> Binding {
+        let reuses_port = self.has_option(SOL_SOCKET, libc::SO_REUSEPORT);
+        let reuses_address =
+            self.protocol == Protocol::Udp && self.has_option(SOL_SOCKET, libc::SO_REUSEADDR);
         Binding {
             address,
             is_v6_only: self.has_option(IPPROTO_IPV6, libc::IPV6_V6ONLY),
-            is_shared: self.has_option(SOL_SOCKET, libc::SO_REUSEPORT)
-                || self.protocol == Protocol::Udp
-                    && self.has_option(SOL_SOCKET, libc::SO_REUSEADDR),
+            is_shared: reuses_port || reuses_address,
         }
     }
 
     pub(super) fn timeouts(&self) -> Timeouts {
         let option = |name| u64::from(self.option(IPPROTO_TCP, name).unsigned_abs());
-        let user_timeout_ns = Some(option(libc::TCP_USER_TIMEOUT) * 1_000_000).filter(|it| *it > 0);
+        let user_timeout_ns = match option(libc::TCP_USER_TIMEOUT) {
+            0 => None,
+            timeout_ms => Some(timeout_ms * 1_000_000),
+        };
         if !self.has_option(SOL_SOCKET, libc::SO_KEEPALIVE) {
             return Timeouts {
                 user_timeout_ns,
                 ..Timeouts::default()
             };
         }
+
         Timeouts {
             idle_ns: Some(option(libc::TCP_KEEPIDLE) * 1_000_000_000),
             interval_ns: option(libc::TCP_KEEPINTVL) * 1_000_000_000,

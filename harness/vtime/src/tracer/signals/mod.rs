@@ -3,6 +3,8 @@
 pub(super) mod routing;
 pub(super) mod siginfo;
 
+use std::ops::RangeInclusive;
+
 use super::World;
 use super::state::{ProcessId, ResumeAction, ThreadId, WaitReason};
 use super::syscalls::blocked;
@@ -10,6 +12,9 @@ use crate::arch;
 use crate::memory::TraceeMemory;
 use crate::model::signals::{BlockedCallKind, SignalEffect, signal_bit};
 use crate::sys::trace;
+
+/// The numbers of all signals, including the real-time ones.
+pub(super) const ALL_SIGNALS: RangeInclusive<i32> = 1..=64;
 
 impl World {
     /// Handles a signal-delivery stop of the running thread.
@@ -20,13 +25,15 @@ impl World {
             self.resume_thread(id);
             return;
         }
-        if signal == libc::SIGSEGV
-            && (self.try_emulate_instruction(id)
-                || self.debugger.start_next_call(&mut self.tasks, id).is_some())
-        {
-            self.resume_thread(id);
-            return;
+        if signal == libc::SIGSEGV {
+            let is_handled = self.try_emulate_instruction(id)
+                || self.debugger.start_next_call(&mut self.tasks, id).is_some();
+            if is_handled {
+                self.resume_thread(id);
+                return;
+            }
         }
+
         if matches!(
             signal,
             libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU
@@ -37,6 +44,7 @@ impl World {
             self.resume_thread(id);
             return;
         }
+
         let tid = self.thread(id).tid;
         siginfo::virtualize_current(&mut self.tasks, id);
         tracing::trace!(
@@ -58,15 +66,19 @@ impl World {
     /// `false` if the fault has another cause.
     fn try_emulate_instruction(&mut self, id: ThreadId) -> bool {
         let tid = self.thread(id).tid;
+        let Some(registers) = arch::get_registers(tid) else {
+            return false;
+        };
+
+        // Move the emulator out, because reading the clock borrows the whole world.
         let mut instructions = std::mem::take(&mut self.machine.instructions);
         let read_clock_ns = || {
             let local_ns = self.read_clock(id, libc::CLOCK_MONOTONIC_RAW);
             self.node_clock(id).monotonic_ns(local_ns)
         };
-        let updated = arch::get_registers(tid).and_then(|registers| {
-            instructions.emulate(registers, TraceeMemory(tid), read_clock_ns)
-        });
+        let updated = instructions.emulate(registers, TraceeMemory(tid), read_clock_ns);
         self.machine.instructions = instructions;
+
         if let Some(registers) = &updated {
             arch::set_registers(tid, registers);
         }
@@ -78,6 +90,7 @@ impl World {
         if !self.tasks.is_alive(process) {
             return;
         }
+
         let tid = self.tasks.process(process).tid;
         let receiver = routing::choose_signal_receiver(&self.tasks, process, signal);
         match receiver {
@@ -97,35 +110,33 @@ impl World {
         if !self.tasks.processes().contains_key(&process) {
             return;
         }
+
         let owner = self.tasks.process_mut(process);
         let tid = owner.tid;
         let Some(config) = owner.posix_timers.get_mut(&timer) else {
             return;
         };
+
         let expirations = i32::try_from(expirations).unwrap_or(i32::MAX);
         // A timer has at most one pending signal. Further expirations count as overruns.
         if trace::pending_signals(tid) & signal_bit(config.signal) != 0 {
             config.overruns = config.overruns.saturating_add(expirations);
             return;
         }
+
         config.overruns = expirations - 1;
         let config = *config;
         if config.signal == 0 {
             return;
         }
         if config.signal == libc::SIGKILL {
-            return self.signal_process(process, config.signal);
+            self.signal_process(process, config.signal);
+            return;
         }
-        let target_tid = config
-            .thread
-            .and_then(|virtual_id| self.tasks.ids().to_real(virtual_id));
-        let target = target_tid.and_then(|real| self.tasks.find_thread_by_tid(real));
-        let receiver = match target.filter(|id| self.thread(*id).process == process) {
-            Some(target) => Some(target),
-            None => routing::choose_signal_receiver(&self.tasks, process, config.signal),
-        };
-        let to = receiver.map(|id| self.thread(id).tid);
-        trace::queue_timer_signal(tid, to, config.signal, timer, config.value);
+
+        let receiver = routing::choose_timer_receiver(&self.tasks, process, &config);
+        let receiver_tid = receiver.map(|id| self.thread(id).tid);
+        trace::queue_timer_signal(tid, receiver_tid, config.signal, timer, config.value);
         match receiver {
             Some(thread) => self.on_thread_signaled(thread, config.signal),
             None => self.on_process_signaled(process, config.signal),
@@ -155,13 +166,13 @@ impl World {
             return;
         }
         let target = self.tasks.process(process);
-        let (node, first_thread) = (target.node, target.threads.first().copied());
         // The signal may have made a signalfd readable.
-        self.nodes[node].may_wake = true;
-        if let Some(to) =
-            routing::choose_signal_receiver(&self.tasks, process, signal).or(first_thread)
-        {
-            self.on_thread_signaled(to, signal);
+        self.nodes[target.node].may_wake = true;
+
+        let first_thread = target.threads.first().copied();
+        let receiver = routing::choose_signal_receiver(&self.tasks, process, signal);
+        if let Some(thread) = receiver.or(first_thread) {
+            self.on_thread_signaled(thread, signal);
         }
     }
 
@@ -175,6 +186,7 @@ impl World {
         let Some(wait) = self.tasks.wait_reason(id) else {
             return;
         };
+
         let call_kind = match wait {
             WaitReason::Futex if self.thread(id).deadline_ns.is_some() => {
                 BlockedCallKind::NonRestartable
@@ -193,6 +205,7 @@ impl World {
             }
             WaitReason::GlobalClock | WaitReason::Disk | WaitReason::Vfork(_) => return,
         };
+
         let blocked = routing::effective_signal_mask(&self.tasks, id);
         let effect = self
             .thread_process(id)
@@ -205,6 +218,7 @@ impl World {
             self.make_ready(id, ResumeAction::RetrySyscall);
             return;
         }
+
         let written = self.thread(id).bytes_written;
         match effect {
             SignalEffect::None => {}
@@ -226,7 +240,7 @@ impl World {
     /// Applies pending signals to a thread that has blocked again after retrying its system call.
     pub(super) fn apply_pending_signals(&mut self, id: ThreadId) {
         let pending = trace::pending_signals(self.thread(id).tid);
-        for signal in (1..=64).filter(|signal| signal_bit(*signal) & pending != 0) {
+        for signal in ALL_SIGNALS.filter(|signal| signal_bit(*signal) & pending != 0) {
             self.on_thread_signaled(id, signal);
         }
     }
@@ -236,9 +250,11 @@ impl World {
         let thread = self.thread(id);
         let remaining_address = match thread.registers.syscall_number() {
             libc::SYS_nanosleep => thread.registers.arg(1),
+            // Only a relative sleep, which has no flags, reports its remaining time.
             libc::SYS_clock_nanosleep if thread.registers.arg(1) == 0 => thread.registers.arg(3),
             _ => 0,
         };
+
         if remaining_address != 0 {
             let remaining_ns = self.remaining_ns(id, thread.deadline_ns.unwrap_or(0));
             TraceeMemory(thread.tid).write_timespec(remaining_address, remaining_ns);

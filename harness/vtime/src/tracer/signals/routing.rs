@@ -4,7 +4,7 @@ use crate::arch::legacy;
 use crate::memory::TraceeMemory;
 use crate::model::signals::{SignalAction, choose_receiver, signal_bit};
 use crate::sys::trace;
-use crate::tracer::state::{ProcessId, ThreadId, ThreadState};
+use crate::tracer::state::{PosixTimer, ProcessId, ThreadId, ThreadState};
 use crate::tracer::syscalls::blocked;
 use crate::tracer::tasks::Tasks;
 
@@ -20,16 +20,34 @@ pub(crate) fn choose_signal_receiver(
     if target.threads.len() < 2 || signal == libc::SIGKILL {
         return None;
     }
-    let is_leader = |id: &&ThreadId| tasks.thread(**id).tid == target.tid;
-    let leader = target.threads.iter().find(is_leader);
+
+    let leader = target
+        .threads
+        .iter()
+        .find(|&&id| tasks.thread(id).tid == target.tid);
     let main = *leader.or(target.threads.first())?;
-    let alive = |id: &&ThreadId| tasks.thread(**id).state != ThreadState::Zombie;
-    let masks = target.threads.iter().filter(alive);
-    choose_receiver(
-        signal,
-        main,
-        masks.map(|id| (*id, effective_signal_mask(tasks, *id))),
-    )
+    let masks = target
+        .threads
+        .iter()
+        .filter(|&&id| tasks.thread(id).state != ThreadState::Zombie)
+        .map(|&id| (id, effective_signal_mask(tasks, id)));
+    choose_receiver(signal, main, masks)
+}
+
+/// Like [`choose_signal_receiver`], but prefers the thread that a POSIX timer names.
+pub(super) fn choose_timer_receiver(
+    tasks: &Tasks,
+    process: ProcessId,
+    timer: &PosixTimer,
+) -> Option<ThreadId> {
+    if let Some(virtual_id) = timer.thread
+        && let Some(tid) = tasks.ids().to_real(virtual_id)
+        && let Some(thread) = tasks.find_thread_by_tid(tid)
+        && tasks.thread(thread).process == process
+    {
+        return Some(thread);
+    }
+    choose_signal_receiver(tasks, process, timer.signal)
 }
 
 pub(crate) fn is_fatal_signal(tasks: &Tasks, id: ThreadId, signal: i32) -> bool {
@@ -37,6 +55,7 @@ pub(crate) fn is_fatal_signal(tasks: &Tasks, id: ThreadId, signal: i32) -> bool 
     if signal == libc::SIGKILL {
         return true;
     }
+
     let action = tasks.thread_process(id).signal_actions.get(signal);
     if action != SignalAction::Default || ignored.contains(&signal) {
         return false;
@@ -51,8 +70,9 @@ pub(crate) fn effective_signal_mask(tasks: &Tasks, id: ThreadId) -> u64 {
     if tasks.wait_reason(id).is_none() {
         return mask;
     }
-    blocked::temporary_signal_mask(tasks.thread(id))
-        .unwrap_or(mask & !awaited_signals(tasks, id).unwrap_or(0))
+    let temporary_mask = blocked::temporary_signal_mask(tasks.thread(id));
+    let awaited = awaited_signals(tasks, id).unwrap_or(0);
+    temporary_mask.unwrap_or(mask & !awaited)
 }
 
 /// Returns the signals that end the thread's wait without running a handler, or `None` if its
@@ -62,6 +82,7 @@ pub(crate) fn awaited_signals(tasks: &Tasks, id: ThreadId) -> Option<u64> {
     match thread.registers.syscall_number() {
         libc::SYS_rt_sigtimedwait => TraceeMemory(thread.tid).read_u64(thread.registers.arg(0)),
         legacy::SYS_pause => Some(0),
-        _ => blocked::temporary_signal_mask(tasks.thread(id)).map(|_| 0),
+        _ if blocked::temporary_signal_mask(thread).is_some() => Some(0),
+        _ => None,
     }
 }

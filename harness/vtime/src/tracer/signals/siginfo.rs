@@ -2,6 +2,7 @@
 
 use crate::memory::TraceeMemory;
 use crate::sys::trace::{self, SignalInfo};
+use crate::tracer::fields::{read_i32, write_i32};
 use crate::tracer::state::{SiginfoLocation, ThreadId};
 use crate::tracer::tasks::Tasks;
 
@@ -32,6 +33,18 @@ const SIGNALFD_SIGINFO: SiginfoLayout = SiginfoLayout {
 /// Size of both `siginfo_t` and `signalfd_siginfo`.
 const SIGINFO_BYTES: u64 = 128;
 
+// The offsets of `si_signo` and `si_code`, which are the same in both structures.
+const SIGNAL_OFFSET: usize = 0;
+const CODE_OFFSET: usize = 8;
+
+/// Size of `si_utime` and `si_stime` together.
+const CPU_TIMES_BYTES: usize = 16;
+
+/// Returns `si_code`, which tells why a signal was sent.
+pub(crate) fn code(info: &SignalInfo) -> i32 {
+    read_i32(info, CODE_OFFSET)
+}
+
 /// Rewrites the information of the signal with which a thread has stopped.
 pub(super) fn virtualize_current(tasks: &mut Tasks, id: ThreadId) {
     let tid = tasks.thread(id).tid;
@@ -50,48 +63,49 @@ pub(crate) fn virtualize_stored(
     location: SiginfoLocation,
     result: u64,
 ) {
-    let (at, layout, count) = match location {
-        SiginfoLocation::Siginfo(at) => (at, &SIGINFO, 1),
-        SiginfoLocation::Signalfd(at) => (at, &SIGNALFD_SIGINFO, result / SIGINFO_BYTES),
+    let (start, layout, count) = match location {
+        SiginfoLocation::Siginfo(start) => (start, &SIGINFO, 1),
+        SiginfoLocation::Signalfd(start) => (start, &SIGNALFD_SIGINFO, result / SIGINFO_BYTES),
     };
+
     let memory = TraceeMemory(tasks.thread(id).tid);
-    for at in (0..count).map(|index| at + SIGINFO_BYTES * index) {
-        if let Some(mut info) = memory.read_array(at) {
+    for index in 0..count {
+        let address = start + SIGINFO_BYTES * index;
+        if let Some(mut info) = memory.read_array(address) {
             virtualize(tasks, id, &mut info, layout);
-            memory.write(at, &info);
+            memory.write(address, &info);
         }
     }
 }
 
 fn virtualize(tasks: &mut Tasks, id: ThreadId, info: &mut SignalInfo, layout: &SiginfoLayout) {
-    let int = |at: usize| std::array::from_fn(|index| info[at + index]);
-    let [signal, code, sender, timer] =
-        [0, 8, layout.sender, layout.timer].map(|at| i32::from_le_bytes(int(at)));
-    let mut put = |at: usize, value: i32| {
-        info[at..at + 4].copy_from_slice(&value.to_le_bytes());
-    };
-    let is_child = signal == libc::SIGCHLD && (1..=6).contains(&code);
+    let signal = read_i32(info, SIGNAL_OFFSET);
+    let code = code(info);
+    let sender = read_i32(info, layout.sender);
+    let timer = read_i32(info, layout.timer);
+    let is_child =
+        signal == libc::SIGCHLD && (libc::CLD_EXITED..=libc::CLD_CONTINUED).contains(&code);
+
     // Translate the sender's PID. `SI_QUEUE` is excluded, because the sender fills in that
     // field itself, with its virtual PID.
     if is_child || matches!(code, libc::SI_USER | libc::SI_TKILL) {
-        put(
-            layout.sender,
-            tasks
-                .ids()
-                .namespace_to_virtual(tasks.node_index(id), sender)
-                .unwrap_or(0),
-        );
+        let node = tasks.node_index(id);
+        let virtual_pid = tasks.ids().namespace_to_virtual(node, sender);
+        write_i32(info, layout.sender, virtual_pid.unwrap_or(0));
     }
+
     let is_redirected = tasks.thread_mut(id).signals.take_redirected(signal);
     if code == libc::SI_TKILL && is_redirected {
-        put(8, libc::SI_USER);
+        write_i32(info, CODE_OFFSET, libc::SI_USER);
     }
     if code == libc::SI_TIMER {
         let config = tasks.thread_process(id).posix_timers.get(&timer);
-        put(layout.overrun, config.map_or(0, |timer| timer.overruns));
+        let overruns = config.map_or(0, |config| config.overruns);
+        write_i32(info, layout.overrun, overruns);
     }
+
     if is_child {
         // Zero the child's real CPU times.
-        info[layout.cpu_times..layout.cpu_times + 16].fill(0);
+        info[layout.cpu_times..layout.cpu_times + CPU_TIMES_BYTES].fill(0);
     }
 }

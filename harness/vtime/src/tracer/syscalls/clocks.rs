@@ -1,8 +1,11 @@
 //! System calls that read clocks.
 
+use std::mem::offset_of;
+
 use super::{Syscall, SyscallAction, fail_with, succeed_if};
 use crate::model::clock::ClockKind;
 use crate::tracer::World;
+use crate::tracer::fields::write_u64;
 
 /// The clock tick that `times` counts in (`USER_HZ` is 100).
 const TICK_NS: u64 = 10_000_000;
@@ -19,7 +22,8 @@ pub(super) fn clock_gettime(world: &mut World, call: &Syscall) -> SyscallAction 
     }
 
     let now_ns = read_ns(world, call, clock);
-    succeed_if(call.memory.write_timespec(call.args[1], now_ns))
+    let address = call.args[1];
+    succeed_if(call.memory.write_timespec(address, now_ns))
 }
 
 /// Emulates `clock_getres`.
@@ -53,8 +57,8 @@ pub(super) fn time(world: &mut World, call: &Syscall) -> SyscallAction {
 pub(super) fn times(world: &mut World, call: &Syscall) -> SyscallAction {
     let address = call.args[0];
     let cpu_ticks = world.thread_process(call.thread).cpu_ns / TICK_NS;
-    let mut tms = [0; 32];
-    tms[..8].copy_from_slice(&cpu_ticks.to_le_bytes());
+    let mut tms = [0; size_of::<libc::tms>()];
+    write_u64(&mut tms, offset_of!(libc::tms, tms_utime), cpu_ticks);
     if address != 0 && !call.memory.write(address, &tms) {
         return fail_with(libc::EFAULT);
     }
@@ -66,7 +70,8 @@ pub(super) fn times(world: &mut World, call: &Syscall) -> SyscallAction {
 /// Emulates `getrusage`.
 pub(super) fn getrusage(world: &mut World, call: &Syscall) -> SyscallAction {
     let cpu_ns = world.thread_process(call.thread).cpu_ns;
-    succeed_if(write_rusage(call, call.args[1], cpu_ns))
+    let usage = call.args[1];
+    succeed_if(write_rusage(call, usage, cpu_ns))
 }
 
 /// Charges the caller for reading `clock`, and returns the reading.
@@ -78,9 +83,13 @@ fn read_ns(world: &mut World, call: &Syscall, clock: i32) -> u64 {
 /// Writes a `struct rusage` with `cpu_ns` as the user time and a fixed resident set size. Returns
 /// `false` if the address is not writable.
 pub(super) fn write_rusage(call: &Syscall, address: u64, cpu_ns: u64) -> bool {
+    const SECONDS: usize = offset_of!(libc::rusage, ru_utime.tv_sec);
+    const MICROSECONDS: usize = offset_of!(libc::rusage, ru_utime.tv_usec);
+    const MAX_RSS: usize = offset_of!(libc::rusage, ru_maxrss);
+
     let mut usage = [0; RUSAGE_BYTES];
-    usage[..8].copy_from_slice(&(cpu_ns / 1_000_000_000).to_le_bytes());
-    usage[8..16].copy_from_slice(&(cpu_ns % 1_000_000_000 / 1_000).to_le_bytes());
-    usage[32..40].copy_from_slice(&RESIDENT_KIB.to_le_bytes());
+    write_u64(&mut usage, SECONDS, cpu_ns / 1_000_000_000);
+    write_u64(&mut usage, MICROSECONDS, cpu_ns % 1_000_000_000 / 1_000);
+    write_u64(&mut usage, MAX_RSS, RESIDENT_KIB);
     call.memory.write(address, &usage)
 }

@@ -18,53 +18,81 @@ use crate::model::files::{NODE_SHM_DIR, Volume, inode_number};
 use crate::tracer::World;
 
 /// The entries that differ between checkouts of a program, and are left out of its listings.
+const UNLISTED: &[&str] = &[".git", "__pycache__", "runs"];
 /// Below the top, `runs` may be a module.
-const UNLISTED: [&str; 3] = [".git", "__pycache__", "runs"];
+const UNLISTED_BELOW_TOP: &[&str] = &[".git", "__pycache__"];
 /// The offset of the name in a `struct linux_dirent64`.
 const NAME_OFFSET: usize = 19;
+
+/// An entry of a directory. Entries are ordered by name.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Entry {
+    name: Vec<u8>,
+    /// A `DT_*` constant.
+    kind: u8,
+}
+
+impl Entry {
+    fn directory(name: &str) -> Self {
+        Self {
+            name: name.into(),
+            kind: libc::DT_DIR,
+        }
+    }
+
+    /// Encodes a `struct linux_dirent64` for the directory that programs see at `parent`.
+    fn encode(&self, parent: &str, next_offset: u64) -> Vec<u8> {
+        let path = [parent, "/", &String::from_utf8_lossy(&self.name)].concat();
+        let length = (NAME_OFFSET + self.name.len() + 1).next_multiple_of(8);
+
+        let mut record = Vec::with_capacity(length);
+        record.extend(inode_number(&path, 0).to_le_bytes());
+        record.extend(next_offset.to_le_bytes());
+        record.extend((length as u16).to_le_bytes());
+        record.push(self.kind);
+        record.extend(&self.name);
+        record.resize(length, 0);
+        record
+    }
+}
 
 /// Emulates `getdents64`.
 pub(super) fn getdents(world: &mut World, call: &Syscall) -> SyscallAction {
     let fd = call.int_arg(0);
+    let [_, buffer, capacity, ..] = call.args;
     let target = fd_target(call, fd);
-    let (path, ids) = (
-        world.files.visible_name(&target),
-        procfs::list_ids(world, call, &target),
-    );
+    let path = world.files.visible_name(&target);
+    let ids = procfs::list_ids(world, call, &target);
     if ids.is_none() && Volume::of_path(&path) == Volume::Kernel {
         return SyscallAction::PassThrough;
     }
+
     let probe = FdProbe::new(world, call, fd);
     let Some(start) = probe.seek(world, call, 0, Whence::SeekCur) else {
         return fail_with(libc::EBADF);
     };
-    let started = world
-        .thread_process_mut(call.thread)
-        .listings
-        .remove(&fd)
-        .filter(|_| start > 0);
-    let records = match started.map_or_else(|| read_records(&call.fd_link(fd), &path, ids), Ok) {
-        Ok(records) => records,
-        Err(error) => return fail_with(error.raw_os_error().unwrap_or(libc::EIO)),
+
+    let snapshot = world.thread_process_mut(call.thread).listings.remove(&fd);
+    let records = match snapshot {
+        Some(records) if start > 0 => records,
+        _ => match read_records(&call.fd_link(fd), &path, ids) {
+            Ok(records) => records,
+            Err(error) => return fail_with(error.raw_os_error().unwrap_or(libc::EIO)),
+        },
     };
-    let Some(rest @ [_, ..]) = records.get(start..) else {
+
+    if start >= records.len() {
         return SyscallAction::Return(0);
-    };
-    let sizes = rest.iter().scan(0, |sum, it| {
-        *sum += it.len();
-        Some(*sum)
-    });
-    let count = sizes
-        .take_while(|sum| *sum <= call.args[2] as u32 as usize)
-        .count();
-    let bytes = rest[..count].concat();
-    if count == 0 || !call.memory.write(call.args[1], &bytes) {
+    }
+
+    let count = count_fitting(&records[start..], capacity as u32 as usize);
+    let bytes = records[start..start + count].concat();
+    if count == 0 || !call.memory.write(buffer, &bytes) {
         return fail_with(libc::EINVAL);
     }
-    world
-        .thread_process_mut(call.thread)
-        .listings
-        .insert(fd, records);
+
+    let process = world.thread_process_mut(call.thread);
+    process.listings.insert(fd, records);
     match probe.seek(world, call, start + count, Whence::SeekSet) {
         Some(_) => SyscallAction::Return(bytes.len() as i64),
         None => fail_with(libc::EIO),
@@ -74,56 +102,64 @@ pub(super) fn getdents(world: &mut World, call: &Syscall) -> SyscallAction {
 /// Returns a `struct linux_dirent64` for each entry of `dir`, which programs see at `path`.
 /// In `/proc`, `ids` replaces the entries.
 fn read_records(dir: &Path, path: &str, ids: Option<Vec<i32>>) -> io::Result<Vec<Vec<u8>>> {
-    let unlisted: &[&str] = match Volume::of_path(path) {
-        Volume::Program if path.ends_with("/_") => &UNLISTED,
-        Volume::Program => &UNLISTED[..2],
+    let unlisted = match Volume::of_path(path) {
+        Volume::Program if path.ends_with("/_") => UNLISTED,
+        Volume::Program => UNLISTED_BELOW_TOP,
         _ => &[NODE_SHM_DIR],
     };
-    let mut entries = vec![
-        (b".".to_vec(), libc::DT_DIR),
-        (b"..".to_vec(), libc::DT_DIR),
-    ];
-    let lists_files = ids.is_none();
-    entries.extend(
-        ids.into_iter()
-            .flatten()
-            .map(|it| (it.to_string().into(), libc::DT_DIR)),
-    );
-    for entry in fs::read_dir(dir)?.take_while(|_| lists_files) {
-        let (name, kind) = entry.map(|it| (it.file_name(), it.file_type()))?;
-        if unlisted.iter().all(|it| name != *it)
-            && !name
-                .as_encoded_bytes()
-                .starts_with(HIDDEN_PREFIX.as_bytes())
-        {
-            entries.push((name.into_vec(), kind.map_or(libc::DT_UNKNOWN, entry_type)));
+
+    let listing = fs::read_dir(dir)?;
+    let mut entries = Vec::new();
+    if let Some(ids) = ids {
+        for id in ids {
+            entries.push(Entry::directory(&id.to_string()));
+        }
+    } else {
+        for entry in listing {
+            let entry = entry?;
+            let name = entry.file_name().into_vec();
+            let kind = entry.file_type().map_or(libc::DT_UNKNOWN, entry_type);
+            let is_unlisted = unlisted.iter().any(|other| name == other.as_bytes());
+            if !is_unlisted && !name.starts_with(HIDDEN_PREFIX.as_bytes()) {
+                entries.push(Entry { name, kind });
+            }
         }
     }
-    entries[2..].sort_unstable();
-    let encode = |(next, (name, kind)): (u64, (Vec<u8>, u8))| {
-        let inode = inode_number(&[path, "/", &String::from_utf8_lossy(&name)].concat(), 0);
-        let length = (NAME_OFFSET + name.len() + 1).next_multiple_of(8);
-        let padding = &[0; 8][..length - NAME_OFFSET - name.len()];
-        [
-            &inode.to_le_bytes()[..],
-            &next.to_le_bytes(),
-            &(length as u16).to_le_bytes(),
-            &[kind],
-            &name,
-            padding,
-        ]
-        .concat()
-    };
-    Ok((1..).zip(entries).map(encode).collect())
+    entries.sort_unstable();
+
+    let dots = [Entry::directory("."), Entry::directory("..")];
+    let records = dots
+        .iter()
+        .chain(&entries)
+        .enumerate()
+        .map(|(index, entry)| entry.encode(path, index as u64 + 1));
+    Ok(records.collect())
+}
+
+/// Returns the number of leading records that fit in `capacity` bytes.
+fn count_fitting(records: &[Vec<u8>], capacity: usize) -> usize {
+    let mut total = 0;
+    for (index, record) in records.iter().enumerate() {
+        total += record.len();
+        if total > capacity {
+            return index;
+        }
+    }
+    records.len()
 }
 
 fn entry_type(kind: FileType) -> u8 {
-    match kind {
-        _ if kind.is_file() => libc::DT_REG,
-        _ if kind.is_dir() => libc::DT_DIR,
-        _ if kind.is_symlink() => libc::DT_LNK,
-        _ if kind.is_fifo() => libc::DT_FIFO,
-        _ if kind.is_socket() => libc::DT_SOCK,
-        _ => libc::DT_UNKNOWN,
+    if kind.is_file() {
+        libc::DT_REG
+    } else if kind.is_dir() {
+        libc::DT_DIR
+    } else if kind.is_symlink() {
+        libc::DT_LNK
+    } else if kind.is_fifo() {
+        libc::DT_FIFO
+    } else if kind.is_socket() {
+        libc::DT_SOCK
+    } else {
+        libc::DT_UNKNOWN
     }
 }

@@ -53,9 +53,10 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
         }
         _ => {}
     }
+
     tracing::trace!(
         node,
-        tid = call.memory.0,
+        tid = call.tid(),
         time_ns = world.now_ns,
         name = Sysno::new(call.number as usize).map(|number| number.name()),
         args = ?call.args,
@@ -68,6 +69,7 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
     if !world.tasks.is_running(id) {
         return action;
     }
+
     world.count_syscall(id, &call.given_path);
     match action {
         SyscallAction::PassThrough => call.pass_with_args(world, call.args, Fixups::default()),
@@ -86,6 +88,7 @@ fn choose_action(world: &mut World, call: &Syscall, row: &Row) -> SyscallAction 
     {
         return action;
     }
+
     // The call may have been trapped only for the sake of simulated disks or of exploration.
     if !row.condition.holds(world.filter_features(), &call.args) {
         return SyscallAction::PassThrough;

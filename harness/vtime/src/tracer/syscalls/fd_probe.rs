@@ -41,9 +41,12 @@ impl FdProbe {
 
     fn duplicate_fd(world: &World, call: &Syscall, fd: i32) -> Option<Rc<OwnedFd>> {
         let watched = &world.thread(call.thread).watched_fds;
-        if let Some(held) = watched.iter().find(|held| call.is_retry && held.fd == fd) {
+        if call.is_retry
+            && let Some(held) = watched.iter().find(|held| held.fd == fd)
+        {
             return Some(Rc::clone(&held.descriptor));
         }
+
         let pidfd = world.thread_process(call.thread).pidfd.as_ref()?;
         world
             .failures
@@ -77,17 +80,17 @@ impl FdProbe {
         offset: usize,
         whence: Whence,
     ) -> Option<usize> {
-        let result = match &self.method {
-            ProbeMethod::Duplicate(descriptor) => {
-                lseek(descriptor.as_ref()?, offset as i64, whence).ok()
+        let position = match &self.method {
+            ProbeMethod::Duplicate(Some(descriptor)) => {
+                lseek(descriptor, offset as i64, whence).ok()?
             }
-            ProbeMethod::Inject => world.inject(
-                call.thread,
-                libc::SYS_lseek,
-                [self.fd as u64, offset as u64, whence as u64, 0, 0, 0],
-            ),
+            ProbeMethod::Duplicate(None) => return None,
+            ProbeMethod::Inject => {
+                let args = [self.fd as u64, offset as u64, whence as u64, 0, 0, 0];
+                world.inject(call.thread, libc::SYS_lseek, args)?
+            }
         };
-        result?.try_into().ok()
+        usize::try_from(position).ok()
     }
 
     /// Returns the socket type, such as `SOCK_STREAM`, or 0 if the descriptor is not a socket.
@@ -116,20 +119,30 @@ impl FdProbe {
             libc::POLLOUT => libc::SO_SNDTIMEO,
             _ => libc::SO_RCVTIMEO,
         };
-        let deadline_ns = match call.is_retry {
-            true => world.thread(call.thread).deadline_ns,
-            false => Some(self.socket_timeout_ns(world, call, option))
-                .filter(|ns| *ns > 0)
-                .map(|ns| world.relative_deadline_ns(call.thread, ns)),
+
+        let deadline_ns = if call.is_retry {
+            world.thread(call.thread).deadline_ns
+        } else {
+            match self.socket_timeout_ns(world, call, option) {
+                0 => None,
+                timeout_ns => Some(world.relative_deadline_ns(call.thread, timeout_ns)),
+            }
         };
-        world.thread_mut(call.thread).watched_fds = self.into_watch(wanted).into_iter().collect();
+
+        world.thread_mut(call.thread).watched_fds = match self.into_watch(wanted) {
+            Some(watch) => vec![watch],
+            None => Vec::new(),
+        };
         SyscallAction::Block(WaitReason::Io, deadline_ns)
     }
 
     fn socket_timeout_ns(&self, world: &mut World, call: &Syscall, option: i32) -> u64 {
+        // A node's stdin is a pipe.
+        if self.fd == libc::STDIN_FILENO {
+            return 0;
+        }
+
         match &self.method {
-            // A node's stdin is a pipe.
-            _ if self.fd == 0 => 0,
             ProbeMethod::Duplicate(Some(descriptor)) => fd::socket_timeout_ns(descriptor, option),
             ProbeMethod::Duplicate(None) => 0,
             ProbeMethod::Inject => injected_io::socket_timeout_ns(world, call, self.fd, option),

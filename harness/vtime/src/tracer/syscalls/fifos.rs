@@ -26,7 +26,8 @@ pub(super) fn is_blocking_open(call: &Syscall, path: &Path) -> bool {
     {
         return false;
     }
-    let root = format!("/proc/{}/root", call.memory.0);
+
+    let root = format!("/proc/{}/root", call.tid());
     let metadata = Path::new(&root)
         .join(path.strip_prefix("/").unwrap_or(path))
         .metadata();
@@ -45,28 +46,33 @@ pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
 pub(super) fn try_open(world: &mut World, call: &Syscall) -> Option<i64> {
     // The program may have replaced the descriptor with one whose `read` blocks.
     let pending = world.thread_mut(call.thread).pending_fifo_fd.take();
-    let is_intact =
-        |fd: &i32| fd_probe::is_fifo(call, *fd) && injected_io::is_nonblocking(world, call, *fd);
-    let fd = match pending.filter(is_intact) {
-        Some(fd) => fd,
-        None => {
-            let mut args = call.args;
-            args[call.path_index() + 1] |= O_NONBLOCK as u64;
-            // If the thread has exited, the result does not matter.
-            let result = world.inject(call.thread, call.number, args).unwrap_or(0);
-            if result == -i64::from(libc::ENXIO) {
-                return None;
-            }
-            match i32::try_from(result) {
-                Ok(fd) if fd >= 0 => fd,
-                _ => return Some(result),
-            }
+    let fd = if let Some(fd) = pending
+        && fd_probe::is_fifo(call, fd)
+        && injected_io::is_nonblocking(world, call, fd)
+    {
+        fd
+    } else {
+        let flags_index = call.path_index() + 1;
+        let mut args = call.args;
+        args[flags_index] |= O_NONBLOCK as u64;
+
+        // If the thread has exited, the result does not matter.
+        let result = world.inject(call.thread, call.number, args).unwrap_or(0);
+        let has_no_reader = result == -i64::from(libc::ENXIO);
+        if has_no_reader {
+            return None;
+        }
+        match i32::try_from(result) {
+            Ok(fd) if fd >= 0 => fd,
+            _ => return Some(result),
         }
     };
+
     if call.open_flags() & O_ACCMODE == O_RDONLY && !has_writer(world, call, fd) {
         world.thread_mut(call.thread).pending_fifo_fd = Some(fd);
         return None;
     }
+
     let original_flags = call.open_flags() as u64;
     let fd = fd as u64;
     let args = [fd, libc::F_SETFL as u64, original_flags, 0, 0, 0];

@@ -86,27 +86,12 @@ fn replaceable_path<'a>(world: &World, call: &'a Syscall) -> Option<&'a [u8]> {
 
 /// Returns the path to use instead of one that would expose the state of the host.
 fn find_stub(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
-    let content = match path {
-        _ if let Some(content) = resolver_file(path, world.network.hosts()) => content.into(),
-        b"/etc/hostname" | b"/proc/sys/kernel/hostname" => {
-            format!("{}\n", host::host_name(world, call)).into()
-        }
-        // The JVM writes to this file, which fails in a sandbox.
-        b"/proc/self/coredump_filter" => return Some(b"/dev/null".into()),
-        b"/proc/sys/kernel/random/uuid" => {
-            generate_uuid(&mut world.thread_process_mut(call.thread).entropy).into()
-        }
-        _ if !path.starts_with(b"/proc") && !path.starts_with(b"/sys") => return None,
-        _ if let Some(content) = procfs::read(world, call, path) => content,
-        _ => machine_stub(
-            path,
-            MachineView {
-                cpus: world.settings.visible_cpus,
-                monotonic_ns: world.clock_reading_ns(call.thread, libc::CLOCK_MONOTONIC),
-            },
-        )?
-        .into(),
-    };
+    // The JVM writes to this file, which fails in a sandbox.
+    if path == b"/proc/self/coredump_filter" {
+        return Some(b"/dev/null".into());
+    }
+
+    let content = stub_content(world, call, path)?;
     // A program that could write to a shared file would reach the other nodes through it.
     let stub = if world.nodes[world.node_index(call.thread)].is_confined {
         world.files.stubs.shared_file(&content)
@@ -116,15 +101,41 @@ fn find_stub(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> 
     world.failures.check_resources(stub)
 }
 
+/// Returns the contents to show at `path`, or `None` if programs may read the real file.
+fn stub_content(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
+    if let Some(content) = resolver_file(path, world.network.hosts()) {
+        return Some(content.into());
+    }
+    if matches!(path, b"/etc/hostname" | b"/proc/sys/kernel/hostname") {
+        return Some(format!("{}\n", host::host_name(world, call)).into());
+    }
+    if path == b"/proc/sys/kernel/random/uuid" {
+        let entropy = &mut world.thread_process_mut(call.thread).entropy;
+        return Some(generate_uuid(entropy).into());
+    }
+    if !path.starts_with(b"/proc") && !path.starts_with(b"/sys") {
+        return None;
+    }
+    if let Some(content) = procfs::read(world, call, path) {
+        return Some(content);
+    }
+
+    let view = MachineView {
+        cpus: world.settings.visible_cpus,
+        monotonic_ns: world.clock_reading_ns(call.thread, libc::CLOCK_MONOTONIC),
+    };
+    machine_stub(path, view).map(String::into_bytes)
+}
+
 /// Returns the virtualized target of a symlink that contains a process or thread ID.
 fn link_target(world: &World, call: &Syscall, path: &[u8]) -> Option<String> {
     let process = world.tasks.virtual_pid(world.thread(call.thread).process);
     match path {
         b"/proc/self" => Some(process.to_string()),
-        b"/proc/thread-self" => Some(format!(
-            "{process}/task/{}",
-            world.tasks.ids().to_virtual(call.memory.0)?
-        )),
+        b"/proc/thread-self" => {
+            let thread = world.tasks.ids().to_virtual(call.tid())?;
+            Some(format!("{process}/task/{thread}"))
+        }
         _ => None,
     }
 }
@@ -145,8 +156,9 @@ fn record_open(world: &mut World, call: &Syscall, path: &Path, flags: i32) {
 /// Records a file opened for writing outside the node's directory. It may persist into the next
 /// run.
 fn record_external_write(node: &mut Node, path: &Path) {
-    node.external_files
-        .extend(external_path(&node.directory, path));
+    if let Some(external) = external_path(&node.directory, path) {
+        node.external_files.insert(external);
+    }
     if node.external_files.len() > PRUNE_THRESHOLD {
         node.external_files.retain(|path| path.exists());
     }
@@ -159,8 +171,10 @@ const PRUNE_THRESHOLD: usize = 1024;
 fn generate_uuid(entropy: &mut Entropy) -> String {
     let mut bytes = [0; 16];
     entropy.fill(&mut bytes);
-    bytes[6] = bytes[6] & 0x0f | 0x40;
-    bytes[8] = bytes[8] & 0x3f | 0x80;
+    // Set the version and the variant. See RFC 9562, section 5.4.
+    bytes[6] = (bytes[6] & 0x0f) | 0x40;
+    bytes[8] = (bytes[8] & 0x3f) | 0x80;
+
     let hex = format!("{:032x}", u128::from_be_bytes(bytes));
     let parts = [
         &hex[..8],

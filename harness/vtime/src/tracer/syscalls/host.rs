@@ -1,15 +1,19 @@
 //! Virtualizes the host's randomness, CPUs, memory size and name.
 
-use super::{Syscall, SyscallAction, fail_with};
+use std::mem::offset_of;
+
+use super::{Syscall, SyscallAction, fail_with, succeed_if};
 use crate::model::paths::contents::{FREE_BYTES, KERNEL_RELEASE, MEMORY_BYTES};
 use crate::tracer::World;
+use crate::tracer::fields::{write_i16, write_u32, write_u64};
 
 /// The maximum number of bytes that one `getrandom` call returns.
 const MAX_RANDOM_BYTES: u64 = 1 << 20;
 
 /// Emulates `getcpu`, which always reports CPU 0 in NUMA node 0.
 pub(super) fn getcpu(_world: &mut World, call: &Syscall) -> SyscallAction {
-    for &address in &call.args[..2] {
+    let [cpu, numa_node, ..] = call.args;
+    for address in [cpu, numa_node] {
         if address != 0 && !call.memory.write(address, &0u32.to_le_bytes()) {
             return fail_with(libc::EFAULT);
         }
@@ -19,9 +23,11 @@ pub(super) fn getcpu(_world: &mut World, call: &Syscall) -> SyscallAction {
 
 /// Validates the arguments of `sched_setaffinity`, which has no effect.
 pub(super) fn sched_setaffinity(_world: &mut World, call: &Syscall) -> SyscallAction {
-    if call.int_arg(0) < 0 {
+    let pid = call.int_arg(0);
+    let mask_address = call.args[2];
+    if pid < 0 {
         fail_with(libc::ESRCH)
-    } else if call.memory.read_u64(call.args[2]) == Some(0) {
+    } else if call.memory.read_u64(mask_address) == Some(0) {
         fail_with(libc::EINVAL)
     } else {
         SyscallAction::Return(0)
@@ -30,13 +36,13 @@ pub(super) fn sched_setaffinity(_world: &mut World, call: &Syscall) -> SyscallAc
 
 /// Emulates `getrandom`.
 pub(super) fn getrandom(world: &mut World, call: &Syscall) -> SyscallAction {
-    let length = call.args[1].min(MAX_RANDOM_BYTES) as usize;
+    let [buffer, capacity, ..] = call.args;
+    let length = capacity.min(MAX_RANDOM_BYTES) as usize;
     let mut bytes = vec![0; length];
-    world
-        .thread_process_mut(call.thread)
-        .entropy
-        .fill(&mut bytes);
-    if call.memory.write(call.args[0], &bytes) {
+    let entropy = &mut world.thread_process_mut(call.thread).entropy;
+    entropy.fill(&mut bytes);
+
+    if call.memory.write(buffer, &bytes) {
         SyscallAction::Return(length as i64)
     } else {
         fail_with(libc::EFAULT)
@@ -45,30 +51,34 @@ pub(super) fn getrandom(world: &mut World, call: &Syscall) -> SyscallAction {
 
 /// Emulates `sysinfo`.
 pub(super) fn sysinfo(world: &mut World, call: &Syscall) -> SyscallAction {
-    let mut info = [0; 112];
+    const SYSINFO_BYTES: usize = 112;
+    const PROCESS_COUNT: i16 = 100;
+
+    let address = call.args[0];
     let uptime = world.clock_reading_ns(call.thread, libc::CLOCK_MONOTONIC) / 1_000_000_000;
-    info[..8].copy_from_slice(&uptime.to_le_bytes());
-    info[32..40].copy_from_slice(&MEMORY_BYTES.to_le_bytes());
-    info[40..48].copy_from_slice(&FREE_BYTES.to_le_bytes());
-    info[80..82].copy_from_slice(&100u16.to_le_bytes());
-    info[104..108].copy_from_slice(&1u32.to_le_bytes());
-    if call.memory.write(call.args[0], &info) {
-        SyscallAction::Return(0)
-    } else {
-        fail_with(libc::EFAULT)
-    }
+
+    let mut info = [0; SYSINFO_BYTES];
+    write_u64(&mut info, offset_of!(libc::sysinfo, uptime), uptime);
+    write_u64(&mut info, offset_of!(libc::sysinfo, totalram), MEMORY_BYTES);
+    write_u64(&mut info, offset_of!(libc::sysinfo, freeram), FREE_BYTES);
+    write_i16(&mut info, offset_of!(libc::sysinfo, procs), PROCESS_COUNT);
+    write_u32(&mut info, offset_of!(libc::sysinfo, mem_unit), 1);
+    succeed_if(call.memory.write(address, &info))
 }
 
 /// Emulates `sched_getaffinity` with a mask of the CPUs that are visible to tracees.
 pub(super) fn sched_getaffinity(world: &mut World, call: &Syscall) -> SyscallAction {
     let visible = world.settings.visible_cpus.clamp(1, 64);
-    let mask = u64::MAX >> (64 - visible);
-    if call.int_arg(0) < 0 {
+    let mask = (u64::MAX >> (64 - visible)).to_le_bytes();
+
+    let pid = call.int_arg(0);
+    let [_, capacity, mask_address, ..] = call.args;
+    if pid < 0 {
         fail_with(libc::ESRCH)
-    } else if call.args[1] < 8 {
+    } else if capacity < mask.len() as u64 {
         fail_with(libc::EINVAL)
-    } else if call.memory.write(call.args[2], &mask.to_le_bytes()) {
-        SyscallAction::Return(8)
+    } else if call.memory.write(mask_address, &mask) {
+        SyscallAction::Return(mask.len() as i64)
     } else {
         fail_with(libc::EFAULT)
     }
@@ -79,7 +89,7 @@ pub(super) fn host_name<'a>(world: &'a World, call: &Syscall) -> &'a str {
     world
         .network
         .host(world.node_index(call.thread))
-        .map_or("localhost", |it| &it.name)
+        .map_or("localhost", |host| &host.name)
 }
 
 /// Emulates `uname`.
@@ -92,14 +102,9 @@ pub(super) fn uname(world: &mut World, call: &Syscall) -> SyscallAction {
         std::env::consts::ARCH,
         "(none)",
     ];
-    match call.memory.write(
-        call.args[0],
-        fields
-            .map(|it| format!("{it:\0<65.64}"))
-            .concat()
-            .as_bytes(),
-    ) {
-        true => SyscallAction::Return(0),
-        false => fail_with(libc::EFAULT),
-    }
+
+    // Each field of `struct utsname` has up to 64 characters, and is padded to 65 with NULs.
+    let utsname = fields.map(|field| format!("{field:\0<65.64}")).concat();
+    let address = call.args[0];
+    succeed_if(call.memory.write(address, utsname.as_bytes()))
 }

@@ -32,20 +32,27 @@ fn get(world: &mut World, call: &Syscall, control_call: i64, flags: i32) -> Sysc
     let node = world.node_index(call.thread);
     let key = call.int_arg(0);
     let objects = &world.nodes[node].ipc_objects;
-    let known = objects
-        .iter()
-        .position(|it| (it.control_call, it.key) == (control_call, Some(key)));
-    match known {
-        _ if key == IPC_PRIVATE => {}
-        Some(_) if !flags & (IPC_CREAT | IPC_EXCL) == 0 => return fail_with(libc::EEXIST),
-        Some(index) => return SyscallAction::Return(index as i64),
-        None if flags & IPC_CREAT == 0 => return fail_with(libc::ENOENT),
-        None => {}
+    if key != IPC_PRIVATE {
+        let may_create = flags & IPC_CREAT != 0;
+        let must_create = may_create && flags & IPC_EXCL != 0;
+        let existing = objects
+            .iter()
+            .position(|object| object.control_call == control_call && object.key == Some(key));
+        match existing {
+            Some(_) if must_create => return fail_with(libc::EEXIST),
+            Some(index) => return SyscallAction::Return(index as i64),
+            None if !may_create => return fail_with(libc::ENOENT),
+            None => {}
+        }
     }
-    if objects.iter().flat_map(|it| it.key).count() >= MAX_OBJECTS {
+
+    let live_count = objects.iter().filter(|object| object.key.is_some()).count();
+    if live_count >= MAX_OBJECTS {
         return fail_with(libc::ENOSPC);
     }
-    let (index, mut args) = (objects.len(), call.args);
+
+    let index = objects.len();
+    let mut args = call.args;
     args[0] = IPC_PRIVATE as u64;
     match world.inject(call.thread, call.number, args) {
         Some(id @ 0..) => {
@@ -56,7 +63,8 @@ fn get(world: &mut World, call: &Syscall, control_call: i64, flags: i32) -> Sysc
             });
             SyscallAction::Return(index as i64)
         }
-        error => error.map_or(fail_with(libc::EIO), SyscallAction::Return),
+        Some(error) => SyscallAction::Return(error),
+        None => fail_with(libc::EIO),
     }
 }
 
@@ -87,17 +95,22 @@ fn translate_id(world: &World, call: &mut Syscall, control_call: i64) {
 
 /// Handles `shmctl`, `semctl` and `msgctl`. Refuses the commands that list the host's objects.
 pub(super) fn control(world: &mut World, call: &Syscall) -> SyscallAction {
-    let (is_semaphore, node) = (call.number == SYS_semctl, world.node_index(call.thread));
-    match call.int_arg(1 + usize::from(is_semaphore)) {
+    let node = world.node_index(call.thread);
+    let id = i64::from(call.int_arg(0));
+    let is_semaphore = call.number == SYS_semctl;
+    let command = if is_semaphore {
+        call.int_arg(2)
+    } else {
+        call.int_arg(1)
+    };
+
+    match command {
         libc::IPC_RMID => {
-            let is_named = |it: &&mut IpcObject| {
-                (it.control_call, it.id) == (call.number, call.int_arg(0).into())
-            };
-            world.nodes[node]
-                .ipc_objects
-                .iter_mut()
-                .filter(is_named)
-                .for_each(|it| it.key = None);
+            for object in &mut world.nodes[node].ipc_objects {
+                if object.control_call == call.number && object.id == id {
+                    object.key = None;
+                }
+            }
         }
         libc::IPC_STAT => {}
         libc::GETPID..=libc::SETALL if is_semaphore => {}

@@ -40,13 +40,16 @@ mod users;
 mod wait;
 mod writes;
 
+use std::mem::offset_of;
 use std::path::PathBuf;
 
 use crate::arch;
 use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::model::signals::signal_bit;
+use crate::sys::trace::Tid;
 use crate::tracer::World;
+use crate::tracer::fields::read_u64;
 use crate::tracer::state::{Fixups, Thread, ThreadId, WaitReason};
 pub(crate) use condition::Features;
 pub(crate) use dispatch::{dispatch, rewrite_metadata};
@@ -85,6 +88,13 @@ fn succeed_if(is_written: bool) -> SyscallAction {
     } else {
         fail_with(libc::EFAULT)
     }
+}
+
+/// A range of a tracee's memory, as in `struct iovec`. Both values are untrusted.
+#[derive(Clone, Copy, Default)]
+struct Buffer {
+    address: u64,
+    length: u64,
 }
 
 /// The form in which a call that reads or writes takes its data.
@@ -161,11 +171,29 @@ pub(crate) struct Syscall {
 }
 
 impl Syscall {
+    /// Returns the real ID of the calling thread.
+    fn tid(&self) -> Tid {
+        self.memory.0
+    }
+
+    /// Returns all arguments as C `int`s.
+    fn int_args(&self) -> [i32; 6] {
+        self.args.map(|arg| arg as i32)
+    }
+
+    /// Returns the pointer in argument `index`, with the length in the next argument.
+    fn buffer_arg(&self, index: usize) -> Buffer {
+        Buffer {
+            address: self.args[index],
+            length: self.args[index + 1],
+        }
+    }
+
     /// Returns the link in `/proc` to one of the caller's descriptors, or to `AT_FDCWD`.
     fn fd_link(&self, fd: i32) -> PathBuf {
         match fd {
-            libc::AT_FDCWD => format!("/proc/{}/cwd", self.memory.0).into(),
-            _ => format!("/proc/{}/fd/{fd}", self.memory.0).into(),
+            libc::AT_FDCWD => format!("/proc/{}/cwd", self.tid()).into(),
+            _ => format!("/proc/{}/fd/{fd}", self.tid()).into(),
         }
     }
 
@@ -188,48 +216,47 @@ impl Syscall {
     /// Copies `bytes` to the buffer in argument `index`, up to the capacity in the next argument,
     /// and returns their number.
     fn return_bytes(&self, index: usize, bytes: &[u8]) -> SyscallAction {
-        let count = bytes.len().min(self.args[index + 1] as u32 as usize);
-        match self.memory.write(self.args[index], &bytes[..count]) {
-            true => SyscallAction::Return(count as i64),
-            false => fail_with(libc::EFAULT),
+        let buffer = self.buffer_arg(index);
+        let count = bytes.len().min(buffer.length as u32 as usize);
+        if self.memory.write(buffer.address, &bytes[..count]) {
+            SyscallAction::Return(count as i64)
+        } else {
+            fail_with(libc::EFAULT)
         }
     }
 
     /// Passes the call to the kernel with `args`. The tracee's own are restored afterwards.
     fn pass_with_args(&self, world: &World, args: [u64; 6], mut fixups: Fixups) -> SyscallAction {
         let given = world.thread(self.thread).registers;
-        let mut changed = (0..args.len())
-            .filter(|it| args[*it] != given.arg(*it))
-            .peekable();
+        let is_changed = |index: usize| args[index] != given.arg(index);
+
         // An injected call may have rewound the thread, so the saved registers are not current.
-        if let Some(mut registers) = changed
-            .peek()
-            .and_then(|_| arch::get_registers(self.memory.0))
+        if (0..args.len()).any(is_changed)
+            && let Some(mut registers) = arch::get_registers(self.tid())
         {
-            for index in changed {
+            for index in (0..args.len()).filter(|&index| is_changed(index)) {
                 registers.set_arg(index, args[index]);
                 fixups.args[index] = Some(given.arg(index));
             }
-            arch::set_registers(self.memory.0, &registers);
+            arch::set_registers(self.tid(), &registers);
         }
         SyscallAction::PassWithFixups(fixups)
     }
 
-    /// Reads an `iovec` array as pairs of an address and a length. Fails with an errno.
-    fn read_iovecs(&self, array: u64, count: u64) -> Result<Vec<(u64, u64)>, i32> {
+    /// Reads an `iovec` array. Fails with an errno.
+    fn read_iovecs(&self, array: u64, count: u64) -> Result<Vec<Buffer>, i32> {
+        const IOVEC_BYTES: usize = size_of::<libc::iovec>();
         if count > libc::UIO_MAXIOV as u64 {
             return Err(libc::EINVAL);
         }
-        let bytes = self
-            .memory
-            .read_vec(array, count as usize * size_of::<libc::iovec>())
-            .ok_or(libc::EFAULT)?;
-        let pairs = bytes
-            .as_chunks()
-            .0
-            .iter()
-            .map(|it| u128::from_le_bytes(*it));
-        Ok(pairs.map(|it| (it as u64, (it >> 64) as u64)).collect())
+
+        let length = count as usize * IOVEC_BYTES;
+        let bytes = self.memory.read_vec(array, length).ok_or(libc::EFAULT)?;
+        let buffers = bytes.chunks_exact(IOVEC_BYTES).map(|iovec| Buffer {
+            address: read_u64(iovec, offset_of!(libc::iovec, iov_base)),
+            length: read_u64(iovec, offset_of!(libc::iovec, iov_len)),
+        });
+        Ok(buffers.collect())
     }
 
     /// Returns argument `index` as a C `int`.

@@ -4,15 +4,15 @@ use libc::{POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
 
 use super::fd_probe::FdProbe;
 use super::injected_io::{MAX_POLL_FDS, fd_set_size};
-use super::poll_calls::{Interface, PollCall, TimeoutArg};
+use super::poll_calls::{Interface, PollCall, TimeoutArg, pollfd};
 use super::{Syscall, SyscallAction, fail_with, injected_io};
 use crate::command::TimeNs;
 use crate::sys::fd;
 use crate::sys::trace::{may_have_pending_signal, pending_signals};
+use crate::tracer::fields::{read_i16, read_i32, write_i16};
 use crate::tracer::state::{WaitReason, WatchedFd};
 use crate::tracer::{World, go_runtime};
 
-const POLLFD_BYTES: usize = 8;
 const MAX_EPOLL_EVENTS: usize = 4096;
 
 /// Handles `poll`, `select`, `epoll_wait` and their variants. Blocks the thread if no descriptor is
@@ -20,21 +20,20 @@ const MAX_EPOLL_EVENTS: usize = 4096;
 pub(super) fn handle(world: &mut World, call: &Syscall, poll: PollCall) -> SyscallAction {
     if let Some(mask) = poll.signal_mask
         && let Some(blocked) = mask.read(world.thread(call.thread))
-        && pending_signals(call.memory.0) & !blocked != 0
+        && pending_signals(call.tid()) & !blocked != 0
     {
         // An unblocked signal is pending, so the kernel runs its handler and returns at once.
         return SyscallAction::PassThrough;
     }
+
     let mut watched = Vec::new();
     match poll_nonblocking(world, call, poll, &mut watched) {
         Err(errno) => fail_with(errno),
         Ok(0) => {
             // If any descriptor could not be duplicated, watch none. Only retrying the call can
             // then detect readiness.
-            world.thread_mut(call.thread).watched_fds = watched
-                .into_iter()
-                .collect::<Option<_>>()
-                .unwrap_or_default();
+            let all_watched: Option<Vec<WatchedFd>> = watched.into_iter().collect();
+            world.thread_mut(call.thread).watched_fds = all_watched.unwrap_or_default();
             wait(world, call, poll)
         }
         Ok(count) => {
@@ -58,7 +57,8 @@ pub(super) fn clear_fd_sets(call: &Syscall, poll: PollCall) {
     if poll.interface != Interface::Select {
         return;
     }
-    for &address in &call.args[1..4] {
+    let [_, readfds, writefds, exceptfds, ..] = call.args;
+    for address in [readfds, writefds, exceptfds] {
         if address != 0 {
             call.memory.write(address, &vec![0; fd_set_size(call)]);
         }
@@ -115,30 +115,36 @@ fn poll_nonblocking(
 /// Signals are checked first. If the tracer polled a signalfd that is ready for the tracee, the
 /// kernel would remove it from the epoll's ready list, and the event would be lost.
 fn is_idle_epoll(world: &World, call: &Syscall) -> bool {
-    let can_check = call.is_retry && world.machine.capabilities.has_pidfd_getfd;
-    let pidfd = world.thread_process(call.thread).pidfd.as_ref();
-    pidfd
-        .filter(|_| can_check && !may_have_pending_signal(call.memory.0))
-        .and_then(|pidfd| fd::pidfd_getfd(pidfd, call.int_arg(0)).ok())
-        .is_some_and(|epoll| fd::poll(&epoll, POLLIN) == 0)
+    if !call.is_retry || !world.machine.capabilities.has_pidfd_getfd {
+        return false;
+    }
+    let Some(pidfd) = &world.thread_process(call.thread).pidfd else {
+        return false;
+    };
+    if may_have_pending_signal(call.tid()) {
+        return false;
+    }
+
+    let epfd = call.int_arg(0);
+    fd::pidfd_getfd(pidfd, epfd).is_ok_and(|epoll| fd::poll(&epoll, POLLIN) == 0)
 }
 
 /// The descriptors to watch, with `None` for each one that cannot be watched.
 type WatchList = Vec<Option<WatchedFd>>;
 
 fn poll(world: &mut World, call: &Syscall, watched: &mut WatchList) -> Result<i64, i32> {
-    let count = call.args[1] as usize;
-    if count > MAX_POLL_FDS {
+    let [fds, nfds, ..] = call.args;
+    if nfds as usize > MAX_POLL_FDS {
         return Err(libc::EINVAL);
     }
-    let mut entries = call
-        .memory
-        .read_vec(call.args[0], count * POLLFD_BYTES)
-        .ok_or(libc::EFAULT)?;
-    let (mut ready, mut is_changed) = (0, false);
-    for entry in entries.chunks_exact_mut(POLLFD_BYTES) {
-        let fd = i32::from_le_bytes([entry[0], entry[1], entry[2], entry[3]]);
-        let wanted = i16::from_le_bytes([entry[4], entry[5]]);
+    let length = nfds as usize * pollfd::BYTES;
+    let mut entries = call.memory.read_vec(fds, length).ok_or(libc::EFAULT)?;
+
+    let mut ready = 0;
+    let mut is_changed = false;
+    for entry in entries.chunks_exact_mut(pollfd::BYTES) {
+        let fd = read_i32(entry, pollfd::FD);
+        let wanted = read_i16(entry, pollfd::EVENTS);
         let revents = if fd < 0 {
             0
         } else {
@@ -147,35 +153,46 @@ fn poll(world: &mut World, call: &Syscall, watched: &mut WatchList) -> Result<i6
             watched.push(probe.into_watch(wanted));
             revents
         };
-        is_changed |= entry[6..] != revents.to_le_bytes();
-        entry[6..].copy_from_slice(&revents.to_le_bytes());
-        ready += i64::from(revents != 0);
+        is_changed |= read_i16(entry, pollfd::REVENTS) != revents;
+        write_i16(entry, pollfd::REVENTS, revents);
+        if revents != 0 {
+            ready += 1;
+        }
     }
+
     if is_changed && (ready > 0 || !call.is_retry) {
-        call.memory.write(call.args[0], &entries);
+        call.memory.write(fds, &entries);
     }
     Ok(ready)
 }
 
 fn select(world: &mut World, call: &Syscall, watched: &mut WatchList) -> Result<i64, i32> {
-    let count = (call.args[0] as usize).min(MAX_POLL_FDS);
-    let kinds = [
-        (POLLIN, POLLIN | POLLHUP | POLLERR),
-        (POLLOUT, POLLOUT | POLLERR),
-        (POLLPRI, POLLPRI),
+    let [nfds, readfds, writefds, exceptfds, ..] = call.args;
+    let count = (nfds as usize).min(MAX_POLL_FDS);
+    // Each set, with the event to poll for and the events that count as ready.
+    let sets = [
+        (readfds, POLLIN, POLLIN | POLLHUP | POLLERR),
+        (writefds, POLLOUT, POLLOUT | POLLERR),
+        (exceptfds, POLLPRI, POLLPRI),
     ];
+
     let mut results = Vec::new();
     let mut ready = 0;
-    for (at, (wanted, ready_mask)) in call.args[1..4].iter().zip(kinds) {
-        if *at == 0 {
+    for (address, wanted, ready_mask) in sets {
+        if address == 0 {
             continue;
         }
         let requested = call
             .memory
-            .read_vec(*at, fd_set_size(call))
+            .read_vec(address, fd_set_size(call))
             .ok_or(libc::EFAULT)?;
+
         let mut ready_set = vec![0u8; requested.len()];
-        for fd in (0..count).filter(|fd| requested[fd / 8] >> (fd % 8) & 1 == 1) {
+        for fd in 0..count {
+            let bit = 1 << (fd % 8);
+            if requested[fd / 8] & bit == 0 {
+                continue;
+            }
             let probe = FdProbe::new(world, call, fd as i32);
             let events = probe.poll(world, call, wanted);
             watched.push(probe.into_watch(wanted));
@@ -183,32 +200,36 @@ fn select(world: &mut World, call: &Syscall, watched: &mut WatchList) -> Result<
                 return Err(libc::EBADF);
             }
             if events & ready_mask != 0 {
-                ready_set[fd / 8] |= 1 << (fd % 8);
+                ready_set[fd / 8] |= bit;
                 ready += 1;
             }
         }
-        results.push((*at, ready_set));
+        results.push((address, ready_set));
     }
+
     if ready > 0 {
-        for (at, ready_set) in results {
-            call.memory.write(at, &ready_set);
+        for (address, ready_set) in results {
+            call.memory.write(address, &ready_set);
         }
     }
     Ok(ready)
 }
 
 fn epoll(world: &World, call: &Syscall, watched: &mut WatchList) -> Result<i64, i32> {
-    let max_events = call.int_arg(2);
+    let [epfd, _, max_events, ..] = call.int_args();
+    let events = call.args[1];
     if max_events <= 0 {
         return Err(libc::EINVAL);
     }
+
     let max_events = (max_events as usize).min(MAX_EPOLL_EVENTS);
-    let probe = FdProbe::new(world, call, call.int_arg(0));
+    let probe = FdProbe::new(world, call, epfd);
     let (bytes, count) = probe
         .epoll_wait(max_events)
-        .map_err(|e| e.raw_os_error().unwrap_or(libc::EINVAL))?;
+        .map_err(|error| error.raw_os_error().unwrap_or(libc::EINVAL))?;
     watched.push(probe.into_watch(POLLIN));
-    if call.memory.write(call.args[1], &bytes) {
+
+    if call.memory.write(events, &bytes) {
         Ok(count as i64)
     } else {
         Err(libc::EFAULT)
@@ -222,6 +243,7 @@ fn wait(world: &mut World, call: &Syscall, poll: PollCall) -> SyscallAction {
         let deadline_ns = world.thread(id).deadline_ns;
         return SyscallAction::Block(WaitReason::Io, deadline_ns);
     }
+
     match timeout(call, poll.timeout) {
         Err(()) => fail_with(libc::EINVAL),
         Ok(Some(0)) => {

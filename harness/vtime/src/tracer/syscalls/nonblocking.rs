@@ -7,10 +7,12 @@ use super::{Syscall, SyscallAction};
 use crate::command::TimeNs;
 use crate::image::page;
 use crate::tracer::World;
+use crate::tracer::fields::{read_i16, write_i16};
 use crate::tracer::state::WaitReason;
 
 /// The size of `struct sembuf`: `sem_num`, `sem_op` and `sem_flg`, 2 bytes each.
 const SEMBUF_BYTES: usize = 6;
+const SEM_FLG_OFFSET: usize = 4;
 /// The maximum number of `sembuf` entries that are copied to the scratch area.
 const MAX_SEMBUFS: usize = 300;
 
@@ -134,6 +136,7 @@ impl NonBlockingCall {
                 libc::EAGAIN
             }
         };
+
         Some(Self {
             args,
             number,
@@ -143,27 +146,33 @@ impl NonBlockingCall {
 
     /// Injects the system call and returns its result, or `None` if it would block.
     fn try_execute(&self, world: &mut World, call: &Syscall) -> Option<i64> {
-        let result = world.inject(call.thread, self.number, self.args);
         // If the thread has exited, the result does not matter.
-        let result = result.unwrap_or(0);
-        (result != -i64::from(self.would_block_errno)).then_some(result)
+        let result = world
+            .inject(call.thread, self.number, self.args)
+            .unwrap_or(0);
+        let would_block = result == -i64::from(self.would_block_errno);
+        if would_block { None } else { Some(result) }
     }
 }
 
 /// Copies the semaphore operations to the scratch area with `IPC_NOWAIT` set. Returns `None` if one
 /// of them already has that flag, or if they cannot be copied.
 fn write_nowait_sembufs(call: &Syscall) -> Option<()> {
-    let count = usize::try_from(call.args[2]).ok()?;
-    let mut operations = (count <= MAX_SEMBUFS)
-        .then(|| call.memory.read_vec(call.args[1], count * SEMBUF_BYTES))
-        .flatten()?;
+    const NO_WAIT: i16 = libc::IPC_NOWAIT as i16;
+
+    let [_, sops, nsops, ..] = call.args;
+    let count = usize::try_from(nsops).ok()?;
+    if count > MAX_SEMBUFS {
+        return None;
+    }
+
+    let mut operations = call.memory.read_vec(sops, count * SEMBUF_BYTES)?;
     for operation in operations.chunks_exact_mut(SEMBUF_BYTES) {
-        let flags = i16::from_le_bytes([operation[4], operation[5]]);
-        let no_wait = i16::try_from(libc::IPC_NOWAIT).ok()?;
-        if flags & no_wait != 0 {
+        let flags = read_i16(operation, SEM_FLG_OFFSET);
+        if flags & NO_WAIT != 0 {
             return None;
         }
-        operation[4..].copy_from_slice(&(flags | no_wait).to_le_bytes());
+        write_i16(operation, SEM_FLG_OFFSET, flags | NO_WAIT);
     }
     call.memory.write(page::SCRATCH, &operations).then_some(())
 }

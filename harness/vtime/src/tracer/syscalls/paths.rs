@@ -6,7 +6,7 @@
 
 use std::ffi::OsStr;
 use std::fs;
-use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use super::fd_probe::socket_inode;
@@ -44,18 +44,37 @@ impl PathArg {
     /// Splits `path` into the link in `/proc` to the directory at which it starts, and the rest.
     pub(super) fn split<'a>(self, call: &Syscall, path: &'a [u8]) -> (PathBuf, &'a Path) {
         let path = Path::new(OsStr::from_bytes(path));
-        match (path.strip_prefix("/proc/self/cwd"), self) {
-            (Err(_), At(index)) => (call.fd_link(call.int_arg(index)), path),
-            (rest, _) => (call.fd_link(libc::AT_FDCWD), rest.unwrap_or(path)),
+        if let Ok(rest) = path.strip_prefix("/proc/self/cwd") {
+            return (call.fd_link(libc::AT_FDCWD), rest);
         }
+        (call.fd_link(self.dirfd(call)), path)
+    }
+
+    /// Returns the descriptor of the directory at which a relative path starts, or `AT_FDCWD`.
+    fn dirfd(self, call: &Syscall) -> i32 {
+        match self {
+            At(index) => call.int_arg(index),
+            Cwd(_) | Target => libc::AT_FDCWD,
+        }
+    }
+
+    /// Returns the real directory at which `path` starts, or `None` for the target of a link.
+    fn base_directory(self, call: &Syscall, path: &[u8]) -> Option<PathBuf> {
+        if matches!(self, Target) {
+            return None;
+        }
+        let (link, _) = self.split(call, path);
+        fs::read_link(link).ok()
     }
 
     /// Makes `path`, the value of this argument, absolute.
     pub(super) fn resolve(self, call: &Syscall, path: &[u8]) -> Option<PathBuf> {
-        match self.split(call, path) {
-            (_, rest) if rest.is_absolute() => Some(rest.to_owned()),
-            (link, rest) => Some(fs::read_link(link).ok()?.join(rest)),
+        let (link, rest) = self.split(call, path);
+        if rest.is_absolute() {
+            return Some(rest.to_owned());
         }
+        let directory = fs::read_link(link).ok()?;
+        Some(directory.join(rest))
     }
 }
 
@@ -71,12 +90,20 @@ pub(super) fn translate(world: &World, call: &mut Syscall) {
             }
             continue;
         };
-        let real = real_path(world, call, *arg, &given).filter(|it| write_path(call, address, it));
-        if real.is_some() {
-            call.args[arg.index()] = address;
+
+        let mut replacement = None;
+        if let Some(real) = real_path(world, call, *arg, &given) {
+            let is_written = write_path(call, address, &real);
+            if is_written {
+                call.args[arg.index()] = address;
+                replacement = Some(real);
+            }
         }
-        if address == PATH_ADDRESSES[0] {
-            (call.path, call.given_path) = (real.or_else(|| Some(given.clone())), given);
+
+        let is_first_path = address == PATH_ADDRESSES[0];
+        if is_first_path {
+            call.path = Some(replacement.unwrap_or_else(|| given.clone()));
+            call.given_path = given;
         }
     }
 }
@@ -88,33 +115,41 @@ pub(super) fn translate_address(world: &World, call: &mut Syscall) {
 
 /// Translates the destination of a `sendto` call.
 pub(super) fn translate_destination(world: &World, call: &mut Syscall) {
-    if call.args[4] == 0 {
+    const DEST_ADDR: usize = 4;
+    if call.args[DEST_ADDR] == 0 {
         return;
     }
     if is_tcp(world, call) {
         // TCP ignores a destination, which the Unix socket behind it would refuse.
-        call.args[4..].fill(0);
+        call.args[DEST_ADDR..].fill(0);
     } else {
-        translate_socket_address(world, call, 4);
+        translate_socket_address(world, call, DEST_ADDR);
     }
 }
 
 fn is_tcp(world: &World, call: &Syscall) -> bool {
     let target = fs::read_link(call.fd_link(call.int_arg(0))).unwrap_or_default();
     socket_inode(target.as_os_str().as_bytes())
-        .and_then(|it| world.network.socket(it))
-        .is_some_and(|it| it.protocol == Protocol::Tcp)
+        .and_then(|inode| world.network.socket(inode))
+        .is_some_and(|socket| socket.protocol == Protocol::Tcp)
 }
 
 fn translate_socket_address(world: &World, call: &mut Syscall, index: usize) -> Option<()> {
     let family = (libc::AF_UNIX as u16).to_le_bytes();
     let length = (call.int_arg(index + 1) as usize).min(size_of::<libc::sockaddr_un>());
     let address = call.memory.read_vec(call.args[index], length)?;
-    let path = address.strip_prefix(&family)?.split(|it| *it == 0).next()?;
-    let address = [&family[..], &real_path(world, call, Cwd(index), path)?].concat();
-    write_path(call, PATH_ADDRESSES[0], &address).then(|| {
-        (call.args[index], call.args[index + 1]) = (PATH_ADDRESSES[0], address.len() as u64 + 1);
-    })
+    let sun_path = address.strip_prefix(&family)?;
+    let given = sun_path.split(|byte| *byte == 0).next()?;
+
+    let real = real_path(world, call, Cwd(index), given)?;
+    let real_address = [&family[..], &real].concat();
+    if !write_path(call, PATH_ADDRESSES[0], &real_address) {
+        return None;
+    }
+
+    call.args[index] = PATH_ADDRESSES[0];
+    call.args[index + 1] = real_address.len() as u64 + 1;
+    Some(())
 }
 
 /// Writes `path` to one of the [`PATH_ADDRESSES`]. Returns `false` if that is impossible.
@@ -129,36 +164,27 @@ fn real_path(world: &World, call: &Syscall, arg: PathArg, path: &[u8]) -> Option
     if path.starts_with(b"/proc/") {
         return procfs::real_path(world, call, b"", path);
     }
-    let base = || {
-        fs::read_link(arg.split(call, path).0)
-            .ok()
-            .filter(|_| !matches!(arg, Target))
-    };
-    if let Some(real) = world
-        .aliases()
-        .real_descendant(OsStr::from_bytes(path).as_ref(), base)
-    {
+
+    let base = || arg.base_directory(call, path);
+    let given = Path::new(OsStr::from_bytes(path));
+    if let Some(real) = world.aliases().real_descendant(given, base) {
         return Some(real);
     }
-    if matches!(arg, At(index) if call.int_arg(index) != libc::AT_FDCWD)
-        && path
-            .strip_prefix(b"task/")
-            .unwrap_or(path)
-            .first()?
-            .is_ascii_digit()
-    {
+
+    // The descriptor may be a directory in `/proc`, in which numbers are virtual IDs.
+    let entry = path.strip_prefix(b"task/").unwrap_or(path);
+    if arg.dirfd(call) != libc::AT_FDCWD && entry.first()?.is_ascii_digit() {
         return procfs::real_path(world, call, base()?.as_os_str().as_bytes(), path);
     }
+
     // A relative path that climbs to the root counts the components of the visible directory.
     if path.starts_with(b"../") {
         let start = base()?;
-        let depth = world
-            .files
-            .visible_name(start.as_os_str().as_bytes())
-            .matches('/')
-            .count();
-        let path = [b"/", path.strip_prefix(&b"../".repeat(depth)[..])?].concat();
-        return world.aliases().real_path(&path).or(Some(path));
+        let visible_start = world.files.visible_name(start.as_os_str().as_bytes());
+        let depth = visible_start.matches('/').count();
+        let climb = b"../".repeat(depth);
+        let absolute = [b"/", path.strip_prefix(climb.as_slice())?].concat();
+        return Some(world.aliases().real_path(&absolute).unwrap_or(absolute));
     }
     world.aliases().real_path(path)
 }
@@ -166,59 +192,80 @@ fn real_path(world: &World, call: &Syscall, arg: PathArg, path: &[u8]) -> Option
 /// Returns the real path of a file in `/dev/shm` or in an emulated `/tmp`.
 fn private_path(world: &World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
     let index = world.node_index(call.thread);
-    let (node, given) = (&world.nodes[index], Path::new(OsStr::from_bytes(path)));
-    let below = |dir| {
-        path.strip_prefix(dir)
-            .filter(|it| matches!(it, [] | [b'/', ..]))
-    };
-    let (tmp, rest) = match (below(&b"/dev/shm"[..]), below(b"/tmp"), &node.tmp_entries) {
-        (Some(rest), ..) => (None, rest),
-        (_, Some(rest), Some(shared)) if !shared.iter().any(|it| given.starts_with(it)) => {
-            (Some(format!("tmp-{index}-{}", node.start_count)), rest)
-        }
-        _ => return None,
-    };
-    let mut dir = node.shm_parent.as_ref().unwrap_or(&node.directory).clone();
-    for name in [NODE_SHM_DIR].into_iter().chain(tmp.as_deref()) {
-        // The node may have planted a link. If this fails, the tracee's system call fails too.
-        let _result = (!dir.is_symlink()).then(|| fs::create_dir(dir.join(name)));
-        dir.push(name);
+    let node = &world.nodes[index];
+    let parent = node.shm_parent.as_ref().unwrap_or(&node.directory);
+    if let Some(rest) = strip_directory(path, b"/dev/shm") {
+        let shm = ensure_subdirectory(parent, NODE_SHM_DIR);
+        return Some([shm.as_os_str().as_bytes(), rest].concat());
     }
-    Some([dir.as_os_str().as_bytes(), rest].concat())
+
+    let rest = strip_directory(path, b"/tmp")?;
+    let shared_entries = node.tmp_entries.as_ref()?;
+    let given = Path::new(OsStr::from_bytes(path));
+    if shared_entries.iter().any(|entry| given.starts_with(entry)) {
+        return None;
+    }
+
+    let shm = ensure_subdirectory(parent, NODE_SHM_DIR);
+    let tmp = ensure_subdirectory(&shm, &format!("tmp-{index}-{}", node.start_count));
+    Some([tmp.as_os_str().as_bytes(), rest].concat())
+}
+
+/// Returns the rest of a path at or below `directory`, which is empty or starts with a slash.
+fn strip_directory<'a>(path: &'a [u8], directory: &[u8]) -> Option<&'a [u8]> {
+    let rest = path.strip_prefix(directory)?;
+    let is_whole_component = rest.is_empty() || rest.starts_with(b"/");
+    is_whole_component.then_some(rest)
+}
+
+/// Tries to create the directory `name` in `parent`, and returns its path.
+fn ensure_subdirectory(parent: &Path, name: &str) -> PathBuf {
+    let path = parent.join(name);
+    // The node may have planted a link.
+    if !parent.is_symlink() {
+        // If this fails, the tracee's system call fails too.
+        let _result = fs::create_dir(&path);
+    }
+    path
 }
 
 /// Emulates `getcwd`.
 pub(super) fn getcwd(world: &mut World, call: &Syscall) -> SyscallAction {
     let real = fs::read_link(call.fd_link(libc::AT_FDCWD)).unwrap_or_default();
-    let visible = world
-        .aliases()
-        .visible_path(&real.into_os_string().into_vec());
-    match visible.filter(|it| !it.ends_with(b" (deleted)")) {
-        None => SyscallAction::PassThrough,
-        Some(path) if path.len() as u64 >= call.args[1] => fail_with(libc::ERANGE),
-        Some(path) => call.return_bytes(0, &[&path[..], &[0]].concat()),
+    let Some(mut path) = world.aliases().visible_path(real.as_os_str().as_bytes()) else {
+        return SyscallAction::PassThrough;
+    };
+    if path.ends_with(b" (deleted)") {
+        return SyscallAction::PassThrough;
     }
+
+    path.push(0);
+    let capacity = call.args[1];
+    if path.len() as u64 > capacity {
+        return fail_with(libc::ERANGE);
+    }
+    call.return_bytes(0, &path)
 }
 
 /// Runs `readlink` or `readlinkat`, and translates the target.
 pub(super) fn readlink(world: &mut World, call: &Syscall) -> SyscallAction {
-    let buffer = call.path_index() + 1;
+    let buffer_index = call.path_index() + 1;
+    let scratch = PATH_ADDRESSES[1];
     let mut args = call.args;
-    args[buffer] = PATH_ADDRESSES[1];
-    args[buffer + 1] = MAX_PATH_BYTES as u64;
+    args[buffer_index] = scratch;
+    args[buffer_index + 1] = MAX_PATH_BYTES as u64;
+
     let result = world.inject(call.thread, call.number, args).unwrap_or(0);
-    match usize::try_from(result)
-        .ok()
-        .and_then(|it| call.memory.read_vec(args[buffer], it))
-    {
-        Some(target) => call.return_bytes(
-            buffer,
-            &world
-                .aliases()
-                .visible_path(&target)
-                .or_else(|| procfs::visible_link(world, &target))
-                .unwrap_or(target),
-        ),
-        None => SyscallAction::Return(result),
-    }
+    let Ok(length) = usize::try_from(result) else {
+        return SyscallAction::Return(result);
+    };
+    let Some(target) = call.memory.read_vec(scratch, length) else {
+        return SyscallAction::Return(result);
+    };
+
+    let visible = match world.aliases().visible_path(&target) {
+        Some(path) => path,
+        None => procfs::visible_link(world, &target).unwrap_or(target),
+    };
+    call.return_bytes(buffer_index, &visible)
 }

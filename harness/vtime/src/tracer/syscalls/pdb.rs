@@ -27,6 +27,7 @@ pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<i64> {
         thread: call.thread,
         local_ns: world.thread_process(call.thread).local_ns,
     };
+
     // The original run did not load the hook.
     if opens_hook(world, call) {
         world.debugger.serve_pdb(freeze);
@@ -37,9 +38,11 @@ pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<i64> {
         return None;
     }
 
-    let address = call.memory.read_u64(call.args[1])?;
-    let length = call.memory.read_u64(call.args[1] + 8)?.min(MAX_BYTES) as usize;
-    let request = match call.args[3] {
+    let [_, iov, _, offset, ..] = call.args;
+    let address = call.memory.read_u64(iov)?;
+    let length_field = iov + std::mem::offset_of!(libc::iovec, iov_len) as u64;
+    let length = call.memory.read_u64(length_field)?.min(MAX_BYTES) as usize;
+    let request = match offset {
         FETCH => Request::Fetch {
             node: world.node_index(call.thread),
         },

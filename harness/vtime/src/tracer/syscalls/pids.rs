@@ -44,18 +44,18 @@ pub(super) fn translate_second_arg(world: &mut World, call: &Syscall) -> Syscall
 }
 
 fn virtual_tid(world: &World, call: &Syscall) -> i64 {
-    let real = call.memory.0;
+    let real = call.tid();
     world.tasks.ids().to_virtual(real).unwrap_or(real).into()
 }
 
 /// Returns the virtual PID of the process's parent.
 pub(super) fn parent_pid(world: &World, process: &Process) -> i32 {
-    let parent = process
-        .parent
-        .and_then(|id| world.tasks.processes().get(&id));
-    parent.map_or(INIT_PID, |p| {
-        world.tasks.ids().to_virtual(p.tid).unwrap_or(p.tid)
-    })
+    match process.parent {
+        Some(parent) if world.tasks.processes().contains_key(&parent) => {
+            world.tasks.virtual_pid(parent)
+        }
+        _ => INIT_PID,
+    }
 }
 
 /// Translates the virtual ID in argument `index` to the kernel's ID in the tracee's PID namespace,
@@ -65,11 +65,9 @@ fn translate_pid_arg(world: &World, call: &Syscall, index: usize) -> SyscallActi
     if virtual_id <= 0 {
         return SyscallAction::PassThrough;
     }
-    let Some(real) = world
-        .tasks
-        .ids()
-        .resolve_in_node(world.node_index(call.thread), virtual_id)
-    else {
+
+    let node = world.node_index(call.thread);
+    let Some(real) = world.tasks.ids().resolve_in_node(node, virtual_id) else {
         return fail_with(libc::ESRCH);
     };
     let mut args = call.args;

@@ -67,3 +67,13 @@ pub(super) const EPOLL_PWAIT2: PollCall = PollCall {
     timeout: TimeoutArg::Timespec(3),
     signal_mask: Some(MaskArg::Direct(4)),
 };
+
+/// The size and the field offsets of `struct pollfd`.
+pub(super) mod pollfd {
+    use std::mem::offset_of;
+
+    pub(crate) const BYTES: usize = size_of::<libc::pollfd>();
+    pub(crate) const FD: usize = offset_of!(libc::pollfd, fd);
+    pub(crate) const EVENTS: usize = offset_of!(libc::pollfd, events);
+    pub(crate) const REVENTS: usize = offset_of!(libc::pollfd, revents);
+}

@@ -47,12 +47,9 @@ fn find_target(world: &World, call: &Syscall) -> Option<ProcessId> {
 
 /// Finds a process of the caller's node by virtual id. Zombies are included.
 pub(super) fn find_process(world: &World, call: &Syscall, pid: i32) -> Option<ProcessId> {
-    let real = world
-        .tasks
-        .ids()
-        .resolve_in_node(world.node_index(call.thread), pid)?;
-    let found = world.tasks.processes().iter().find(|(_, p)| p.tid == real);
-    found.map(|(id, _)| *id)
+    let node = world.node_index(call.thread);
+    let real = world.tasks.ids().resolve_in_node(node, pid)?;
+    world.tasks.find_process_by_tid(real)
 }
 
 /// Emulates `setpgid`.
@@ -60,6 +57,7 @@ pub(super) fn setpgid(world: &mut World, call: &Syscall) -> SyscallAction {
     let Some(target) = find_target(world, call) else {
         return fail_with(libc::ESRCH);
     };
+
     let caller = world.thread(call.thread).process;
     let process = world.tasks.process(target);
     let pid = world.tasks.virtual_pid(target);

@@ -16,6 +16,7 @@ use crate::sys::procfs;
 use crate::sys::trace::Tid;
 use crate::tracer::World;
 use crate::tracer::network::Protocol;
+use crate::tracer::signals::ALL_SIGNALS;
 use crate::tracer::state::Process;
 
 /// Replaces the virtual IDs in `path`, which starts at the real directory `base`, by the kernel's.
@@ -26,130 +27,160 @@ pub(super) fn real_path(
     base: &[u8],
     path: &[u8],
 ) -> Option<Vec<u8>> {
-    let (mut parts, mut is_changed) = (
-        Vec::from_iter(split(base).into_iter().map(str::to_owned)),
-        false,
-    );
+    let node = world.node_index(call.thread);
+    let ids = world.tasks.ids();
+    let mut parts: Vec<String> = split(base).into_iter().map(str::to_owned).collect();
+    let mut is_changed = false;
     for part in split(path) {
-        let is_id = matches!(&parts[..], [root] | [root, _, _] if root == "proc")
-            && parts.get(2).is_none_or(|it| it == "task");
-        let id = part.parse().ok().filter(|_| is_id).map(|id| {
-            let real = world
-                .tasks
-                .ids()
-                .resolve_in_node(world.node_index(call.thread), id);
-            real.map_or(0, |it| world.tasks.ids().to_namespace_id(it))
-        });
-        is_changed |= id.is_some();
-        parts.push(id.map_or_else(|| part.to_owned(), |it| it.to_string()));
+        if has_id_entries(&parts)
+            && let Ok(virtual_id) = part.parse()
+        {
+            let kernel_id = match ids.resolve_in_node(node, virtual_id) {
+                Some(tid) => ids.to_namespace_id(tid),
+                None => 0,
+            };
+            parts.push(kernel_id.to_string());
+            is_changed = true;
+        } else {
+            parts.push(part.to_owned());
+        }
     }
+
     is_changed.then(|| format!("/{}", parts.join("/")).into())
+}
+
+/// Returns whether these are the components of `/proc` or of `/proc/PID/task`.
+fn has_id_entries(directory: &[String]) -> bool {
+    match directory {
+        [root] => root == "proc",
+        [root, _, name] => root == "proc" && name == "task",
+        _ => false,
+    }
 }
 
 /// Returns the real ID of a process of the caller's node, if `fd` is its directory in `/proc`.
 pub(super) fn directory_to_pid(world: &World, call: &Syscall, fd: i32) -> Option<Tid> {
     let target = std::fs::read_link(call.fd_link(fd)).ok()?;
     let name = target.to_str()?.strip_prefix("/proc/")?;
-    let (process, _) = find_task(world, call, name)?;
-    Some(process.tid)
+    let task = find_task(world, call, name)?;
+    Some(task.process.tid)
+}
+
+/// The thread that a directory in `/proc` describes.
+struct Task<'w> {
+    process: &'w Process,
+    tid: Tid,
 }
 
 /// Returns the process and the thread of a directory, given its name as the kernel knows it.
-fn find_task<'w>(world: &'w World, call: &Syscall, name: &str) -> Option<(&'w Process, Tid)> {
+fn find_task<'w>(world: &'w World, call: &Syscall, name: &str) -> Option<Task<'w>> {
+    let tasks = &world.tasks;
     let tid = match name {
-        "self" => world.thread_process(call.thread).tid,
-        "thread-self" => call.memory.0,
-        _ => world.tasks.ids().to_real(
-            world
-                .tasks
-                .ids()
-                .namespace_to_virtual(world.node_index(call.thread), name.parse().ok()?)?,
-        )?,
+        "self" => tasks.thread_process(call.thread).tid,
+        "thread-self" => call.tid(),
+        _ => {
+            let node = tasks.node_index(call.thread);
+            let namespace_id = name.parse().ok()?;
+            let virtual_id = tasks.ids().namespace_to_virtual(node, namespace_id)?;
+            tasks.ids().to_real(virtual_id)?
+        }
     };
-    let leader = world.tasks.processes().values().find(|it| it.tid == tid);
-    Some((
-        leader.or_else(|| Some(world.thread_process(world.tasks.find_thread_by_tid(tid)?)))?,
-        tid,
-    ))
+
+    // A process outlives its main thread, so look among the processes first.
+    let process = match tasks.find_process_by_tid(tid) {
+        Some(id) => tasks.process(id),
+        None => tasks.thread_process(tasks.find_thread_by_tid(tid)?),
+    };
+    Some(Task { process, tid })
 }
 
 /// Returns the entries of the real directory `path`, if they are process or thread IDs.
 pub(super) fn list_ids(world: &World, call: &Syscall, path: &[u8]) -> Option<Vec<i32>> {
     let real = match split(path)[..] {
         ["proc"] => world.pids(world.node_index(call.thread)),
-        ["proc", task, "task"] => find_task(world, call, task)?
-            .0
-            .threads
-            .iter()
-            .map(|it| world.thread(*it).tid)
-            .collect(),
+        ["proc", task, "task"] => {
+            let threads = &find_task(world, call, task)?.process.threads;
+            threads.iter().map(|&id| world.thread(id).tid).collect()
+        }
         _ => return None,
     };
+
     real.into_iter()
-        .map(|it| world.tasks.ids().to_virtual(it))
+        .map(|tid| world.tasks.ids().to_virtual(tid))
         .collect()
 }
 
 /// Returns the contents to show at the real `path`, if it describes a process or the network.
 pub(super) fn read(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
-    let (task, name) = match split(path)[..] {
+    let (directory, name) = match split(path)[..] {
         ["proc", "net", name] | ["proc", _, "net", name] => {
             return Some(read_net_file(world, call, name).into());
         }
         ["proc", name @ "mounts"] => ("self", name),
-        ["proc", task, name] | ["proc", _, "task", task, name] => (task, name),
+        ["proc", directory, name] | ["proc", _, "task", directory, name] => (directory, name),
         _ => return None,
     };
-    let (process, tid) = find_task(world, call, task)?;
-    let read = |name| {
-        let bytes = world.failures.check_resources(procfs::read(tid, name))?;
-        Some(world.aliases().visible_text(&bytes))
-    };
-    let text = match name {
+
+    let task = find_task(world, call, directory)?;
+    match name {
         // The ID of a process that has exited may already belong to one of the host.
-        "cmdline" | "environ" | "maps" if process.exit_status.is_some() => String::new(),
-        "cmdline" | "environ" => return read(name),
-        "maps" => contents::anonymize_maps(&String::from_utf8_lossy(&read(name)?)),
-        _ => contents::process_stub(
-            name,
-            &ProcessView {
-                id: world.tasks.ids().to_virtual(tid)?,
-                process: world.tasks.ids().to_virtual(process.tid)?,
-                parent: pids::parent_pid(world, process),
-                group: process.group,
-                session: process.session,
-                name: String::from_utf8_lossy(&read("comm")?).trim_end(),
-                state: match process.exit_status {
-                    Some(_) => "Z (zombie)",
-                    None if tid == call.memory.0 => "R (running)",
-                    None => "S (sleeping)",
-                },
-                threads: process.threads.len().max(1),
-                ignored_signals: (1..=64)
-                    .filter(|it| process.signal_actions.get(*it) == SignalAction::Ignore)
-                    .map(signal_bit)
-                    .sum(),
-                started_ns: process.started_ns,
-                cpus: world.settings.visible_cpus,
-            },
-        )?,
+        "cmdline" | "environ" | "maps" if task.process.exit_status.is_some() => Some(Vec::new()),
+        "cmdline" | "environ" => read_real_file(world, task.tid, name),
+        "maps" => {
+            let maps = read_real_file(world, task.tid, name)?;
+            Some(contents::anonymize_maps(&String::from_utf8_lossy(&maps)).into())
+        }
+        _ => task_stub(world, call, &task, name).map(String::into_bytes),
+    }
+}
+
+/// Reads the kernel's `/proc/TID/NAME`, and replaces the real paths in it.
+fn read_real_file(world: &World, tid: Tid, name: &str) -> Option<Vec<u8>> {
+    let bytes = world.failures.check_resources(procfs::read(tid, name))?;
+    Some(world.aliases().visible_text(&bytes))
+}
+
+/// Generates a file in the directory of a task, such as `status`.
+fn task_stub(world: &World, call: &Syscall, task: &Task<'_>, name: &str) -> Option<String> {
+    let process = task.process;
+    let virtual_tid = world.tasks.ids().to_virtual(task.tid)?;
+    let virtual_pid = world.tasks.ids().to_virtual(process.tid)?;
+    let comm = read_real_file(world, task.tid, "comm")?;
+    let command = String::from_utf8_lossy(&comm);
+
+    let state = match process.exit_status {
+        Some(_) => "Z (zombie)",
+        None if task.tid == call.tid() => "R (running)",
+        None => "S (sleeping)",
     };
-    Some(text.into())
+    let ignored_signals = ALL_SIGNALS
+        .filter(|&signal| process.signal_actions.get(signal) == SignalAction::Ignore)
+        .map(signal_bit)
+        .sum();
+
+    let view = ProcessView {
+        id: virtual_tid,
+        process: virtual_pid,
+        parent: pids::parent_pid(world, process),
+        group: process.group,
+        session: process.session,
+        name: command.trim_end(),
+        state,
+        threads: process.threads.len().max(1),
+        ignored_signals,
+        started_ns: process.started_ns,
+        cpus: world.settings.visible_cpus,
+    };
+    contents::process_stub(name, &view)
 }
 
 /// Renumbers the target of a descriptor's link, if it has the form `socket:[1]` or `pipe:[1]`.
 pub(super) fn visible_link(world: &mut World, target: &[u8]) -> Option<Vec<u8>> {
-    let (kind, inode) = str::from_utf8(target)
-        .ok()?
-        .strip_suffix(']')?
-        .split_once(":[")?;
-    Some(
-        format!(
-            "{kind}:[{}]",
-            world.files.table.anonymous_inode(inode.parse().ok()?)
-        )
-        .into(),
-    )
+    let text = str::from_utf8(target).ok()?;
+    let (kind, digits) = text.strip_suffix(']')?.split_once(":[")?;
+    let real_inode = digits.parse().ok()?;
+    let inode = world.files.table.anonymous_inode(real_inode);
+    Some(format!("{kind}:[{inode}]").into())
 }
 
 fn read_net_file(world: &mut World, call: &Syscall, name: &str) -> String {
@@ -159,6 +190,7 @@ fn read_net_file(world: &mut World, call: &Syscall, name: &str) -> String {
     } else {
         libc::AF_INET
     };
+
     let protocol = match name.trim_end_matches('6') {
         "tcp" => Protocol::Tcp,
         "udp" => Protocol::Udp,
@@ -171,22 +203,27 @@ fn read_net_file(world: &mut World, call: &Syscall, name: &str) -> String {
         }
         _ => return interfaces::proc_file(&interfaces::of_host(world.network.host(node)), name),
     };
+    socket_table(world, node, protocol, family)
+}
+
+/// Lists the bound sockets of a node's host in the format of `/proc/net/tcp`.
+fn socket_table(world: &mut World, node: usize, protocol: Protocol, family: i32) -> String {
     let mut lines = vec![
         "sl local_address rem_address st tx_queue rx_queue tr tm->when retrnsmt uid timeout inode"
             .to_owned(),
     ];
-    for inode in open_sockets(world, node) {
-        if let Some(socket) = world.network.socket(inode)
-            && (socket.protocol, socket.family) == (protocol, family)
-            && socket.local.is_some()
+    for real_inode in open_sockets(world, node) {
+        if let Some(socket) = world.network.socket(real_inode)
+            && socket.protocol == protocol
+            && socket.family == family
+            && let Some(local_address) = socket.local
         {
-            let [local, peer] = [socket.local, socket.peer]
-                .map(|it| format_address(it.unwrap_or(addresses::unspecified(family)), family));
-            let (slot, state, inode) = (
-                lines.len() - 1,
-                socket.state.kernel_number(),
-                world.files.table.anonymous_inode(inode),
-            );
+            let peer_address = socket.peer.unwrap_or(addresses::unspecified(family));
+            let slot = lines.len() - 1;
+            let local = format_address(local_address, family);
+            let peer = format_address(peer_address, family);
+            let state = socket.state.kernel_number();
+            let inode = world.files.table.anonymous_inode(real_inode);
             lines.push(format!(
                 "{slot:4}: {local} {peer} {state:02X} 00000000:00000000 00:00000000 00000000 \
                  {USER_ID} 0 {inode} 1 0000000000000000 100 0 0 10 0"
@@ -198,19 +235,29 @@ fn read_net_file(world: &mut World, call: &Syscall, name: &str) -> String {
 
 /// Returns the inode numbers of the sockets on a node's host, in the order of their descriptors.
 fn open_sockets(world: &World, node: usize) -> Vec<u64> {
-    let (network, mut seen) = (&world.network, BTreeSet::new());
-    let near = world
-        .tasks
-        .processes()
-        .values()
-        .filter(|it| network.host_index(it.node) == network.host_index(node));
-    let entries = near
-        .flat_map(|it| fs::read_dir(format!("/proc/{}/fd", it.tid)))
-        .flatten()
-        .flatten();
-    let inodes =
-        entries.filter_map(|it| socket_inode(it.path().read_link().ok()?.as_os_str().as_bytes()));
-    inodes.filter(|it| seen.insert(*it)).collect()
+    let host = world.network.host_index(node);
+    let mut seen = BTreeSet::new();
+    let mut inodes = Vec::new();
+    for process in world.tasks.processes().values() {
+        if world.network.host_index(process.node) != host {
+            continue;
+        }
+        let Ok(descriptors) = fs::read_dir(format!("/proc/{}/fd", process.tid)) else {
+            continue;
+        };
+
+        for descriptor in descriptors {
+            if let Ok(descriptor) = descriptor
+                && let Ok(target) = descriptor.path().read_link()
+                && let Some(inode) = socket_inode(target.as_os_str().as_bytes())
+                && !seen.contains(&inode)
+            {
+                seen.insert(inode);
+                inodes.push(inode);
+            }
+        }
+    }
+    inodes
 }
 
 /// Formats an address as the kernel does: in hexadecimal words of the host's byte order.
@@ -220,10 +267,11 @@ fn format_address(address: SocketAddr, family: i32) -> String {
         IpAddr::V4(ip) => ip.to_ipv6_mapped().octets().into(),
         IpAddr::V6(ip) => ip.octets().into(),
     };
-    let words = octets
-        .as_chunks()
-        .0
+
+    let (words, _) = octets.as_chunks();
+    let ip: String = words
         .iter()
-        .map(|it| format!("{:08X}", u32::from_le_bytes(*it)));
-    format!("{}:{:04X}", String::from_iter(words), address.port())
+        .map(|word| format!("{:08X}", u32::from_le_bytes(*word)))
+        .collect();
+    format!("{ip}:{:04X}", address.port())
 }

@@ -1,9 +1,11 @@
 //! Read and receive calls, which are passed to the kernel once they would not block.
 
+use std::mem::offset_of;
+
 use libc::POLLIN;
 
 use super::fd_probe::FdProbe;
-use super::{Syscall, SyscallAction, Transfer, fail_with, fd_probe, net};
+use super::{Buffer, Syscall, SyscallAction, Transfer, fail_with, fd_probe, net};
 use crate::tracer::World;
 use crate::tracer::state::{Fixups, SiginfoLocation};
 
@@ -17,8 +19,8 @@ const MAX_RANDOM_BYTES: usize = 1 << 16;
 /// unless the call is non-blocking.
 pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> SyscallAction {
     let fd = call.int_arg(0);
-    if fd != STDIN || !call.is_retry && world.nodes[world.node_index(call.thread)].has_random_device
-    {
+    let needs_lookup = fd != STDIN || (!call.is_retry && has_random_device(world, call));
+    if needs_lookup {
         let target = fd_probe::fd_target(call, fd);
         if is_random_device(&target) && matches!(transfer, Transfer::Buffer | Transfer::Vector) {
             return read_random(world, call, transfer);
@@ -27,16 +29,19 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
             return action;
         }
         // Regular files never block for long, but FIFOs do.
-        if target.first() == Some(&b'/') && !fd_probe::is_fifo(call, fd) {
+        if target.starts_with(b"/") && !fd_probe::is_fifo(call, fd) {
             return SyscallAction::PassThrough;
         }
     }
+
     let probe = FdProbe::new(world, call, fd);
-    if let events @ 1.. = probe.poll(world, call, POLLIN) {
-        match events {
+    let events = probe.poll(world, call, POLLIN);
+    if events > 0 {
+        if events == libc::POLLHUP {
             // The end of a pipe counts as it does in the clock page.
-            libc::POLLHUP => world.charge_empty_poll(call.thread),
-            _ => world.thread_process_mut(call.thread).poll_backoff.reset(),
+            world.charge_empty_poll(call.thread);
+        } else {
+            world.thread_process_mut(call.thread).poll_backoff.reset();
         }
         if waits_for_all(call, transfer)
             && !probe.is_nonblocking(world, call)
@@ -46,6 +51,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
         }
         return pass_to_kernel(world, call, transfer);
     }
+
     if transfer.flags(call) & libc::MSG_DONTWAIT != 0 || probe.is_nonblocking(world, call) {
         world.charge_empty_poll(call.thread);
         return SyscallAction::PassThrough;
@@ -65,12 +71,17 @@ pub(super) fn preadv(world: &mut World, call: &Syscall) -> SyscallAction {
 
 /// Handles a read at an offset, which never blocks.
 fn read_at_offset(world: &mut World, call: &Syscall, transfer: Transfer) -> SyscallAction {
-    let may_be_random = world.nodes[world.node_index(call.thread)].has_random_device;
-    if may_be_random && is_random_device(&fd_probe::fd_target(call, call.int_arg(0))) {
+    let fd = call.int_arg(0);
+    if has_random_device(world, call) && is_random_device(&fd_probe::fd_target(call, fd)) {
         read_random(world, call, transfer)
     } else {
         SyscallAction::PassThrough
     }
+}
+
+/// Returns whether the caller's node has ever opened a random device.
+fn has_random_device(world: &World, call: &Syscall) -> bool {
+    world.nodes[world.node_index(call.thread)].has_random_device
 }
 
 fn is_random_device(path: &[u8]) -> bool {
@@ -79,28 +90,25 @@ fn is_random_device(path: &[u8]) -> bool {
 
 fn waits_for_all(call: &Syscall, transfer: Transfer) -> bool {
     const FLAGS: i32 = libc::MSG_WAITALL | libc::MSG_DONTWAIT | libc::MSG_PEEK;
-    transfer == Transfer::Addressed && call.int_arg(3) & FLAGS == libc::MSG_WAITALL
+    transfer == Transfer::Addressed && transfer.flags(call) & FLAGS == libc::MSG_WAITALL
 }
 
 /// Continues a `recv` with `MSG_WAITALL`, which would block in the kernel for the missing bytes.
 fn receive_all(world: &mut World, call: &Syscall, probe: FdProbe) -> SyscallAction {
     let [fd, address, length, ..] = call.args;
     let before = world.thread(call.thread).bytes_written;
-    let args = [
-        fd,
-        address + before,
-        length - before,
-        libc::MSG_DONTWAIT as u64,
-        0,
-        0,
-    ];
+    let flags = libc::MSG_DONTWAIT as u64;
+    let args = [fd, address + before, length - before, flags, 0, 0];
     let result = world.inject(call.thread, call.number, args).unwrap_or(0);
     let total = before + u64::try_from(result).unwrap_or(0);
     world.thread_mut(call.thread).bytes_written = total;
-    match result {
-        1.. if total < length => probe.block(world, call, POLLIN),
-        _ if total == 0 => SyscallAction::Return(result),
-        _ => SyscallAction::Return(total.cast_signed()),
+
+    if result > 0 && total < length {
+        probe.block(world, call, POLLIN)
+    } else if total == 0 {
+        SyscallAction::Return(result)
+    } else {
+        SyscallAction::Return(total.cast_signed())
     }
 }
 
@@ -108,16 +116,17 @@ fn receive_all(world: &mut World, call: &Syscall, probe: FdProbe) -> SyscallActi
 /// result is virtualized afterwards.
 fn pass_to_kernel(world: &World, call: &Syscall, transfer: Transfer) -> SyscallAction {
     // TCP reports no source address, whereas the Unix socket behind it would report the hub's path.
-    if let Some(at) = source_length_pointer(call, transfer)
+    if let Some(length_pointer) = source_length_pointer(call, transfer)
         && let Some(inode) = fd_probe::socket_inode(&fd_probe::fd_target(call, call.int_arg(0)))
         && world.network.socket(inode).is_some()
     {
-        call.memory.write(at, &0u32.to_le_bytes());
+        call.memory.write(length_pointer, &0u32.to_le_bytes());
         return SyscallAction::PassWithFixups(Fixups {
-            memory: Some((at, 0)),
+            memory: Some((length_pointer, 0)),
             ..Fixups::default()
         });
     }
+
     let process = world.thread_process(call.thread);
     if transfer == Transfer::Buffer
         && process.needs_injected_polls
@@ -134,11 +143,14 @@ fn pass_to_kernel(world: &World, call: &Syscall, transfer: Transfer) -> SyscallA
 /// Returns the location of the address length, if the call asks for the source address.
 fn source_length_pointer(call: &Syscall, transfer: Transfer) -> Option<u64> {
     match transfer {
-        Transfer::Addressed => (call.args[4] != 0).then_some(call.args[5]),
+        Transfer::Addressed => {
+            let [.., src_addr, addrlen] = call.args;
+            (src_addr != 0).then_some(addrlen)
+        }
         Transfer::Message => {
             let header = call.args[1];
             let name = call.memory.read_u64(header)?;
-            (name != 0).then(|| header + 8)
+            (name != 0).then(|| header + offset_of!(libc::msghdr, msg_namelen) as u64)
         }
         Transfer::Buffer | Transfer::Vector | Transfer::Batch | Transfer::File => None,
     }
@@ -153,11 +165,12 @@ fn read_random(world: &mut World, call: &Syscall, transfer: Transfer) -> Syscall
             Err(errno) => return fail_with(errno),
         }
     } else {
-        vec![(address, count)]
+        vec![call.buffer_arg(1)]
     };
+
     let entropy = &mut world.thread_process_mut(call.thread).entropy;
     let mut total = 0;
-    for (address, length) in buffers {
+    for Buffer { address, length } in buffers {
         let mut bytes = vec![0; (length as usize).min(MAX_RANDOM_BYTES - total)];
         entropy.fill(&mut bytes);
         if !call.memory.write(address, &bytes) {

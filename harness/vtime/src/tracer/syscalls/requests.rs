@@ -11,22 +11,23 @@ pub(super) const F_SETSIG: i32 = 10;
 
 /// Handles `clone`, which chooses the signal for the child's exit.
 pub(super) fn clone(world: &mut World, call: &Syscall) -> SyscallAction {
-    world
-        .failures
-        .on_signal_requested(call.int_arg(0) & libc::CSIGNAL);
+    let flags = call.int_arg(0);
+    world.failures.on_signal_requested(flags & libc::CSIGNAL);
     SyscallAction::Fork
 }
 
 /// Handles `prctl` with `PR_SET_PDEATHSIG`.
 pub(super) fn set_death_signal(world: &mut World, call: &Syscall) -> SyscallAction {
-    world.failures.on_signal_requested(call.int_arg(1));
+    let signal = call.int_arg(1);
+    world.failures.on_signal_requested(signal);
     SyscallAction::PassThrough
 }
 
 /// Handles an `fcntl` call that chooses a signal or waits for a lock.
 pub(super) fn fcntl(world: &mut World, call: &Syscall) -> SyscallAction {
-    if call.int_arg(1) == F_SETSIG {
-        world.failures.on_signal_requested(call.int_arg(2));
+    let [_, command, argument, ..] = call.int_args();
+    if command == F_SETSIG {
+        world.failures.on_signal_requested(argument);
     }
     nonblocking::handle(world, call, RetriedCall::Fcntl)
 }
@@ -48,15 +49,16 @@ pub(super) fn mq_notify(world: &mut World, call: &Syscall) -> SyscallAction {
 
 /// Handles `setrlimit`.
 pub(super) fn setrlimit(world: &mut World, call: &Syscall) -> SyscallAction {
-    world.failures.on_limit_set(call.args[0] as u32);
+    let resource = call.args[0] as u32;
+    world.failures.on_limit_set(resource);
     SyscallAction::PassThrough
 }
 
 /// Handles `prlimit64`.
 pub(super) fn prlimit(world: &mut World, call: &Syscall) -> SyscallAction {
-    let has_new_limit = call.args[2] != 0;
-    if has_new_limit {
-        world.failures.on_limit_set(call.args[1] as u32);
+    let [_, resource, new_limit, ..] = call.args;
+    if new_limit != 0 {
+        world.failures.on_limit_set(resource as u32);
     }
     pids::translate_first_arg(world, call)
 }

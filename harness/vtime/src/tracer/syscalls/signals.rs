@@ -2,9 +2,10 @@
 
 use super::{Syscall, SyscallAction, blocked, fail_with, process_groups, procfs, wait};
 use crate::model::signals::SignalAction;
-use crate::sys::trace::{pending_signals, signal_mask};
+use crate::sys::trace::{Tid, pending_signals, signal_mask};
 use crate::tracer::World;
-use crate::tracer::signals::routing;
+use crate::tracer::fields::read_u64;
+use crate::tracer::signals::{ALL_SIGNALS, routing};
 use crate::tracer::state::{Fixups, ProcessId, SiginfoLocation, WaitReason};
 
 const DEFAULT: u64 = libc::SIG_DFL as u64;
@@ -23,7 +24,7 @@ pub(super) fn tgkill(world: &mut World, call: &Syscall) -> SyscallAction {
 /// Handles `rt_sigqueueinfo`.
 pub(super) fn sigqueueinfo(world: &mut World, call: &Syscall) -> SyscallAction {
     match find_live_process(world, call, call.int_arg(0)) {
-        Some(to) => signal_process(world, call, to),
+        Some(target) => signal_process(world, call, target),
         None => fail_with(libc::ESRCH),
     }
 }
@@ -44,37 +45,53 @@ pub(super) fn signalfd(world: &mut World, call: &Syscall) -> SyscallAction {
 
 /// Handles `kill`.
 pub(super) fn kill(world: &mut World, call: &Syscall) -> SyscallAction {
-    let (pid, caller_id) = (call.int_arg(0), world.thread(call.thread).process);
-    let caller = world.tasks.process(caller_id);
-    let is_target = |id: &ProcessId| {
-        let process = world.tasks.process(*id);
-        process.node == caller.node
-            && match pid {
-                1.. => world.tasks.virtual_pid(*id) == pid,
-                0 => process.group == caller.group,
-                -1 => *id != caller_id,
-                _ => process.group == pid.wrapping_neg(),
-            }
-    };
-    let mut targets: Vec<ProcessId> = world
-        .tasks
-        .processes()
-        .keys()
-        .copied()
-        .filter(is_target)
-        .collect();
-    // Signal the sender last, because it may kill itself.
-    targets.sort_by_key(|id| *id == caller_id);
+    let pid = call.int_arg(0);
+    let caller = world.thread(call.thread).process;
+    let targets = kill_targets(world, caller, pid);
+
     let mut action = fail_with(libc::ESRCH);
-    for to in targets {
+    for target in targets {
         // Signalling a zombie succeeds without effect. The sender can also be dead by now, because
         // killing the node's first process kills all of its processes.
-        action = match world.tasks.is_alive(to) && world.tasks.is_alive(caller_id) {
-            true => signal_process(world, call, to),
-            false => SyscallAction::Return(0),
+        action = if world.tasks.is_alive(target) && world.tasks.is_alive(caller) {
+            signal_process(world, call, target)
+        } else {
+            SyscallAction::Return(0)
         };
     }
     action
+}
+
+/// Returns the processes that the `pid` argument of `kill` selects, including zombies.
+fn kill_targets(world: &World, caller_id: ProcessId, pid: i32) -> Vec<ProcessId> {
+    let caller = world.tasks.process(caller_id);
+    let mut targets = Vec::new();
+    for (&id, process) in world.tasks.processes() {
+        if process.node != caller.node {
+            continue;
+        }
+        let is_target = match pid {
+            1.. => world.tasks.virtual_pid(id) == pid,
+            0 => process.group == caller.group,
+            -1 => id != caller_id,
+            _ => process.group == pid.wrapping_neg(),
+        };
+        if is_target {
+            targets.push(id);
+        }
+    }
+
+    // Signal the sender last, because it may kill itself.
+    if let Some(index) = targets.iter().position(|&id| id == caller_id) {
+        targets.remove(index);
+        targets.push(caller_id);
+    }
+    targets
+}
+
+/// Converts a real ID to the argument that names it in its PID namespace.
+fn id_argument(world: &World, tid: Tid) -> u64 {
+    world.tasks.ids().to_namespace_id(tid) as u64
 }
 
 /// Returns the live process with the virtual PID `pid`.
@@ -84,61 +101,58 @@ fn find_live_process(world: &World, call: &Syscall, pid: i32) -> Option<ProcessI
 
 /// Signals a process by injecting the call into the calling thread, so that the receiver sees the
 /// correct sender.
-fn signal_process(world: &mut World, call: &Syscall, to: ProcessId) -> SyscallAction {
+fn signal_process(world: &mut World, call: &Syscall, target: ProcessId) -> SyscallAction {
     let caller = world.thread(call.thread).process;
     let signal = call.int_arg(1);
-    if signal == libc::SIGKILL && to == caller {
-        world.signal_process(to, signal);
+    if signal == libc::SIGKILL && target == caller {
+        world.signal_process(target, signal);
         return SyscallAction::Return(0);
     }
-    let receiver = routing::choose_signal_receiver(&world.tasks, to, signal);
-    let pid = world
-        .tasks
-        .ids()
-        .to_namespace_id(world.tasks.process(to).tid) as u64;
+
+    let receiver = routing::choose_signal_receiver(&world.tasks, target, signal);
+    let pid = id_argument(world, world.tasks.process(target).tid);
+    let tid = receiver.map(|id| id_argument(world, world.thread(id).tid));
     let [_, number, info, ..] = call.args;
-    let (tid, is_queued) = (
-        receiver.map(|id| world.tasks.ids().to_namespace_id(world.thread(id).tid) as u64),
-        call.number == libc::SYS_rt_sigqueueinfo,
-    );
+    let is_queued = call.number == libc::SYS_rt_sigqueueinfo;
     let (syscall, args) = match tid {
         Some(tid) if is_queued => (libc::SYS_rt_tgsigqueueinfo, [pid, tid, number, info, 0, 0]),
         Some(tid) => (libc::SYS_tgkill, [pid, tid, number, 0, 0, 0]),
         None => (call.number, [pid, number, info, 0, 0, 0]),
     };
+
     let result = world.inject(call.thread, syscall, args);
     if result == Some(0) && signal != 0 {
-        world.on_signal_sent(to, receiver, signal);
+        world.on_signal_sent(target, receiver, signal);
     }
     SyscallAction::Return(result.unwrap_or(0))
 }
 
 /// Handles a call that signals one thread. Argument `index` holds the virtual thread ID.
 fn signal_thread(world: &mut World, call: &Syscall, index: usize) -> SyscallAction {
-    let Some(to) = world
-        .tasks
-        .ids()
-        .resolve_in_node(world.node_index(call.thread), call.int_arg(index))
-        .and_then(|real| world.tasks.find_thread_by_tid(real))
-    else {
+    let node = world.node_index(call.thread);
+    let Some(tid) = world.tasks.ids().resolve_in_node(node, call.int_arg(index)) else {
         return fail_with(libc::ESRCH);
     };
+    let Some(target) = world.tasks.find_thread_by_tid(tid) else {
+        return fail_with(libc::ESRCH);
+    };
+
     let mut args = call.args;
-    args[index] = world.tasks.ids().to_namespace_id(world.thread(to).tid) as u64;
-    if index == 1 {
-        args[0] = world
-            .tasks
-            .ids()
-            .to_namespace_id(world.thread_process(to).tid) as u64;
+    args[index] = id_argument(world, tid);
+    let has_tgid = index == 1;
+    if has_tgid {
+        args[0] = id_argument(world, world.thread_process(target).tid);
     }
+
     let signal = call.int_arg(index + 1);
     if signal == libc::SIGKILL {
-        world.signal_process(world.thread(to).process, signal);
+        world.signal_process(world.thread(target).process, signal);
         return SyscallAction::Return(0);
     }
+
     let result = world.inject(call.thread, call.number, args);
     if result == Some(0) && signal != 0 {
-        world.on_thread_signaled(to, signal);
+        world.on_thread_signaled(target, signal);
     }
     SyscallAction::Return(result.unwrap_or(0))
 }
@@ -149,37 +163,43 @@ pub(super) fn pidfd_send_signal(world: &mut World, call: &Syscall) -> SyscallAct
     let real = wait::pidfd_to_pid(call, fd).or_else(|| procfs::directory_to_pid(world, call, fd));
     let virtual_pid = real.and_then(|real| world.tasks.ids().to_virtual(real));
     let signal = call.int_arg(1);
-    let to = match virtual_pid.and_then(|pid| process_groups::find_process(world, call, pid)) {
-        Some(to) if world.tasks.is_alive(to) => to,
+    let target = match virtual_pid.and_then(|pid| process_groups::find_process(world, call, pid)) {
+        Some(target) if world.tasks.is_alive(target) => target,
         Some(_zombie) => return SyscallAction::Return(0),
         // The descriptor may refer to a process of the host, so the kernel only validates it.
         None => {
-            return match world.inject(call.thread, call.number, [call.args[0], 0, 0, 0, 0, 0]) {
+            let args_without_signal = [call.args[0], 0, 0, 0, 0, 0];
+            return match world.inject(call.thread, call.number, args_without_signal) {
                 Some(error @ ..0) => SyscallAction::Return(error),
                 _ => fail_with(libc::ESRCH),
             };
         }
     };
+
     if signal == libc::SIGKILL {
-        world.signal_process(to, signal);
+        world.signal_process(target, signal);
         return SyscallAction::Return(0);
     }
     let result = world.inject(call.thread, call.number, call.args);
     if result == Some(0) && signal != 0 {
-        world.on_process_signaled(to, signal);
+        world.on_process_signaled(target, signal);
     }
     SyscallAction::Return(result.unwrap_or(0))
 }
 
 fn record_sigaction(world: &mut World, call: &Syscall) {
-    let Some(words) = call
-        .memory
-        .read_array(call.args[1])
-        .map(u128::from_le_bytes)
-    else {
+    // The first two fields of the kernel's `struct sigaction`, which differs from libc's.
+    const HANDLER_OFFSET: usize = 0;
+    const FLAGS_OFFSET: usize = 8;
+    const PREFIX_BYTES: usize = 16;
+
+    let address = call.args[1];
+    let Some(bytes) = call.memory.read_array::<PREFIX_BYTES>(address) else {
         return;
     };
-    let (handler, flags) = (words as u64, (words >> 64) as u64);
+
+    let handler = read_u64(&bytes, HANDLER_OFFSET);
+    let flags = read_u64(&bytes, FLAGS_OFFSET);
     let action = match handler {
         DEFAULT => SignalAction::Default,
         IGNORE => SignalAction::Ignore,
@@ -187,38 +207,39 @@ fn record_sigaction(world: &mut World, call: &Syscall) {
             restart: flags & libc::SA_RESTART as u64 != 0,
         },
     };
+
     let signal = call.int_arg(0);
-    if (1..=64).contains(&signal) {
-        world
-            .thread_process_mut(call.thread)
-            .signal_actions
-            .set(signal, action);
+    if ALL_SIGNALS.contains(&signal) {
+        let process = world.thread_process_mut(call.thread);
+        process.signal_actions.set(signal, action);
     }
 }
 
 /// Handles `sigtimedwait`.
 pub(super) fn sigtimedwait(world: &mut World, call: &Syscall) -> SyscallAction {
-    let wanted = call.memory.read_u64(call.args[0]).unwrap_or(0);
-    let blocked = signal_mask(call.memory.0);
-    if pending_signals(call.memory.0) & (wanted | !blocked) != 0 {
-        let info = call.args[1];
+    let [set, info, timeout, ..] = call.args;
+    let wanted = call.memory.read_u64(set).unwrap_or(0);
+    let blocked = signal_mask(call.tid());
+    if pending_signals(call.tid()) & (wanted | !blocked) != 0 {
         return SyscallAction::PassWithFixups(Fixups {
             sender: (info != 0).then_some(SiginfoLocation::Siginfo(info)),
             ..Fixups::default()
         });
     }
+
     if call.is_retry {
         return SyscallAction::Block(WaitReason::Signal, world.thread(call.thread).deadline_ns);
     }
-    if call.args[2] == 0 {
+    if timeout == 0 {
         return SyscallAction::Block(WaitReason::Signal, None);
     }
-    match call.memory.read_timespec_ns(call.args[2]) {
+
+    match call.memory.read_timespec_ns(timeout) {
         Some(0) => fail_with(libc::EAGAIN),
-        Some(ns) => SyscallAction::Block(
-            WaitReason::Signal,
-            Some(world.relative_deadline_ns(call.thread, ns)),
-        ),
+        Some(timeout_ns) => {
+            let deadline_ns = world.relative_deadline_ns(call.thread, timeout_ns);
+            SyscallAction::Block(WaitReason::Signal, Some(deadline_ns))
+        }
         None => fail_with(libc::EINVAL),
     }
 }
@@ -226,8 +247,8 @@ pub(super) fn sigtimedwait(world: &mut World, call: &Syscall) -> SyscallAction {
 /// Handles `pause` and `rt_sigsuspend`. The kernel returns at once if a signal is deliverable.
 pub(super) fn suspend(world: &mut World, call: &Syscall) -> SyscallAction {
     let mask = blocked::temporary_signal_mask(world.thread(call.thread))
-        .unwrap_or_else(|| signal_mask(call.memory.0));
-    if pending_signals(call.memory.0) & !mask != 0 {
+        .unwrap_or_else(|| signal_mask(call.tid()));
+    if pending_signals(call.tid()) & !mask != 0 {
         SyscallAction::PassThrough
     } else {
         SyscallAction::Block(WaitReason::Signal, None)

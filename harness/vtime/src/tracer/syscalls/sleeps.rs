@@ -17,15 +17,16 @@ pub(super) fn nanosleep(world: &mut World, call: &Syscall) -> SyscallAction {
 
 /// Emulates `clock_nanosleep`.
 pub(super) fn clock_nanosleep(world: &mut World, call: &Syscall) -> SyscallAction {
-    let Some(ns) = call.memory.read_timespec_ns(call.args[2]) else {
+    let [clock, flags, ..] = call.int_args();
+    let request = call.args[2];
+    let Some(request_ns) = call.memory.read_timespec_ns(request) else {
         return fail_with(libc::EINVAL);
     };
 
-    let is_absolute = call.int_arg(1) & libc::TIMER_ABSTIME != 0;
-    let deadline_ns = if is_absolute {
-        world.absolute_deadline_ns(call.thread, call.int_arg(0), ns)
+    let deadline_ns = if flags & libc::TIMER_ABSTIME != 0 {
+        world.absolute_deadline_ns(call.thread, clock, request_ns)
     } else {
-        world.relative_deadline_ns(call.thread, ns)
+        world.relative_deadline_ns(call.thread, request_ns)
     };
     sleep_until(world, call.thread, deadline_ns)
 }

@@ -3,11 +3,13 @@
 //! Such a write blocks in the kernel if only part of the data fits. The tracer writes the part that
 //! fits, and suspends the thread until the descriptor is writable again.
 
+use std::mem::offset_of;
+
 use libc::{POLLOUT, SOCK_STREAM};
 
 use super::fd_probe::FdProbe;
 
-use super::{Syscall, SyscallAction, Transfer, fail_with, fd_probe, injected_io, net};
+use super::{Buffer, Syscall, SyscallAction, Transfer, fail_with, fd_probe, injected_io, net};
 use crate::image::page;
 use crate::tracer::World;
 
@@ -27,15 +29,15 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
     if let Some(action) = net::send(world, call, transfer, &target) {
         return action;
     }
+
     let is_pipe = target.starts_with(b"pipe:") && transfer == Transfer::Buffer;
     // Files never block for long, and the tracer drains a node's stdout during the write.
-    if !is_pipe && !target.starts_with(b"socket:")
-        || world
-            .nodes
-            .is_output_pipe(world.node_index(call.thread), &target)
-    {
+    let may_block = is_pipe || target.starts_with(b"socket:");
+    let node = world.node_index(call.thread);
+    if !may_block || world.nodes.is_output_pipe(node, &target) {
         return SyscallAction::PassThrough;
     }
+
     let probe = FdProbe::new(world, call, fd);
     if let Some(refusal) = net::check_destination(world, call, transfer, &probe) {
         return refusal;
@@ -49,11 +51,16 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
     if transfer == Transfer::File {
         return send_file(world, call, probe);
     }
+
     let is_stream = is_pipe || probe.socket_type(world, call) == SOCK_STREAM;
-    match buffers(call, transfer).filter(|_| is_stream) {
-        Some(parts) => write_in_chunks(world, call, transfer, probe, &parts, is_pipe),
-        None if probe.poll(world, call, POLLOUT) == 0 => probe.block(world, call, POLLOUT),
-        None => SyscallAction::PassThrough,
+    if let Some(parts) = buffers(call, transfer)
+        && is_stream
+    {
+        write_in_chunks(world, call, transfer, probe, &parts, is_pipe)
+    } else if probe.poll(world, call, POLLOUT) == 0 {
+        probe.block(world, call, POLLOUT)
+    } else {
+        SyscallAction::PassThrough
     }
 }
 
@@ -62,36 +69,43 @@ fn write_in_chunks(
     call: &Syscall,
     transfer: Transfer,
     probe: FdProbe,
-    parts: &[(u64, u64)],
+    parts: &[Buffer],
     is_pipe: bool,
 ) -> SyscallAction {
     loop {
         let written = world.thread(call.thread).bytes_written;
         let rest = skip_bytes(parts, written);
-        let result = match rest.first() {
-            None => return SyscallAction::Return(written.cast_signed()),
-            Some(_) if !is_pipe => {
-                injected_io::send_parts(world, call, call.int_arg(0), &rest, transfer.flags(call))
-            }
-            Some(_) if probe.poll(world, call, POLLOUT) == 0 => -i64::from(libc::EAGAIN),
-            Some((address, length)) => {
-                let iovec = [*address, PIPE_CHUNK_BYTES.min(*length)].map(u64::to_le_bytes);
-                if !call.memory.write(IOVEC_ADDRESS, &iovec.concat()) {
-                    return SyscallAction::PassThrough;
-                }
-                // The filter traps `write` depending on its size, which would cost another stop.
-                let args = [call.args[0], IOVEC_ADDRESS, 1, 0, 0, 0];
-                match world.inject(call.thread, libc::SYS_writev, args) {
-                    Some(result) => result,
-                    None => return fail_with(libc::EIO),
-                }
-            }
+        let Some(next) = rest.first() else {
+            return SyscallAction::Return(written.cast_signed());
         };
-        match result {
-            1.. => world.thread_mut(call.thread).bytes_written += result.cast_unsigned(),
-            _ if result == -i64::from(libc::EAGAIN) => return probe.block(world, call, POLLOUT),
-            _ if written == 0 => return SyscallAction::Return(result),
-            _ => return SyscallAction::Return(written.cast_signed()),
+
+        let result = if is_pipe {
+            if probe.poll(world, call, POLLOUT) == 0 {
+                return probe.block(world, call, POLLOUT);
+            }
+            let iovec = [next.address, next.length.min(PIPE_CHUNK_BYTES)].map(u64::to_le_bytes);
+            if !call.memory.write(IOVEC_ADDRESS, iovec.as_flattened()) {
+                return SyscallAction::PassThrough;
+            }
+
+            // The filter traps `write` depending on its size, which would cost another stop.
+            let args = [call.args[0], IOVEC_ADDRESS, 1, 0, 0, 0];
+            match world.inject(call.thread, libc::SYS_writev, args) {
+                Some(result) => result,
+                None => return fail_with(libc::EIO),
+            }
+        } else {
+            injected_io::send_parts(world, call, call.int_arg(0), &rest, transfer.flags(call))
+        };
+
+        if result > 0 {
+            world.thread_mut(call.thread).bytes_written += result.cast_unsigned();
+        } else if result == -i64::from(libc::EAGAIN) {
+            return probe.block(world, call, POLLOUT);
+        } else if written == 0 {
+            return SyscallAction::Return(result);
+        } else {
+            return SyscallAction::Return(written.cast_signed());
         }
     }
 }
@@ -101,31 +115,53 @@ fn send_file(world: &mut World, call: &Syscall, probe: FdProbe) -> SyscallAction
     if probe.poll(world, call, POLLOUT) == 0 {
         return probe.block(world, call, POLLOUT);
     }
+
     let mut args = call.args;
-    args[3] = args[3].min(SENDFILE_CHUNK_BYTES);
-    let result = world.inject(call.thread, call.number, args);
-    result.map_or(fail_with(libc::EIO), SyscallAction::Return)
+    let [_, _, _, count, ..] = &mut args;
+    *count = SENDFILE_CHUNK_BYTES.min(*count);
+    match world.inject(call.thread, call.number, args) {
+        Some(result) => SyscallAction::Return(result),
+        None => fail_with(libc::EIO),
+    }
 }
 
-/// Returns the call's buffers as (address, length). Returns `None` if they are invalid or come with
-/// control messages, in which case the kernel must handle the call.
-fn buffers(call: &Syscall, transfer: Transfer) -> Option<Vec<(u64, u64)>> {
-    let field = |offset| call.memory.read_u64(call.args[1].checked_add(offset)?);
-    let (array, count) = match transfer {
-        Transfer::Buffer | Transfer::Addressed => return Some(vec![(call.args[1], call.args[2])]),
-        Transfer::Vector => (call.args[1], call.args[2]),
-        Transfer::Message if field(40)? == 0 => (field(16)?, field(24)?),
-        Transfer::Message | Transfer::Batch | Transfer::File => return None,
-    };
-    call.read_iovecs(array, count).ok()
+/// Returns the call's buffers. Returns `None` if they are invalid or come with control messages, in
+/// which case the kernel must handle the call.
+fn buffers(call: &Syscall, transfer: Transfer) -> Option<Vec<Buffer>> {
+    let [_, address, length, ..] = call.args;
+    match transfer {
+        Transfer::Buffer | Transfer::Addressed => Some(vec![Buffer { address, length }]),
+        Transfer::Vector => call.read_iovecs(address, length).ok(),
+        Transfer::Message => message_buffers(call, address),
+        Transfer::Batch | Transfer::File => None,
+    }
+}
+
+/// Returns the buffers of the `struct msghdr` at `header`, unless it has control messages.
+fn message_buffers(call: &Syscall, header: u64) -> Option<Vec<Buffer>> {
+    let read_field = |offset: usize| call.memory.read_u64(header.checked_add(offset as u64)?);
+    let control_bytes = read_field(offset_of!(libc::msghdr, msg_controllen))?;
+    if control_bytes != 0 {
+        return None;
+    }
+
+    let iov = read_field(offset_of!(libc::msghdr, msg_iov))?;
+    let iov_count = read_field(offset_of!(libc::msghdr, msg_iovlen))?;
+    call.read_iovecs(iov, iov_count).ok()
 }
 
 /// Returns the non-empty buffers that remain after the first `count` bytes.
-fn skip_bytes(parts: &[(u64, u64)], mut count: u64) -> Vec<(u64, u64)> {
-    let rest = parts.iter().filter_map(|(address, length)| {
-        let skipped = count.min(*length);
+fn skip_bytes(parts: &[Buffer], mut count: u64) -> Vec<Buffer> {
+    let mut rest = Vec::new();
+    for part in parts {
+        let skipped = count.min(part.length);
         count -= skipped;
-        (skipped < *length).then(|| (address.wrapping_add(skipped), length - skipped))
-    });
-    rest.collect()
+        if skipped < part.length {
+            rest.push(Buffer {
+                address: part.address.wrapping_add(skipped),
+                length: part.length - skipped,
+            });
+        }
+    }
+    rest
 }

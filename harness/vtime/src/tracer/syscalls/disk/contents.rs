@@ -46,27 +46,52 @@ impl ContentChange {
     /// Returns the bytes that a write may change, or `None` if its arguments are unreadable or the
     /// call is not a write.
     fn write_range(self, call: &Syscall, position: u64) -> Option<Range<u64>> {
-        let args = call.args;
-        let (start, count) = match self {
-            Self::Write => (position, args[2]),
-            Self::Pwrite => (args[3], args[2]),
-            Self::Writev => (position, vector_bytes(call)?),
-            Self::Pwritev2 if args[3] == u64::MAX => (position, vector_bytes(call)?),
-            Self::Pwritev | Self::Pwritev2 => (args[3], vector_bytes(call)?),
-            Self::Sendfile => (position, args[3]),
-            // `splice` and `copy_file_range` take an optional pointer to the offset.
-            Self::Splice if args[3] == 0 => (position, args[4]),
-            Self::Splice => (call.memory.read_u64(args[3])?, args[4]),
+        let start = self.write_offset(call, position)?;
+        let count = match self {
+            Self::Write | Self::Pwrite => call.args[2],
+            Self::Writev | Self::Pwritev | Self::Pwritev2 => vector_bytes(call)?,
+            Self::Sendfile => call.args[3],
+            Self::Splice => call.args[4],
             Self::Truncate | Self::Allocate | Self::Map => return None,
         };
         Some(start..start.saturating_add(count))
+    }
+
+    /// Returns the offset at which a write starts, given the file position.
+    fn write_offset(self, call: &Syscall, position: u64) -> Option<u64> {
+        let offset = call.args[3];
+        match self {
+            Self::Write | Self::Writev | Self::Sendfile => Some(position),
+            Self::Pwritev2 if offset == u64::MAX => Some(position),
+            Self::Pwrite | Self::Pwritev | Self::Pwritev2 => Some(offset),
+            // `splice` and `copy_file_range` take an optional pointer to the offset.
+            Self::Splice if offset == 0 => Some(position),
+            Self::Splice => call.memory.read_u64(offset),
+            Self::Truncate | Self::Allocate | Self::Map => None,
+        }
+    }
+
+    /// Returns whether the call needs more space for a file of `size` bytes.
+    fn is_growing(self, call: &Syscall, info: &FdInfo, size: u64) -> bool {
+        match self {
+            Self::Truncate | Self::Map => false,
+            Self::Allocate => {
+                let [_, _, offset, length, ..] = call.args;
+                offset.saturating_add(length) > size
+            }
+            _ if info.flags & libc::O_APPEND != 0 => true,
+            _ => self
+                .write_range(call, info.position)
+                .is_some_and(|range| range.end > size),
+        }
     }
 }
 
 /// Returns the total length of the buffers of `writev` or one of its variants.
 fn vector_bytes(call: &Syscall) -> Option<u64> {
-    let parts = call.read_iovecs(call.args[1], call.args[2]).ok()?;
-    let lengths = parts.iter().map(|&(_, length)| length);
+    let [_, iov, iov_count, ..] = call.args;
+    let parts = call.read_iovecs(iov, iov_count).ok()?;
+    let lengths = parts.iter().map(|part| part.length);
     Some(lengths.fold(0, u64::saturating_add))
 }
 
@@ -79,36 +104,31 @@ pub(super) fn observe(
 ) -> Option<SyscallAction> {
     let fd = change.descriptor(call);
     let file = OpenFile::find(world, call, fd).filter(|file| file.metadata.is_file())?;
-    let fdinfo = fs::read_to_string(format!("/proc/{}/fdinfo/{fd}", call.memory.0));
-    let (position, mut flags) = parse_fdinfo(&world.failures.check_resources(fdinfo)?)?;
-    if flags & libc::O_ACCMODE == libc::O_RDONLY {
+    let fdinfo = fs::read_to_string(format!("/proc/{}/fdinfo/{fd}", call.tid()));
+    let mut info = FdInfo::parse(&world.failures.check_resources(fdinfo)?)?;
+    if info.flags & libc::O_ACCMODE == libc::O_RDONLY {
         return None;
     }
-    let (node, id) = (world.node_index(call.thread), file.metadata.ino());
+
     if change == ContentChange::Pwritev2 {
-        let has = |bits: i32| i32::from(call.int_arg(5) & bits != 0);
-        flags |= has(libc::RWF_SYNC | libc::RWF_DSYNC) * libc::O_DSYNC;
-        flags |= has(libc::RWF_APPEND) * libc::O_APPEND;
+        info.add_pwritev2_flags(call.int_arg(5));
     }
-    let is_growing = || match change {
-        ContentChange::Truncate => false,
-        ContentChange::Allocate => call.args[2].saturating_add(call.args[3]) > file.metadata.len(),
-        _ => {
-            flags & libc::O_APPEND != 0
-                || change
-                    .write_range(call, position)
-                    .is_some_and(|it| it.end > file.metadata.len())
-        }
-    };
+
+    let node = world.node_index(call.thread);
+    let id = file.metadata.ino();
     let errno = |mode| match mode {
-        _ if change == ContentChange::Map => None,
-        DiskMode::Write => Some(libc::EIO),
-        DiskMode::Full => is_growing().then_some(libc::ENOSPC),
+        DiskMode::Write => (change != ContentChange::Map).then_some(libc::EIO),
+        DiskMode::Full => {
+            let is_growing = change.is_growing(call, &info, file.metadata.len());
+            is_growing.then_some(libc::ENOSPC)
+        }
         DiskMode::Flip | DiskMode::Truncate | DiskMode::Sync | DiskMode::Slow(_) => None,
     };
+
     if let Some(errno) = world.disks.hit_fault(node, &file.path, errno) {
         return Some(fail_with(errno));
     }
+
     world.disk(node).record_writer(&file.path, node);
     let range = match change {
         ContentChange::Map => {
@@ -119,34 +139,57 @@ pub(super) fn observe(
         ContentChange::Truncate => call.args[1]..u64::MAX,
         ContentChange::Allocate => fallocate_range(call),
         // `O_SYNC` includes this bit.
-        _ if flags & libc::O_DSYNC != 0 => {
+        _ if info.flags & libc::O_DSYNC != 0 => {
             world.disk(node).set_write_through(id);
             return Some(sync(world, call, vec![file.into_sync_target()]));
         }
         _ => {
             world.disk(node).before_buffered_write(id, &file.path);
-            match flags & libc::O_APPEND {
-                0 => change.write_range(call, position)?,
-                _ => 0..0,
+            let is_append = info.flags & libc::O_APPEND != 0;
+            if is_append {
+                0..0
+            } else {
+                change.write_range(call, info.position)?
             }
         }
     };
-    let file = (file.link.as_path(), &file.metadata);
-    world.disk(node).before_write(node, file, range);
+
+    world
+        .disk(node)
+        .before_write(node, &file.link, &file.metadata, range);
     None
 }
 
-/// Returns the file position and the status flags in the contents of `/proc/PID/fdinfo/FD`.
-fn parse_fdinfo(text: &str) -> Option<(u64, i32)> {
-    let field = |name| text.lines().find_map(|line| line.strip_prefix(name));
-    let flags = i32::from_str_radix(field("flags:")?.trim(), 8).ok()?;
-    Some((field("pos:")?.trim().parse().ok()?, flags))
+/// The file position and the status flags of a descriptor.
+struct FdInfo {
+    position: u64,
+    flags: i32,
+}
+
+impl FdInfo {
+    /// Parses the contents of `/proc/PID/fdinfo/FD`.
+    fn parse(text: &str) -> Option<Self> {
+        let field = |name| text.lines().find_map(|line| line.strip_prefix(name));
+        let flags = i32::from_str_radix(field("flags:")?.trim(), 8).ok()?;
+        let position = field("pos:")?.trim().parse().ok()?;
+        Some(Self { position, flags })
+    }
+
+    /// Adds the status flags that have the effect of these `RWF_*` flags.
+    fn add_pwritev2_flags(&mut self, flags: i32) {
+        if flags & (libc::RWF_SYNC | libc::RWF_DSYNC) != 0 {
+            self.flags |= libc::O_DSYNC;
+        }
+        if flags & libc::RWF_APPEND != 0 {
+            self.flags |= libc::O_APPEND;
+        }
+    }
 }
 
 /// Returns the existing bytes that `fallocate` may change.
 fn fallocate_range(call: &Syscall) -> Range<u64> {
-    let (offset, count) = (call.args[2], call.args[3]);
-    match call.int_arg(1) & !libc::FALLOC_FL_KEEP_SIZE {
+    let [_, mode, offset, count, ..] = call.args;
+    match mode as i32 & !libc::FALLOC_FL_KEEP_SIZE {
         0 => 0..0,
         libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => {
             offset..offset.saturating_add(count)

@@ -19,6 +19,7 @@ use crate::model::files::NODE_SHM_DIR;
 use crate::sys::procfs;
 use crate::tracer::World;
 use crate::tracer::disk::{BlindSpot, WHOLE_FILE};
+use crate::tracer::mappings::Mapping;
 use crate::tracer::state::WaitReason;
 pub(super) use contents::ContentChange;
 pub(super) use names::NameChange;
@@ -101,49 +102,63 @@ impl SyncTarget {
 
 /// Returns the parts of files on the node's disk that an `msync` makes durable, if it waits.
 fn msync_targets(world: &World, call: &Syscall) -> Option<Vec<SyncTarget>> {
-    if call.int_arg(2) & libc::MS_SYNC == 0 {
+    let [address, length, flags, ..] = call.args;
+    if flags as i32 & libc::MS_SYNC == 0 {
         return None;
     }
+
     let maps = world
         .failures
-        .check_resources(procfs::read_text(call.memory.0, "maps"))?;
-    let (from, to) = (call.args[0], call.args[0].saturating_add(call.args[1]));
-    let to_target = |line: &str| {
-        let fields = Vec::from_iter(line.splitn(4, ' '));
-        let (start, end) = fields[0]
-            .split_once('-')
-            .filter(|_| fields[1].ends_with('s'))?;
-        let [start, end, offset] =
-            [start, end, fields[2]].map(|it| u64::from_str_radix(it, 16).unwrap_or(0));
-        let part = Some(from.max(start)..to.min(end)).filter(|it| !it.is_empty())?;
-        let path = Path::new(&line[line.find('/')?..]);
-        Some(SyncTarget {
-            path: path_on_disk(world, call, path)?,
-            // The mapping may have been made through a link that has since been removed.
-            scope: path
-                .metadata()
-                .map_or(SyncScope::AllFiles, |it| SyncScope::File(it.ino())),
-            range: part.start - start + offset..part.end - start + offset,
-        })
-    };
-    let targets = Vec::from_iter(maps.lines().filter_map(to_target));
+        .check_resources(procfs::read_text(call.tid(), "maps"))?;
+    let addresses = address..address.saturating_add(length);
+    let targets: Vec<_> = maps
+        .lines()
+        .filter_map(Mapping::parse)
+        .filter_map(|mapping| mapped_target(world, call, &mapping, &addresses))
+        .collect();
+
     if targets.len() > MAX_MSYNC_TARGETS {
         return Some(vec![SyncTarget::whole_disk()]);
     }
     Some(targets)
 }
 
+/// Returns the part of a file on the node's disk that a shared mapping has at `addresses`.
+fn mapped_target(
+    world: &World,
+    call: &Syscall,
+    mapping: &Mapping<'_>,
+    addresses: &Range<u64>,
+) -> Option<SyncTarget> {
+    let start = addresses.start.max(mapping.start);
+    let end = addresses.end.min(mapping.end);
+    if !mapping.is_shared() || start >= end {
+        return None;
+    }
+
+    let absolute = mapping.path()?;
+    let path = path_on_disk(world, call, absolute)?;
+    let scope = match absolute.metadata() {
+        Ok(metadata) => SyncScope::File(metadata.ino()),
+        // The mapping may have been made through a link that has since been removed.
+        Err(_) => SyncScope::AllFiles,
+    };
+
+    let to_file_offset = |address| address - mapping.start + mapping.offset;
+    let range = to_file_offset(start)..to_file_offset(end);
+    Some(SyncTarget { scope, range, path })
+}
+
 /// Starts a sync, and blocks the thread until it completes. Signals do not interrupt the wait.
 fn sync(world: &mut World, call: &Syscall, targets: Vec<SyncTarget>) -> SyscallAction {
-    let (node, now_ns) = (
-        world.node_index(call.thread),
-        world.thread_process(call.thread).event_time_ns(),
-    );
+    let node = world.node_index(call.thread);
+    let now_ns = world.thread_process(call.thread).event_time_ns();
+    // `sync` has no way to report an error.
+    let can_fail = call.number != libc::SYS_sync;
+
     let mut end_ns = None;
     for SyncTarget { scope, range, path } in targets {
-        // `sync` has no way to report an error.
-        let errno =
-            |mode| (mode == DiskMode::Sync && call.number != libc::SYS_sync).then_some(libc::EIO);
+        let errno = |mode| (can_fail && mode == DiskMode::Sync).then_some(libc::EIO);
         if let Some(errno) = world.disks.hit_fault(node, &path, errno) {
             return fail_with(errno);
         }
@@ -157,7 +172,8 @@ fn sync(world: &mut World, call: &Syscall, targets: Vec<SyncTarget>) -> SyscallA
         });
         let disk = world.disk(node);
         disk.record_stores(scope, range);
-        end_ns = end_ns.max(Some(disk.begin_sync(scope, now_ns + delay_ns.unwrap_or(0))));
+        let synced_ns = disk.begin_sync(scope, now_ns + delay_ns.unwrap_or(0));
+        end_ns = end_ns.max(Some(synced_ns));
     }
 
     let Some(end_ns) = end_ns else {
@@ -187,7 +203,8 @@ impl OpenFile {
 
     fn find(world: &World, call: &Syscall, fd: i32) -> Option<Self> {
         let link = call.fd_link(fd);
-        let path = path_on_disk(world, call, &fs::read_link(&link).ok()?)?;
+        let absolute = fs::read_link(&link).ok()?;
+        let path = path_on_disk(world, call, &absolute)?;
         let metadata = fs::metadata(&link).ok()?;
         Some(Self {
             link,
@@ -205,5 +222,8 @@ fn path_on_disk(world: &World, call: &Syscall, path: &Path) -> Option<PathBuf> {
         .as_os_str()
         .as_encoded_bytes()
         .starts_with(HIDDEN_PREFIX.as_bytes());
-    (!relative.starts_with(NODE_SHM_DIR) && !is_hidden).then(|| relative.to_owned())
+    if is_hidden || relative.starts_with(NODE_SHM_DIR) {
+        return None;
+    }
+    Some(relative.to_owned())
 }

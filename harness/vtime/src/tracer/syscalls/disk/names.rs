@@ -62,9 +62,11 @@ struct Request<'a> {
 
 impl Request<'_> {
     fn open(&mut self, path: PathArg, flags: i32) -> Option<()> {
-        let created = (flags & libc::O_CREAT != 0).then(|| self.create(path));
-        let may_truncate = flags & libc::O_TRUNC != 0 && created.flatten().is_none();
-        may_truncate.then(|| self.truncate(path, 0))?
+        let is_created = flags & libc::O_CREAT != 0 && self.create(path).is_some();
+        if is_created || flags & libc::O_TRUNC == 0 {
+            return None;
+        }
+        self.truncate(path, 0)
     }
 
     fn truncate(&mut self, path: PathArg, len: u64) -> Option<()> {
@@ -79,7 +81,7 @@ impl Request<'_> {
 
         let node = self.node();
         let disk = self.world.disk(node);
-        disk.before_write(node, (&link, &metadata), len..u64::MAX);
+        disk.before_write(node, &link, &metadata, len..u64::MAX);
         Some(())
     }
 
@@ -131,29 +133,32 @@ impl Request<'_> {
     }
 
     /// Returns the directory entry that an argument names, relative to the disk.
-    fn entry(&self, path: PathArg) -> Option<PathBuf> {
-        let path = self.read_path(path)?;
-        let path = self.canonicalize(path.parent()?)?.join(path.file_name()?);
-        path_on_disk(self.world, self.call, &path).filter(|it| it.file_name().is_some())
+    fn entry(&self, arg: PathArg) -> Option<PathBuf> {
+        let given = self.read_path(arg)?;
+        let parent = self.canonicalize(given.parent()?)?;
+        let absolute = parent.join(given.file_name()?);
+
+        let relative = path_on_disk(self.world, self.call, &absolute)?;
+        let is_root = relative.file_name().is_none();
+        if is_root { None } else { Some(relative) }
     }
 
     /// Returns an argument as an absolute path.
-    fn read_path(&self, path: PathArg) -> Option<PathBuf> {
-        path.resolve(
-            self.call,
-            &self
-                .call
-                .memory
-                .read_c_string(self.call.args[path.index()])?,
-        )
+    fn read_path(&self, arg: PathArg) -> Option<PathBuf> {
+        let pointer = self.call.args[arg.index()];
+        let path = self.call.memory.read_c_string(pointer)?;
+        arg.resolve(self.call, &path)
     }
 
     /// Resolves all symlinks in an absolute path, as the tracee would.
     fn canonicalize(&self, path: &Path) -> Option<PathBuf> {
-        let root = format!("/proc/{}/root", self.call.memory.0);
+        let root = format!("/proc/{}/root", self.call.tid());
         let handle = match self.world.nodes[self.node()].init {
             Some(_) => open_in_root(root.as_ref(), path, true),
-            None => (File::options().read(true).custom_flags(libc::O_PATH)).open(path),
+            None => File::options()
+                .read(true)
+                .custom_flags(libc::O_PATH)
+                .open(path),
         };
         let handle = self.world.failures.check_resources(handle)?;
         fs::read_link(format!("/proc/self/fd/{}", handle.as_raw_fd())).ok()

@@ -15,10 +15,15 @@ fn interpret(code: &[sock_filter], ip: u64, architecture: u32, call: i64, args: 
     let mut pc = 0;
     let mut value = 0;
     loop {
-        let sock_filter { code, jt, jf, k } = code[pc];
+        let sock_filter {
+            code: opcode,
+            jt,
+            jf,
+            k,
+        } = code[pc];
         let branch = |is_taken| usize::from(if is_taken { jt } else { jf });
         pc += 1;
-        match code {
+        match opcode {
             BPF_LOAD => value = data[k as usize / 4],
             BPF_RET => return k,
             BPF_JA => pc += k as usize,
@@ -111,6 +116,7 @@ fn allows_page_syscalls_only_from_exempt_address() {
         assert_eq!(evaluate(exempt + 2, call), TRAP);
         assert_eq!(evaluate(exempt | 1 << 32, call), TRAP);
     }
+
     for call in (0..500).filter(|call| !UNTRAPPED_SYSCALLS.contains(call)) {
         assert_eq!(evaluate(exempt, call), evaluate(exempt + 2, call), "{call}");
     }
@@ -137,7 +143,8 @@ fn traps_only_blocking_fcntl_locks() {
 
 #[test]
 fn rejects_foreign_abis() {
-    assert_eq!(evaluate(0x4000_0003, libc::SYS_read, [0; 6]), KILL);
+    const AUDIT_ARCH_I386: u32 = 0x4000_0003;
+    assert_eq!(evaluate(AUDIT_ARCH_I386, libc::SYS_read, [0; 6]), KILL);
     assert_eq!(
         evaluate(AUDIT_ARCH, i64::from(X32_SYSCALL_BIT), [0; 6]),
         skip_with(libc::ENOSYS)

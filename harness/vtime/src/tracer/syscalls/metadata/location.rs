@@ -27,7 +27,7 @@ impl FileLocation {
     pub(super) fn from_call(world: &World, call: &Syscall, flags: i32) -> Option<Self> {
         // A call without a path has only the descriptor.
         let arg = call.path_args.first().unwrap_or(&PathArg::At(0));
-        let tid = call.memory.0;
+        let tid = call.tid();
         let (base, name) = arg.split(call, call.path.as_deref().unwrap_or_default());
         if !has_path(call) {
             let is_descriptor = flags & libc::AT_EMPTY_PATH != 0;
@@ -37,19 +37,25 @@ impl FileLocation {
                 root: None,
             });
         }
-        let is_pseudo_fs = PSEUDO_FS_DIRS
-            .iter()
-            .any(|directory| name.starts_with(directory))
-            || name == Path::new("") && flags & libc::AT_SYMLINK_NOFOLLOW != 0;
+
+        let follow_symlinks = flags & libc::AT_SYMLINK_NOFOLLOW == 0;
+        let is_pseudo_fs = PSEUDO_FS_DIRS.iter().any(|dir| name.starts_with(dir));
+        let is_cwd_link = name == Path::new("") && !follow_symlinks;
+        if is_pseudo_fs || is_cwd_link {
+            return None;
+        }
+
         let has_root = world.nodes[world.node_index(call.thread)].init.is_some();
-        let base = match has_root && name.is_relative() {
-            true => fs::read_link(base).ok()?,
-            false => base,
+        let directory = if has_root && name.is_relative() {
+            fs::read_link(base).ok()?
+        } else {
+            base
         };
-        (!is_pseudo_fs).then(|| Self {
-            path: base.join(name),
+
+        Some(Self {
+            path: directory.join(name),
             root: has_root.then(|| format!("/proc/{tid}/root").into()),
-            follow_symlinks: flags & libc::AT_SYMLINK_NOFOLLOW == 0,
+            follow_symlinks,
         })
     }
 
@@ -63,8 +69,12 @@ impl FileLocation {
                 .open(&self.path)
                 .ok()?,
         };
+
         let link = format!("/proc/self/fd/{}", handle.as_raw_fd());
-        fs::read_link(&link).ok().filter(|it| it.starts_with(dir))?;
+        let canonical = fs::read_link(&link).ok()?;
+        if !canonical.starts_with(dir) {
+            return None;
+        }
         let time = TimeSpec::new((ns / SECOND_NS) as i64, (ns % SECOND_NS) as i64);
         utimensat(&handle, &*link, &time, &time, UtimensatFlags::FollowSymlink).ok()
     }

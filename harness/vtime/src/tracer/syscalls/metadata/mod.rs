@@ -6,13 +6,15 @@ use std::fs;
 use std::mem::offset_of;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
 
 use super::{Syscall, SyscallAction, fd_probe};
 use crate::aliases::PROGRAM_ROOT;
 use crate::host_time::to_unix_ns;
-use crate::model::files::{HostMetadata, VirtualMetadata, Volume, inode_number};
+use crate::model::files::{FileKey, HostMetadata, VirtualMetadata, Volume, inode_number};
 use crate::model::paths::contents::USER_ID;
 use crate::tracer::World;
+use crate::tracer::fields::{read_u32, read_u64, write_u32, write_u64};
 use crate::tracer::state::Fixups;
 use location::FileLocation;
 
@@ -26,6 +28,12 @@ const PROCFS_BLOCK_BYTES: u64 = 1024;
 
 /// The time by which the timestamp of a file may lag behind the host's clock.
 const START_MARGIN_NS: i128 = SECOND_NS;
+
+/// The offset of the nanoseconds within a timestamp.
+const NANOS_OFFSET: usize = 8;
+
+/// The offset of `stx_mask` in `struct statx`.
+const STATX_MASK_OFFSET: usize = 0;
 
 /// Field offsets in `struct stat` or `struct statx`.
 struct StatLayout {
@@ -44,6 +52,33 @@ struct StatLayout {
     mtime: usize,
     ctime: usize,
     btime: Option<usize>,
+}
+
+impl StatLayout {
+    /// Returns whether the device is a 32-bit major number followed by a minor one, as in `statx`.
+    fn has_split_device(&self) -> bool {
+        self.btime.is_some()
+    }
+
+    fn read_device(&self, buffer: &[u8]) -> u64 {
+        if self.has_split_device() {
+            let major = read_u32(buffer, self.device);
+            let minor = read_u32(buffer, self.device + 4);
+            libc::makedev(major, minor)
+        } else {
+            read_u64(buffer, self.device)
+        }
+    }
+
+    /// Writes the device of a volume, whose major number is 0.
+    fn write_device(&self, buffer: &mut [u8], volume: Volume) {
+        if self.has_split_device() {
+            write_u32(buffer, self.device, 0);
+            write_u32(buffer, self.device + 4, volume as u32);
+        } else {
+            write_u64(buffer, self.device, volume as u64);
+        }
+    }
 }
 
 const STAT: StatLayout = StatLayout {
@@ -120,6 +155,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall, stat: StatCall) -> Sysca
     if let Some(action) = emulate_stat(world, call, stat) {
         return action;
     }
+
     SyscallAction::PassWithFixups(Fixups {
         metadata: true,
         ..Fixups::default()
@@ -128,13 +164,14 @@ pub(super) fn handle(world: &mut World, call: &Syscall, stat: StatCall) -> Sysca
 
 /// Records the file of an `mmap` call, which the filter traps only if it can change the file.
 pub(super) fn record_mapping(world: &mut World, call: &Syscall) {
-    if let Ok(file) = call.fd_link(call.int_arg(4)).metadata() {
-        world
-            .files
-            .table
-            .mapped
-            .insert((file.dev(), file.ino(), creation_time_ns(&file)));
+    let fd = call.int_arg(4);
+    if let Ok(metadata) = call.fd_link(fd).metadata() {
+        world.files.table.mapped.insert(file_key(&metadata));
     }
+}
+
+fn file_key(metadata: &fs::Metadata) -> FileKey {
+    (metadata.dev(), metadata.ino(), creation_time_ns(metadata))
 }
 
 /// Handles `utimensat`.
@@ -144,26 +181,33 @@ pub(super) fn set_times(world: &mut World, call: &Syscall) -> SyscallAction {
 }
 
 /// Records the access time that a `utimensat` call sets.
-fn record_access_time(world: &mut World, call: &Syscall) -> Option<()> {
+fn record_access_time(world: &mut World, call: &Syscall) {
+    let times = call.args[2];
     let flags = call.int_arg(3) | libc::AT_EMPTY_PATH;
-    let file = FileLocation::from_call(world, call, flags)?
-        .metadata()
-        .ok()?;
+    let Some(metadata) = read_metadata(world, call, flags) else {
+        return;
+    };
+
     let node = world.node_index(call.thread);
-    if file.is_dir()
-        && call
-            .absolute_path()
-            .is_some_and(|it| !it.starts_with(&world.nodes[node].directory))
+    if metadata.is_dir()
+        && let Some(path) = call.absolute_path()
+        && !path.starts_with(&world.nodes[node].directory)
     {
         let note = "set the times of a directory outside its own, which always look the same";
         world.diagnostics.record_note(Some(node), note);
     }
-    let key = (file.dev(), file.ino(), creation_time_ns(&file));
-    match call.memory.read_timespec_ns(call.args[2]) {
-        Some(ns) => world.files.table.accessed_ns.insert(key, ns.into()),
-        None => world.files.table.accessed_ns.remove(&key),
+
+    let key = file_key(&metadata);
+    if let Some(time_ns) = call.memory.read_timespec_ns(times) {
+        world.files.table.accessed_ns.insert(key, time_ns.into());
+    } else {
+        world.files.table.accessed_ns.remove(&key);
     }
-    .map(drop)
+}
+
+/// Returns the real metadata of the file that a call with these `AT_*` flags refers to.
+fn read_metadata(world: &World, call: &Syscall, flags: i32) -> Option<fs::Metadata> {
+    FileLocation::from_call(world, call, flags)?.metadata().ok()
 }
 
 /// Rewrites the output of a completed `stat` or `statfs` call with virtual values.
@@ -187,30 +231,31 @@ pub(super) fn rewrite_result(world: &mut World, call: &Syscall, stat: StatCall) 
 /// Rewrites a `struct statfs` to describe a half-empty ext4 file system of 256 GiB. A file system
 /// without blocks, such as `/proc`, is left as it is.
 fn rewrite_statfs(call: &Syscall) {
-    const ALL: u64 = 1 << 26;
-    let at = call.args[1];
-    if call
-        .memory
-        .read_u64(at + offset_of!(libc::statfs, f_blocks) as u64)
-        != Some(0)
-    {
-        // These are the fields from `f_type` to `f_flags`, which has only `ST_VALID`.
-        let fields = [
-            libc::EXT4_SUPER_MAGIC as u64,
-            BLOCK_BYTES,
-            ALL,
-            ALL / 2,
-            ALL / 2,
-            ALL,
-            ALL / 2,
-            0,
-            255,
-            BLOCK_BYTES,
-            0x20,
-        ];
-        call.memory
-            .write(at, fields.map(u64::to_le_bytes).as_flattened());
+    const TOTAL: u64 = 1 << 26;
+    const FREE: u64 = TOTAL / 2;
+    const ST_VALID: u64 = 0x20;
+
+    let address = call.args[1];
+    let blocks_address = address + offset_of!(libc::statfs, f_blocks) as u64;
+    if call.memory.read_u64(blocks_address) == Some(0) {
+        return;
     }
+
+    let fields = [
+        libc::EXT4_SUPER_MAGIC as u64, // f_type
+        BLOCK_BYTES,                   // f_bsize
+        TOTAL,                         // f_blocks
+        FREE,                          // f_bfree
+        FREE,                          // f_bavail
+        TOTAL,                         // f_files
+        FREE,                          // f_ffree
+        0,                             // f_fsid
+        255,                           // f_namelen
+        BLOCK_BYTES,                   // f_frsize
+        ST_VALID,                      // f_flags
+    ];
+    let words = fields.map(u64::to_le_bytes);
+    call.memory.write(address, words.as_flattened());
 }
 
 /// Emulates a `stat` call with metadata that the tracer reads itself. Returns `None` if the kernel
@@ -228,6 +273,7 @@ fn emulate_stat(world: &mut World, call: &Syscall, stat: StatCall) -> Option<Sys
             return is_missing.then(|| super::fail_with(libc::ENOENT));
         }
     };
+
     // A symlink may lead into `/proc`, whose files depend on the calling process.
     if metadata.blksize() == PROCFS_BLOCK_BYTES {
         return None;
@@ -257,13 +303,14 @@ fn encode_stat(metadata: &fs::Metadata) -> [u8; STAT.bytes] {
         (offset_of!(libc::stat, st_rdev), metadata.rdev()),
         (STAT.size, metadata.size()),
         (STAT.mtime, metadata.mtime().cast_unsigned()),
-        (STAT.mtime + 8, metadata.mtime_nsec().cast_unsigned()),
+        (STAT.mtime + NANOS_OFFSET, metadata.mtime_nsec() as u64),
         (STAT.ctime, metadata.ctime().cast_unsigned()),
-        (STAT.ctime + 8, metadata.ctime_nsec().cast_unsigned()),
+        (STAT.ctime + NANOS_OFFSET, metadata.ctime_nsec() as u64),
     ];
-    for (at, word) in u64_fields {
-        write_u64(&mut buffer, at, word);
+    for (offset, value) in u64_fields {
+        write_u64(&mut buffer, offset, value);
     }
+
     // These values are 32 bits wide in the kernel, even where the field has 64 bits.
     write_u32(&mut buffer, STAT.links, metadata.nlink() as u32);
     write_u32(&mut buffer, STAT.mode, metadata.mode());
@@ -280,75 +327,68 @@ fn virtualize(
     layout: &StatLayout,
     metadata: Option<fs::Metadata>,
 ) {
-    let (start_ns, is_statx) = (
-        world.files.created_at_ns() - START_MARGIN_NS,
-        layout.btime.is_some(),
-    );
-    let (mode, device) = (
-        read_u64(buffer, layout.mode) as u32,
-        read_u64(buffer, layout.device),
-    );
-    if mode & libc::S_IFMT == libc::S_IFDIR {
+    let kind = read_u32(buffer, layout.mode) & libc::S_IFMT;
+    if kind == libc::S_IFDIR {
         // One link means that the file system does not count subdirectories.
         write_u32(buffer, layout.links, 1);
         write_u64(buffer, layout.size, BLOCK_BYTES);
     }
-    let read_metadata =
-        || metadata.or_else(|| FileLocation::from_call(world, call, flags)?.metadata().ok());
-    let new_file = (read_time_ns(buffer, layout.ctime) >= start_ns)
-        .then(read_metadata)
-        .flatten();
+
+    // Only a file that was created during the run has its creation time in its key.
+    let start_ns = world.files.created_at_ns() - START_MARGIN_NS;
+    let mut created_ns = 0;
+    if read_time_ns(buffer, layout.ctime) >= start_ns
+        && let Some(metadata) = metadata.or_else(|| read_metadata(world, call, flags))
+        && creation_time_ns(&metadata) >= start_ns
+    {
+        created_ns = creation_time_ns(&metadata);
+    }
+
+    let inode = read_u64(buffer, layout.inode);
     let modified_ns = read_time_ns(buffer, layout.mtime);
     let real = HostMetadata {
-        key: (
-            if is_statx {
-                libc::makedev(device as u32, (device >> 32) as u32)
-            } else {
-                device
-            },
-            read_u64(buffer, layout.inode),
-            new_file
-                .as_ref()
-                .map(creation_time_ns)
-                .filter(|it| *it >= start_ns)
-                .unwrap_or(0),
-        ),
-        kind: mode & libc::S_IFMT,
+        key: (layout.read_device(buffer), inode, created_ns),
+        kind,
         size: read_u64(buffer, layout.size),
         modified_ns,
         is_recent: modified_ns >= start_ns,
     };
+
     let seen = observe(world, call, flags, real);
-    write_u64(
-        buffer,
-        layout.device,
-        (seen.volume as u64) << if is_statx { 32 } else { 0 },
-    );
+    let accessed_ns = world.files.table.accessed_ns.get(&real.key).copied();
+    write_virtual_fields(buffer, layout, &seen, accessed_ns);
+}
+
+/// Overwrites the fields that depend on the host. `accessed_ns` is a time that a program has set.
+fn write_virtual_fields(
+    buffer: &mut [u8],
+    layout: &StatLayout,
+    seen: &VirtualMetadata,
+    accessed_ns: Option<i128>,
+) {
+    let mode = read_u32(buffer, layout.mode);
+    let sectors = read_u64(buffer, layout.size).next_multiple_of(BLOCK_BYTES) / SECTOR_BYTES;
+
+    layout.write_device(buffer, seen.volume);
     write_u64(buffer, layout.inode, seen.inode);
-    write_u64(
-        buffer,
-        layout.blocks,
-        real.size.next_multiple_of(BLOCK_BYTES) / SECTOR_BYTES,
-    );
+    write_u64(buffer, layout.blocks, sectors);
     write_u32(buffer, layout.block_size, BLOCK_BYTES as u32);
     write_u32(buffer, layout.owner, USER_ID);
     write_u32(buffer, layout.owner + 4, USER_ID);
     if seen.volume == Volume::Program {
         // These bits depend on the umask of the checkout.
-        write_u32(buffer, layout.mode, mode & !0o022);
+        write_u32(buffer, layout.mode, mode & !(libc::S_IWGRP | libc::S_IWOTH));
     }
-    let accessed_ns = world.files.table.accessed_ns.get(&real.key).copied();
-    write_time_ns(
-        buffer,
-        layout.atime,
-        accessed_ns.unwrap_or(seen.modified_ns),
-    );
+
+    let accessed_ns = accessed_ns.unwrap_or(seen.modified_ns);
+    write_time_ns(buffer, layout.atime, accessed_ns);
     write_time_ns(buffer, layout.mtime, seen.modified_ns);
     write_time_ns(buffer, layout.ctime, seen.modified_ns);
     if let Some(btime) = layout.btime {
         write_time_ns(buffer, btime, seen.created_ns);
         // The fields after the device, such as the mount ID, are reported as absent.
-        write_u32(buffer, 0, libc::STATX_BASIC_STATS | libc::STATX_BTIME);
+        let mask = libc::STATX_BASIC_STATS | libc::STATX_BTIME;
+        write_u32(buffer, STATX_MASK_OFFSET, mask);
         buffer[layout.device + 8..].fill(0);
     }
 }
@@ -362,62 +402,58 @@ fn observe(
 ) -> VirtualMetadata {
     let now_ns = world.clock_reading_ns(call.thread, libc::CLOCK_REALTIME);
     let given = String::from_utf8_lossy(&call.given_path);
-    let real_path = || match has_path(call) {
-        true => call.absolute_path().map(|it| it.components().collect()),
-        false => fs::read_link(call.fd_link(call.int_arg(0))).ok(),
-    };
+    let is_program_path = given.starts_with(PROGRAM_ROOT);
+
     // An ancestor of a program's directory can be any directory, including `/` and `/tmp`.
-    let is_ancestor = real.kind == libc::S_IFDIR
-        && given.starts_with(PROGRAM_ROOT)
-        && call
-            .path
-            .as_ref()
-            .is_some_and(|it| world.aliases().visible_path(it).is_none());
-    if is_ancestor {
+    if real.kind == libc::S_IFDIR
+        && is_program_path
+        && let Some(path) = &call.path
+        && world.aliases().visible_path(path).is_none()
+    {
         real.key = (u64::MAX, inode_number(&given, 0), 0);
     }
+
     if !world.files.table.contains(real.key) {
-        let name = match given.starts_with(PROGRAM_ROOT) {
-            true => given.into_owned(),
-            false => world
-                .files
-                .visible_name(real_path().unwrap_or_default().as_os_str().as_bytes()),
+        let name = if is_program_path {
+            given.into_owned()
+        } else {
+            let path = real_path(call).unwrap_or_default();
+            world.files.visible_name(path.as_os_str().as_bytes())
         };
         world.files.table.insert(real, &name, now_ns);
     }
+
     let seen = world.files.table.observe(real, now_ns);
     // Before Linux 6.13, two writes within a few milliseconds can get the same timestamp. The
     // virtual time is years ago, so the next write is certain to change it.
     if real.is_recent && seen.volume == Volume::Nodes && real.kind != libc::S_IFLNK {
         let dir = &world.nodes[world.node_index(call.thread)].directory;
-        FileLocation::from_call(world, call, flags)
-            .and_then(|it| it.set_modified(dir, seen.modified_ns));
+        if let Some(location) = FileLocation::from_call(world, call, flags) {
+            location.set_modified(dir, seen.modified_ns);
+        }
     }
     seen
 }
 
-fn write_u32(bytes: &mut [u8], at: usize, value: u32) {
-    bytes[at..at + 4].copy_from_slice(&value.to_le_bytes());
+/// Returns the real path of the call's file, without redundant slashes and `.` components.
+fn real_path(call: &Syscall) -> Option<PathBuf> {
+    if has_path(call) {
+        Some(call.absolute_path()?.components().collect())
+    } else {
+        let fd = call.int_arg(0);
+        fs::read_link(call.fd_link(fd)).ok()
+    }
 }
 
-fn read_u64(bytes: &[u8], at: usize) -> u64 {
-    let word = std::array::from_fn(|index| bytes[at + index]);
-    u64::from_le_bytes(word)
+fn read_time_ns(bytes: &[u8], offset: usize) -> i128 {
+    let seconds = read_u64(bytes, offset).cast_signed();
+    let nanos = read_u32(bytes, offset + NANOS_OFFSET);
+    i128::from(seconds) * SECOND_NS + i128::from(nanos)
 }
 
-fn write_u64(bytes: &mut [u8], at: usize, value: u64) {
-    bytes[at..at + 8].copy_from_slice(&value.to_le_bytes());
-}
-
-fn read_time_ns(bytes: &[u8], at: usize) -> i128 {
-    let seconds = i128::from(read_u64(bytes, at).cast_signed());
-    let nanos = [8, 9, 10, 11].map(|index| bytes[at + index]);
-    seconds * SECOND_NS + i128::from(u32::from_le_bytes(nanos))
-}
-
-fn write_time_ns(bytes: &mut [u8], at: usize, ns: i128) {
+fn write_time_ns(bytes: &mut [u8], offset: usize, ns: i128) {
     let seconds = i64::try_from(ns.div_euclid(SECOND_NS)).unwrap_or(0);
     let nanos = u32::try_from(ns.rem_euclid(SECOND_NS)).unwrap_or(0);
-    bytes[at..at + 8].copy_from_slice(&seconds.to_le_bytes());
-    bytes[at + 8..at + 12].copy_from_slice(&nanos.to_le_bytes());
+    write_u64(bytes, offset, seconds.cast_unsigned());
+    write_u32(bytes, offset + NANOS_OFFSET, nanos);
 }

@@ -12,7 +12,7 @@ use crate::sys::fd::send_nonblocking;
 use crate::tracer::World;
 use crate::tracer::network::{SocketRole, SocketState};
 use crate::tracer::syscalls::fd_probe::FdProbe;
-use crate::tracer::syscalls::{Syscall, SyscallAction, injected_io};
+use crate::tracer::syscalls::{Buffer, Syscall, SyscallAction, injected_io};
 
 /// The unit in which a socket is plugged. One is enough for the default size of the send buffer.
 static PLUG: [u8; 56 << 10] = [0; _];
@@ -37,42 +37,48 @@ pub(super) fn connect(world: &mut World, call: &Syscall, mut target: Target) -> 
         }
         SocketState::Connected | SocketState::Listening => return Err(libc::EISCONN),
     }
-    let to = target.read_destination(call, (call.args[1], call.args[2]))?;
+
+    let to = target.read_destination(call, call.buffer_arg(1))?;
     if !world.network.has_route(to.ip()) {
         let description = format!("connect() to {to}, which is outside the simulated network");
         report_unsupported(world, call, &description);
         return Err(libc::ENETUNREACH);
     }
+
     let from = world
         .network
         .choose_source(target.node, &mut target.socket, to.ip());
     let connection = world.network.allocate_connection();
-    let (end, fd) = (End::client(connection), target.owner.fd);
-    let probe = FdProbe::new(world, call, fd);
-    let stream = pair_with_tracer(world, call, (fd, &probe), SocketRole::End(end))?;
+    let end = End::client(connection);
+
+    let probe = FdProbe::new(world, call, target.owner.fd);
+    let stream = pair_with_tracer(world, call, target.owner.fd, &probe, SocketRole::End(end))?;
     let plug_bytes = plug(world, call, &probe);
     world
         .network
         .add_client_end(end, target.node, (stream, target.owner), plug_bytes);
-    (target.socket.local, target.socket.peer) = (Some(from), Some(to));
-    (target.socket.state, target.socket.end) = (SocketState::Connecting, Some(end));
+
+    target.socket.local = Some(from);
+    target.socket.peer = Some(to);
+    target.socket.state = SocketState::Connecting;
+    target.socket.end = Some(end);
     target.save(world);
-    world.report_socket_event(
-        target.node,
-        SocketEvent::Connect {
-            connection,
-            from,
-            to,
-        },
-    );
+
+    let event = SocketEvent::Connect {
+        connection,
+        from,
+        to,
+    };
+    world.report_socket_event(target.node, event);
     wait(world, call, probe, libc::EINPROGRESS)
 }
 
 /// Blocks until the socket is writable, or fails with `errno` if it is non-blocking.
 fn wait(world: &mut World, call: &Syscall, probe: FdProbe, errno: i32) -> NetResult {
-    match probe.is_nonblocking(world, call) {
-        true => Err(errno),
-        false => Ok(probe.block(world, call, POLLOUT)),
+    if probe.is_nonblocking(world, call) {
+        Err(errno)
+    } else {
+        Ok(probe.block(world, call, POLLOUT))
     }
 }
 
@@ -84,7 +90,12 @@ fn plug(world: &mut World, call: &Syscall, probe: &FdProbe) -> usize {
         let sent = match probe.descriptor() {
             Some(socket) => send_nonblocking(socket.as_fd(), &PLUG).unwrap_or(0),
             None => {
-                let parts = [(ADDRESS, PAGE_BYTES); PLUG.len() / PAGE_BYTES as usize];
+                // The contents do not matter, so send the clock page repeatedly.
+                let page = Buffer {
+                    address: ADDRESS,
+                    length: PAGE_BYTES,
+                };
+                let parts = [page; PLUG.len() / PAGE_BYTES as usize];
                 let result = injected_io::send_parts(world, call, call.int_arg(0), &parts, 0);
                 usize::try_from(result).unwrap_or(0)
             }
@@ -102,20 +113,14 @@ fn replace_socket(world: &mut World, call: &Syscall, target: &mut Target) -> Res
     let fd = call.args[0];
     let status = inject(world, call, libc::SYS_fcntl, &[fd, libc::F_GETFL as u64])?;
     let is_cloexec = inject(world, call, libc::SYS_fcntl, &[fd, libc::F_GETFD as u64])? != 0;
-    let new = create_socket(
-        world,
-        call,
-        status as i32 & libc::SOCK_NONBLOCK,
-        libc::SOCK_STREAM,
-    )?;
-    let flags = if is_cloexec { libc::O_CLOEXEC } else { 0 };
-    inject(
-        world,
-        call,
-        libc::SYS_dup3,
-        &[new.fd as u64, fd, flags as u64],
-    )?;
+    let socket_flags = status as i32 & libc::SOCK_NONBLOCK;
+    let new = create_socket(world, call, socket_flags, libc::SOCK_STREAM)?;
+
+    let dup_flags = if is_cloexec { libc::O_CLOEXEC } else { 0 };
+    let dup_args = [new.fd as u64, fd, dup_flags as u64];
+    inject(world, call, libc::SYS_dup3, &dup_args)?;
     inject(world, call, libc::SYS_close, &[new.fd as u64])?;
+
     target.owner.inode = new.inode;
     target.socket.state = SocketState::Fresh;
     target.save(world);

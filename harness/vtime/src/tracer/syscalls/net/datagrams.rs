@@ -1,30 +1,35 @@
 //! Emulates connecting, sending and receiving on UDP and netlink sockets.
 
 use std::mem::offset_of;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 
 use libc::{IPPROTO_IP, IPPROTO_IPV6, mmsghdr, msghdr};
 
-use super::{NetResult, Target, discard_input, report_unsupported, write_address, write_memory};
+use super::{
+    AddressOutput, NetResult, Target, discard_input, report_unsupported, write_address,
+    write_memory,
+};
 use crate::model::interfaces;
 use crate::socket::Datagram;
 use crate::tracer::World;
 use crate::tracer::network::{Network, Protocol, Socket, SocketState};
 use crate::tracer::syscalls::fd_probe::FdProbe;
-use crate::tracer::syscalls::{Syscall, SyscallAction, Transfer};
+use crate::tracer::syscalls::{Buffer, Syscall, SyscallAction, Transfer};
 
 /// The largest payload of an IPv4 packet.
 const MAX_PAYLOAD_BYTES: u64 = 65_507;
 /// The size of `struct cmsghdr`.
 const CMSGHDR_BYTES: usize = 16;
+/// The time to live that every received datagram reports.
+const HOP_LIMIT: i32 = 64;
 
-/// The memory of one datagram in a call. Each buffer is a pointer and a length.
+/// The memory of one datagram in a call.
 #[derive(Default)]
 struct Message {
-    parts: Vec<(u64, u64)>,
+    parts: Vec<Buffer>,
     /// The socket address. `recvfrom` has a pointer to the length in place of the length.
-    name: (u64, u64),
-    control: (u64, u64),
+    name: Buffer,
+    control: Buffer,
     /// The location of the `struct msghdr`, if the call has one.
     header: Option<u64>,
 }
@@ -32,57 +37,81 @@ struct Message {
 impl Message {
     /// Reads the message with this index, which is 0 unless the call is a batch.
     fn read(call: &Syscall, transfer: Transfer, index: u64) -> Result<Self, i32> {
-        let [_, buffer, length, _, name, name_length] = call.args;
+        let data = call.buffer_arg(1);
         let mut message = Self::default();
-        message.parts = match transfer {
-            Transfer::Buffer => vec![(buffer, length)],
-            Transfer::Vector => call.read_iovecs(buffer, length)?,
+        match transfer {
+            Transfer::Buffer => message.parts = vec![data],
+            Transfer::Vector => message.parts = call.read_iovecs(data.address, data.length)?,
             Transfer::Addressed => {
-                message.name = (name, name_length);
-                vec![(buffer, length)]
+                message.parts = vec![data];
+                message.name = call.buffer_arg(4);
             }
             Transfer::File => return Err(libc::EINVAL),
             Transfer::Message | Transfer::Batch => {
                 // A `struct msghdr` starts with three pairs of a pointer and a length.
-                let header = buffer + index * size_of::<mmsghdr>() as u64;
-                let pairs = call.read_iovecs(header, 3)?;
-                (message.name, message.control, message.header) =
-                    (pairs[0], pairs[2], Some(header));
-                call.read_iovecs(pairs[1].0, pairs[1].1)?
+                let header = data.address + index * size_of::<mmsghdr>() as u64;
+                let [name, iov, control] = call.read_iovecs(header, 3)?[..] else {
+                    unreachable!("three pairs were read");
+                };
+                message.parts = call.read_iovecs(iov.address, iov.length)?;
+                message.name = name;
+                message.control = control;
+                message.header = Some(header);
             }
-        };
+        }
         Ok(message)
+    }
+
+    /// Copies the payload from the caller's memory.
+    fn read_payload(&self, call: &Syscall) -> Result<Vec<u8>, i32> {
+        let mut payload = Vec::new();
+        for part in &self.parts {
+            if part.length > MAX_PAYLOAD_BYTES - payload.len() as u64 {
+                return Err(libc::EMSGSIZE);
+            }
+            let bytes = call
+                .memory
+                .read_vec(part.address, part.length as usize)
+                .ok_or(libc::EFAULT)?;
+            payload.extend(bytes);
+        }
+        Ok(payload)
     }
 
     /// Copies a datagram to the caller, and returns the number of its bytes that fit.
     fn fill(&self, call: &Syscall, socket: &Socket, datagram: &Datagram) -> Result<usize, i32> {
-        let (mut rest, mut name) = (&datagram.bytes[..], self.name);
-        for &(pointer, capacity) in &self.parts {
-            let (part, next) = rest.split_at(rest.len().min(capacity as usize));
-            write_memory(call, pointer, part)?;
-            rest = next;
+        let mut rest = &datagram.bytes[..];
+        for part in &self.parts {
+            let count = rest.len().min(part.length as usize);
+            write_memory(call, part.address, &rest[..count])?;
+            rest = &rest[count..];
         }
+
+        let mut source = AddressOutput {
+            buffer: self.name.address,
+            length_pointer: self.name.length,
+        };
         if let Some(header) = self.header {
-            let (control, is_truncated) =
-                control_messages(socket, datagram.to.ip(), self.control.1 as usize);
-            let flags = (i32::from(is_truncated) * libc::MSG_CTRUNC)
-                | (i32::from(!rest.is_empty()) * libc::MSG_TRUNC);
-            let field = |offset: usize| header + offset as u64;
-            write_memory(call, self.control.0, &control)?;
-            write_memory(
-                call,
-                field(offset_of!(msghdr, msg_controllen)),
-                &control.len().to_le_bytes(),
-            )?;
-            write_memory(
-                call,
-                field(offset_of!(msghdr, msg_flags)),
-                &flags.to_le_bytes(),
-            )?;
-            name.1 = field(offset_of!(msghdr, msg_namelen));
+            let capacity = self.control.length as usize;
+            let (control, is_truncated) = control_messages(socket, datagram.to.ip(), capacity);
+            let mut flags: i32 = 0;
+            if is_truncated {
+                flags |= libc::MSG_CTRUNC;
+            }
+            if !rest.is_empty() {
+                flags |= libc::MSG_TRUNC;
+            }
+
+            let msg_controllen = header + offset_of!(msghdr, msg_controllen) as u64;
+            let msg_flags = header + offset_of!(msghdr, msg_flags) as u64;
+            write_memory(call, self.control.address, &control)?;
+            write_memory(call, msg_controllen, &control.len().to_le_bytes())?;
+            write_memory(call, msg_flags, &flags.to_le_bytes())?;
+            source.length_pointer = header + offset_of!(msghdr, msg_namelen) as u64;
         }
-        if name.0 != 0 {
-            write_address(call, name, datagram.from, socket.family)?;
+
+        if source.buffer != 0 {
+            write_address(call, source, datagram.from, socket.family)?;
         }
         Ok(datagram.bytes.len() - rest.len())
     }
@@ -90,58 +119,77 @@ impl Message {
 
 /// Returns the control messages that a socket has asked for, and whether they exceed `capacity`.
 fn control_messages(socket: &Socket, to: IpAddr, capacity: usize) -> (Vec<u8>, bool) {
-    let (index, hops) = (interfaces::index_of(to).to_le_bytes(), 64i32.to_le_bytes());
-    let ipv6_info = |ip: std::net::Ipv6Addr| {
-        (
-            IPPROTO_IPV6,
-            libc::IPV6_RECVPKTINFO,
-            libc::IPV6_PKTINFO,
-            [&ip.octets()[..], &index].concat(),
-        )
-    };
-    let all = match to {
-        IpAddr::V4(ip) => vec![
-            ipv6_info(ip.to_ipv6_mapped()),
-            (
-                IPPROTO_IP,
-                libc::IP_PKTINFO,
-                libc::IP_PKTINFO,
-                [index, ip.octets(), ip.octets()].concat(),
-            ),
-            (IPPROTO_IP, libc::IP_RECVTTL, libc::IP_TTL, hops.into()),
-            (IPPROTO_IP, libc::IP_RECVTOS, libc::IP_TOS, vec![0]),
-        ],
-        IpAddr::V6(ip) => vec![
-            ipv6_info(ip),
-            (
-                IPPROTO_IPV6,
-                libc::IPV6_RECVHOPLIMIT,
-                libc::IPV6_HOPLIMIT,
-                hops.into(),
-            ),
-            (
-                IPPROTO_IPV6,
-                libc::IPV6_RECVTCLASS,
-                libc::IPV6_TCLASS,
-                vec![0; 4],
-            ),
-        ],
-    };
-    let (mut bytes, mut is_truncated) = (Vec::new(), false);
-    for (level, _, kind, data) in all.iter().filter(|it| socket.has_option(it.0, it.1)) {
-        let length = (CMSGHDR_BYTES + data.len()).min(capacity - bytes.len());
-        is_truncated |= length < CMSGHDR_BYTES + data.len();
+    let mut bytes = Vec::new();
+    let mut is_truncated = false;
+    for message in available_control_messages(to) {
+        if !socket.has_option(message.level, message.option) {
+            continue;
+        }
+
+        let full_length = CMSGHDR_BYTES + message.data.len();
+        let length = full_length.min(capacity - bytes.len());
+        is_truncated |= length < full_length;
         if length >= CMSGHDR_BYTES {
-            bytes.extend(
-                [length as i32, 0, *level, *kind]
-                    .map(i32::to_le_bytes)
-                    .concat(),
-            );
-            bytes.extend(data);
-            bytes.resize(bytes.len().next_multiple_of(8).min(capacity), 0);
+            bytes.extend(length.to_le_bytes());
+            bytes.extend(message.level.to_le_bytes());
+            bytes.extend(message.kind.to_le_bytes());
+            bytes.extend(message.data);
+
+            let padded_length = bytes.len().next_multiple_of(8);
+            bytes.resize(padded_length.min(capacity), 0);
         }
     }
     (bytes, is_truncated)
+}
+
+/// Ancillary data for a received datagram. See cmsg(3).
+struct ControlMessage {
+    level: i32,
+    /// The socket option that asks for the message.
+    option: i32,
+    kind: i32,
+    data: Vec<u8>,
+}
+
+/// Returns the control messages that can come with a datagram for the address `to`.
+fn available_control_messages(to: IpAddr) -> Vec<ControlMessage> {
+    let ipv4 = |option, kind, data| ControlMessage {
+        level: IPPROTO_IP,
+        option,
+        kind,
+        data,
+    };
+
+    let ipv6 = |option, kind, data| ControlMessage {
+        level: IPPROTO_IPV6,
+        option,
+        kind,
+        data,
+    };
+
+    let interface = interfaces::index_of(to).to_le_bytes();
+    let hops = HOP_LIMIT.to_le_bytes().to_vec();
+    let ipv6_packet_info = |ip: Ipv6Addr| {
+        let in6_pktinfo = [&ip.octets()[..], &interface].concat();
+        ipv6(libc::IPV6_RECVPKTINFO, libc::IPV6_PKTINFO, in6_pktinfo)
+    };
+
+    match to {
+        IpAddr::V4(ip) => {
+            let in_pktinfo = [interface, ip.octets(), ip.octets()].concat();
+            vec![
+                ipv6_packet_info(ip.to_ipv6_mapped()),
+                ipv4(libc::IP_PKTINFO, libc::IP_PKTINFO, in_pktinfo),
+                ipv4(libc::IP_RECVTTL, libc::IP_TTL, hops),
+                ipv4(libc::IP_RECVTOS, libc::IP_TOS, vec![0]),
+            ]
+        }
+        IpAddr::V6(ip) => vec![
+            ipv6_packet_info(ip),
+            ipv6(libc::IPV6_RECVHOPLIMIT, libc::IPV6_HOPLIMIT, hops),
+            ipv6(libc::IPV6_RECVTCLASS, libc::IPV6_TCLASS, vec![0; 4]),
+        ],
+    }
 }
 
 /// Sets the peer of a socket. Any address is accepted, because programs find their own by
@@ -149,14 +197,19 @@ fn control_messages(socket: &Socket, to: IpAddr, capacity: usize) -> (Vec<u8>, b
 pub(super) fn connect(world: &mut World, call: &Syscall, mut target: Target) -> NetResult {
     // Earlier writes go to the earlier peer.
     world.update_network(Network::collect_datagrams);
-    if call.memory.read_array(call.args[1]) == Some([libc::AF_UNSPEC as u8; 2]) {
-        (target.socket.peer, target.socket.state) = (None, SocketState::Fresh);
+
+    let name = call.buffer_arg(1);
+    let family = call.memory.read_array(name.address).map(u16::from_le_bytes);
+    if family == Some(libc::AF_UNSPEC as u16) {
+        target.socket.peer = None;
+        target.socket.state = SocketState::Fresh;
         target.socket.local = target.socket.bound;
     } else if target.socket.protocol == Protocol::Udp {
-        let to = target.read_destination(call, (call.args[1], call.args[2]))?;
+        let to = target.read_destination(call, name)?;
         let socket = &mut target.socket;
         socket.local = Some(world.network.choose_source(target.node, socket, to.ip()));
-        (socket.peer, socket.state) = (Some(to), SocketState::Connected);
+        socket.peer = Some(to);
+        socket.state = SocketState::Connected;
     }
     target.save(world);
     Ok(SyscallAction::Return(0))
@@ -171,27 +224,16 @@ pub(super) fn send(
 ) -> NetResult {
     let mailbox = find_mailbox(world, target).ok_or(libc::EPIPE)?;
     for_each_message(call, transfer, |message| {
-        let mut bytes = Vec::new();
-        for &(pointer, length) in &message.parts {
-            if length > MAX_PAYLOAD_BYTES - bytes.len() as u64 {
-                return Err(libc::EMSGSIZE);
-            }
-            bytes.extend(
-                call.memory
-                    .read_vec(pointer, length as usize)
-                    .ok_or(libc::EFAULT)?,
-            );
+        let bytes = message.read_payload(call)?;
+        if message.control.length != 0 {
+            let description = "sendmsg() with control messages for UDP, which are ignored";
+            report_unsupported(world, call, description);
         }
-        if message.control.1 != 0 {
-            report_unsupported(
-                world,
-                call,
-                "sendmsg() with control messages for UDP, which are ignored",
-            );
-        }
-        let to = match message.name {
-            (0, _) => None,
-            name => Some(target.read_destination(call, name)?),
+
+        let to = if message.name.address == 0 {
+            None
+        } else {
+            Some(target.read_destination(call, message.name)?)
         };
         let count = bytes.len();
         world.update_network(|network| network.send_datagram(mailbox, to, bytes.into()))?;
@@ -207,46 +249,47 @@ pub(super) fn receive(
     transfer: Transfer,
     target: &Target,
 ) -> NetResult {
-    let (flags, probe) = (
-        transfer.flags(call),
-        FdProbe::new(world, call, target.owner.fd),
-    );
+    let flags = transfer.flags(call);
+    let probe = FdProbe::new(world, call, target.owner.fd);
     if flags & libc::MSG_ERRQUEUE != 0 {
         return Err(libc::EAGAIN);
     }
-    let mailbox =
-        find_mailbox(world, target).filter(|&index| world.network.mailbox(index).front().is_some());
-    let Some(mailbox) = mailbox else {
-        if flags & libc::MSG_DONTWAIT != 0 || probe.is_nonblocking(world, call) {
-            world.charge_empty_poll(call.thread);
-            return Err(libc::EAGAIN);
-        }
-        return Ok(match probe.poll(world, call, libc::POLLIN) {
-            0 => probe.block(world, call, libc::POLLIN),
-            // The program has shut the socket down.
-            _ => SyscallAction::Return(0),
-        });
+
+    let mailbox = match find_mailbox(world, target) {
+        Some(index) if world.network.mailbox(index).front().is_some() => index,
+        _ => return wait_for_datagram(world, call, probe, flags),
     };
+
     world.thread_process_mut(call.thread).poll_backoff.reset();
     for_each_message(call, transfer, |message| {
-        let delivery = world
-            .network
-            .mailbox(mailbox)
-            .front()
-            .ok_or(libc::EAGAIN)?
-            .clone();
+        let Some(delivery) = world.network.mailbox(mailbox).front().cloned() else {
+            return Err(libc::EAGAIN);
+        };
         if flags & libc::MSG_PEEK == 0 || delivery.is_err() {
             discard_input(world, call, &probe);
             world.network.pop_mailbox(mailbox);
         }
         let datagram = delivery?;
         let count = message.fill(call, &target.socket, &datagram)?;
-        Ok(if flags & libc::MSG_TRUNC == 0 {
-            count
+        if flags & libc::MSG_TRUNC == 0 {
+            Ok(count)
         } else {
-            datagram.bytes.len()
-        })
+            Ok(datagram.bytes.len())
+        }
     })
+}
+
+/// Handles a read from a socket whose mailbox is empty.
+fn wait_for_datagram(world: &mut World, call: &Syscall, probe: FdProbe, flags: i32) -> NetResult {
+    if flags & libc::MSG_DONTWAIT != 0 || probe.is_nonblocking(world, call) {
+        world.charge_empty_poll(call.thread);
+        return Err(libc::EAGAIN);
+    }
+    if probe.poll(world, call, libc::POLLIN) != 0 {
+        // The program has shut the socket down.
+        return Ok(SyscallAction::Return(0));
+    }
+    Ok(probe.block(world, call, libc::POLLIN))
 }
 
 /// Returns the index of a socket's mailbox, after all earlier writes have taken effect.
@@ -261,20 +304,25 @@ fn for_each_message(
     transfer: Transfer,
     mut move_bytes: impl FnMut(&Message) -> Result<usize, i32>,
 ) -> NetResult {
+    let mut move_message = |index: usize| {
+        let message = Message::read(call, transfer, index as u64)?;
+        move_bytes(&message)
+    };
     if transfer != Transfer::Batch {
-        return Ok(SyscallAction::Return(
-            move_bytes(&Message::read(call, transfer, 0)?)? as i64,
-        ));
+        let bytes = move_message(0)?;
+        return Ok(SyscallAction::Return(bytes as i64));
     }
+
+    let headers = call.args[1];
     let count = call.int_arg(2).clamp(0, libc::UIO_MAXIOV) as usize;
     for index in 0..count {
-        let bytes = match Message::read(call, transfer, index as u64).and_then(|it| move_bytes(&it))
-        {
-            Err(_) if index > 0 => return Ok(SyscallAction::Return(index as i64)),
-            result => result? as u32,
+        let bytes = match move_message(index) {
+            Ok(bytes) => bytes as u32,
+            Err(errno) if index == 0 => return Err(errno),
+            Err(_) => return Ok(SyscallAction::Return(index as i64)),
         };
         let offset = index * size_of::<mmsghdr>() + offset_of!(mmsghdr, msg_len);
-        write_memory(call, call.args[1] + offset as u64, &bytes.to_le_bytes())?;
+        write_memory(call, headers + offset as u64, &bytes.to_le_bytes())?;
     }
     Ok(SyscallAction::Return(count as i64))
 }

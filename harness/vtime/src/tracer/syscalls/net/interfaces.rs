@@ -1,31 +1,47 @@
 //! Handles the `ioctl` requests that describe network interfaces. See netdevice(7).
 
+use std::mem::offset_of;
+
 use super::{NetResult, write_memory};
-use crate::model::interfaces::{self, IFREQ_BYTES};
+use crate::model::interfaces::{self, IFREQ_BYTES, Interface};
 use crate::tracer::World;
 use crate::tracer::syscalls::Syscall;
 
 pub(super) fn ioctl(world: &World, call: &Syscall) -> NetResult {
-    let all = interfaces::of_host(world.network.host(world.node_index(call.thread)));
-    let (request, argument) = (u64::from(call.args[1] as u32), call.args[2]);
-    if request != libc::SIOCGIFCONF {
-        let ifreq = call.memory.read_array(argument).ok_or(libc::EFAULT)?;
-        let interface = all
-            .iter()
-            .find(|it| it.is_selected_by(request, &ifreq))
-            .ok_or(libc::ENODEV)?;
-        return write_memory(
-            call,
-            argument,
-            &interface.ifreq(request).ok_or(libc::EPERM)?,
-        );
+    let request = u64::from(call.args[1] as u32);
+    let argument = call.args[2];
+    let host = world.network.host(world.node_index(call.thread));
+    let interfaces = interfaces::of_host(host);
+    if request == libc::SIOCGIFCONF {
+        return list_interfaces(call, &interfaces, argument);
     }
+
+    let ifreq = call.memory.read_array(argument).ok_or(libc::EFAULT)?;
+    let interface = interfaces
+        .iter()
+        .find(|interface| interface.is_selected_by(request, &ifreq))
+        .ok_or(libc::ENODEV)?;
+    let response = interface.ifreq(request).ok_or(libc::EPERM)?;
+    write_memory(call, argument, &response)
+}
+
+/// Handles `SIOCGIFCONF`.
+fn list_interfaces(call: &Syscall, interfaces: &[Interface], ifconf: u64) -> NetResult {
     // A `struct ifconf` has a length and a buffer. Without a buffer, it asks for the length.
-    let capacity = call.memory.read_u32(argument).ok_or(libc::EFAULT)? as usize;
-    let mut list = Vec::from_iter(all.iter().filter_map(|it| it.ifreq(request)).flatten());
-    if let buffer @ 1.. = call.memory.read_u64(argument + 8).ok_or(libc::EFAULT)? {
+    let capacity = call.memory.read_u32(ifconf).ok_or(libc::EFAULT)? as usize;
+    let buffer_field = ifconf + offset_of!(libc::ifconf, ifc_ifcu) as u64;
+    let buffer = call.memory.read_u64(buffer_field).ok_or(libc::EFAULT)?;
+
+    let mut list = Vec::new();
+    for interface in interfaces {
+        if let Some(ifreq) = interface.ifreq(libc::SIOCGIFCONF) {
+            list.extend(ifreq);
+        }
+    }
+
+    if buffer != 0 {
         list.truncate(capacity - capacity % IFREQ_BYTES);
         write_memory(call, buffer, &list)?;
     }
-    write_memory(call, argument, &(list.len() as u32).to_le_bytes())
+    write_memory(call, ifconf, &(list.len() as u32).to_le_bytes())
 }

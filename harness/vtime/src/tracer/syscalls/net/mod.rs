@@ -14,16 +14,17 @@ mod options;
 mod server;
 mod unix;
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::UnixStream;
+use std::path::Path;
 
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, UnixAddr, recv};
 
 use super::fd_probe::{FdProbe, fd_target, socket_inode};
-use super::{Syscall, SyscallAction, Transfer, fail_with};
+use super::{Buffer, Syscall, SyscallAction, Transfer, fail_with};
 use crate::image::page;
 use crate::model::addresses;
 use crate::tracer::network::{
@@ -41,6 +42,25 @@ const TYPE_MASK: i32 = 0xf;
 /// The result of a handler: an action, or an errno.
 type NetResult = Result<SyscallAction, i32>;
 
+/// The memory in which a call returns a socket address.
+#[derive(Clone, Copy)]
+struct AddressOutput {
+    buffer: u64,
+    /// Points to the capacity of the buffer, which the call replaces with the address's length.
+    length_pointer: u64,
+}
+
+impl AddressOutput {
+    /// Returns the output of `accept`, `getsockname` or `getpeername`.
+    fn from_call(call: &Syscall) -> Self {
+        let [_, buffer, length_pointer, ..] = call.args;
+        Self {
+            buffer,
+            length_pointer,
+        }
+    }
+}
+
 /// The simulated socket that a call refers to.
 struct Target {
     socket: Socket,
@@ -51,7 +71,8 @@ struct Target {
 impl Target {
     /// Looks up the call's first argument, given the target of its link in `/proc`.
     fn find(world: &World, call: &Syscall, link: &[u8]) -> Option<Self> {
-        let (fd, inode) = (call.int_arg(0), socket_inode(link)?);
+        let fd = call.int_arg(0);
+        let inode = socket_inode(link)?;
         Some(Self {
             socket: world.network.socket(inode)?.clone(),
             owner: SocketOwner { fd, inode },
@@ -66,27 +87,25 @@ impl Target {
             .save_socket(self.owner.inode, self.socket.clone());
     }
 
-    /// Reads a socket address, given as (pointer, length).
-    fn read_address(
-        &self,
-        call: &Syscall,
-        (pointer, length): (u64, u64),
-    ) -> Result<SocketAddr, i32> {
-        let length = (length as u32 as usize).min(addresses::SOCKADDR_IN6_BYTES);
-        let bytes = call.memory.read_vec(pointer, length).ok_or(libc::EFAULT)?;
-        // A UDP socket of either family takes an IPv4 address.
-        let as_ipv4 = || {
-            addresses::decode(&bytes, libc::AF_INET)
-                .filter(|_| self.socket.protocol == Protocol::Udp)
-        };
-        addresses::decode(&bytes, self.socket.family)
-            .or_else(as_ipv4)
-            .ok_or(libc::EAFNOSUPPORT)
+    /// Reads a socket address.
+    fn read_address(&self, call: &Syscall, name: Buffer) -> Result<SocketAddr, i32> {
+        let length = (name.length as u32 as usize).min(addresses::SOCKADDR_IN6_BYTES);
+        let bytes = call
+            .memory
+            .read_vec(name.address, length)
+            .ok_or(libc::EFAULT)?;
+
+        let mut address = addresses::decode(&bytes, self.socket.family);
+        if address.is_none() && self.socket.protocol == Protocol::Udp {
+            // A UDP socket of either family takes an IPv4 address.
+            address = addresses::decode(&bytes, libc::AF_INET);
+        }
+        address.ok_or(libc::EAFNOSUPPORT)
     }
 
     /// Like [`Self::read_address`], but the wildcard address stands for the host itself.
-    fn read_destination(&self, call: &Syscall, address: (u64, u64)) -> Result<SocketAddr, i32> {
-        let mut to = self.read_address(call, address)?;
+    fn read_destination(&self, call: &Syscall, name: Buffer) -> Result<SocketAddr, i32> {
+        let mut to = self.read_address(call, name)?;
         if to.ip().is_unspecified() {
             to.set_ip(addresses::loopback_like(to.ip()));
         }
@@ -122,7 +141,9 @@ pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall)
     let Some(target) = Target::find(world, call, &fd_target(call, call.int_arg(0))) else {
         return unix::handle(world, call, socket_call);
     };
-    let (socket, out) = (&target.socket, (call.args[1], call.args[2]));
+
+    let socket = &target.socket;
+    let out = AddressOutput::from_call(call);
     let is_tcp = socket.protocol == Protocol::Tcp;
     let is_connected = matches!(
         socket.state,
@@ -141,9 +162,9 @@ pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall)
                 .unwrap_or(addresses::unspecified(socket.family));
             write_address(call, out, local, socket.family)
         }
-        SocketCall::GetPeerName => match socket.peer.filter(|_| is_connected) {
-            Some(peer) => write_address(call, out, peer, socket.family),
-            None => Err(libc::ENOTCONN),
+        SocketCall::GetPeerName => match socket.peer {
+            Some(peer) if is_connected => write_address(call, out, peer, socket.family),
+            _ => Err(libc::ENOTCONN),
         },
         SocketCall::SetOption => options::set(world, call, target),
         SocketCall::GetOption => options::get(world, call, target),
@@ -159,22 +180,26 @@ pub(super) fn receive(
     link: &[u8],
 ) -> Option<SyscallAction> {
     let mut target = Target::find(world, call, link)?;
-    let result = match (target.socket.protocol, target.socket.state) {
-        (Protocol::Tcp, SocketState::Fresh | SocketState::Listening) => Err(libc::ENOTCONN),
-        (Protocol::Tcp, SocketState::Failed(errno @ 1..)) => {
-            match inject(world, call, call.number, &call.args) {
-                Ok(count @ 1..) => Ok(SyscallAction::Return(count)),
-                _ => {
-                    target.socket.state = SocketState::Failed(0);
-                    target.save(world);
-                    Err(errno)
-                }
+    if target.socket.protocol != Protocol::Tcp {
+        let result = datagrams::receive(world, call, transfer, &target);
+        return Some(result.unwrap_or_else(fail_with));
+    }
+
+    match target.socket.state {
+        SocketState::Fresh | SocketState::Listening => Some(fail_with(libc::ENOTCONN)),
+        SocketState::Failed(errno @ 1..) => {
+            // Data that arrived before the failure comes first.
+            let result = inject(world, call, call.number, &call.args);
+            if let Ok(count @ 1..) = result {
+                return Some(SyscallAction::Return(count));
             }
+
+            target.socket.state = SocketState::Failed(0);
+            target.save(world);
+            Some(fail_with(errno))
         }
-        (Protocol::Tcp, _) => return None,
-        _ => datagrams::receive(world, call, transfer, &target),
-    };
-    Some(result.unwrap_or_else(fail_with))
+        _ => None,
+    }
 }
 
 /// Handles a write to a UDP or netlink socket. `link` is the descriptor's target.
@@ -184,13 +209,18 @@ pub(super) fn send(
     transfer: Transfer,
     link: &[u8],
 ) -> Option<SyscallAction> {
-    match Target::find(world, call, link).filter(|it| it.socket.protocol != Protocol::Tcp) {
-        Some(target) => {
-            Some(datagrams::send(world, call, transfer, &target).unwrap_or_else(fail_with))
-        }
-        // On a Unix socket, its destinations could bypass the network.
-        None => (transfer == Transfer::Batch).then(|| fail_with(libc::ENOSYS)),
+    if let Some(target) = Target::find(world, call, link)
+        && target.socket.protocol != Protocol::Tcp
+    {
+        let result = datagrams::send(world, call, transfer, &target);
+        return Some(result.unwrap_or_else(fail_with));
     }
+
+    // On a Unix socket, its destinations could bypass the network.
+    if transfer == Transfer::Batch {
+        return Some(fail_with(libc::ENOSYS));
+    }
+    None
 }
 
 /// Checks the destination of a `sendto` or `sendmsg` on a network of hosts. Returns the action for
@@ -205,41 +235,35 @@ pub(super) fn check_destination(
         return None;
     }
 
-    let (name, address, length) = match transfer {
-        Transfer::Addressed => ("sendto", call.args[4], call.args[5] as u32),
-        Transfer::Message => {
-            // A `struct msghdr` starts with a pointer and a length, like an `iovec`.
-            let (address, length) = match call.read_iovecs(call.args[1], 1) {
-                Ok(pairs) => pairs[0],
-                Err(errno) => return Some(fail_with(errno)),
-            };
-            ("sendmsg", address, length as u32)
-        }
+    let (call_name, destination) = match transfer {
+        Transfer::Addressed => ("sendto", call.buffer_arg(4)),
+        // A `struct msghdr` starts with a pointer and a length, like an `iovec`.
+        Transfer::Message => match call.read_iovecs(call.args[1], 1) {
+            Ok(pairs) => ("sendmsg", pairs[0]),
+            Err(errno) => return Some(fail_with(errno)),
+        },
         Transfer::Buffer | Transfer::Vector | Transfer::Batch | Transfer::File => return None,
     };
-    if address == 0
-        || length == 0
-        || matches!(
-            probe.socket_type(world, call),
-            libc::SOCK_STREAM | libc::SOCK_SEQPACKET
-        )
-    {
+    if destination.address == 0 || destination.length as u32 == 0 {
         return None;
     }
-    unix::check_access(world, call, name, (address, length))
-        .err()
-        .map(fail_with)
+
+    let socket_type = probe.socket_type(world, call);
+    if matches!(socket_type, libc::SOCK_STREAM | libc::SOCK_SEQPACKET) {
+        return None;
+    }
+    match unix::check_access(world, call, call_name, destination) {
+        Ok(()) => None,
+        Err(errno) => Some(fail_with(errno)),
+    }
 }
 
 fn open_socket(world: &mut World, call: &Syscall) -> NetResult {
     use libc::{AF_INET, AF_INET6, SOCK_DGRAM, SOCK_STREAM};
-    let (family, kind, node) = (
-        call.int_arg(0),
-        call.int_arg(1),
-        world.node_index(call.thread),
-    );
+    let [family, kind, protocol_number, ..] = call.int_args();
+    let node = world.node_index(call.thread);
     let has_hosts = world.network.has_hosts();
-    let protocol = match (family, kind & TYPE_MASK, call.int_arg(2)) {
+    let protocol = match (family, kind & TYPE_MASK, protocol_number) {
         // Without a network, `sendmsg` is not trapped, so a datagram could go anywhere.
         (libc::AF_UNIX, SOCK_DGRAM | libc::SOCK_RAW, _)
             if world.nodes[node].forbids_unix_sockets && !has_hosts =>
@@ -253,25 +277,21 @@ fn open_socket(world: &mut World, call: &Syscall) -> NetResult {
             return Err(libc::EPROTONOSUPPORT);
         }
         (AF_INET | AF_INET6, SOCK_DGRAM, 0 | libc::IPPROTO_UDP) if has_hosts => Protocol::Udp,
-        (libc::AF_NETLINK, _, it @ (libc::NETLINK_ROUTE | libc::NETLINK_SOCK_DIAG))
-            if has_hosts =>
-        {
-            Protocol::Netlink(it)
+        (libc::AF_NETLINK, _, libc::NETLINK_ROUTE | libc::NETLINK_SOCK_DIAG) if has_hosts => {
+            Protocol::Netlink(protocol_number)
         }
         _ => {
             let known = if has_hosts { "TCP, UDP" } else { "TCP" };
-            report_unsupported(
-                world,
-                call,
-                &format!("socket() for a protocol other than {known} and Unix sockets"),
-            );
-            return Err(if let AF_INET | AF_INET6 = family {
-                libc::EPROTONOSUPPORT
-            } else {
-                libc::EAFNOSUPPORT
-            });
+            let description =
+                format!("socket() for a protocol other than {known} and Unix sockets");
+            report_unsupported(world, call, &description);
+            return match family {
+                AF_INET | AF_INET6 => Err(libc::EPROTONOSUPPORT),
+                _ => Err(libc::EAFNOSUPPORT),
+            };
         }
     };
+
     let mut socket = Socket::new(family, protocol);
     let owner = if protocol == Protocol::Tcp {
         create_socket(world, call, kind, SOCK_STREAM)?
@@ -283,15 +303,18 @@ fn open_socket(world: &mut World, call: &Syscall) -> NetResult {
             .add_mailbox(Mailbox::new(node, owner.inode, end.into()));
         owner
     };
+
     // Netlink sockets talk only to the kernel, so they can all have the same ID.
-    socket.local = (family == libc::AF_NETLINK).then(|| ([0; 4], 1).into());
+    if family == libc::AF_NETLINK {
+        socket.local = Some(SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), 1));
+    }
     world.network.save_socket(owner.inode, socket);
     Ok(SyscallAction::Return(owner.fd.into()))
 }
 
 /// Records that the caller's program made a call that cannot be simulated.
 fn report_unsupported(world: &mut World, call: &Syscall, description: &str) {
-    let executable = std::fs::read_link(format!("/proc/{}/exe", call.memory.0)).unwrap_or_default();
+    let executable = std::fs::read_link(format!("/proc/{}/exe", call.tid())).unwrap_or_default();
     let program = executable.file_name().unwrap_or_default().to_string_lossy();
     let node = world.node_index(call.thread);
     world
@@ -301,8 +324,9 @@ fn report_unsupported(world: &mut World, call: &Syscall, description: &str) {
 
 /// Runs a system call in the caller's thread, and returns its result or errno.
 fn inject(world: &mut World, call: &Syscall, number: i64, args: &[u64]) -> Result<i64, i32> {
-    let args = std::array::from_fn(|index| args.get(index).copied().unwrap_or(0));
-    match world.inject(call.thread, number, args) {
+    let mut padded_args = [0; 6];
+    padded_args[..args.len()].copy_from_slice(args);
+    match world.inject(call.thread, number, padded_args) {
         Some(result @ 0..) => Ok(result),
         Some(error) => Err(-error as i32),
         None => Err(libc::EIO),
@@ -331,11 +355,16 @@ fn create_paired_socket(
     } else {
         libc::SOCK_STREAM
     };
+
     let owner = create_socket(world, call, flags, kind)?;
     let probe = FdProbe::new(world, call, owner.fd);
-    let end = pair_with_tracer(world, call, (owner.fd, &probe), role)
-        .inspect_err(|_| _ = inject(world, call, libc::SYS_close, &[owner.fd as u64]))?;
-    Ok((end, owner))
+    match pair_with_tracer(world, call, owner.fd, &probe, role) {
+        Ok(end) => Ok((end, owner)),
+        Err(errno) => {
+            let _ = inject(world, call, libc::SYS_close, &[owner.fd as u64]);
+            Err(errno)
+        }
+    }
 }
 
 /// Creates a Unix socket of the type `kind` in the caller's process.
@@ -345,72 +374,96 @@ fn create_socket(
     flags: i32,
     kind: i32,
 ) -> Result<SocketOwner, i32> {
-    let kind = flags & !TYPE_MASK | kind;
-    let fd = inject(
-        world,
-        call,
-        libc::SYS_socket,
-        &[libc::AF_UNIX as u64, kind as u64],
-    )?;
-    let inode = socket_inode(&fd_target(call, fd as i32)).ok_or(libc::EIO)?;
-    Ok(SocketOwner {
-        fd: fd as i32,
-        inode,
-    })
+    let socket_type = kind | (flags & !TYPE_MASK);
+    let args = [libc::AF_UNIX as u64, socket_type as u64];
+    let fd = inject(world, call, libc::SYS_socket, &args)? as i32;
+    let inode = socket_inode(&fd_target(call, fd)).ok_or(libc::EIO)?;
+    Ok(SocketOwner { fd, inode })
 }
 
 /// Connects the caller's socket `fd` to the hub, and returns the tracer's end.
 fn pair_with_tracer(
     world: &mut World,
     call: &Syscall,
-    (fd, probe): (i32, &FdProbe),
+    fd: i32,
+    probe: &FdProbe,
     role: SocketRole,
 ) -> Result<UnixStream, i32> {
     let node = world.node_index(call.thread);
     if world.network.is_full(node) {
         return Err(libc::ENFILE);
     }
-    let directory = world
-        .stub_directory()
-        .ok_or_else(|| world.failures.fail_run(&Errno::ENOENT.into()))?;
-    let hub = world.network.prepare_hub(&directory, role);
-    let hub = hub.map_err(|error| world.failures.fail_run(&error))?;
-    let result = if let Some(socket) = probe.descriptor() {
-        let connect = |address| nix::sys::socket::connect(socket.as_raw_fd(), &address);
-        UnixAddr::new(&hub).and_then(connect)
-    } else {
-        let family = (libc::AF_UNIX as u16).to_le_bytes();
-        let address = [&family, hub.as_os_str().as_bytes(), &[0]].concat();
-        write_memory(call, ARGUMENT, &address)?;
-        let args = [fd as u64, ARGUMENT, address.len() as u64];
-        inject(world, call, libc::SYS_connect, &args)
-            .map(drop)
-            .map_err(Errno::from_raw)
+    let Some(directory) = world.stub_directory() else {
+        return Err(world.failures.fail_run(&Errno::ENOENT.into()));
     };
-    result.map_err(|errno| match errno {
-        // The sandbox hides the hub, which is not the program's fault.
-        Errno::EACCES | Errno::ENOENT => world.failures.fail_run(&errno.into()),
-        _ => errno as i32,
-    })?;
-    let stream = world.network.accept_from_hub(role);
-    stream.map_err(|error| world.failures.fail_run(&error))
+
+    let hub = world
+        .network
+        .prepare_hub(&directory, role)
+        .map_err(|error| world.failures.fail_run(&error))?;
+
+    if let Err(errno) = connect_to_hub(world, call, fd, probe, &hub) {
+        if matches!(errno, Errno::EACCES | Errno::ENOENT) {
+            // The sandbox hides the hub, which is not the program's fault.
+            world.failures.fail_run(&errno.into());
+        }
+        return Err(errno as i32);
+    }
+
+    world
+        .network
+        .accept_from_hub(role)
+        .map_err(|error| world.failures.fail_run(&error))
 }
 
-/// Writes an address to a buffer, given as (pointer, pointer to its length).
-fn write_address(call: &Syscall, out: (u64, u64), address: SocketAddr, family: i32) -> NetResult {
+/// Calls `connect` on the tracer's duplicate of a socket, or else in the caller's thread.
+fn connect_to_hub(
+    world: &mut World,
+    call: &Syscall,
+    fd: i32,
+    probe: &FdProbe,
+    hub: &Path,
+) -> nix::Result<()> {
+    if let Some(socket) = probe.descriptor() {
+        return nix::sys::socket::connect(socket.as_raw_fd(), &UnixAddr::new(hub)?);
+    }
+
+    let family = (libc::AF_UNIX as u16).to_le_bytes();
+    let address = [&family, hub.as_os_str().as_bytes(), &[0]].concat();
+    if !call.memory.write(ARGUMENT, &address) {
+        return Err(Errno::EFAULT);
+    }
+
+    let args = [fd as u64, ARGUMENT, address.len() as u64];
+    inject(world, call, libc::SYS_connect, &args).map_err(Errno::from_raw)?;
+    Ok(())
+}
+
+/// Returns a socket address to the caller.
+fn write_address(
+    call: &Syscall,
+    out: AddressOutput,
+    address: SocketAddr,
+    family: i32,
+) -> NetResult {
     write_name(call, out, &addresses::encode(address, family))
 }
 
-fn write_name(call: &Syscall, (buffer, length): (u64, u64), bytes: &[u8]) -> NetResult {
-    let capacity = call.memory.read_u32(length).ok_or(libc::EFAULT)? as usize;
-    write_memory(call, buffer, &bytes[..capacity.min(bytes.len())])?;
-    write_memory(call, length, &(bytes.len() as u32).to_le_bytes())
+fn write_name(call: &Syscall, out: AddressOutput, name: &[u8]) -> NetResult {
+    let capacity = call
+        .memory
+        .read_u32(out.length_pointer)
+        .ok_or(libc::EFAULT)?;
+    let count = name.len().min(capacity as usize);
+    write_memory(call, out.buffer, &name[..count])?;
+    write_memory(call, out.length_pointer, &(name.len() as u32).to_le_bytes())
 }
 
 /// Writes a result of the call to the caller's memory.
 fn write_memory(call: &Syscall, pointer: u64, bytes: &[u8]) -> NetResult {
-    call.memory
-        .write(pointer, bytes)
-        .then_some(SyscallAction::Return(0))
-        .ok_or(libc::EFAULT)
+    if call.memory.write(pointer, bytes) {
+        Ok(SyscallAction::Return(0))
+    } else {
+        Err(libc::EFAULT)
+    }
 }

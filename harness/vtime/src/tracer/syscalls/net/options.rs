@@ -5,6 +5,7 @@ use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, IPPROTO_UDP, SOL_SOCKET};
 
 use super::{NetResult, Target, report_unsupported, write_memory};
 use crate::tracer::World;
+use crate::tracer::fields::read_i32;
 use crate::tracer::network::{Protocol, SocketState};
 use crate::tracer::syscalls::{Syscall, SyscallAction};
 
@@ -13,17 +14,24 @@ const TCP_INFO_BYTES: usize = 232;
 /// An upper bound for the levels and the names of options.
 const MAX_LEVEL: i32 = libc::SOL_NETLINK;
 const MAX_NAME: i32 = 127;
+/// The size of `struct linger`, which is the largest value that the tracer examines.
+const MAX_VALUE_BYTES: usize = 8;
+/// The offset of `l_linger` in that structure.
+const LINGER_SECONDS_OFFSET: usize = 4;
 
 pub(super) fn set(world: &mut World, call: &Syscall, mut target: Target) -> NetResult {
-    let key = option_key(call)?;
-    let mut bytes = call
-        .memory
-        .read_vec(call.args[3], (call.int_arg(4) as usize).min(8))
-        .ok_or(libc::EFAULT)?;
-    bytes.resize(8, 0);
-    let [mut value, second] = [0, 1].map(|it| i32::from_le_bytes(bytes.as_chunks().0[it]));
-    match key {
-        (SOL_SOCKET, libc::SO_LINGER) => value = (value != 0 && second == 0).into(),
+    let (level, name) = option_key(call)?;
+    let optval = call.args[3];
+    let optlen = (call.int_arg(4) as usize).min(MAX_VALUE_BYTES);
+    let mut bytes = call.memory.read_vec(optval, optlen).ok_or(libc::EFAULT)?;
+    bytes.resize(MAX_VALUE_BYTES, 0);
+
+    let mut value = read_i32(&bytes, 0);
+    match (level, name) {
+        (SOL_SOCKET, libc::SO_LINGER) => {
+            let resets_on_close = value != 0 && read_i32(&bytes, LINGER_SECONDS_OFFSET) == 0;
+            value = resets_on_close.into();
+        }
         (IPPROTO_TCP, libc::TCP_KEEPIDLE | libc::TCP_KEEPINTVL | libc::TCP_KEEPCNT)
             if !(1..=i16::MAX.into()).contains(&value) =>
         {
@@ -38,16 +46,19 @@ pub(super) fn set(world: &mut World, call: &Syscall, mut target: Target) -> NetR
         }
         _ => {}
     }
-    target.socket.options.insert(key, value);
+
+    target.socket.options.insert((level, name), value);
     target.save(world);
     if let Some(end) = target.socket.end {
         world.network.on_options_changed(end);
     }
+
     // The kernel implements buffer sizes and timeouts.
-    Ok(match key.0 == SOL_SOCKET && key.1 != libc::SO_REUSEPORT {
-        true => SyscallAction::PassThrough,
-        false => SyscallAction::Return(0),
-    })
+    if level == SOL_SOCKET && name != libc::SO_REUSEPORT {
+        Ok(SyscallAction::PassThrough)
+    } else {
+        Ok(SyscallAction::Return(0))
+    }
 }
 
 pub(super) fn get(world: &mut World, call: &Syscall, mut target: Target) -> NetResult {
@@ -57,6 +68,7 @@ pub(super) fn get(world: &mut World, call: &Syscall, mut target: Target) -> NetR
         Protocol::Udp => (libc::SOCK_DGRAM, IPPROTO_UDP),
         Protocol::Netlink(family) => (libc::SOCK_RAW, family),
     };
+
     let value = match option_key(call)? {
         (SOL_SOCKET, libc::SO_ERROR) if let SocketState::Failed(errno) = socket.state => {
             target.socket.state = SocketState::Failed(0);
@@ -87,15 +99,18 @@ pub(super) fn get(world: &mut World, call: &Syscall, mut target: Target) -> NetR
 /// Returns the level and the name of the call's option. Those of UDP are refused, so that QUIC
 /// libraries do not use segmentation offload.
 fn option_key(call: &Syscall) -> Result<(i32, i32), i32> {
-    match (call.int_arg(1), call.int_arg(2)) {
-        key @ (0..=MAX_LEVEL, 0..=MAX_NAME) if key.0 != IPPROTO_UDP => Ok(key),
-        _ => Err(libc::ENOPROTOOPT),
+    let [_, level, name, ..] = call.int_args();
+    let is_in_range = (0..=MAX_LEVEL).contains(&level) && (0..=MAX_NAME).contains(&name);
+    if !is_in_range || level == IPPROTO_UDP {
+        return Err(libc::ENOPROTOOPT);
     }
+    Ok((level, name))
 }
 
 fn write_value(call: &Syscall, value: &[u8]) -> NetResult {
-    let capacity = call.memory.read_u32(call.args[4]).ok_or(libc::EFAULT)? as usize;
+    let [_, _, _, optval, optlen, _] = call.args;
+    let capacity = call.memory.read_u32(optlen).ok_or(libc::EFAULT)? as usize;
     let value = &value[..capacity.min(value.len())];
-    write_memory(call, call.args[3], value)?;
-    write_memory(call, call.args[4], &(value.len() as u32).to_le_bytes())
+    write_memory(call, optval, value)?;
+    write_memory(call, optlen, &(value.len() as u32).to_le_bytes())
 }

@@ -5,7 +5,8 @@ use std::net::SocketAddr;
 use std::os::fd::AsFd;
 
 use super::{
-    NetResult, Target, create_paired_socket, discard_input, pair_with_tracer, write_address,
+    AddressOutput, NetResult, Target, create_paired_socket, discard_input, pair_with_tracer,
+    write_address,
 };
 use crate::model::addresses::{self, Binding};
 use crate::socket::{End, SocketEvent};
@@ -16,17 +17,20 @@ use crate::tracer::syscalls::fd_probe::FdProbe;
 use crate::tracer::syscalls::{Syscall, SyscallAction};
 
 pub(super) fn bind(world: &mut World, call: &Syscall, mut target: Target) -> NetResult {
-    let address = target.read_address(call, (call.args[1], call.args[2]))?;
+    let address = target.read_address(call, call.buffer_arg(1))?;
     if let Protocol::Netlink(_) = target.socket.protocol {
         return Ok(SyscallAction::Return(0));
-    } else if target.socket.local.is_some() {
+    }
+    if target.socket.local.is_some() {
         return Err(libc::EINVAL);
     }
+
     let ip = address.ip();
     if !ip.is_unspecified() && !world.network.is_local(target.node, ip) {
         return Err(libc::EADDRNOTAVAIL);
     }
-    target.socket.local = Some(claim(world, &target, address)?.address);
+    let binding = claim(world, &target, address)?;
+    target.socket.local = Some(binding.address);
     target.socket.bound = target.socket.local;
     target.save(world);
     Ok(SyscallAction::Return(0))
@@ -37,21 +41,20 @@ pub(super) fn bind(world: &mut World, call: &Syscall, mut target: Target) -> Net
 fn claim(world: &mut World, target: &Target, mut address: SocketAddr) -> Result<Binding, i32> {
     world.update_network(Network::remove_closed_listeners);
     world.update_network(Network::collect_datagrams);
-    let (node, protocol) = (target.node, target.socket.protocol);
+
+    let node = target.node;
+    let protocol = target.socket.protocol;
     if address.port() == 0 {
         address.set_port(world.network.allocate_port(node, protocol));
     }
-    let (binding, others) = (
-        target.socket.binding(address),
-        world.network.bindings_near(node, protocol),
-    );
-    match others
-        .iter()
-        .any(|(_, other)| other.conflicts_with(binding))
-    {
-        true => Err(libc::EADDRINUSE),
-        false => Ok(binding),
+
+    let binding = target.socket.binding(address);
+    for (_, other) in world.network.bindings_near(node, protocol) {
+        if other.conflicts_with(binding) {
+            return Err(libc::EADDRINUSE);
+        }
     }
+    Ok(binding)
 }
 
 pub(super) fn listen(world: &mut World, call: &Syscall, mut target: Target) -> NetResult {
@@ -60,10 +63,11 @@ pub(super) fn listen(world: &mut World, call: &Syscall, mut target: Target) -> N
         SocketState::Listening => return Ok(SyscallAction::Return(0)),
         _ => return Err(libc::EINVAL),
     }
+
     let wildcard = addresses::unspecified(target.socket.family);
     let binding = claim(world, &target, target.socket.local.unwrap_or(wildcard))?;
     let probe = FdProbe::new(world, call, target.owner.fd);
-    let stream = pair_with_tracer(world, call, (target.owner.fd, &probe), SocketRole::Listener)?;
+    let stream = pair_with_tracer(world, call, target.owner.fd, &probe, SocketRole::Listener)?;
     world.network.add_listener(Listener {
         node: target.node,
         inode: target.owner.inode,
@@ -71,7 +75,8 @@ pub(super) fn listen(world: &mut World, call: &Syscall, mut target: Target) -> N
         stream,
         backlog: VecDeque::new(),
     });
-    (target.socket.local, target.socket.state) = (Some(binding.address), SocketState::Listening);
+    target.socket.local = Some(binding.address);
+    target.socket.state = SocketState::Listening;
     target.save(world);
     world.report_socket_event(target.node, SocketEvent::Listening(binding.address));
     Ok(SyscallAction::Return(0))
@@ -83,43 +88,44 @@ pub(super) fn accept(world: &mut World, call: &Syscall, target: &Target) -> NetR
         .find_listener(target.owner.inode)
         .ok_or(libc::EINVAL)?;
     let probe = FdProbe::new(world, call, target.owner.fd);
-    let Some(&(connection, from, to)) = world.network.listener(index).backlog.front() else {
+    let Some(&pending) = world.network.listener(index).backlog.front() else {
         if probe.poll(world, call, libc::POLLIN) != 0 {
             // The program has shut the listener down.
             return Err(libc::EINVAL);
-        } else if probe.is_nonblocking(world, call) {
+        }
+        if probe.is_nonblocking(world, call) {
             world.charge_empty_poll(call.thread);
             return Err(libc::EAGAIN);
         }
         return Ok(probe.block(world, call, libc::POLLIN));
     };
+
     let flags = if call.number == libc::SYS_accept4 {
         call.int_arg(3)
     } else {
         0
     };
-    let end = End::server(connection);
+    let end = End::server(pending.connection);
     let (stream, owner) = create_paired_socket(world, call, flags, SocketRole::End(end))?;
     pop_backlog(world, call, &probe, index);
+
     let socket = Socket {
-        local: Some(to),
-        peer: Some(from),
+        local: Some(pending.to),
+        peer: Some(pending.from),
         state: SocketState::Connected,
         end: Some(end),
         ..target.socket.clone()
     };
+
     // The socket inherits the timeouts of its listener.
     world.network.on_options_changed(end);
     world.network.save_socket(owner.inode, socket);
     world.update_network(|network| network.attach_server_end(end, (stream, owner)));
     world.thread_process_mut(call.thread).poll_backoff.reset();
-    if call.args[1] != 0 {
-        write_address(
-            call,
-            (call.args[1], call.args[2]),
-            from,
-            target.socket.family,
-        )?;
+
+    let out = AddressOutput::from_call(call);
+    if out.buffer != 0 {
+        write_address(call, out, pending.from, target.socket.family)?;
     }
     Ok(SyscallAction::Return(owner.fd.into()))
 }
