@@ -100,6 +100,7 @@ pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<Plan, O
     }
     if let Some(text) = &plan.options.workload_text {
         let scenario = workloads::load_scenario(&plan.options.workload, text)?;
+        // Keep the parsed scenario with the text, so that no later step parses it again.
         if let Some(parsed) = scenario.run_options().workload_text {
             plan.options.workload_text = Some(parsed);
         }

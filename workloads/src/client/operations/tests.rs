@@ -182,8 +182,12 @@ fn number_embedded_in_string_is_captured_as_number() {
 
 #[test]
 fn poll_uses_variables_from_previous_response() {
-    let workload = load_workload("my.toml",
-        "[op.start]\nnot_yet = { job = '{job}' }\npoll = { type = 'ask', job = '{job}' }\nok = { type = 'done' }",).expect("a workload");
+    let workload = load_workload(
+        "my.toml",
+        "[op.start]\nnot_yet = { job = '{job}' }\npoll = { type = 'ask', job = '{job}' }\n\
+         ok = { type = 'done' }",
+    )
+    .expect("a workload");
     let (mut clients, view, _) = first_op(&workload);
     let poll = clients.follow_up_request(view, &reply(&json!({"type": "start_ok", "job": 9})));
     assert_eq!(poll, Some(protocol::Request::new("ask").with("job", 9)));
