@@ -21,12 +21,9 @@ impl Plan {
         if let FaultAction::Nodes { nodes, .. } = &mut fault.action
             && fault.fault.damages_disk()
         {
-            *nodes = self
-                .failure_order()
-                .0
-                .into_iter()
-                .take(nodes.len())
-                .collect();
+            let (mut minority, _) = self.failure_order();
+            minority.truncate(nodes.len());
+            *nodes = minority;
         }
     }
 }
@@ -43,7 +40,8 @@ mod tests {
 
     #[test]
     fn damage_stays_within_one_minority() {
-        for (seed, node_count) in (0..40).zip((3..8).cycle()) {
+        for seed in 0..40 {
+            let node_count = 3 + seed as usize % 5;
             let options = RunOptions {
                 node_count,
                 nemesis: vec![Fault::Corrupt, Fault::DiskError],
@@ -52,8 +50,12 @@ mod tests {
                 ..crate::plan::echo_options()
             };
             let plan = Plan::generate(Vec::new(), Seed(seed), options).expect("a plan");
-            let damaged = BTreeSet::from_iter(plan.faults.iter().flat_map(|it| it.action.nodes()));
-            assert_eq!(damaged.len(), (node_count - 1) / 2);
+
+            let mut damaged_nodes = BTreeSet::new();
+            for fault in &plan.faults {
+                damaged_nodes.extend(fault.action.nodes());
+            }
+            assert_eq!(damaged_nodes.len(), (node_count - 1) / 2);
         }
     }
 }

@@ -9,16 +9,15 @@ impl Plan {
     #[must_use]
     pub fn fault_spec(&self, fault: &PlannedFault) -> FaultSpec {
         let names = self.layout.endpoint_names();
-        let pending = match fault.trigger {
-            _ if fault.aim.selection.is_some() => None,
-            Trigger::Message(_) => Some(Selection::Sender(None)),
-            _ => fault.aim.is_at_leader.then_some(Selection::Leader),
-        };
-        // Until its target is chosen, a fault is written for a placeholder node.
+        let pending = pending_selection(fault);
         let name_all = |nodes: &[usize]| {
-            let nodes = nodes.iter().filter(|_| pending.is_none());
-            Vec::from_iter(nodes.map(|node| names[*node].to_owned()))
+            // Until its target is chosen, a fault is written for a placeholder node.
+            if pending.is_some() {
+                return Vec::new();
+            }
+            nodes.iter().map(|&node| names[node].to_owned()).collect()
         };
+
         let effect = match &fault.partition {
             Some(Partition { shape, groups }) => Some(FaultEffect::Partition(Partition {
                 shape: *shape,
@@ -27,8 +26,14 @@ impl Plan {
             None => FaultEffect::from_action(&fault.action, &names),
         };
         let nodes = name_all(&fault.action.nodes());
+
         // A process that is a node of its own is named once.
-        let process = fault.aim.process.clone().filter(|it| !nodes.contains(it));
+        let process = fault
+            .aim
+            .process
+            .clone()
+            .filter(|name| !nodes.contains(name));
+
         FaultSpec {
             kind: fault.fault,
             nodes,
@@ -38,6 +43,17 @@ impl Plan {
             is_final: matches!(fault.trigger, Trigger::Recovery { .. }),
         }
     }
+}
+
+/// Returns the rule that will choose the target of a fault, if that has yet to happen.
+fn pending_selection(fault: &PlannedFault) -> Option<Selection> {
+    if fault.aim.selection.is_some() {
+        return None;
+    }
+    if matches!(fault.trigger, Trigger::Message(_)) {
+        return Some(Selection::Sender(None));
+    }
+    fault.aim.is_at_leader.then_some(Selection::Leader)
 }
 
 #[cfg(test)]
@@ -65,11 +81,16 @@ mod tests {
         let plan = Plan::generate(vec!["./node".to_owned()], Seed(1), options).expect("a plan");
         let mut examples = BTreeMap::new();
         for fault in &plan.faults {
-            let shape = fault.partition.as_ref().map(|it| discriminant(&it.shape));
+            let shape = fault
+                .partition
+                .as_ref()
+                .map(|partition| discriminant(&partition.shape));
             let effect = fault.action.node_fault();
             let drifts = matches!(effect, Some(NodeFault::Skew(skew)) if skew.drift_ppm != 0);
-            let example = examples.entry((fault.fault, format!("{shape:?}"), drifts));
-            example.or_insert_with(|| format!("{}\n", plan.fault_spec(fault)));
+            let variant = (fault.fault, format!("{shape:?}"), drifts);
+            examples
+                .entry(variant)
+                .or_insert_with(|| format!("{}\n", plan.fault_spec(fault)));
         }
         examples.into_values().collect()
     }

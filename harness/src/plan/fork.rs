@@ -24,6 +24,13 @@ pub struct Fork {
     pub stop_ns: Option<u64>,
 }
 
+/// The state of the random faults of one kind at some time.
+struct FaultState {
+    is_active: bool,
+    /// The time at which one of them last started or ended, or 0.
+    since_ns: u64,
+}
+
 impl Plan {
     /// Returns a plan that is identical up to `fork.message`, which is sent `at_ns` after the start
     /// of the main phase, and is resampled from there on.
@@ -46,84 +53,126 @@ impl Plan {
         at_ns: u64,
         was_triggered: impl Fn(usize) -> bool,
     ) -> Result<Self, PlanError> {
-        let generate = |n| Self::generate(Vec::new(), fork.seed.nth(n), self.options.clone());
-        let candidates: Result<Vec<Self>, _> = (0..CANDIDATE_SCHEDULES).map(generate).collect();
-        let candidates = candidates?;
+        let mut candidates = Vec::new();
+        for number in 0..CANDIDATE_SCHEDULES {
+            let seed = fork.seed.nth(number);
+            candidates.push(Self::generate(Vec::new(), seed, self.options.clone())?);
+        }
+
         let mut plan = self.clone();
         plan.fork = Some(fork);
-        let is_kept = |(index, fault): &(usize, PlannedFault)| match fault.trigger {
-            _ if !fault.is_drawn() || fault.is_crash_point() => true,
-            Trigger::Message(_) | Trigger::Sync { .. } => {
-                was_triggered(*index) || self.options.explore.is_some() && fault.begin_ns <= at_ns
-            }
-            Trigger::Packet { .. } => was_triggered(*index),
-            _ => fault.begin_ns <= at_ns,
-        };
-        let kept = plan.faults.into_iter().enumerate().filter(is_kept);
-        plan.faults = kept.map(|(_, fault)| fault).collect();
-        let kinds: BTreeSet<Fault> = self.faults.iter().map(|fault| fault.fault).collect();
+        plan.faults = self.faults_kept_at(at_ns, &was_triggered);
         plan.faults.extend(candidates[0].packet_faults_after_fork());
-        for kind in kinds
-            .into_iter()
-            .filter(|_| !self.layout.is_driven_by_tests())
-        {
-            let (is_active, since_ns) = self.fault_state(kind, at_ns);
-            let distance = |candidate: &&Self| {
-                let (is_also_active, also_since_ns) = candidate.fault_state(kind, at_ns);
-                (
-                    is_also_active != is_active,
-                    also_since_ns.abs_diff(since_ns),
-                )
-            };
-            if let Some(closest) = candidates.iter().min_by_key(distance) {
-                plan.splice_faults(closest, kind, at_ns);
-            }
-            // The mere presence of a fault can affect the whole run, as power loss does for disks.
-            if plan.random_faults(kind).next().is_none() {
-                plan.faults.extend(self.random_faults(kind).cloned());
+        if !self.layout.is_driven_by_tests() {
+            plan.resample_faults(self, &candidates, at_ns);
+        }
+
+        for fault in &mut plan.faults {
+            if fault.is_drawn() {
+                self.confine_damage(fault);
             }
         }
-        plan.faults
-            .iter_mut()
-            .filter(|it| it.is_drawn())
-            .for_each(|it| self.confine_damage(it));
-        plan.faults.sort_by_key(|fault| fault.begin_ns);
+        plan.sort_faults();
         Ok(plan)
     }
 
-    fn random_faults(&self, kind: Fault) -> impl Iterator<Item = &PlannedFault> {
-        let faults = self.faults.iter();
-        faults.filter(move |fault| fault.fault == kind && fault.is_drawn())
+    /// Returns the faults that a continuation from `at_ns` keeps.
+    fn faults_kept_at(
+        &self,
+        at_ns: u64,
+        was_triggered: &dyn Fn(usize) -> bool,
+    ) -> Vec<PlannedFault> {
+        let mut faults = Vec::new();
+        for (index, fault) in self.faults.iter().enumerate() {
+            if !fault.is_drawn() || fault.is_crash_point() {
+                faults.push(fault.clone());
+                continue;
+            }
+
+            let has_begun = fault.begin_ns <= at_ns;
+            let has_affected_run = match fault.trigger {
+                Trigger::Message(_) | Trigger::Sync { .. } => {
+                    was_triggered(index) || (self.options.explore.is_some() && has_begun)
+                }
+                Trigger::Packet { .. } => was_triggered(index),
+                _ => has_begun,
+            };
+            if has_affected_run {
+                faults.push(fault.clone());
+            }
+        }
+        faults
     }
 
-    /// Returns whether a random fault of this kind is active at `at_ns`, and the time at which one
-    /// last started or ended.
-    fn fault_state(&self, kind: Fault, at_ns: u64) -> (bool, u64) {
-        let is_active = self.random_faults(kind).any(|it| it.spans(at_ns));
-        let changes = self
+    /// Continues each kind of fault after `at_ns` like the candidate that is closest to `original`.
+    fn resample_faults(&mut self, original: &Self, candidates: &[Self], at_ns: u64) {
+        let mut kinds = BTreeSet::new();
+        for planned in &original.faults {
+            kinds.insert(planned.fault);
+        }
+
+        for kind in kinds {
+            let original_state = original.fault_state(kind, at_ns);
+            let closest = candidates.iter().min_by_key(|candidate| {
+                let state = candidate.fault_state(kind, at_ns);
+                let differs_in_activity = state.is_active != original_state.is_active;
+                let distance_ns = state.since_ns.abs_diff(original_state.since_ns);
+                (differs_in_activity, distance_ns)
+            });
+            if let Some(closest) = closest {
+                self.splice_faults(closest, kind, at_ns);
+            }
+
+            // The mere presence of a fault can affect the whole run, as power loss does for disks.
+            if self.random_faults(kind).next().is_none() {
+                self.faults.extend(original.random_faults(kind).cloned());
+            }
+        }
+    }
+
+    fn random_faults(&self, kind: Fault) -> impl Iterator<Item = &PlannedFault> {
+        self.faults
+            .iter()
+            .filter(move |fault| fault.fault == kind && fault.is_drawn())
+    }
+
+    /// Returns the state of the random faults of this kind at `at_ns`.
+    fn fault_state(&self, kind: Fault, at_ns: u64) -> FaultState {
+        let is_active = self.random_faults(kind).any(|fault| fault.spans(at_ns));
+        let since_ns = self
             .random_faults(kind)
-            .flat_map(|it| [it.begin_ns, it.end_ns]);
-        let since_ns = changes.filter(|ns| *ns <= at_ns).max();
-        (is_active, since_ns.unwrap_or(0))
+            .flat_map(|fault| [fault.begin_ns, fault.end_ns])
+            .filter(|&change_ns| change_ns <= at_ns)
+            .max()
+            .unwrap_or(0);
+        FaultState {
+            is_active,
+            since_ns,
+        }
     }
 
     /// Continues the schedule of one fault kind after `at_ns` with that of `source`.
     fn splice_faults(&mut self, source: &Self, kind: Fault, at_ns: u64) {
-        let counterpart = source.random_faults(kind).find(|it| it.spans(at_ns));
+        let counterpart = source.random_faults(kind).find(|fault| fault.spans(at_ns));
         let mut healed_ns = at_ns;
         for fault in &mut self.faults {
             if fault.fault != kind || !fault.is_drawn() || !fault.spans(at_ns) {
                 continue;
             }
             // The plan does not show when a fault with another trigger has started.
-            if let (Some(counterpart), Trigger::MainPhase) = (counterpart, &fault.trigger) {
+            if fault.trigger == Trigger::MainPhase
+                && let Some(counterpart) = counterpart
+            {
                 fault.end_ns = counterpart.end_ns;
             }
             healed_ns = healed_ns.max(fault.end_ns);
         }
-        let later = source.random_faults(kind);
-        self.faults
-            .extend(later.filter(|it| it.begin_ns > healed_ns).cloned());
+
+        for fault in source.random_faults(kind) {
+            if fault.begin_ns > healed_ns {
+                self.faults.push(fault.clone());
+            }
+        }
     }
 }
 
@@ -161,28 +210,36 @@ mod tests {
             .expect("valid options")
     }
 
+    /// Returns the part of the fault schedule up to `at_ns`.
+    fn faults_until(plan: &Plan, at_ns: u64) -> Vec<PlannedFault> {
+        let mut faults = plan.faults.clone();
+        faults.retain(|fault| fault.begin_ns <= at_ns);
+        for fault in &mut faults {
+            fault.end_ns = fault.end_ns.min(at_ns);
+        }
+        faults
+    }
+
     #[test]
     fn keeps_the_past_and_resamples_the_future() {
         let plan = plan();
         let active = &plan.faults[8];
         let at_ns = active.begin_ns + 1000;
-        let past = |plan: &Plan| -> Vec<PlannedFault> {
-            let started = plan.faults.iter().filter(|it| it.begin_ns <= at_ns);
-            let clip = |fault: &PlannedFault| PlannedFault {
-                end_ns: fault.end_ns.min(at_ns),
-                ..fault.clone()
-            };
-            started.map(clip).collect()
-        };
+
         for seed in 1..20 {
             let forked = continuation(&plan, seed, at_ns);
             assert_eq!(forked.validate(), Ok(()));
-            assert_eq!(past(&forked), past(&plan));
+            assert_eq!(faults_until(&forked, at_ns), faults_until(&plan, at_ns));
             assert_ne!(forked.faults[8].end_ns, active.end_ns);
+
             let future = &forked.faults[9..];
-            assert!(future.len() > 4 && future.iter().all(|it| !plan.faults.contains(it)));
-            let kind: Vec<_> = forked.random_faults(active.fault).collect();
-            assert!(kind.windows(2).all(|it| it[0].end_ns < it[1].begin_ns));
+            assert!(future.len() > 4);
+            assert!(future.iter().all(|fault| !plan.faults.contains(fault)));
+
+            let same_kind: Vec<_> = forked.random_faults(active.fault).collect();
+            for pair in same_kind.windows(2) {
+                assert!(pair[0].end_ns < pair[1].begin_ns);
+            }
         }
     }
 
@@ -217,7 +274,8 @@ mod tests {
     #[test]
     fn keeps_a_fault_kind_that_would_otherwise_disappear() {
         let mut late = plan().faults[0].clone();
-        (late.begin_ns, late.end_ns) = (19_999_000_000, 20_000_000_000);
+        late.begin_ns = 19_999_000_000;
+        late.end_ns = 20_000_000_000;
         let plan = plan().with_faults(vec![late]);
         assert_eq!(continuation(&plan, 1, 19_990_000_000).faults, plan.faults);
     }

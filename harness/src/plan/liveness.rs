@@ -13,10 +13,8 @@ impl Plan {
     /// Returns the nodes in the random order in which they are chosen to fail for good, and the
     /// stream that has shuffled them.
     pub(super) fn failure_order(&self) -> (Vec<usize>, RandomStream) {
-        let (mut nodes, mut random) = (
-            Vec::from_iter(0..self.options.node_count),
-            self.seed.stream("faults/liveness"),
-        );
+        let mut nodes: Vec<usize> = (0..self.options.node_count).collect();
+        let mut random = self.seed.stream("faults/liveness");
         random.shuffle(&mut nodes);
         (nodes, random)
     }
@@ -26,30 +24,45 @@ impl Plan {
         if self.options.liveness != Some(Liveness::Majority) {
             return Vec::new();
         }
-        let (count, (nodes, mut random)) = (self.options.node_count, self.failure_order());
-        let can_kill = self.options.nemesis.contains(&Fault::Kill);
-        let to_fault = |&node: &usize| {
-            let others = || (0..count).filter(|other| *other != node);
-            let (fault, action) = match random.below(3 + u64::from(can_kill)) {
-                0 => (Fault::Pause, NodeFault::Pause.on(vec![node])),
-                1 => {
-                    let links = others().map(|to| (node, to)).collect();
-                    (Fault::Oneway, FaultAction::cut(links))
-                }
-                2 => {
-                    let links = others().flat_map(|it| [(node, it), (it, node)]).collect();
-                    (Fault::Isolate, FaultAction::cut(links))
-                }
-                _ => (Fault::Kill, NodeFault::Kill.on(vec![node])),
-            };
-            PlannedFault {
+
+        let (nodes, mut random) = self.failure_order();
+        let minority_size = (self.options.node_count - 1) / 2;
+        let mut faults = Vec::new();
+        for &node in &nodes[..minority_size] {
+            faults.push(PlannedFault {
                 trigger: Trigger::Recovery { node },
                 until: Until::RunEnds,
-                partition: (fault == Fault::Isolate).then(|| Partition::isolating(vec![node])),
-                ..PlannedFault::new(fault, action)
+                ..self.sample_node_failure(node, &mut random)
+            });
+        }
+        faults
+    }
+
+    /// Samples a fault that takes `node` out of the cluster.
+    fn sample_node_failure(&self, node: usize, random: &mut RandomStream) -> PlannedFault {
+        let peers = (0..self.options.node_count).filter(|&peer| peer != node);
+        let can_kill = self.options.nemesis.contains(&Fault::Kill);
+        let choice_count = if can_kill { 4 } else { 3 };
+
+        match random.below(choice_count) {
+            0 => PlannedFault::new(Fault::Pause, NodeFault::Pause.on(vec![node])),
+            1 => {
+                let links = peers.map(|peer| (node, peer)).collect();
+                PlannedFault::new(Fault::Oneway, FaultAction::cut(links))
             }
-        };
-        nodes[..(count - 1) / 2].iter().map(to_fault).collect()
+            2 => {
+                let mut links = Vec::new();
+                for peer in peers {
+                    links.push((node, peer));
+                    links.push((peer, node));
+                }
+                PlannedFault {
+                    partition: Some(Partition::isolating(vec![node])),
+                    ..PlannedFault::new(Fault::Isolate, FaultAction::cut(links))
+                }
+            }
+            _ => PlannedFault::new(Fault::Kill, NodeFault::Kill.on(vec![node])),
+        }
     }
 
     /// Returns whether a node is left broken during the final phase.

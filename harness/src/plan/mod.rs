@@ -100,20 +100,20 @@ pub enum PlanError {
     /// Faults were aimed at a target that this kind of run does not have.
     #[error(
         "--nemesis-target {0} does not apply to this run: `sender` needs nodes that use stdin and \
-     stdout, and `client` needs an adapter"
+         stdout, and `client` needs an adapter"
     )]
     UnsupportedTarget(NemesisTarget),
     /// `--liveness` was requested for a workload that cannot take a write in its final phase.
     #[error(
-        "--liveness requires a linearizable workload, such as lin-kv or raft. `all` also works with \
-         counters and sets"
+        "--liveness requires a linearizable workload, such as lin-kv or raft. `all` also works \
+         with counters and sets"
     )]
     LivenessWithoutLinearizability,
     /// A scenario whose nodes need their own addresses was to run in real time.
     #[error(
-        "this scenario {cause}, so it requires virtual time, which gives each node its own address. \
-         This run would use real time: {reason}. Run `splitbrain doctor` to check for virtual time \
-         support."
+        "this scenario {cause}, so it requires virtual time, which gives each node its own \
+         address. This run would use real time: {reason}. Run `splitbrain doctor` to check for \
+         virtual time support."
     )]
     AddressesInRealTime {
         /// The feature that needs the addresses.
@@ -147,13 +147,11 @@ impl Plan {
     pub fn generate(bin: Vec<String>, seed: Seed, options: RunOptions) -> Result<Self, PlanError> {
         let scenario = validate_options(&options)?;
         let layout = scenario.layout(&options)?;
-        if let Some(conflict) = scenario
-            .find_conflicts(&layout, &options)
-            .into_iter()
-            .next()
-        {
+        let conflicts = scenario.find_conflicts(&layout, &options);
+        if let Some(conflict) = conflicts.into_iter().next() {
             return Err(conflict.into());
         }
+
         let mut plan = Self {
             schema: results::run_dir::FORMAT.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -170,25 +168,30 @@ impl Plan {
             auth_tag: None,
         };
         plan.faults = plan.scheduled_faults(resolve_scenario(&plan.options)?)?;
-        let targets = plan.target_ids();
-        let mut drawn = plan.random_schedule();
-        plan.aim_faults(&mut drawn)?;
-        plan.overlap_tests(&mut drawn);
-        drawn.extend(
-            plan.options
-                .power_at_sync
-                .map(|number| power::crash_point(number, targets)),
-        );
-        drawn.extend(plan.liveness_faults());
-        plan.faults.append(&mut drawn);
-        plan.faults.sort_by_key(|fault| fault.begin_ns);
 
+        let mut random_faults = plan.random_schedule();
+        plan.aim_faults(&mut random_faults)?;
+        plan.overlap_tests(&mut random_faults);
+        plan.faults.extend(random_faults);
+
+        if let Some(number) = plan.options.power_at_sync {
+            plan.faults
+                .push(power::crash_point(number, plan.target_ids()));
+        }
+        plan.faults.extend(plan.liveness_faults());
+        plan.sort_faults();
         Ok(plan)
+    }
+
+    /// Orders the faults by start time. Faults that start together keep their order.
+    fn sort_faults(&mut self) {
+        self.faults.sort_by_key(|fault| fault.begin_ns);
     }
 
     /// Returns whether the scenario names programs of its own.
     pub(crate) fn has_commands(&self) -> bool {
-        resolve_scenario(&self.options).is_ok_and(|it| it.commands(false).next().is_some())
+        resolve_scenario(&self.options)
+            .is_ok_and(|scenario| scenario.commands(false).next().is_some())
     }
 
     /// Returns whether `bin` is the only part of the plan that can select code, files, variables or
@@ -224,8 +227,10 @@ impl Plan {
 
     /// Returns the hosts whose links random faults apply to: the nodes and the tests.
     fn linked_hosts(&self) -> Vec<usize> {
-        let is_linked = |it: &usize| *it < self.options.node_count || self.layout.is_test(*it);
-        self.layout.hosts().filter(is_linked).collect()
+        self.layout
+            .hosts()
+            .filter(|&host| host < self.options.node_count || self.layout.is_test(host))
+            .collect()
     }
 }
 
@@ -239,13 +244,15 @@ fn validate_options(options: &RunOptions) -> Result<&Scenario, PlanError> {
     if options.liveness.is_some() && workload.linearizable_guarantee().is_none() && !can_converge {
         return Err(PlanError::LivenessWithoutLinearizability);
     }
+
     let nodes = options.node_count;
-    match options.nemesis.iter().find(|it| !it.targets_nodes()) {
-        Some(&fault) if !scenario.has_faulty_links(nodes) => {
-            Err(PlanError::TooFewNodes { fault, nodes })
-        }
-        _ => Ok(scenario),
+    let network_fault = options.nemesis.iter().find(|fault| !fault.targets_nodes());
+    if let Some(&fault) = network_fault
+        && !scenario.has_faulty_links(nodes)
+    {
+        return Err(PlanError::TooFewNodes { fault, nodes });
     }
+    Ok(scenario)
 }
 
 /// Returns the default options, with a workload.
@@ -275,11 +282,12 @@ mod tests {
 
     #[test]
     fn plan_is_determined_by_seed() {
-        let all = [Fault::Partition, Fault::Kill, Fault::Loss];
-        let one = generate(options(5, &all)).expect("a plan");
-        assert_eq!(one, generate(options(5, &all)).expect("a plan"));
-        let other = Plan::generate(one.bin.clone(), Seed(2), one.options.clone()).expect("a plan");
-        assert_ne!(one.faults, other.faults);
+        let nemesis = [Fault::Partition, Fault::Kill, Fault::Loss];
+        let plan = generate(options(5, &nemesis)).expect("a plan");
+        assert_eq!(plan, generate(options(5, &nemesis)).expect("a plan"));
+
+        let other_plan = Plan::generate(plan.bin, Seed(2), plan.options).expect("a plan");
+        assert_ne!(plan.faults, other_plan.faults);
     }
 
     #[test]

@@ -126,6 +126,9 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 const NANOS_PER_SEC: f64 = 1e9;
 
+/// The fraction of the main phase after which no random fault starts.
+const LAST_START_FRACTION: f64 = 0.95;
+
 impl Plan {
     /// Generates the fault windows of all requested kinds, ordered by start time.
     ///
@@ -134,45 +137,69 @@ impl Plan {
     /// ensures that every kind is injected at least once, and has time to take effect and to be
     /// healed. All windows end by the end of the main phase.
     pub(super) fn random_schedule(&self) -> Vec<PlannedFault> {
-        let (seed, options) = (self.seed, &self.options);
-        let end_ns = options.time_limit * NANOS_PER_SEC;
-        let mean_ns = (options.nemesis_interval * NANOS_PER_SEC).min(end_ns / 4.0);
-        let mean_length_ns = options
-            .nemesis_duration
-            .map_or(mean_ns, |s| s * NANOS_PER_SEC);
-        let mut kinds = options.nemesis.clone();
+        let mut kinds = self.options.nemesis.clone();
         kinds.sort_unstable();
         kinds.dedup();
-        let mut all = Vec::new();
-        for fault in kinds {
-            let mut random = seed.stream(&format!("faults/{fault}"));
-            // Isolation is a single long partition. With many reads and writes on both sides, any
-            // value that crosses it reveals out-of-band communication between nodes.
-            let is_once = !fault.repeats();
-            let mut at_ns = if is_once {
-                end_ns / 4.0
-            } else {
-                random.next_f64() * mean_ns
-            };
-            while at_ns < end_ns * if is_once { 0.5 } else { 0.95 } {
-                let length_ns = if is_once {
-                    end_ns / 2.0
-                } else {
-                    (0.5 + random.next_f64()) * mean_length_ns
-                };
-                let until_ns = (at_ns + length_ns).min(end_ns);
 
-                let planned = PlannedFault {
-                    begin_ns: at_ns as u64,
-                    end_ns: until_ns as u64,
-                    ..self.sample_fault(fault, &mut random)
-                };
-                all.push(power::aim_at_sync(planned, &mut random));
-                at_ns = until_ns + (0.5 + random.next_f64()) * mean_ns;
+        let run_ns = self.options.time_limit * NANOS_PER_SEC;
+        let mut faults = Vec::new();
+        for kind in kinds {
+            let mut random = self.seed.stream(&format!("faults/{kind}"));
+            if kind.repeats() {
+                faults.extend(self.sample_repeated_faults(kind, run_ns, &mut random));
+            } else {
+                // Isolation is a single long partition. With many reads and writes on both sides,
+                // any value that crosses it reveals out-of-band communication between nodes.
+                let begin_ns = run_ns / 4.0;
+                let end_ns = begin_ns + run_ns / 2.0;
+                faults.push(self.sample_timed_fault(kind, begin_ns, end_ns, &mut random));
             }
         }
-        all.sort_by_key(|f| (f.begin_ns, f.fault));
-        all
+
+        faults.sort_by_key(|planned| (planned.begin_ns, planned.fault));
+        faults
+    }
+
+    /// Samples faults of one kind, with gaps between them, for a main phase that lasts `run_ns`.
+    fn sample_repeated_faults(
+        &self,
+        kind: Fault,
+        run_ns: f64,
+        random: &mut RandomStream,
+    ) -> Vec<PlannedFault> {
+        let mean_gap_ns = (self.options.nemesis_interval * NANOS_PER_SEC).min(run_ns / 4.0);
+        let mean_length_ns = match self.options.nemesis_duration {
+            Some(seconds) => seconds * NANOS_PER_SEC,
+            None => mean_gap_ns,
+        };
+
+        let mut faults = Vec::new();
+        let mut begin_ns = random.next_f64() * mean_gap_ns;
+        while begin_ns < run_ns * LAST_START_FRACTION {
+            let length_ns = (0.5 + random.next_f64()) * mean_length_ns;
+            let end_ns = (begin_ns + length_ns).min(run_ns);
+            faults.push(self.sample_timed_fault(kind, begin_ns, end_ns, random));
+
+            let gap_ns = (0.5 + random.next_f64()) * mean_gap_ns;
+            begin_ns = end_ns + gap_ns;
+        }
+        faults
+    }
+
+    /// Samples a fault of this kind for a time window.
+    fn sample_timed_fault(
+        &self,
+        kind: Fault,
+        begin_ns: f64,
+        end_ns: f64,
+        random: &mut RandomStream,
+    ) -> PlannedFault {
+        let fault = PlannedFault {
+            begin_ns: begin_ns as u64,
+            end_ns: end_ns as u64,
+            ..self.sample_fault(kind, random)
+        };
+        power::aim_at_sync(fault, random)
     }
 
     /// Samples a fault of this kind, without its time window.
@@ -194,7 +221,7 @@ impl Plan {
             partition,
             ..PlannedFault::new(kind, action)
         };
-        fault.renumber(|host| *host = hosts[*host]);
+        fault.renumber(&|index| hosts[index]);
         fault
     }
 }
@@ -203,7 +230,7 @@ impl Plan {
 pub(super) fn delay_scale(options: &RunOptions) -> f64 {
     options
         .nemesis_delay
-        .map_or(1.0, |ms| ms / DEFAULT_NEMESIS_DELAY_MS)
+        .map_or(1.0, |delay_ms| delay_ms / DEFAULT_NEMESIS_DELAY_MS)
 }
 
 #[cfg(test)]
@@ -232,35 +259,34 @@ mod tests {
                 let faults = generate_schedule(Seed(seed), &options);
                 for &kind in Fault::ALL {
                     assert!(
-                        faults.iter().any(|f| f.fault == kind),
+                        faults.iter().any(|planned| planned.fault == kind),
                         "{kind} {time_limit}"
                     );
                 }
                 let end_ns = (time_limit * NANOS_PER_SEC) as u64;
-                assert!(
-                    faults
-                        .iter()
-                        .all(|f| f.begin_ns < f.end_ns && f.end_ns <= end_ns)
-                );
-                assert!(faults.iter().all(|f| !f.action.nodes().is_empty()));
+                for fault in &faults {
+                    assert!(fault.begin_ns < fault.end_ns);
+                    assert!(fault.end_ns <= end_ns);
+                    assert!(!fault.action.nodes().is_empty());
+                }
             }
         }
     }
 
     #[test]
     fn fault_kinds_are_scheduled_independently() {
-        let with = |nemesis: &[Fault]| {
+        let partitions_with = |nemesis: &[Fault]| {
             let options = RunOptions {
                 nemesis: nemesis.to_vec(),
                 ..RunOptions::default()
             };
             let mut faults = generate_schedule(Seed(9), &options);
-            faults.retain(|f| f.fault == Fault::Partition);
+            faults.retain(|planned| planned.fault == Fault::Partition);
             faults
         };
         assert_eq!(
-            with(&[Fault::Partition]),
-            with(&[Fault::Kill, Fault::Partition])
+            partitions_with(&[Fault::Partition]),
+            partitions_with(&[Fault::Kill, Fault::Partition])
         );
     }
 }

@@ -20,26 +20,35 @@ impl OmittedOps {
     /// operation number).
     #[must_use]
     pub fn all_except(kept: &[(usize, u64)], clients: usize) -> Self {
-        let others = |client| {
-            let numbers = kept.iter().filter(|(c, _)| *c == client).map(|(_, n)| *n);
-            (client_id(client), RangeSet::all_except(numbers.collect()))
-        };
-        Self((0..clients).map(others).collect())
+        let mut by_client = BTreeMap::new();
+        for client in 0..clients {
+            let numbers = kept
+                .iter()
+                .filter(|(owner, _)| *owner == client)
+                .map(|(_, number)| *number)
+                .collect();
+            by_client.insert(client_id(client), RangeSet::all_except(numbers));
+        }
+        Self(by_client)
     }
 
     /// Returns true if no operation is omitted.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.0.values().all(|numbers| numbers.0.is_empty())
+        self.0.values().all(|numbers| numbers.ranges.is_empty())
     }
 
     /// Returns the operation number of the `n`-th operation that `client` actually issues. Both
     /// count from 0.
     #[must_use]
     pub fn nth_issued(&self, client: usize, n: u64) -> u64 {
+        let Some(omitted) = self.0.get(&client_id(client)) else {
+            return n;
+        };
+
         let mut number = n;
-        for (first, last) in self.0.get(&client_id(client)).iter().flat_map(|n| &n.0) {
-            if *first > number {
+        for &Range { first, last } in &omitted.ranges {
+            if first > number {
                 break;
             }
             number = number.saturating_add(last - first).saturating_add(1);
@@ -51,11 +60,12 @@ impl OmittedOps {
     #[must_use]
     pub fn contains(&self, client: usize, number: u64) -> bool {
         // Fast path: this is called for every operation, and the set is usually empty.
-        !self.0.is_empty()
-            && self
-                .0
-                .get(&client_id(client))
-                .is_some_and(|numbers| numbers.contains(number))
+        if self.0.is_empty() {
+            return false;
+        }
+        self.0
+            .get(&client_id(client))
+            .is_some_and(|numbers| numbers.contains(number))
     }
 }
 
@@ -67,34 +77,65 @@ fn client_id(client: usize) -> String {
 /// A set of integers as ascending inclusive ranges, formatted like `0-17,19,22-`. The last range
 /// may be unbounded.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct RangeSet(Vec<(u64, u64)>);
+struct RangeSet {
+    ranges: Vec<Range>,
+}
+
+/// An inclusive range, which is unbounded if `last` is `u64::MAX`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Range {
+    first: u64,
+    last: u64,
+}
+
+impl Range {
+    /// Parses `19`, `0-17` or `22-`. Returns `None` if the range is malformed or descending.
+    fn parse(text: &str) -> Option<Self> {
+        let (first_text, last_text) = text.split_once('-').unwrap_or((text, text));
+        let first = first_text.parse().ok()?;
+        let last = if last_text.is_empty() {
+            u64::MAX
+        } else {
+            last_text.parse().ok()?
+        };
+        (first <= last).then_some(Self { first, last })
+    }
+}
 
 impl RangeSet {
     fn all_except(mut kept: Vec<u64>) -> Self {
         kept.sort_unstable();
         kept.dedup();
+
         let mut ranges = Vec::new();
-        let mut from = 0;
+        let mut first = 0;
         for number in kept {
-            if number > from {
-                ranges.push((from, number - 1));
+            if number > first {
+                ranges.push(Range {
+                    first,
+                    last: number - 1,
+                });
             }
-            from = number + 1;
+            first = number + 1;
         }
-        ranges.push((from, u64::MAX));
-        Self(ranges)
+
+        ranges.push(Range {
+            first,
+            last: u64::MAX,
+        });
+        Self { ranges }
     }
 
     fn contains(&self, number: u64) -> bool {
-        let after = self.0.partition_point(|(first, _)| *first <= number);
-        after > 0 && number <= self.0[after - 1].1
+        let next_index = self.ranges.partition_point(|range| range.first <= number);
+        next_index > 0 && number <= self.ranges[next_index - 1].last
     }
 }
 
 impl fmt::Display for RangeSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (i, &(first, last)) in self.0.iter().enumerate() {
-            let comma = if i == 0 { "" } else { "," };
+        for (index, &Range { first, last }) in self.ranges.iter().enumerate() {
+            let comma = if index == 0 { "" } else { "," };
             match last {
                 u64::MAX => write!(f, "{comma}{first}-")?,
                 _ if last == first => write!(f, "{comma}{first}")?,
@@ -109,23 +150,23 @@ impl FromStr for RangeSet {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let range = |word: &str| -> Option<(u64, u64)> {
-            match word.split_once('-') {
-                None => word.parse().ok().map(|n| (n, n)),
-                Some((first, "")) => Some((first.parse().ok()?, u64::MAX)),
-                Some((first, last)) => Some((first.parse().ok()?, last.parse().ok()?)),
-            }
-        };
-        let words = text.split(',').filter(|word| !word.is_empty());
-        let ranges: Option<Vec<_>> = words.map(|word| range(word.trim())).collect();
-        let ascending = |r: &Vec<(u64, u64)>| {
-            r.iter().all(|(first, last)| first <= last) && r.windows(2).all(|w| w[0].1 < w[1].0)
-        };
-        ranges.filter(ascending).map(Self).ok_or_else(|| {
+        let error = || {
             format!(
                 "invalid list of numbers `{text}`: expected ascending ranges such as 0-17,19,22-"
             )
-        })
+        };
+
+        let mut ranges: Vec<Range> = Vec::new();
+        for word in text.split(',').filter(|word| !word.is_empty()) {
+            let range = Range::parse(word.trim()).ok_or_else(error)?;
+            if let Some(previous) = ranges.last()
+                && previous.last >= range.first
+            {
+                return Err(error());
+            }
+            ranges.push(range);
+        }
+        Ok(Self { ranges })
     }
 }
 
@@ -173,20 +214,20 @@ mod tests {
         ) {
             let omitted_ops = OmittedOps::all_except(&kept, 3);
             for client in 0..3 {
+                let mut issued_count = 0;
                 for number in (0..25).chain([u64::MAX]) {
                     let is_kept = kept.contains(&(client, number));
                     prop_assert_eq!(omitted_ops.contains(client, number), !is_kept);
-                }
-                let of_client = kept.iter().filter(|k| k.0 == client);
-                let mut numbers: Vec<u64> = of_client.map(|k| k.1).collect();
-                numbers.sort_unstable();
-                numbers.dedup();
-                for (n, number) in numbers.iter().enumerate() {
-                    prop_assert_eq!(omitted_ops.nth_issued(client, n as u64), *number);
+                    if is_kept {
+                        prop_assert_eq!(omitted_ops.nth_issued(client, issued_count), number);
+                        issued_count += 1;
+                    }
                 }
             }
+
             let text = serde_json::to_string(&omitted_ops).expect("JSON");
-            prop_assert_eq!(serde_json::from_str::<OmittedOps>(&text).expect("valid JSON"), omitted_ops);
+            let parsed_ops: OmittedOps = serde_json::from_str(&text).expect("valid JSON");
+            prop_assert_eq!(parsed_ops, omitted_ops);
         }
     }
 }

@@ -39,7 +39,12 @@ pub(super) fn crash_point(number: u64, ids: &[String]) -> PlannedFault {
 /// Makes two of three power faults wait for one of the next few syncs of their nodes, which a
 /// random time would rarely hit. The wait and the outage each get half of the fault's window.
 pub(super) fn aim_at_sync(mut fault: PlannedFault, random: &mut RandomStream) -> PlannedFault {
-    if fault.action.is_power() && random.random_ratio(2, 3) {
+    if !fault.action.is_power() {
+        return fault;
+    }
+
+    let waits_for_sync = random.random_ratio(2, 3);
+    if waits_for_sync {
         let timeout_ns = (fault.end_ns - fault.begin_ns) / 2;
         fault.end_ns -= timeout_ns;
         fault.trigger = Trigger::Sync {
@@ -73,34 +78,48 @@ mod tests {
             nemesis_interval: 0.5,
             ..echo_options()
         });
-        let shape = |it: &PlannedFault| (it.action.nodes().len(), it.trigger == Trigger::MainPhase);
-        let expected = [1, 3, 5].map(|size| [(size, false), (size, true)]).concat();
-        let shapes: BTreeSet<_> = plan.faults.iter().map(shape).collect();
-        assert_eq!(Vec::from_iter(shapes), expected);
+
+        let mut timed_sizes = BTreeSet::new();
+        let mut sync_sizes = BTreeSet::new();
+        for fault in &plan.faults {
+            let size = fault.action.nodes().len();
+            if fault.trigger == Trigger::MainPhase {
+                timed_sizes.insert(size);
+            } else {
+                sync_sizes.insert(size);
+            }
+        }
+
+        assert_eq!(Vec::from_iter(timed_sizes), [1, 3, 5]);
+        assert_eq!(Vec::from_iter(sync_sizes), [1, 3, 5]);
         assert_eq!(plan.validate(), Ok(()));
+    }
+
+    /// Generates power faults for these targets, and returns those that wait for a sync.
+    fn sync_faults(targets: &[NemesisTarget]) -> Vec<PlannedFault> {
+        let options = RunOptions {
+            nemesis: vec![Fault::Power],
+            nemesis_interval: 0.5,
+            nemesis_target: targets.to_vec(),
+            ..echo_options()
+        };
+        let mut faults = generate(options).faults;
+        faults.retain(|fault| matches!(fault.trigger, Trigger::Sync { .. }));
+        faults
     }
 
     #[test]
     fn faults_that_wait_for_a_sync_are_aimed_only_if_every_fault_must_be() {
-        let syncs = |nemesis_target: &[NemesisTarget]| {
-            let mut faults = generate(RunOptions {
-                nemesis: vec![Fault::Power],
-                nemesis_interval: 0.5,
-                nemesis_target: nemesis_target.to_vec(),
-                ..echo_options()
-            })
-            .faults;
-            faults.retain(|it| matches!(it.trigger, Trigger::Sync { .. }));
-            faults
-        };
-        let unaimed = syncs(&[Node]);
-        assert_eq!(syncs(&[Node, Leader, Sender]), unaimed);
-        let aimed = syncs(&[Leader]);
-        assert_eq!(
-            aimed.iter().filter(|it| it.aim.is_at_leader).count(),
-            unaimed.len()
-        );
-        assert!(!unaimed.is_empty() && syncs(&[Sender]).is_empty());
+        let unaimed_faults = sync_faults(&[Node]);
+        assert!(!unaimed_faults.is_empty());
+        assert_eq!(sync_faults(&[Node, Leader, Sender]), unaimed_faults);
+
+        let aimed_count = sync_faults(&[Leader])
+            .iter()
+            .filter(|fault| fault.aim.is_at_leader)
+            .count();
+        assert_eq!(aimed_count, unaimed_faults.len());
+        assert!(sync_faults(&[Sender]).is_empty());
     }
 
     #[test]

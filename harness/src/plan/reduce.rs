@@ -15,7 +15,7 @@ impl Plan {
         let mut plan = self.clone();
         plan.options
             .nemesis
-            .retain(|kind| faults.iter().any(|f| f.fault == *kind));
+            .retain(|kind| faults.iter().any(|planned| planned.fault == *kind));
         if !faults.iter().any(PlannedFault::is_crash_point) {
             plan.options.power_at_sync = None;
         }
@@ -38,16 +38,15 @@ impl Plan {
     #[must_use]
     pub fn with_time_limit_ms(&self, limit_ms: u64) -> Self {
         let end_ns = limit_ms * 1_000_000;
-        let truncate = |fault: &PlannedFault| PlannedFault {
-            end_ns: if fault.outlasts_main_phase() {
-                fault.end_ns
-            } else {
-                fault.end_ns.min(end_ns)
-            },
-            ..fault.clone()
-        };
-        let started = self.faults.iter().filter(|f| f.begin_ns < end_ns);
-        let mut plan = self.with_faults(started.map(truncate).collect());
+        let mut faults = self.faults.clone();
+        faults.retain(|fault| fault.begin_ns < end_ns);
+        for fault in &mut faults {
+            if !fault.outlasts_main_phase() {
+                fault.end_ns = fault.end_ns.min(end_ns);
+            }
+        }
+
+        let mut plan = self.with_faults(faults);
         plan.options.time_limit = limit_ms as f64 / 1000.0;
         plan
     }
@@ -57,22 +56,33 @@ impl Plan {
     #[must_use]
     pub fn with_node_count(&self, count: usize) -> Self {
         // In a smaller cluster, the damaged disks might not be a minority.
-        if self.faults.iter().any(|it| it.fault.damages_disk()) {
+        if self
+            .faults
+            .iter()
+            .any(|planned| planned.fault.damages_disk())
+        {
             return self.clone();
         }
+
         let faults = self
             .faults
             .iter()
-            .filter_map(|f| f.restrict_to_nodes(count));
-        let mut plan = self.with_faults(faults.collect());
+            .filter_map(|fault| fault.restrict_to_nodes(count))
+            .collect();
+        let mut plan = self.with_faults(faults);
         plan.options.node_count = count;
-        let scenario = resolve_scenario(&plan.options).ok();
-        let Some(layout) = scenario.and_then(|it| it.layout(&plan.options).ok()) else {
+
+        let Ok(scenario) = resolve_scenario(&plan.options) else {
+            return self.clone();
+        };
+        let Ok(layout) = scenario.layout(&plan.options) else {
             return self.clone();
         };
         plan.layout = layout;
-        let (before, after) = (self.options.client_count(), plan.options.client_count());
-        plan.options.rate *= after as f64 / before.max(1) as f64;
+
+        let old_clients = self.options.client_count().max(1);
+        let new_clients = plan.options.client_count();
+        plan.options.rate *= new_clients as f64 / old_clients as f64;
         plan
     }
 
@@ -115,7 +125,8 @@ impl Plan {
     #[must_use]
     pub fn with_reliable_network(&self) -> Self {
         let mut plan = self.clone();
-        (plan.options.loss, plan.options.duplicate) = (0.0, 0.0);
+        plan.options.loss = 0.0;
+        plan.options.duplicate = 0.0;
         plan
     }
 }
@@ -139,11 +150,19 @@ impl PlannedFault {
             FaultAction::Connections { .. } | FaultAction::Hold(_) => {}
         }
 
-        let is_effective = !action.nodes().is_empty();
+        if action.nodes().is_empty() {
+            return None;
+        }
+
         // The remaining links of a partition no longer form its topology.
         let keeps_topology = action == self.action || self.aim.is_at_leader;
-        is_effective.then(|| Self {
-            partition: self.partition.clone().filter(|_| keeps_topology),
+        let partition = if keeps_topology {
+            self.partition.clone()
+        } else {
+            None
+        };
+        Some(Self {
+            partition,
             action,
             ..self.clone()
         })
@@ -182,20 +201,20 @@ mod tests {
             assert_eq!(fewer.layout.ids, plan.layout.ids[..count]);
             assert!((fewer.options.rate - count as f64).abs() < 1e-9);
             for fault in &fewer.faults {
-                assert!(fault.action.nodes().iter().all(|n| *n < count));
-                let same =
-                    |f: &&PlannedFault| f.begin_ns == fault.begin_ns && f.fault == fault.fault;
-                let before = plan.faults.iter().find(same).expect("an original fault");
-                assert_eq!(before.end_ns, fault.end_ns);
+                assert!(fault.action.nodes().iter().all(|&node| node < count));
+                let original = plan
+                    .faults
+                    .iter()
+                    .find(|other| other.begin_ns == fault.begin_ns && other.fault == fault.fault)
+                    .expect("an original fault");
+                assert_eq!(original.end_ns, fault.end_ns);
             }
         }
+
         assert_eq!(plan.with_node_count(5), plan);
-        assert!(
-            plan.with_node_count(1)
-                .faults
-                .iter()
-                .all(|f| matches!(f.fault, Fault::Kill | Fault::Skew))
-        );
+        for planned in plan.with_node_count(1).faults {
+            assert!(matches!(planned.fault, Fault::Kill | Fault::Skew));
+        }
     }
 
     #[test]
@@ -203,35 +222,34 @@ mod tests {
         let plan = plan().with_time_limit_ms(20_500);
         assert!((plan.options.time_limit - 20.5).abs() < 1e-9);
         assert!(!plan.faults.is_empty());
-        assert!(
-            plan.faults
-                .iter()
-                .all(|f| f.begin_ns < f.end_ns && f.end_ns <= 20_500_000_000)
-        );
+        for fault in &plan.faults {
+            assert!(fault.begin_ns < fault.end_ns);
+            assert!(fault.end_ns <= 20_500_000_000);
+        }
     }
 
     #[test]
     fn description_omits_removed_nodes() {
-        let plan = plan();
-        let descriptions = |count: usize| -> Vec<String> {
-            let plan = plan.with_node_count(count);
-            Vec::from_iter(plan.faults.iter().map(|f| plan.fault_spec(f).to_string()))
-        };
-        for description in descriptions(2) {
-            let names_removed_node = ["n2", "n3", "n4"].iter().any(|n| description.contains(n));
-            assert!(!names_removed_node, "{description}");
+        let plan = plan().with_node_count(2);
+        let descriptions: Vec<String> = plan
+            .faults
+            .iter()
+            .map(|fault| plan.fault_spec(fault).to_string())
+            .collect();
+
+        for description in &descriptions {
+            for removed_node in ["n2", "n3", "n4"] {
+                assert!(!description.contains(removed_node), "{description}");
+            }
         }
-        assert!(
-            descriptions(2).contains(&"partition: all messages dropped on n1>n0 n0>n1".to_owned()),
-            "{:?}",
-            descriptions(2)
-        );
+        let partition = "partition: all messages dropped on n1>n0 n0>n1".to_owned();
+        assert!(descriptions.contains(&partition), "{descriptions:?}");
     }
 
     #[test]
     fn unused_fault_kinds_are_removed_from_options() {
         let mut faults = plan().faults;
-        faults.retain(|f| f.fault == Fault::Kill);
+        faults.retain(|planned| planned.fault == Fault::Kill);
         assert_eq!(plan().with_faults(faults).options.nemesis, [Fault::Kill]);
     }
 }

@@ -17,77 +17,92 @@ impl Plan {
         &self,
         scenario: &Scenario,
     ) -> Result<Vec<PlannedFault>, PlanError> {
-        let mut all = Vec::new();
+        let mut planned_faults = Vec::new();
         for (index, scheduled) in scenario.faults.iter().enumerate() {
             let mut random = self.seed.stream(&format!("faults/timed/{index}"));
             for begin_s in self.start_times(scheduled) {
-                let faults = self.compile_effect(scheduled, &mut random);
-                let faults = faults?.into_iter();
-                all.extend(faults.map(|fault| self.schedule(fault, scheduled, begin_s)));
+                for fault in self.compile_effect(scheduled, &mut random)? {
+                    planned_faults.push(self.schedule(fault, scheduled, begin_s));
+                }
             }
         }
-        Ok(all)
+        Ok(planned_faults)
     }
 
-    /// Iterates over the times after its trigger at which a fault starts, in seconds.
-    fn start_times(&self, fault: &ScheduledFault) -> impl Iterator<Item = f64> {
+    /// Returns the times after its trigger at which a fault starts, in seconds.
+    fn start_times(&self, fault: &ScheduledFault) -> Vec<f64> {
         let first_s = match fault.start {
             FaultStart::Seconds(at_s) => at_s,
             FaultStart::Boot | FaultStart::Responses(_) | FaultStart::Task(_) => 0.0,
         };
-        let repeat =
-            move |every_s| (1..MAX_REPETITIONS).map(move |n| first_s + f64::from(n) * every_s);
-        let later = fault.every_s.into_iter().flat_map(repeat);
-        std::iter::once(first_s).chain(later.take_while(|at_s| *at_s < self.options.time_limit))
+
+        let mut times = vec![first_s];
+        if let Some(every_s) = fault.every_s {
+            let repetitions = (1..MAX_REPETITIONS)
+                .map(|repetition| first_s + f64::from(repetition) * every_s)
+                .take_while(|&at_s| at_s < self.options.time_limit);
+            times.extend(repetitions);
+        }
+        times
     }
 
     /// Sets the start and the end of `fault`.
-    ///
-    /// The end of a workload heals every fault, so that the final reads find a working cluster. The
-    /// exception is a link that is broken from the beginning and has no end: it is part of the
-    /// network's topology.
     fn schedule(
         &self,
         fault: PlannedFault,
         scheduled: &ScheduledFault,
         begin_s: f64,
     ) -> PlannedFault {
-        let limit_s = self.layout.transport.map(|_| self.options.time_limit);
-        let has_final_task = self
-            .layout
-            .processes
-            .iter()
-            .any(|it| it.runs_in(TaskPhase::Final));
-        let (until, end_s) = match (&scheduled.end, limit_s) {
-            _ if matches!(scheduled.start, FaultStart::Task(_)) => (Until::TaskEnds, begin_s),
-            (FaultEnd::Responses(count), _) => (Until::After(count.clone()), begin_s),
-            (FaultEnd::Seconds(for_s), None) if has_final_task => {
-                (Until::Recovery, begin_s + for_s)
+        let trigger = match &scheduled.start {
+            FaultStart::Boot => Trigger::Boot,
+            FaultStart::Task(name) => {
+                Trigger::Task(self.layout.find_task(name).expect("the name was validated"))
             }
-            (FaultEnd::Seconds(for_s), None) => (Until::Elapsed, begin_s + for_s),
-            (FaultEnd::Seconds(for_s), Some(limit_s)) => {
-                (Until::Recovery, limit_s.min(begin_s + for_s))
-            }
-            (FaultEnd::Open, Some(limit_s)) if scheduled.start != FaultStart::Boot => {
-                (Until::Recovery, limit_s)
-            }
-            (FaultEnd::Open, _) => (Until::RunEnds, begin_s),
+            FaultStart::Seconds(_) => Trigger::MainPhase,
+            FaultStart::Responses(count) => Trigger::After(count.clone()),
         };
+        let (until, end_s) = self.compile_end(scheduled, begin_s);
+
         let to_ns = |seconds: f64| (seconds * 1e9).round() as u64;
         PlannedFault {
             begin_ns: to_ns(begin_s),
             end_ns: to_ns(end_s),
-            trigger: match &scheduled.start {
-                FaultStart::Boot => Trigger::Boot,
-                FaultStart::Task(name) => {
-                    Trigger::Task(self.layout.find_task(name).expect("the name was validated"))
-                }
-                FaultStart::Seconds(_) => Trigger::MainPhase,
-                FaultStart::Responses(count) => Trigger::After(count.clone()),
-            },
+            trigger,
             until,
             is_scheduled: true,
             ..fault
+        }
+    }
+
+    /// Returns the condition that heals a fault, and the end of its time window in seconds.
+    ///
+    /// The end of a workload heals every fault, so that the final reads find a working cluster. The
+    /// exception is a link that is broken from the beginning and has no end: it is part of the
+    /// network's topology.
+    fn compile_end(&self, scheduled: &ScheduledFault, begin_s: f64) -> (Until, f64) {
+        if matches!(scheduled.start, FaultStart::Task(_)) {
+            return (Until::TaskEnds, begin_s);
+        }
+
+        let limit_s = self.options.time_limit;
+        let has_workload = self.layout.transport.is_some();
+        let has_final_task = self
+            .layout
+            .processes
+            .iter()
+            .any(|process| process.runs_in(TaskPhase::Final));
+
+        match &scheduled.end {
+            FaultEnd::Responses(count) => (Until::After(count.clone()), begin_s),
+            FaultEnd::Seconds(for_s) if has_workload => {
+                (Until::Recovery, limit_s.min(begin_s + for_s))
+            }
+            FaultEnd::Seconds(for_s) if has_final_task => (Until::Recovery, begin_s + for_s),
+            FaultEnd::Seconds(for_s) => (Until::Elapsed, begin_s + for_s),
+            FaultEnd::Open if has_workload && scheduled.start != FaultStart::Boot => {
+                (Until::Recovery, limit_s)
+            }
+            FaultEnd::Open => (Until::RunEnds, begin_s),
         }
     }
 
@@ -108,10 +123,11 @@ impl Plan {
                 Ok(vec![fault])
             }
             FaultRequest::Links { from, to, fault } => {
-                let links = self.layout.find_links(from, to)?.into_iter();
-                Ok(links
-                    .map(|link| self.compile_link_fault(link, *fault))
-                    .collect())
+                let mut faults = Vec::new();
+                for link in self.layout.find_links(from, to)? {
+                    faults.push(self.compile_link_fault(link, *fault));
+                }
+                Ok(faults)
             }
         }
     }

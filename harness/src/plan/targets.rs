@@ -13,6 +13,9 @@ use super::{Plan, PlanError, PlannedFault, Trigger};
 /// The longest time between a rare message and its fault, at the default `nemesis_delay`.
 const MAX_REACTION_NS: f64 = 20e6;
 
+/// The time after which a shape is rare again, as a multiple of the longest reaction time.
+const QUIET_FACTOR: f64 = 10.0;
+
 /// The part of a fault's target that is not a fixed set of nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -46,17 +49,13 @@ pub struct RareMessage {
 impl Plan {
     /// Chooses the target of each of the nemesis's faults from `nemesis_target`.
     pub(super) fn aim_faults(&self, faults: &mut [PlannedFault]) -> Result<(), PlanError> {
-        let transport = self.layout.transport;
-        let is_supported = |target: &&NemesisTarget| match target {
-            NemesisTarget::Sender => transport == Some(Transport::Stdio),
-            NemesisTarget::Client => transport == Some(Transport::Adapter),
-            _ => true,
-        };
-        let adapters = Victim::OneOf((0..).map_while(|slot| self.layout.adapter(slot)).collect());
         let targets = &self.options.nemesis_target;
-        if let Some(target) = targets.iter().find(|it| !is_supported(it)) {
-            return Err(PlanError::UnsupportedTarget(*target));
+        for &target in targets {
+            if !self.supports_target(target) {
+                return Err(PlanError::UnsupportedTarget(target));
+            }
         }
+
         let mut random = self.seed.stream("faults/targets");
         for fault in faults {
             // A power loss that waits for a sync is already aimed at a critical step. Moving it to
@@ -65,49 +64,81 @@ impl Plan {
             if awaits_sync && targets.contains(&NemesisTarget::Node) {
                 continue;
             }
-            let choices = Vec::from_iter(targets.iter().filter(|it| it.applies_to(fault.fault)));
-            let target = random
-                .choose(&choices)
-                .map_or(NemesisTarget::Node, |it| **it);
-            let takes_one = fault.fault.can_target_process()
-                && target != NemesisTarget::Client
-                && self.layout.hosts().count() < self.layout.processes.len()
-                && random.random_ratio(1, 2);
-            match target {
-                NemesisTarget::Node => self.confine_damage(fault),
-                NemesisTarget::Majority => self.retarget(fault, &Victim::Majority, &mut random),
-                NemesisTarget::All => self.retarget(fault, &Victim::All, &mut random),
-                NemesisTarget::Leader => self.retarget(fault, &Victim::Leader, &mut random),
-                NemesisTarget::Client => self.retarget(fault, &adapters, &mut random),
-                NemesisTarget::Sender => self.await_rare_message(fault, &mut random),
-            }
-            if takes_one {
-                let on_target = self.layout.processes_on(fault.action.nodes()[0]);
-                let names =
-                    Vec::from_iter(on_target.filter_map(|it| self.layout.processes[it].name()));
-                fault.aim.process = random.choose(&names).map(|it| (*it).to_owned());
-            }
+
+            let mut choices = targets.clone();
+            choices.retain(|target| target.applies_to(fault.fault));
+            let target = *random.choose(&choices).unwrap_or(&NemesisTarget::Node);
+            self.aim_fault(fault, target, &mut random);
         }
         Ok(())
+    }
+
+    /// Returns whether this kind of run has such a target.
+    fn supports_target(&self, target: NemesisTarget) -> bool {
+        match target {
+            NemesisTarget::Sender => self.layout.transport == Some(Transport::Stdio),
+            NemesisTarget::Client => self.layout.transport == Some(Transport::Adapter),
+            _ => true,
+        }
+    }
+
+    /// Aims a fault at `target`. If hosts have several processes, it may hit only one of them.
+    fn aim_fault(
+        &self,
+        fault: &mut PlannedFault,
+        target: NemesisTarget,
+        random: &mut RandomStream,
+    ) {
+        let layout = &self.layout;
+        let can_hit_one_process = fault.fault.can_target_process()
+            && target != NemesisTarget::Client
+            && layout.hosts().count() < layout.processes.len();
+        let hits_one_process = can_hit_one_process && random.random_ratio(1, 2);
+
+        match target {
+            NemesisTarget::Node => self.confine_damage(fault),
+            NemesisTarget::Majority => self.retarget(fault, &Victim::Majority, random),
+            NemesisTarget::All => self.retarget(fault, &Victim::All, random),
+            NemesisTarget::Leader => self.retarget(fault, &Victim::Leader, random),
+            NemesisTarget::Client => {
+                let adapters = (0..).map_while(|slot| layout.adapter(slot)).collect();
+                self.retarget(fault, &Victim::OneOf(adapters), random);
+            }
+            NemesisTarget::Sender => self.await_rare_message(fault, random),
+        }
+
+        if hits_one_process {
+            let first_host = fault.action.nodes()[0];
+            let names: Vec<&str> = layout
+                .processes_on(first_host)
+                .filter_map(|process| layout.processes[process].name())
+                .collect();
+            fault.aim.process = random.choose(&names).map(|&name| name.to_owned());
+        }
     }
 
     /// Makes a fault wait for a rare message. All faults of one kind select the same shapes,
     /// because many bugs need the same step of a protocol to fail several times in a row.
     fn await_rare_message(&self, fault: &mut PlannedFault, random: &mut RandomStream) {
-        let mut shared = self.seed.stream(&format!("faults/shapes/{}", fault.fault));
-        let interval_ns = (self.options.nemesis_interval * 1e9) as u64;
+        let mut kind_random = self.seed.stream(&format!("faults/shapes/{}", fault.fault));
+        let reacts_at_once = kind_random.random_ratio(1, 2);
+        let one_in = 1 << kind_random.between(0, 3);
+        let salt = kind_random.next_u64() as u32;
+
         let max_reaction_ns = MAX_REACTION_NS * delay_scale(&self.options);
-        let reacts_at_once = shared.random_ratio(1, 2);
+        let reaction_ns = if reacts_at_once {
+            0
+        } else {
+            (max_reaction_ns * random.next_f64().powi(2)) as u64
+        };
         fault.trigger = Trigger::Message(RareMessage {
-            quiet_ns: (10.0 * max_reaction_ns) as u64,
-            one_in: 1 << shared.between(0, 3),
-            salt: shared.next_u64() as u32,
-            reaction_ns: match reacts_at_once {
-                true => 0,
-                false => (max_reaction_ns * random.next_f64().powi(2)) as u64,
-            },
-            timeout_ns: interval_ns,
+            quiet_ns: (QUIET_FACTOR * max_reaction_ns) as u64,
+            one_in,
+            salt,
+            reaction_ns,
+            timeout_ns: (self.options.nemesis_interval * 1e9) as u64,
         });
+
         if fault.fault.can_hold_message() {
             fault.action = FaultAction::Hold((0, 1));
         } else {
@@ -118,11 +149,16 @@ impl Plan {
     /// Returns the processes that `fault` kills, pauses or skews.
     #[must_use]
     pub fn victims(&self, fault: &PlannedFault) -> Vec<usize> {
-        let hosts = fault.action.nodes().into_iter();
-        let all = hosts.flat_map(|host| self.layout.processes_on(host));
-        let wanted = fault.aim.process.as_deref();
-        all.filter(|it| wanted.is_none() || self.layout.processes[*it].name() == wanted)
-            .collect()
+        let only_name = fault.aim.process.as_deref();
+        let mut victims = Vec::new();
+        for host in fault.action.nodes() {
+            for process in self.layout.processes_on(host) {
+                if only_name.is_none() || self.layout.processes[process].name() == only_name {
+                    victims.push(process);
+                }
+            }
+        }
+        victims
     }
 
     /// Replaces the nodes that were drawn for `fault`. A partition isolates each of the new ones.
@@ -134,9 +170,15 @@ impl Plan {
     ) {
         let count = self.options.node_count;
         let targets = match victim {
-            Victim::Random => return self.confine_damage(fault),
+            Victim::Random => {
+                self.confine_damage(fault);
+                return;
+            }
             Victim::OneOf(hosts) if hosts.len() == 1 => hosts.clone(),
-            Victim::OneOf(hosts) => vec![hosts[random.between(0, hosts.len() as u64 - 1) as usize]],
+            Victim::OneOf(hosts) => {
+                let index = random.between(0, hosts.len() as u64 - 1);
+                vec![hosts[index as usize]]
+            }
             Victim::Leader => vec![0],
             Victim::Majority => sample_majority(count, random),
             Victim::All => (0..count).collect(),
@@ -144,17 +186,26 @@ impl Plan {
         fault.aim.is_at_leader = *victim == Victim::Leader;
         match &mut fault.action {
             FaultAction::Links { links, .. } => {
-                let hosts = self.linked_hosts();
-                let all = hosts
-                    .iter()
-                    .flat_map(|a| hosts.iter().map(move |b| (*a, *b)));
-                let is_cut = |(a, b): &_| a != b && (targets.contains(a) || targets.contains(b));
-                *links = all.filter(is_cut).collect();
+                *links = self.links_of(&targets);
                 fault.partition = Some(Partition::isolating(targets));
             }
             FaultAction::Nodes { nodes, .. } => *nodes = targets,
             FaultAction::Connections { .. } | FaultAction::Hold(_) => {}
         }
+    }
+
+    /// Returns all links that lead to or from one of the hosts `targets`.
+    fn links_of(&self, targets: &[usize]) -> Vec<(usize, usize)> {
+        let hosts = self.linked_hosts();
+        let mut links = Vec::new();
+        for &from in &hosts {
+            for &to in &hosts {
+                if from != to && (targets.contains(&from) || targets.contains(&to)) {
+                    links.push((from, to));
+                }
+            }
+        }
+        links
     }
 }
 
@@ -162,26 +213,42 @@ impl PlannedFault {
     /// Returns this fault with node 0 and the node `target` exchanged.
     #[must_use]
     pub fn at_node(&self, target: usize, selection: Selection) -> Self {
-        let swap = |node: &mut usize| match *node {
-            0 => *node = target,
-            other if other == target => *node = 0,
-            _ => {}
+        let swap = |node| {
+            if node == 0 {
+                target
+            } else if node == target {
+                0
+            } else {
+                node
+            }
         };
+
         let mut fault = self.clone();
         fault.aim.selection = Some(selection);
-        fault.renumber(swap);
+        fault.renumber(&swap);
         fault
     }
 
-    /// Applies `change` to each host that the fault has drawn.
-    pub(super) fn renumber(&mut self, change: impl Fn(&mut usize) + Copy) {
-        let groups = self.partition.iter_mut().flat_map(|it| &mut it.groups);
-        groups.flatten().for_each(change);
+    /// Replaces each host that the fault has drawn with the result of `new_index`.
+    pub(super) fn renumber(&mut self, new_index: &dyn Fn(usize) -> usize) {
+        if let Some(partition) = &mut self.partition {
+            for host in partition.groups.iter_mut().flatten() {
+                *host = new_index(*host);
+            }
+        }
+
         match &mut self.action {
             FaultAction::Links { links, .. } => {
-                links.iter_mut().flat_map(|(a, b)| [a, b]).for_each(change);
+                for (from, to) in links {
+                    *from = new_index(*from);
+                    *to = new_index(*to);
+                }
             }
-            FaultAction::Nodes { nodes, .. } => nodes.iter_mut().for_each(change),
+            FaultAction::Nodes { nodes, .. } => {
+                for node in nodes {
+                    *node = new_index(*node);
+                }
+            }
             FaultAction::Connections { .. } | FaultAction::Hold(_) => {}
         }
     }

@@ -14,10 +14,11 @@ const MAX_PACKETS: f64 = 30_000.0;
 impl Plan {
     /// Makes the drawn `faults` wait for packets, if the only clients are tests.
     pub(super) fn overlap_tests(&self, faults: &mut [PlannedFault]) {
-        for fault in faults
-            .iter_mut()
-            .filter(|_| self.layout.is_driven_by_tests())
-        {
+        if !self.layout.is_driven_by_tests() {
+            return;
+        }
+
+        for fault in faults {
             let fraction = fault.begin_ns as f64 / 1e9 / self.options.time_limit;
             let growth = (MAX_PACKETS / LINEAR_PACKETS).powf(fraction);
             let number = 1 + (LINEAR_PACKETS * (growth - 1.0)) as u64;
@@ -31,25 +32,30 @@ impl Plan {
     /// Returns the time in which a process must become ready, or a task must exit. A test also gets
     /// the time for which faults may block it.
     pub(crate) fn timeout_ms(&self, process: usize) -> u64 {
-        let faults = self
-            .faults
-            .iter()
-            .take_while(|_| self.layout.is_test(process));
-        self.layout.processes[process].timeout_ms
-            + faults.map(PlannedFault::duration_ms).sum::<u64>()
+        let timeout_ms = self.layout.processes[process].timeout_ms;
+        if !self.layout.is_test(process) {
+            return timeout_ms;
+        }
+
+        let blocked_ms: u64 = self.faults.iter().map(PlannedFault::duration_ms).sum();
+        timeout_ms + blocked_ms
     }
 
     /// Returns the faults that wait for a packet, for use after the fork of another plan.
-    pub(super) fn packet_faults_after_fork(&self) -> impl Iterator<Item = PlannedFault> {
-        self.faults.iter().filter_map(|fault| match fault.trigger {
-            Trigger::Packet { number, .. } => Some(PlannedFault {
-                trigger: Trigger::Packet {
+    pub(super) fn packet_faults_after_fork(&self) -> Vec<PlannedFault> {
+        let mut faults = Vec::new();
+        for fault in &self.faults {
+            if let Trigger::Packet { number, .. } = fault.trigger {
+                let trigger = Trigger::Packet {
                     number,
                     needs_fork: true,
-                },
-                ..fault.clone()
-            }),
-            _ => None,
-        })
+                };
+                faults.push(PlannedFault {
+                    trigger,
+                    ..fault.clone()
+                });
+            }
+        }
+        faults
     }
 }

@@ -20,14 +20,15 @@ impl Plan {
             return Err(PlanError::Invalid(message.to_owned()));
         }
         scenario.script(&self.layout, &self.options, self.seed)?;
-        for (n, fault) in self.faults.iter().enumerate() {
-            let targets = match fault.action.node_fault() {
+
+        for (index, fault) in self.faults.iter().enumerate() {
+            let target_count = match fault.action.node_fault() {
                 Some(_) => self.layout.ids.len(),
                 None => self.layout.endpoint_names().len(),
             };
-            if let Some(problem) = fault.validation_error(targets) {
-                let n = n + 1;
-                return Err(PlanError::Invalid(format!("fault {n} {problem}")));
+            if let Some(problem) = fault.validation_error(target_count) {
+                let number = index + 1;
+                return Err(PlanError::Invalid(format!("fault {number} {problem}")));
             }
         }
         Ok(())
@@ -86,19 +87,34 @@ impl Plan {
 /// Returns the reason why the hosts cannot share the loopback address, if there is one.
 fn find_need_for_addresses(scenario: &Scenario, layout: &Layout) -> Option<&'static str> {
     let is_address = |name: &str| name == "address" || layout.ids.iter().any(|id| id == name);
-    let fixed = layout.processes.iter().filter(|it| it.has_fixed_ports);
-    let ports = Vec::from_iter(fixed.flat_map(|it| &it.ports));
     if layout.has_adapters() {
         Some("has an adapter")
     } else if scenario.uses_variable(is_address) {
         Some("uses the addresses of nodes")
     } else if layout.hosts().count() < layout.processes.len() {
         Some("has several processes on one node")
-    } else if (1..ports.len()).any(|at| ports[..at].contains(&ports[at])) {
+    } else if has_duplicate_fixed_port(layout) {
         Some("has several nodes that listen on the same port")
     } else {
         None
     }
+}
+
+/// Returns whether a fixed port occurs more than once among all processes.
+fn has_duplicate_fixed_port(layout: &Layout) -> bool {
+    let mut used_ports = Vec::new();
+    for process in &layout.processes {
+        if !process.has_fixed_ports {
+            continue;
+        }
+        for &port in &process.ports {
+            if used_ports.contains(&port) {
+                return true;
+            }
+            used_ports.push(port);
+        }
+    }
+    false
 }
 
 impl PlannedFault {
@@ -107,12 +123,16 @@ impl PlannedFault {
     fn validation_error(&self, nodes: usize) -> Option<String> {
         const MAX_DURATION_NS: u64 = MAX_DURATION_S as u64 * 1_000_000_000;
         if self.begin_ns > self.end_ns || self.end_ns > MAX_DURATION_NS {
-            let (begin, end) = (self.begin_ns, self.end_ns);
+            let begin = self.begin_ns;
+            let end = self.end_ns;
             return Some(format!("has an invalid time range: {begin} ns to {end} ns"));
         }
-        let groups = self.partition.iter().flat_map(|it| it.groups.concat());
-        let mut targets = self.action.nodes().into_iter().chain(groups);
-        if let Some(node) = targets.find(|node| *node >= nodes) {
+
+        let mut targets = self.action.nodes();
+        if let Some(partition) = &self.partition {
+            targets.extend(partition.groups.concat());
+        }
+        if let Some(node) = targets.into_iter().find(|&node| node >= nodes) {
             return Some(format!(
                 "targets node {node}, but the highest node index is {}",
                 nodes - 1
@@ -121,6 +141,7 @@ impl PlannedFault {
         if matches!(self.trigger, Trigger::Sync { .. }) && !self.action.is_power() {
             return Some("waits for a sync, but only a power fault can".to_owned());
         }
+
         let reacts_too_late = match self.trigger {
             Trigger::Message(trigger) => trigger.reaction_ns > MAX_DURATION_NS,
             _ => false,
@@ -142,49 +163,48 @@ mod tests {
     use super::*;
     use crate::plan::echo_options;
 
-    #[test]
-    fn rejects_invalid_plans() {
+    /// Asserts that `edit` makes a valid plan invalid, with an error that contains `expected`.
+    #[track_caller]
+    fn assert_rejected(edit: fn(&mut Plan), expected: &str) {
         let options = RunOptions {
             nemesis: vec![Fault::Partition, Fault::Kill, Fault::Skew],
             ..echo_options()
         };
-        let original = Plan::generate(vec!["./node".to_owned()], Seed(1), options).expect("a plan");
-        assert_eq!(original.validate(), Ok(()));
-        type Edit = fn(&mut Plan);
-        let edits: [(Edit, &str); 6] = [
-            (
-                |p| p.options.node_count = 1_000_000_000,
-                "--node-count must be",
-            ),
-            (|p| p.options.rate = -1.0, "--rate must be"),
-            (
-                |p| p.layout.ids.clear(),
-                "the processes and clients do not match",
-            ),
-            (
-                |p| p.faults[0].action = NodeFault::Kill.on(vec![7]),
-                "fault 1 targets node 7, but the highest node index is 4",
-            ),
-            (
-                |p| p.faults[0].end_ns = u64::MAX,
-                "fault 1 has an invalid time range",
-            ),
-            (
-                |p| {
-                    let change = ClockSkew {
-                        offset_ns: i64::MIN,
-                        drift_ppm: 0,
-                    };
-                    p.faults[0].action = NodeFault::Skew(change).on(vec![0]);
-                },
-                "fault 1 has a value that is out of range",
-            ),
-        ];
-        for (edit, expected) in edits {
-            let mut plan = original.clone();
-            edit(&mut plan);
-            let error = plan.validate().expect_err(expected).to_string();
-            assert!(error.contains(expected), "{error}");
-        }
+        let mut plan = Plan::generate(vec!["./node".to_owned()], Seed(1), options).expect("a plan");
+        assert_eq!(plan.validate(), Ok(()));
+
+        edit(&mut plan);
+        let error = plan.validate().expect_err(expected).to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+
+    #[test]
+    fn rejects_invalid_plans() {
+        const HUGE_SKEW: ClockSkew = ClockSkew {
+            offset_ns: i64::MIN,
+            drift_ppm: 0,
+        };
+
+        assert_rejected(
+            |plan| plan.options.node_count = 1_000_000_000,
+            "--node-count must be",
+        );
+        assert_rejected(|plan| plan.options.rate = -1.0, "--rate must be");
+        assert_rejected(
+            |plan| plan.layout.ids.clear(),
+            "the processes and clients do not match",
+        );
+        assert_rejected(
+            |plan| plan.faults[0].action = NodeFault::Kill.on(vec![7]),
+            "fault 1 targets node 7, but the highest node index is 4",
+        );
+        assert_rejected(
+            |plan| plan.faults[0].end_ns = u64::MAX,
+            "fault 1 has an invalid time range",
+        );
+        assert_rejected(
+            |plan| plan.faults[0].action = NodeFault::Skew(HUGE_SKEW).on(vec![0]),
+            "fault 1 has a value that is out of range",
+        );
     }
 }

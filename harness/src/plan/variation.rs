@@ -20,27 +20,31 @@ impl Plan {
         }
     }
 
-    fn variation_seed(&self) -> Option<Seed> {
-        (self.variation > 0).then(|| {
-            Seed(
-                self.seed
-                    .stream(&format!("variation/{}", self.variation))
-                    .next_u64(),
-            )
-        })
+    /// Returns the seed of this variation. For variation 0, that is the seed of the plan.
+    fn variation_seed(&self) -> Seed {
+        if self.variation == 0 {
+            return self.seed;
+        }
+        let mut random = self.seed.stream(&format!("variation/{}", self.variation));
+        Seed(random.next_u64())
     }
 
     /// Returns the seed of the network, and of the programs' random bytes.
     pub(crate) fn environment_seed(&self) -> Seed {
-        self.variation_seed()
-            .filter(|_| self.variation.is_multiple_of(2))
-            .unwrap_or(self.seed)
+        if self.variation.is_multiple_of(2) {
+            self.variation_seed()
+        } else {
+            self.seed
+        }
     }
 
     /// Returns the time by which the workload and its faults are shifted.
     pub(crate) fn start_delay_ns(&self) -> u64 {
-        self.variation_seed()
-            .map_or(0, |it| it.0 % MAX_START_DELAY_NS)
+        if self.variation == 0 {
+            return 0;
+        }
+        let Seed(bits) = self.variation_seed();
+        bits % MAX_START_DELAY_NS
     }
 
     /// Returns the thread scheduling policy for virtual time.
@@ -49,11 +53,7 @@ impl Plan {
         match self.options.explore {
             None => vtime::SchedulingPolicy::Fair,
             Some(yield_one_in) => vtime::SchedulingPolicy::Explore {
-                seed: self
-                    .variation_seed()
-                    .unwrap_or(self.seed)
-                    .stream("schedule")
-                    .next_u64(),
+                seed: self.variation_seed().stream("schedule").next_u64(),
                 yield_one_in,
             },
         }
