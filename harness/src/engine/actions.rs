@@ -9,8 +9,9 @@ use super::final_checks::CheckAction;
 use super::ids::{ClientId, FaultId};
 use super::lines::Address;
 use super::nemesis::NemesisAction;
-use super::node_state::NodeState;
+use super::node_state::{NodeState, is_host_down};
 use super::recorder::Message;
+use super::router::streams::Route;
 use super::{Engine, Output};
 
 impl Engine<'_> {
@@ -34,13 +35,14 @@ impl Engine<'_> {
                     self.router.connection_faults.remove(&fault);
                     self.adapters.on_healed(self.cx.now_ns);
                 }
-                NemesisAction::Transmit((from, to), message) => self.transmit(from, to, &message),
+                NemesisAction::Transmit(route, message) => {
+                    self.transmit(route.from, route.to, &message);
+                }
                 NemesisAction::Kill(process) => self.kill_node(process),
                 NemesisAction::LosePower(process) => {
-                    let is_down = self.nodes[process].state == NodeState::Down;
-                    self.cx
-                        .outputs
-                        .extend(is_down.then_some(Output::LosePower(process)));
+                    if self.nodes[process].state == NodeState::Down {
+                        self.cx.outputs.push(Output::LosePower(process));
+                    }
                 }
                 NemesisAction::SetDiskFault(process, id, fault) => {
                     self.set_disk_fault(process, id, fault);
@@ -64,7 +66,11 @@ impl Engine<'_> {
 
     /// Invokes a client's next main-phase operation, if the client and its adapter are free.
     pub(super) fn on_client_timer(&mut self, client: ClientId) {
-        if self.clients.can_invoke(&self.cx, client) && !self.defer_to_adapter(client) {
+        if !self.clients.can_invoke(&self.cx, client) {
+            return;
+        }
+        let is_deferred = self.defer_to_adapter(client);
+        if !is_deferred {
             self.clients.invoke_next(&mut self.cx, &self.nodes, client);
         }
     }
@@ -72,13 +78,13 @@ impl Engine<'_> {
     /// Carries out the queued actions of the clients, in order.
     pub(super) fn apply_client_actions(&mut self) {
         while let Some(action) = self.clients.next_action() {
-            let (cx, router) = (&mut self.cx, &mut self.router);
+            let cx = &mut self.cx;
+            let router = &mut self.router;
             match action {
                 ClientAction::Send(process, message) => self.nodes[process].deliver(cx, &message),
                 ClientAction::Connect(client, server) => {
-                    let id = self
-                        .connections
-                        .open_request(cx, Requester::Client(client), server);
+                    let requester = Requester::Client(client);
+                    let id = self.connections.open_request(cx, requester, server);
                     let request = self.clients.on_connection_opened(cx, client, id);
                     self.connections.send_request(cx, router, id, &request);
                 }
@@ -101,24 +107,30 @@ impl Engine<'_> {
     }
 
     fn on_connection_event(&mut self, event: ConnectionEvent) {
-        let (cx, nodes) = (&mut self.cx, &self.nodes[..]);
+        let cx = &mut self.cx;
+        let nodes = &self.nodes[..];
         match event {
             ConnectionEvent::Listening(process, address) => self.on_listening(process, address),
             ConnectionEvent::Arrived(id, host) => {
-                let is_up = (cx.plan.layout.processes_on(host)).any(|it| !nodes[it].has_stopped());
+                let is_up = !is_host_down(cx, nodes, host);
                 self.connections
                     .offer_to_server(cx, &mut self.router, id, is_up);
             }
-            ConnectionEvent::DataDelivered(route @ [from, to]) => {
-                if from != to && from.max(to) < cx.plan.layout.node_count {
-                    self.nemesis.on_delivery(to);
+            ConnectionEvent::DataDelivered(route) => {
+                let node_count = cx.plan.layout.node_count;
+                let is_between_nodes =
+                    !route.is_local() && route.from < node_count && route.to < node_count;
+                if is_between_nodes {
+                    self.nemesis.on_delivery(route.to);
                 }
-                self.nemesis.count_packet(cx, from);
+                self.nemesis.count_packet(cx, route.from);
                 self.final_checks.on_data_delivered(route);
             }
             ConnectionEvent::ResponseDelivered(route, acknowledged) => {
-                let [from, to] = route.map(|endpoint| cx.name(endpoint));
-                let (link, acknowledged) = ((&*from, &*to), acknowledged.as_deref());
+                let client = cx.name(route.from);
+                let server = cx.name(route.to);
+                let link = (&*client, &*server);
+                let acknowledged = acknowledged.as_deref();
                 self.final_checks.on_response_delivered(link, acknowledged);
                 let actions = self.nemesis.count_response(link, acknowledged);
                 self.apply_faults(actions);
@@ -158,7 +170,8 @@ impl Engine<'_> {
 
     /// Sends a message between two endpoints through the router.
     pub(super) fn transmit(&mut self, from: usize, to: usize, message: &Message) {
-        for _ in 0..self.router.transmit(&mut self.cx, from, to, message) {
+        let immediate_copies = self.router.transmit(&mut self.cx, from, to, message);
+        for _ in 0..immediate_copies {
             self.on_arrival(from, to, message);
         }
     }
@@ -175,19 +188,23 @@ impl Engine<'_> {
     /// the receiver is unreachable.
     fn on_arrival(&mut self, from: usize, to: usize, message: &Message) {
         if self.router.is_cut(from, to) {
-            return self.cx.record_drop(message, DropReason::LinkCut);
+            self.cx.record_drop(message, DropReason::LinkCut);
+            return;
         }
         if let Some(service) = self.router.service_at(to) {
-            return self.on_service_request(service, from, message);
+            self.on_service_request(service, from, message);
+            return;
         }
+
         let node = &mut self.nodes[to];
         if node.can_receive() && self.router.service_at(from).is_some() {
             // Bypass the `init` barrier: a node may need a service to respond to `init`.
-            return node.write(&mut self.cx, message);
+            node.write(&mut self.cx, message);
+            return;
         }
         if node.can_receive() && from != to {
             self.nemesis.on_delivery(to);
-            self.final_checks.on_data_delivered([from, to]);
+            self.final_checks.on_data_delivered(Route { from, to });
         }
         node.deliver(&mut self.cx, message);
     }
@@ -196,12 +213,13 @@ impl Engine<'_> {
     fn on_service_request(&mut self, service: Service, sender: usize, request: &Message) {
         let receiver = self.resolve_address(&request.src);
         let is_node = matches!(receiver, Address::Node(_));
-        let Some(reply) = self
+        let reply = self
             .services
-            .respond(&mut self.cx, service, request, is_node)
-        else {
+            .respond(&mut self.cx, service, request, is_node);
+        let Some(reply) = reply else {
             return;
         };
+
         match receiver {
             Address::Node(node) => {
                 self.transmit(self.router.service_endpoint(service), node, &reply);

@@ -29,6 +29,13 @@ struct PendingRequest {
     reply_kind: String,
 }
 
+impl PendingRequest {
+    /// Returns whether the request was sent to this incarnation of a node.
+    fn is_for(&self, node: usize, incarnation: u32) -> bool {
+        self.node == node && self.incarnation == incarnation
+    }
+}
+
 impl AdminClient {
     /// Creates a client that has sent no requests.
     pub(super) fn new() -> Self {
@@ -48,27 +55,28 @@ impl AdminClient {
     /// Returns the `msg_id` of the pending request to this incarnation of a node, if there is
     /// exactly one.
     pub(super) fn sole_pending_id(&self, node: usize, incarnation: u32) -> Option<u64> {
-        let mut ids = self
+        let mut requests = self
             .pending
             .iter()
-            .filter(|(_, p)| p.node == node && p.incarnation == incarnation)
-            .map(|(id, _)| *id);
-        ids.next().filter(|_| ids.next().is_none())
+            .filter(|(_, request)| request.is_for(node, incarnation));
+        let (msg_id, _) = requests.next()?;
+        let is_sole = requests.next().is_none();
+        is_sole.then_some(*msg_id)
     }
 
     /// Returns whether a request to this incarnation of a node is pending.
     pub(super) fn is_waiting_for(&self, node: usize, incarnation: u32) -> bool {
         self.pending
             .values()
-            .any(|p| p.node == node && p.incarnation == incarnation)
+            .any(|request| request.is_for(node, incarnation))
     }
 
     /// Returns the `msg_id` and the expected response type of the pending setup request to this
     /// incarnation of a node.
     pub(super) fn pending_setup(&self, node: usize, incarnation: u32) -> Option<(u64, &str)> {
-        let mut requests = self.pending.iter();
-        requests
-            .find(|(_, p)| p.node == node && p.incarnation == incarnation && !p.is_init)
+        self.pending
+            .iter()
+            .find(|(_, pending)| pending.is_for(node, incarnation) && !pending.is_init)
             .map(|(msg_id, pending)| (*msg_id, pending.reply_kind.as_str()))
     }
 }
@@ -77,12 +85,10 @@ impl Engine<'_> {
     /// Returns the `init` request for `node`, which serves clients, in a cluster of `ids`.
     pub(super) fn init_request(&self, node: usize, ids: &[String]) -> Request {
         let mut request = init_request(&self.nodes[node].id, ids);
-        let position = self.plan.layout.workload_position(node);
-        request.body.extend(
-            position
-                .into_iter()
-                .flat_map(|it| self.clients.generator().init_fields(it)),
-        );
+        if let Some(position) = self.plan.layout.workload_position(node) {
+            let fields = self.clients.generator().init_fields(position);
+            request.body.extend(fields);
+        }
         request
     }
 
@@ -96,20 +102,16 @@ impl Engine<'_> {
     ) {
         self.admin.destinations.push(node);
         let msg_id = self.admin.destinations.len() as u64;
-        let incarnation = self.nodes[node].incarnation;
-        self.admin.pending.insert(
-            msg_id,
-            PendingRequest {
-                node,
-                incarnation,
-                is_init,
-                reply_kind: reply_kind.to_owned(),
-            },
-        );
-        let (src, dest) = (
-            Arc::clone(&self.admin.id),
-            self.cx.name(self.plan.layout.node_of(node)),
-        );
+        let pending = PendingRequest {
+            node,
+            incarnation: self.nodes[node].incarnation,
+            is_init,
+            reply_kind: reply_kind.to_owned(),
+        };
+        self.admin.pending.insert(msg_id, pending);
+
+        let src = Arc::clone(&self.admin.id);
+        let dest = self.cx.name(self.plan.layout.node_of(node));
         let body = Arc::from(request.to_raw(msg_id));
         let message = self.cx.new_message(src, dest, body, false);
         self.cx
@@ -136,14 +138,17 @@ impl Engine<'_> {
         if self.nodes[node].incarnation != incarnation {
             return;
         }
-        if let Some(client) = self.cx.client_of(node)
-            && self.on_adapter_response(client, message, &reply_kind)
-        {
-            return;
+        if let Some(client) = self.cx.client_of(node) {
+            let is_handled = self.on_adapter_response(client, message, &reply_kind);
+            if is_handled {
+                return;
+            }
         }
+
         // A missing type becomes the empty string, which matches no expected type.
         let kind = BodyHeader::parse(&message.body).kind.unwrap_or_default();
-        if kind != reply_kind && (is_init || kind != "error") {
+        let is_setup_error = !is_init && kind == "error";
+        if kind != reply_kind && !is_setup_error {
             let symptom = Symptom::WrongResponseType {
                 actual: kind.into_owned(),
                 expected: reply_kind,
@@ -185,36 +190,37 @@ impl Engine<'_> {
                 return None;
             }
         }
+
         let incarnation = self.nodes[from].incarnation;
-        let only = self.admin.sole_pending_id(from, incarnation)?;
-        self.admin.pending.remove(&only)
+        let msg_id = self.admin.sole_pending_id(from, incarnation)?;
+        self.admin.pending.remove(&msg_id)
     }
 
     pub(super) fn on_node_initialized(&mut self, node: usize) {
-        if matches!(
-            self.nodes[node].state,
-            NodeState::Initializing | NodeState::InitTimedOut
-        ) {
-            self.nodes[node].state = NodeState::Initialized;
-            self.start_queued_nodes();
-            if !matches!(self.cx.phase, Phase::Boot) {
-                self.set_up_node(node);
-            }
+        let state = self.nodes[node].state;
+        if !matches!(state, NodeState::Initializing | NodeState::InitTimedOut) {
+            return;
+        }
+
+        self.nodes[node].state = NodeState::Initialized;
+        self.start_queued_nodes();
+        if self.cx.phase != Phase::Boot {
+            self.set_up_node(node);
         }
     }
 
     /// Sends the workload's setup requests, or marks the node as ready if there are none.
     pub(super) fn set_up_node(&mut self, node: usize) {
-        let position = self
-            .plan
-            .layout
-            .workload_position(self.plan.layout.node_of(node));
-        let requests =
-            position.map_or(Vec::new(), |it| self.clients.generator().setup_requests(it));
+        let layout = &self.plan.layout;
+        let requests = match layout.workload_position(layout.node_of(node)) {
+            Some(position) => self.clients.generator().setup_requests(position),
+            None => Vec::new(),
+        };
         if requests.is_empty() || matches!(self.nodes[node].role, Role::Server | Role::Task) {
             self.mark_node_ready(node);
             return;
         }
+
         self.nodes[node].set_ready_timeout(&mut self.cx, self.plan.options.init_timeout);
         for (request, reply_kind) in requests {
             self.send_admin_request(node, &request, false, &reply_kind);
@@ -222,16 +228,20 @@ impl Engine<'_> {
     }
 
     pub(super) fn mark_node_ready(&mut self, node: usize) {
-        if self.nodes[node].state == NodeState::Initialized {
-            self.nodes[node].state = NodeState::Up;
-            self.nodes[node].ready_ns = self.cx.now_ns;
-            self.nodes[node].failing_since_ns = None;
-            self.nodes[node].init_error = None;
-            self.cx.record_node_event(node, NodeEventKind::Ready);
-            self.nodes[node].release_held(&mut self.cx);
-            if let Some(client) = self.cx.client_of(node) {
-                self.on_adapter_available(client);
-            }
+        let process = &mut self.nodes[node];
+        if process.state != NodeState::Initialized {
+            return;
+        }
+
+        process.state = NodeState::Up;
+        process.ready_ns = self.cx.now_ns;
+        process.failing_since_ns = None;
+        process.init_error = None;
+        self.cx.record_node_event(node, NodeEventKind::Ready);
+
+        process.release_held(&mut self.cx);
+        if let Some(client) = self.cx.client_of(node) {
+            self.on_adapter_available(client);
         }
     }
 }

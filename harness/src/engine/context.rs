@@ -97,6 +97,7 @@ impl<'a> Context<'a> {
         debug_assert_eq!(event.time_ns(), self.now_ns, "the event has the wrong time");
         logging::log_event(&event);
         self.checks.on_event(&event);
+
         let ends_run =
             self.plan.options.stop_on_violation && self.milestones.violation_ns.is_none();
         if ends_run && self.checks.is_violated() {
@@ -114,11 +115,14 @@ impl<'a> Context<'a> {
             return;
         };
         if let Event::Message(message) = event
-            && (message.id, message.kind) == (fork.message, MessageEventKind::Send)
+            && message.id == fork.message
+            && message.kind == MessageEventKind::Send
         {
             self.fork_seed = Some(fork.seed);
         }
-        if self.abort_reason.is_none() && fork.stop_ns.is_some_and(|ns| self.now_ns > ns) {
+
+        let is_past_deadline = fork.stop_ns.is_some_and(|stop_ns| self.now_ns > stop_ns);
+        if is_past_deadline && self.abort_reason.is_none() {
             self.cut_short(EndReason::Deadline);
         }
     }
@@ -133,7 +137,10 @@ pub(super) struct ForkWatch {
 impl ForkWatch {
     /// Returns the new seed on the first call after the fork. Call it before each random draw.
     pub(super) fn poll(&mut self, cx: &Context<'_>) -> Option<Seed> {
-        let seed = cx.fork_seed.filter(|_| !self.has_switched)?;
+        if self.has_switched {
+            return None;
+        }
+        let seed = cx.fork_seed?;
         self.has_switched = true;
         Some(seed)
     }

@@ -50,6 +50,7 @@ impl Engine<'_> {
         node.paused = false;
         self.cx
             .record_node_event(process, NodeEventKind::Exited(Box::new(exit.summary)));
+
         self.abandon_work(
             process,
             DropReason::NodeExited,

@@ -11,7 +11,11 @@ use workloads::scenario::Role;
 use super::Engine;
 use super::ids::ClientId;
 use super::recorder::{Message, ProblemDetails};
+use super::router::streams::Route;
 use super::services::report_forbidden_service;
+
+/// A limit just under 2^53, below which a float represents every integer.
+const MAX_EXACT_FLOAT: f64 = 9e15;
 
 /// The participant that a `src` or `dest` string refers to.
 #[derive(Clone, Copy)]
@@ -39,10 +43,12 @@ impl Engine<'_> {
         if line.iter().all(u8::is_ascii_whitespace) {
             return;
         }
+
         self.nodes[from].record_line(line);
+
         let ops = self.clients.op_count();
         self.storm
-            .check_line(&mut self.cx, &self.router, (from, line), ops);
+            .check_line(&mut self.cx, &self.router, from, line, ops);
         match Envelope::parse(line) {
             Ok(envelope) => self.route_envelope(from, &envelope),
             Err(error) => self.report_invalid_line(from, line, error),
@@ -61,39 +67,58 @@ impl Engine<'_> {
     }
 
     fn route_envelope(&mut self, from: usize, envelope: &Envelope<'_>) {
-        let body: Arc<RawValue> = Arc::from(envelope.body.to_owned());
-        let src = self.intern_address(&envelope.src);
-        let dest = self.intern_address(&envelope.dest);
-        if *envelope.src != *self.nodes[self.plan.layout.node_of(from)].id {
+        let sender = &self.nodes[self.plan.layout.node_of(from)];
+        if *envelope.src != *sender.id {
             self.report_foreign_source(from, envelope);
         }
-        let receiver = match (
-            self.resolve_address(&envelope.dest),
-            self.cx.client_of(from),
-        ) {
-            // An adapter can only respond.
-            (Address::Client(client), Some(own)) if client != own => Address::Unknown,
-            (Address::Node(_) | Address::Service(_), Some(_)) => Address::Unknown,
-            (Address::Node(to), None) if self.nodes[to].role != Role::Node => Address::Unknown,
-            (receiver, _) => receiver,
-        };
+
+        let receiver = self.resolve_receiver(from, &envelope.dest);
         if matches!(receiver, Address::Client(_) | Address::Admin) {
             self.nodes[from].compute_time = Duration::ZERO;
         }
-        let (dest, between_nodes) = match receiver {
-            Address::Node(to) => (dest, from != to),
-            Address::Service(service) => (self.services.mark_used(service), true),
-            _ => (dest, false),
+
+        let src = self.intern_address(&envelope.src);
+        let dest = match receiver {
+            Address::Service(service) => self.services.mark_used(service),
+            _ => self.intern_address(&envelope.dest),
         };
+        let body: Arc<RawValue> = Arc::from(envelope.body.to_owned());
+        let between_nodes = match receiver {
+            Address::Node(to) => from != to,
+            Address::Service(_) => true,
+            _ => false,
+        };
+
         let message = self.cx.new_message(src, dest, body, between_nodes);
         self.cx.record_send(from, &message);
         self.route_message(from, receiver, &message);
     }
 
+    /// Resolves a `dest`. A participant that the process `from` cannot send to counts as unknown.
+    fn resolve_receiver(&self, from: usize, dest: &str) -> Address {
+        let receiver = self.resolve_address(dest);
+        // An adapter can only respond.
+        let own_client = self.cx.client_of(from);
+        let is_adapter = own_client.is_some();
+        let is_allowed = match receiver {
+            Address::Client(client) => !is_adapter || own_client == Some(client),
+            Address::Node(to) => !is_adapter && self.nodes[to].role == Role::Node,
+            Address::Service(_) => !is_adapter,
+            Address::Admin | Address::Unknown => true,
+        };
+        if is_allowed {
+            receiver
+        } else {
+            Address::Unknown
+        }
+    }
+
     fn route_message(&mut self, from: usize, receiver: Address, message: &Message) {
         match receiver {
             Address::Node(to) => {
-                if !self.nemesis.intercept(&mut self.cx, (from, to), message) {
+                let route = Route { from, to };
+                let is_held = self.nemesis.intercept(&mut self.cx, route, message);
+                if !is_held {
                     self.transmit(from, to, message);
                 }
             }
@@ -123,7 +148,7 @@ impl Engine<'_> {
             .record_message(MessageEventKind::Deliver, message, None);
         if let Some(msg_id) = self.check_in_reply_to(from, message) {
             self.clients
-                .on_message(&mut self.cx, &self.nodes, (from, client), message, msg_id);
+                .on_message(&mut self.cx, &self.nodes, from, client, message, msg_id);
         }
     }
 
@@ -132,50 +157,61 @@ impl Engine<'_> {
         if let Some(service) = Service::from_address(id) {
             return Address::Service(service);
         }
-        let index = |digits: &str| {
-            digits
-                .parse::<usize>()
-                .ok()
-                .filter(|_| is_canonical_decimal(digits))
-        };
-        if let Some(number) = id.strip_prefix('c').and_then(index) {
-            return match number.checked_sub(1).map(ClientId) {
-                None => Address::Admin,
-                Some(client) if self.clients.name(client).is_some() => Address::Client(client),
-                Some(_) => Address::Unknown,
+
+        if let Some(number) = parse_numbered_id(id, 'c') {
+            if number == 0 {
+                return Address::Admin;
+            }
+            let client = ClientId(number - 1);
+            return match self.clients.name(client) {
+                Some(_) => Address::Client(client),
+                None => Address::Unknown,
             };
         }
+
+        // Most nodes are named after their index, which saves the search.
         let nodes = &self.nodes[..self.plan.layout.node_count];
-        let numbered = id.strip_prefix('n').and_then(index);
-        let node = numbered.filter(|it| nodes.get(*it).is_some_and(|node| *node.id == *id));
-        let node = node.or_else(|| nodes.iter().position(|node| *node.id == *id));
-        let has_name = |client: &ClientId| self.clients.name(*client).is_some_and(|it| **it == *id);
-        let client = || self.clients.ids().find(has_name);
-        (node
-            .map(Address::Node)
-            .or_else(|| client().map(Address::Client)))
-        .unwrap_or(Address::Unknown)
+        if let Some(index) = parse_numbered_id(id, 'n')
+            && let Some(node) = nodes.get(index)
+            && *node.id == *id
+        {
+            return Address::Node(index);
+        }
+        if let Some(index) = nodes.iter().position(|node| *node.id == *id) {
+            return Address::Node(index);
+        }
+
+        for client in self.clients.ids() {
+            if self.clients.name(client).is_some_and(|name| **name == *id) {
+                return Address::Client(client);
+            }
+        }
+        Address::Unknown
     }
 
     /// Returns `id` as a shared string. Does not allocate for nodes and clients.
     fn intern_address(&self, id: &str) -> Arc<str> {
         match self.resolve_address(id) {
             Address::Node(node) => self.cx.name(node),
-            Address::Client(client) => self
-                .clients
-                .name(client)
-                .map_or_else(|| id.into(), Arc::clone),
+            Address::Client(client) => match self.clients.name(client) {
+                Some(name) => Arc::clone(name),
+                None => id.into(),
+            },
             Address::Service(_) | Address::Admin | Address::Unknown => id.into(),
         }
     }
 
     fn report_invalid_line(&mut self, from: usize, line: &[u8], error: EnvelopeError) {
-        let problem = match error {
-            _ if self.plan.options.lenient => Problem::StdoutLog,
-            EnvelopeError::NotUtf8(_) => Problem::NotUtf8,
-            EnvelopeError::NotJson(_) => Problem::NotJson,
-            _ => Problem::BadEnvelope,
+        let problem = if self.plan.options.lenient {
+            Problem::StdoutLog
+        } else {
+            match error {
+                EnvelopeError::NotUtf8(_) => Problem::NotUtf8,
+                EnvelopeError::NotJson(_) => Problem::NotJson,
+                _ => Problem::BadEnvelope,
+            }
         };
+
         let symptom = Symptom::InvalidLine {
             line: Excerpt::new(line),
             mistake: find_format_mistake(line, &error),
@@ -248,6 +284,7 @@ impl Engine<'_> {
             InReplyTo::Missing => Problem::MissingInReplyTo,
             InReplyTo::Invalid => Problem::BadInReplyTo,
         };
+
         let symptom = Symptom::InReplyTo {
             client: message.dest.to_string(),
             body: message.excerpt(),
@@ -289,25 +326,35 @@ fn find_format_mistake(line: &[u8], error: &EnvelopeError) -> Option<FormatMista
 
 /// Returns whether `digits` is in canonical decimal form: `7`, but not `07` or `+7`.
 fn is_canonical_decimal(digits: &str) -> bool {
-    digits.bytes().all(|b| b.is_ascii_digit()) && (digits == "0" || !digits.starts_with('0'))
+    let has_leading_zero = digits.starts_with('0') && digits != "0";
+    !has_leading_zero && digits.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Returns the number in an ID such as `n1` or `c2`, if it starts with `prefix`.
+fn parse_numbered_id(id: &str, prefix: char) -> Option<usize> {
+    let digits = id.strip_prefix(prefix)?;
+    if !is_canonical_decimal(digits) {
+        return None;
+    }
+    digits.parse().ok()
 }
 
 /// Parses `in_reply_to`. Integral floats count, since a language without integers may write `3.0`.
 fn parse_in_reply_to(raw: Option<&RawValue>) -> InReplyTo {
-    let Some(raw) = raw.filter(|r| r.get() != "null") else {
-        return InReplyTo::Missing;
+    let text = match raw.map(RawValue::get) {
+        None | Some("null") => return InReplyTo::Missing,
+        Some(text) => text,
     };
-    if let Ok(number) = raw.get().parse() {
+    if let Ok(number) = text.parse() {
         return InReplyTo::Number(number);
     }
-    let as_integral = |n: &Number| {
-        n.as_f64()
-            .filter(|f| f.fract() == 0.0 && (0.0..9e15).contains(f))
-    };
-    match serde_json::from_str::<Number>(raw.get()) {
-        Ok(number) => {
-            as_integral(&number).map_or(InReplyTo::Invalid, |f| InReplyTo::Float(f as u64))
-        }
-        Err(_) => InReplyTo::Invalid,
+
+    if let Ok(number) = serde_json::from_str::<Number>(text)
+        && let Some(float) = number.as_f64()
+        && float.fract() == 0.0
+        && (0.0..MAX_EXACT_FLOAT).contains(&float)
+    {
+        return InReplyTo::Float(float as u64);
     }
+    InReplyTo::Invalid
 }

@@ -12,15 +12,17 @@ pub(super) fn log_event(event: &Event) {
     match event {
         Event::Invoke(op) => trace!(time_ns, op = op.index, f = op.f, "operation invoked"),
         Event::Complete(op) => {
-            let (op, outcome) = (op.invocation.index, op.completion.kind);
-            trace!(time_ns, op, ?outcome, "operation completed");
+            let index = op.invocation.index;
+            let outcome = op.completion.kind;
+            trace!(time_ns, op = index, ?outcome, "operation completed");
         }
         Event::Message(message) => log_message(message),
         Event::Fault(event) => {
             let fault = tracing::field::display(&event.spec);
-            match event.is_start {
-                true => debug!(time_ns, fault, "fault injected"),
-                false => debug!(time_ns, fault, "fault healed"),
+            if event.is_start {
+                debug!(time_ns, fault, "fault injected");
+            } else {
+                debug!(time_ns, fault, "fault healed");
             }
         }
         Event::Node(event) => debug!(time_ns, node = %event.node, kind = ?event.kind, "node event"),
@@ -28,7 +30,10 @@ pub(super) fn log_event(event: &Event) {
 }
 
 fn log_message(message: &MessageEvent) {
-    let (time_ns, id, src, dest) = (message.time_ns, message.id, &message.src, &message.dest);
+    let time_ns = message.time_ns;
+    let id = message.id;
+    let src = &message.src;
+    let dest = &message.dest;
     match message.kind {
         MessageEventKind::Send => trace!(time_ns, id, ?src, ?dest, "message sent"),
         MessageEventKind::Deliver => trace!(time_ns, id, ?src, ?dest, "message delivered"),

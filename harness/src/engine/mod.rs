@@ -66,7 +66,7 @@ use workloads::{Event, Scenario, Workload};
 
 use crate::plan::Plan;
 use clients::Clients;
-use connections::{Connections, HttpFailure};
+use connections::{Connections, HttpError, HttpFailure};
 use context::Context;
 pub use diagnose::infinite_loop::{Computation, ComputeLimits};
 pub use diagnose::storm::MAX_LINES_PER_VIRTUAL_SECOND;
@@ -247,12 +247,15 @@ impl<'a> Engine<'a> {
         launcher: workloads::ModelLauncher,
     ) -> Self {
         let cx = Context::new(plan, scenario, launcher);
-        let processes = 0..plan.layout.processes.len();
+        let nodes = (0..plan.layout.processes.len())
+            .map(|index| Node::new(&cx, index))
+            .collect();
+
         Self {
             plan,
             workload: &scenario.workload,
             limits,
-            nodes: processes.map(|index| Node::new(&cx, index)).collect(),
+            nodes,
             cx,
             setup: Setup::Ready,
             has_failed_to_start: false,
@@ -287,7 +290,9 @@ impl<'a> Engine<'a> {
     pub fn start(&mut self, out: &mut Vec<Output>) {
         let actions = self.nemesis.on_boot(&mut self.cx);
         self.apply_faults(actions);
-        if self.apply_setup() {
+
+        let can_start = self.apply_setup();
+        if can_start {
             self.start_queued_nodes();
         }
         self.advance_phase();
@@ -306,6 +311,7 @@ impl<'a> Engine<'a> {
             self.on_input(input);
             self.settle();
         }
+
         debug_assert!(
             self.next_deadline_ns()
                 .is_none_or(|at_ns| at_ns >= self.cx.now_ns),
@@ -346,7 +352,8 @@ impl<'a> Engine<'a> {
     }
 
     fn on_input(&mut self, input: Input<'_>) {
-        let (cx, nodes) = (&mut self.cx, &mut self.nodes[..]);
+        let cx = &mut self.cx;
+        let nodes = &mut self.nodes[..];
         let input = match &mut self.script {
             Some(script) => script.on_input(cx, nodes, &mut self.services, input),
             None => Some(input),
@@ -392,7 +399,8 @@ impl<'a> Engine<'a> {
     }
 
     fn on_timer(&mut self, timer: Timer) {
-        let (cx, nodes) = (&mut self.cx, &mut self.nodes[..]);
+        let cx = &mut self.cx;
+        let nodes = &mut self.nodes[..];
         match timer {
             Timer::Client(client) => self.on_client_timer(client),
             Timer::Timeout(client) => self.clients.on_timeout(cx, nodes, client),
@@ -419,11 +427,18 @@ impl<'a> Engine<'a> {
             Timer::CheckRound => self.start_check_round(),
             Timer::Probe(id) if self.final_checks.is_waiting_on(id) => {
                 let partial = self.connections.cancel_request(cx, &mut self.router, id);
-                let result = Err((HttpFailure::TimedOut, partial));
+                let result = Err(HttpError {
+                    failure: HttpFailure::TimedOut,
+                    partial,
+                });
                 let action = self.final_checks.on_probe_result(cx, nodes, &result);
                 self.apply_check_action(action);
             }
-            Timer::Script => self.script.iter_mut().for_each(|it| it.advance(cx)),
+            Timer::Script => {
+                if let Some(script) = &mut self.script {
+                    script.advance(cx);
+                }
+            }
             Timer::Restart(_) | Timer::Probe(_) | Timer::Phase => {}
         }
     }
@@ -442,6 +457,7 @@ impl<'a> Engine<'a> {
             self.router.counters_match_queues(),
             "the router miscounted messages"
         );
+
         EngineOutcome {
             report: self.cx.checks.finish(),
             milestones: self.cx.milestones,

@@ -3,14 +3,14 @@
 use core::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use workloads::event::ExitStatus;
 
 use bytes::Bytes;
 use checker::formatting::truncate;
 use checker::history::{ErrorCause, OpError};
 use protocol::Envelope;
 use workloads::event::{
-    DropReason, Excerpt, InitOutput, Language, MessageEventKind, NodeEventKind, TaskOutcome,
+    DropReason, Excerpt, ExitStatus, InitOutput, Language, MessageEventKind, NodeEventKind,
+    TaskOutcome,
 };
 use workloads::scenario::Role;
 
@@ -77,6 +77,14 @@ pub(super) enum NodeState {
 
 /// Maximum number of bytes that are queued for a node that is paused or not ready.
 const MAX_HELD_BYTES: usize = 16 << 20;
+
+/// Returns whether all processes on `host` have stopped.
+pub(super) fn is_host_down(cx: &Context<'_>, nodes: &[Node], host: usize) -> bool {
+    cx.plan
+        .layout
+        .processes_on(host)
+        .all(|process| nodes[process].has_stopped())
+}
 
 impl Node {
     pub(super) fn new(cx: &Context<'_>, index: usize) -> Self {
@@ -184,7 +192,14 @@ impl Node {
 
     pub(super) fn drop_held(&mut self, cx: &mut Context<'_>, reason: DropReason) {
         self.held_bytes = 0;
-        (self.held.drain(..)).for_each(|message| cx.record_drop(&message, reason));
+        for message in self.held.drain(..) {
+            cx.record_drop(&message, reason);
+        }
+    }
+
+    /// Returns whether the process is starting or initializing.
+    pub(super) fn is_booting(&self) -> bool {
+        matches!(self.state, NodeState::Starting | NodeState::Initializing)
     }
 
     /// Returns whether the node is queued, starting, initializing or waiting for setup.
@@ -219,7 +234,7 @@ impl Node {
 
     pub(super) fn has_exited_with(&self, code: i32) -> bool {
         let status = ExitStatus::Code(code);
-        matches!(&self.outcome, Some(TaskOutcome::Exited(it)) if it.status == status)
+        matches!(&self.outcome, Some(TaskOutcome::Exited(exit)) if exit.status == status)
     }
 
     pub(super) fn is_running(&self) -> bool {
@@ -248,6 +263,7 @@ impl Node {
         self.unterminated = None;
         self.last_message = None;
         self.listening.clear();
+
         cx.record_node_event(self.index, NodeEventKind::Starting(self.incarnation));
         cx.outputs.push(Output::Start(self.index));
         self.set_ready_timeout(cx, cx.plan.timeout_ms(self.index));
@@ -267,12 +283,14 @@ impl Node {
 
     /// Kills the process, which leaves the node down. Returns false if it has no process.
     pub(super) fn kill(&mut self, cx: &mut Context<'_>) -> bool {
-        let is_alive = !self.has_stopped();
-        if is_alive {
-            (self.state, self.paused) = (NodeState::Down, false);
-            cx.outputs.push(Output::Kill(self.index));
+        if self.has_stopped() {
+            return false;
         }
-        is_alive
+
+        self.state = NodeState::Down;
+        self.paused = false;
+        cx.outputs.push(Output::Kill(self.index));
+        true
     }
 
     /// Pauses the process, if it is running and not paused.
@@ -286,12 +304,14 @@ impl Node {
 
     /// Resumes the process, and delivers its held messages. Returns false if it was not paused.
     pub(super) fn resume(&mut self, cx: &mut Context<'_>) -> bool {
-        let was_paused = std::mem::take(&mut self.paused);
-        if was_paused {
-            cx.record_node_event(self.index, NodeEventKind::Resumed);
-            cx.outputs.push(Output::Resume(self.index));
-            self.release_held(cx);
+        if !self.paused {
+            return false;
         }
-        was_paused
+
+        self.paused = false;
+        cx.record_node_event(self.index, NodeEventKind::Resumed);
+        cx.outputs.push(Output::Resume(self.index));
+        self.release_held(cx);
+        true
     }
 }

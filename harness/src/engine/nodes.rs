@@ -8,7 +8,7 @@ use workloads::event::{DropReason, NodeEventKind, Problem, StartError, Symptom};
 use workloads::scenario::{ExitPolicy, Role};
 
 use super::diagnose::infinite_loop::{self, Computation};
-use super::node_state::{Node, NodeState};
+use super::node_state::{Node, NodeState, is_host_down};
 use super::phases::Phase;
 use super::recorder::{Message, ProblemDetails};
 use super::{Engine, ExitInfo};
@@ -16,53 +16,59 @@ use super::{Engine, ExitInfo};
 impl Engine<'_> {
     /// Starts queued nodes, up to the limit on nodes between spawn and `init_ok`.
     pub(super) fn start_queued_nodes(&mut self) {
-        let busy = |n: &&Node| matches!(n.state, NodeState::Starting | NodeState::Initializing);
-        let mut starting = self.nodes.iter().filter(busy).count();
+        let mut booting_count = self.nodes.iter().filter(|node| node.is_booting()).count();
         // A node may connect to a server, such as its database, before it responds to `init`.
-        let is_unready = |n: &&Node| busy(n) || n.state == NodeState::Queued;
         let has_starting_server = self
             .nodes
             .iter()
-            .filter(is_unready)
-            .any(|n| n.role == Role::Server);
-        for node in 0..self.nodes.len() {
-            if starting >= self.limits.max_concurrent_starts {
+            .filter(|node| node.role == Role::Server)
+            .any(|server| server.is_booting() || server.state == NodeState::Queued);
+
+        for index in 0..self.nodes.len() {
+            if booting_count >= self.limits.max_concurrent_starts {
                 return;
             }
-            if self.nodes[node].state == NodeState::Queued
-                && self.nodes[node].role != Role::Task
-                && !self.waits_for_first_adapter(node)
-                && !(self.nodes[node].role == Role::Node && has_starting_server)
-            {
-                self.nodes[node].start(&mut self.cx);
-                starting += 1;
+            let node = &self.nodes[index];
+            if node.state != NodeState::Queued || node.role == Role::Task {
+                continue;
             }
+            let waits_for_server = node.role == Role::Node && has_starting_server;
+            if waits_for_server || self.waits_for_first_adapter(index) {
+                continue;
+            }
+
+            self.nodes[index].start(&mut self.cx);
+            booting_count += 1;
         }
     }
 
     pub(super) fn on_node_started(&mut self, node: usize) {
-        if self.nodes[node].state == NodeState::Starting {
-            self.nodes[node].state = NodeState::Initializing;
-            match self.nodes[node].role {
-                Role::Node => {
-                    let request = self.init_request(node, &self.plan.layout.workload_node_ids());
-                    self.send_admin_request(node, &request, true, "init_ok");
-                }
-                Role::Server => self.update_readiness(node),
-                Role::Task => self.nodes[node].state = NodeState::Up,
-                Role::Adapter(_) => self.send_adapter_init(node),
+        if self.nodes[node].state != NodeState::Starting {
+            return;
+        }
+
+        self.nodes[node].state = NodeState::Initializing;
+        match self.nodes[node].role {
+            Role::Node => {
+                let request = self.init_request(node, &self.plan.layout.workload_node_ids());
+                self.send_admin_request(node, &request, true, "init_ok");
             }
-            // A pause may have begun while the process was down.
-            if self.nemesis.keeps_paused(node) {
-                self.nodes[node].pause(&mut self.cx);
-            }
+            Role::Server => self.update_readiness(node),
+            Role::Task => self.nodes[node].state = NodeState::Up,
+            Role::Adapter(_) => self.send_adapter_init(node),
+        }
+
+        // A pause may have begun while the process was down.
+        if self.nemesis.keeps_paused(node) {
+            self.nodes[node].pause(&mut self.cx);
         }
     }
 
     pub(super) fn on_node_start_failed(&mut self, node: usize, error: StartError) {
         self.nodes[node].state = NodeState::Dead;
         if self.nodes[node].role != Role::Node {
-            return self.on_process_start_failed(node, error);
+            self.on_process_start_failed(node, error);
+            return;
         }
         let symptom = Symptom::StartFailed(error);
         self.cx
@@ -76,29 +82,33 @@ impl Engine<'_> {
             return;
         }
         if let Some(client) = self.cx.client_of(node) {
-            return self.on_adapter_exited(client, exit);
+            self.on_adapter_exited(client, exit);
+            return;
         }
         if self.nodes[node].has_damaged_disk {
-            return self.on_damaged_node_exited(node, exit);
+            self.on_damaged_node_exited(node, exit);
+            return;
         }
         if self.nodes[node].role != Role::Node
             || self.plan.layout.processes[node].on_exit != ExitPolicy::Fail
         {
-            return self.on_process_exited(node, exit);
+            self.on_process_exited(node, exit);
+            return;
         }
-        let before_init = matches!(
-            self.nodes[node].state,
-            NodeState::Starting | NodeState::Initializing
-        );
-        let last = self.nodes[node].last_message.take();
-        let last = last.filter(|_| !before_init);
-        self.nodes[node].state = NodeState::Dead;
-        self.nodes[node].paused = false;
+
+        let process = &mut self.nodes[node];
+        let mut last_message = process.last_message.take();
+        if process.is_booting() {
+            last_message = None;
+        }
+        process.state = NodeState::Dead;
+        process.paused = false;
+
         let symptom = Symptom::Exited {
             exit: exit.summary,
-            last_message: last.as_ref().map(Message::excerpt),
+            last_message: last_message.as_ref().map(Message::excerpt),
         };
-        let details = ProblemDetails::message(last.map(|message| message.id));
+        let details = ProblemDetails::message(last_message.map(|message| message.id));
         self.cx
             .report_problem(node, Problem::Exited, symptom, details);
         self.abandon_work(
@@ -118,18 +128,21 @@ impl Engine<'_> {
     }
 
     pub(super) fn kill_node(&mut self, node: usize) {
-        if !self.nodes[node].kill(&mut self.cx) {
+        let was_alive = self.nodes[node].kill(&mut self.cx);
+        if !was_alive {
             return;
         }
+
         self.cx.record_node_event(node, NodeEventKind::Killed);
         self.abandon_work(
             node,
             DropReason::NodeKilled,
             &ErrorCause::KilledWhilePending,
         );
+
         // While a host has another process, its kernel closes the sockets of a killed one.
         let host = self.plan.layout.processes[node].host;
-        if (self.plan.layout.processes_on(host)).all(|it| self.nodes[it].has_stopped()) {
+        if is_host_down(&self.cx, &self.nodes, host) {
             self.crash_connections(host);
         }
     }
@@ -140,9 +153,8 @@ impl Engine<'_> {
     }
 
     pub(super) fn resume_node(&mut self, node: usize) {
-        if self.nodes[node].resume(&mut self.cx)
-            && let Some(client) = self.cx.client_of(node)
-        {
+        let was_paused = self.nodes[node].resume(&mut self.cx);
+        if was_paused && let Some(client) = self.cx.client_of(node) {
             self.clients.restart_timeout(&mut self.cx, client);
             self.on_adapter_available(client);
         }
@@ -152,23 +164,27 @@ impl Engine<'_> {
     pub(super) fn on_node_computing(&mut self, node: usize, computation: Computation) {
         // The node may be busy-waiting for a message that a fault delays.
         let may_wait = !computation.is_self_contained && self.nemesis.is_active();
-        let limit = match self
-            .admin
-            .is_waiting_for(node, self.nodes[node].incarnation)
-        {
-            _ if may_wait || !self.has_pending_request(node) => None,
-            true => Some(computation.limits.init),
-            false => Some(computation.limits.request),
+        let incarnation = self.nodes[node].incarnation;
+        let limit = if may_wait || !self.has_pending_request(node) {
+            None
+        } else if self.admin.is_waiting_for(node, incarnation) {
+            Some(computation.limits.init)
+        } else {
+            Some(computation.limits.request)
         };
         infinite_loop::check(&mut self.cx, &mut self.nodes[node], computation.time, limit);
     }
 
     /// Returns whether a client, a transcript or the harness is waiting for a response from `node`.
     pub(crate) fn has_pending_request(&self, node: usize) -> bool {
-        self.admin
-            .is_waiting_for(node, self.nodes[node].incarnation)
+        let incarnation = self.nodes[node].incarnation;
+        let is_script_waiting = self
+            .script
+            .as_ref()
+            .is_some_and(|script| !script.is_complete);
+        self.admin.is_waiting_for(node, incarnation)
             || self.clients.is_waiting_for(node)
-            || self.script.as_ref().is_some_and(|it| !it.is_complete)
+            || is_script_waiting
     }
 
     pub(super) fn on_node_stdin_full(&mut self, node: usize) {
@@ -183,72 +199,80 @@ impl Engine<'_> {
             return;
         }
         if let Some(client) = self.cx.client_of(node) {
-            return self.on_adapter_timeout(client);
+            self.on_adapter_timeout(client);
+            return;
         }
         if self.nodes[node].role != Role::Node {
-            return self.on_process_timeout(node);
+            self.on_process_timeout(node);
+            return;
         }
-        if self.nodes[node].paused && self.nodes[node].is_starting_up() {
-            return self.nodes[node]
-                .set_ready_timeout(&mut self.cx, self.plan.options.init_timeout);
+
+        let process = &self.nodes[node];
+        if process.paused && process.is_starting_up() {
+            process.set_ready_timeout(&mut self.cx, self.plan.options.init_timeout);
+        } else if process.is_booting() {
+            self.on_init_timeout(node, incarnation);
+        } else if process.state == NodeState::Initialized {
+            self.on_setup_timeout(node, incarnation);
         }
-        let timeout_ms = self.plan.options.init_timeout;
-        match self.nodes[node].state {
-            NodeState::Starting | NodeState::Initializing => {
-                self.nodes[node].state = NodeState::InitTimedOut;
-                let symptom = Symptom::InitTimeout {
-                    timeout_ms,
-                    msg_id: self.admin.sole_pending_id(node, incarnation).unwrap_or(1),
-                    output: self.nodes[node].init_output(self.limits.language),
-                };
-                self.cx
-                    .report_problem(node, Problem::NoInitOk, symptom, ProblemDetails::NONE);
-                self.start_queued_nodes();
-            }
-            NodeState::Initialized => {
-                // The setup response is missing. Report it and treat the node as ready.
-                let Some((msg_id, reply_kind)) = self.admin.pending_setup(node, incarnation) else {
-                    return;
-                };
-                let symptom = Symptom::SetupTimeout {
-                    timeout_ms,
-                    msg_id,
-                    reply_kind: reply_kind.to_owned(),
-                };
-                self.cx
-                    .report_problem(node, Problem::NoSetupOk, symptom, ProblemDetails::NONE);
-                self.mark_node_ready(node);
-            }
-            _ => {}
-        }
+    }
+
+    /// Reports a missing response to `init`, and continues without the node.
+    fn on_init_timeout(&mut self, node: usize, incarnation: u32) {
+        self.nodes[node].state = NodeState::InitTimedOut;
+        let symptom = Symptom::InitTimeout {
+            timeout_ms: self.plan.options.init_timeout,
+            msg_id: self.admin.sole_pending_id(node, incarnation).unwrap_or(1),
+            output: self.nodes[node].init_output(self.limits.language),
+        };
+        self.cx
+            .report_problem(node, Problem::NoInitOk, symptom, ProblemDetails::NONE);
+        self.start_queued_nodes();
+    }
+
+    /// If the response to a setup request is missing, reports it and treats the node as ready.
+    fn on_setup_timeout(&mut self, node: usize, incarnation: u32) {
+        let Some((msg_id, reply_kind)) = self.admin.pending_setup(node, incarnation) else {
+            return;
+        };
+
+        let symptom = Symptom::SetupTimeout {
+            timeout_ms: self.plan.options.init_timeout,
+            msg_id,
+            reply_kind: reply_kind.to_owned(),
+        };
+        self.cx
+            .report_problem(node, Problem::NoSetupOk, symptom, ProblemDetails::NONE);
+        self.mark_node_ready(node);
     }
 
     /// Returns whether every node has either responded to `init` or failed.
     pub(super) fn all_nodes_initialized_or_failed(&self) -> bool {
-        let settled = |n: &Node| n.has_failed() || n.state == NodeState::Initialized;
-        self.long_running_nodes().all(settled)
+        self.long_running_nodes()
+            .all(|node| node.has_failed() || node.state == NodeState::Initialized)
     }
 
     /// Returns whether no node is starting up or waiting to be restarted.
     pub(super) fn is_startup_complete(&self) -> bool {
-        let is_awaited = |node: &Node| match node.role {
+        !self.long_running_nodes().any(|node| self.is_awaited(node))
+    }
+
+    /// Returns whether the run must wait for `node` to become ready.
+    fn is_awaited(&self, node: &Node) -> bool {
+        let is_unready = match node.role {
             Role::Node => node.is_starting_up() || node.state == NodeState::Down,
             Role::Server | Role::Task => node.is_starting_up(),
             // A new adapter becomes ready only if its server recovers.
             Role::Adapter(_) => node.is_starting_up() && self.cx.phase == Phase::Setup,
         };
-        let has_ended = |index| self.cx.phase == Phase::Recovery && self.plan.is_left_broken(index);
-        let mut nodes = self
-            .nodes
-            .iter()
-            .enumerate()
-            .filter(|(_, it)| it.role != Role::Task);
-        !nodes.any(|(index, node)| {
-            is_awaited(node)
-                && !has_ended(index)
-                && !self.nemesis.keeps_down(index)
-                && !self.nemesis.keeps_paused(index)
-        })
+        if !is_unready {
+            return false;
+        }
+
+        let stays_broken = self.cx.phase == Phase::Recovery && self.plan.is_left_broken(node.index);
+        !stays_broken
+            && !self.nemesis.keeps_down(node.index)
+            && !self.nemesis.keeps_paused(node.index)
     }
 
     /// Iterates over the nodes that are not tasks.
@@ -262,7 +286,7 @@ impl Engine<'_> {
         let mut nodes = self
             .nodes
             .iter()
-            .filter(|it| it.role == Role::Node)
+            .filter(|node| node.role == Role::Node)
             .peekable();
         nodes.peek().is_some() && nodes.all(Node::has_failed)
     }

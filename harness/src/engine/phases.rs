@@ -58,6 +58,7 @@ pub(super) enum Phase {
 /// The progress of one pass of final reads, which consists of one or more rounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct FinalPass {
+    /// The position of the pass, from 0.
     pass: u32,
     round: u32,
     /// The recovery deadline. The last pass begins at this time, or as soon after it as possible.
@@ -73,6 +74,8 @@ const START_GRID_NS: TimeNs = 10 * NS_PER_MS;
 /// The delay after the first final pass. It doubles with every pass, up to the maximum.
 const INITIAL_BACKOFF_NS: TimeNs = 100 * NS_PER_MS;
 const MAX_BACKOFF_NS: TimeNs = 1000 * NS_PER_MS;
+/// Limit on the doublings of the delay, which keeps it from overflowing.
+const MAX_BACKOFF_DOUBLINGS: u32 = 8;
 
 impl Phase {
     /// Returns the phase's label for the progress line.
@@ -130,43 +133,82 @@ impl Engine<'_> {
 
     /// Returns the next phase, if the current one has finished.
     fn next_phase(&mut self) -> Option<Phase> {
-        if self.cx.abort_reason.is_some() && self.cx.phase != Phase::Done {
+        if self.cx.phase == Phase::Done {
+            return None;
+        }
+        if self.cx.abort_reason.is_some() {
             return Some(Phase::Done);
         }
         if let Some(script) = &self.script {
-            return (script.end.is_some() && self.cx.phase != Phase::Done).then_some(Phase::Done);
+            return script.end.is_some().then_some(Phase::Done);
         }
+
         match self.cx.phase {
             Phase::Boot | Phase::Setup if self.has_failed_to_start => {
                 Some(self.phase_after_workload())
             }
-            Phase::Boot => self
-                .all_nodes_initialized_or_failed()
-                .then_some(Phase::Setup),
-            Phase::Setup if !self.adapters.leader.is_settled() || !self.adapters.are_idle() => None,
-            Phase::Setup => (self.is_startup_complete() && self.advance_tasks(TaskPhase::Setup))
-                .then(|| Phase::Ready {
-                    at_ns: self.cx.now_ns.next_multiple_of(START_GRID_NS)
-                        + self.plan.start_delay_ns(),
-                }),
-            Phase::Ready { at_ns } => (self.cx.now_ns >= at_ns).then(|| Phase::Main {
+            Phase::Boot if self.all_nodes_initialized_or_failed() => Some(Phase::Setup),
+            Phase::Setup => self.advance_setup(),
+            Phase::Ready { at_ns } if self.cx.now_ns >= at_ns => Some(Phase::Main {
                 end_ns: self.cx.now_ns + self.main_phase_ns(),
             }),
-            // With no working node left, there is nothing more to test.
-            Phase::Main { .. } if self.all_nodes_failed() => Some(self.phase_after_workload()),
-            Phase::Main { end_ns } => {
-                let is_finished =
-                    self.advance_tasks(TaskPhase::Test) && self.clients.is_script_sent();
-                (is_finished && self.cx.now_ns >= end_ns).then_some(Phase::Recovery)
+            Phase::Main { end_ns } => self.advance_main_phase(end_ns),
+            Phase::Recovery if self.all_clients_idle() && self.is_startup_complete() => {
+                Some(self.start_recovery_period(0))
             }
-            Phase::Recovery => (self.all_clients_idle() && self.is_startup_complete())
-                .then(|| self.start_recovery_period(0)),
-            Phase::Final(pass) => (self.all_clients_idle() && self.advance_tasks(TaskPhase::Final))
-                .then(|| self.start_next_round(pass)),
-            Phase::Wait { next, at_ns } => (self.cx.now_ns >= at_ns).then_some(Phase::Final(next)),
-            Phase::Checks { .. } => self.final_checks.is_reported().then_some(Phase::Done),
-            Phase::Done => None,
+            Phase::Final(pass) => self.advance_final_pass(pass),
+            Phase::Wait { next, at_ns } if self.cx.now_ns >= at_ns => Some(Phase::Final(next)),
+            Phase::Checks { .. } if self.final_checks.is_reported() => Some(Phase::Done),
+            Phase::Boot
+            | Phase::Ready { .. }
+            | Phase::Recovery
+            | Phase::Wait { .. }
+            | Phase::Checks { .. }
+            | Phase::Done => None,
         }
+    }
+
+    /// Runs the setup tasks once all processes are ready. Returns the next phase after them.
+    fn advance_setup(&mut self) -> Option<Phase> {
+        let are_adapters_ready = self.adapters.leader.is_settled() && self.adapters.are_idle();
+        if !are_adapters_ready || !self.is_startup_complete() {
+            return None;
+        }
+
+        let have_tasks_ended = self.advance_tasks(TaskPhase::Setup);
+        if !have_tasks_ended {
+            return None;
+        }
+
+        let at_ns = self.cx.now_ns.next_multiple_of(START_GRID_NS) + self.plan.start_delay_ns();
+        Some(Phase::Ready { at_ns })
+    }
+
+    /// Runs the tests. Returns the next phase once they and the workload have ended.
+    fn advance_main_phase(&mut self, end_ns: TimeNs) -> Option<Phase> {
+        // With no working node left, there is nothing more to test.
+        if self.all_nodes_failed() {
+            return Some(self.phase_after_workload());
+        }
+
+        let have_tasks_ended = self.advance_tasks(TaskPhase::Test);
+        let is_finished =
+            have_tasks_ended && self.clients.is_script_sent() && self.cx.now_ns >= end_ns;
+        is_finished.then_some(Phase::Recovery)
+    }
+
+    /// Runs the final tasks once the clients are idle, and then starts the next round of reads.
+    fn advance_final_pass(&mut self, pass: FinalPass) -> Option<Phase> {
+        if !self.all_clients_idle() {
+            return None;
+        }
+
+        let have_tasks_ended = self.advance_tasks(TaskPhase::Final);
+        if !have_tasks_ended {
+            return None;
+        }
+
+        Some(self.start_next_round(pass))
     }
 
     /// Returns the phase that leads to the pass `pass`, and gives the nodes `recovery` seconds.
@@ -179,12 +221,13 @@ impl Engine<'_> {
             is_last: false,
             has_converged_once: pass > 0,
         };
-        match self.reads_could_cause_convergence() {
-            true => Phase::Wait {
+        if self.reads_could_cause_convergence() {
+            Phase::Wait {
                 next,
                 at_ns: deadline_ns,
-            },
-            false => Phase::Final(next),
+            }
+        } else {
+            Phase::Final(next)
         }
     }
 
@@ -192,21 +235,26 @@ impl Engine<'_> {
     /// faults runs until its tasks have ended, or else until the last time in its fault schedule.
     fn main_phase_ns(&self) -> TimeNs {
         let plan = self.plan;
-        if !plan.layout.clients.is_empty()
-            || plan.options.has_faults() && !plan.layout.is_driven_by_tests()
-        {
+        let has_random_times = plan.options.has_faults() && !plan.layout.is_driven_by_tests();
+        if !plan.layout.clients.is_empty() || has_random_times {
             return (plan.options.time_limit * 1e9) as TimeNs;
         }
+
         let has_tasks = plan
             .layout
             .processes
             .iter()
             .any(|process| process.runs_in(TaskPhase::Test));
-        let timed = plan
-            .faults
+        if has_tasks {
+            return 0;
+        }
+
+        plan.faults
             .iter()
-            .filter(|it| !has_tasks && !matches!(it.trigger, Trigger::After(_)));
-        timed.map(|fault| fault.end_ns).max().unwrap_or(0)
+            .filter(|fault| !matches!(fault.trigger, Trigger::After(_)))
+            .map(|fault| fault.end_ns)
+            .max()
+            .unwrap_or(0)
     }
 
     fn phase_after_workload(&self) -> Phase {
@@ -271,14 +319,12 @@ impl Engine<'_> {
         if pass.round == 0 {
             self.clients.start_final_pass();
         }
+
         let mut has_ops = false;
         for client in self.clients.ids() {
-            has_ops |= self.clients.invoke_final(
-                &mut self.cx,
-                &self.nodes,
-                client,
-                (pass.pass, pass.round),
-            );
+            has_ops |=
+                self.clients
+                    .invoke_final(&mut self.cx, &self.nodes, client, pass.pass, pass.round);
             self.apply_client_actions();
         }
         if has_ops {
@@ -295,27 +341,35 @@ impl Engine<'_> {
         self.clients.are_idle() && self.adapters.are_idle()
     }
 
+    /// Returns whether the pass that has just ended leaves nothing to wait for.
+    fn is_settled(&self, pass: FinalPass) -> bool {
+        let had_reads = pass.round > 0;
+        if had_reads {
+            let has_converged =
+                self.clients.is_final_pass_answered() && self.cx.checks.has_converged();
+            if !has_converged {
+                return false;
+            }
+        }
+        !self.cx.checks.is_awaiting_message() && self.have_final_tasks_succeeded()
+    }
+
     fn phase_after_pass(&mut self, pass: FinalPass) -> Phase {
-        let has_converged =
-            || self.clients.is_final_pass_answered() && self.cx.checks.has_converged();
-        let is_settled = || {
-            (pass.round == 0 || has_converged())
-                && !self.cx.checks.is_awaiting_message()
-                && self.have_final_tasks_succeeded()
-        };
         // Replicas may converge once by luck, and then stop replicating.
         let needs_updates = self.plan.options.liveness.is_some()
             && self.workload.converges_without_reads()
             && !pass.has_converged_once;
-        if needs_updates && is_settled() {
+        if needs_updates && self.is_settled(pass) {
             self.clients.invoke_updates(&mut self.cx, &self.nodes);
             self.apply_client_actions();
             return self.start_recovery_period(1);
         }
-        if pass.is_last || self.all_nodes_failed() || is_settled() {
+        if pass.is_last || self.all_nodes_failed() || self.is_settled(pass) {
             return self.phase_after_workload();
         }
-        let backoff_ns = (INITIAL_BACKOFF_NS << pass.pass.min(8)).min(MAX_BACKOFF_NS);
+
+        let doublings = pass.pass.min(MAX_BACKOFF_DOUBLINGS);
+        let backoff_ns = (INITIAL_BACKOFF_NS << doublings).min(MAX_BACKOFF_NS);
         let at_ns = (self.cx.now_ns + backoff_ns)
             .min(pass.deadline_ns)
             .max(self.cx.now_ns);
@@ -337,7 +391,8 @@ impl Engine<'_> {
 
     fn end_run(&mut self, reason: EndReason) {
         debug!(time_ns = self.cx.now_ns, ?reason, "run ended");
-        let (ops, services) = (self.clients.op_count(), self.services.used().count());
+        let ops = self.clients.op_count();
+        let services = self.services.used().count();
         self.storm
             .report_needless_messages(&mut self.cx, ops, services);
         self.clients
@@ -347,6 +402,7 @@ impl Engine<'_> {
             (0..self.nodes.len()).all(|node| !self.clients.is_waiting_for(node)),
             "an operation is pending after the end of the run"
         );
+
         self.cx.outputs.push(Output::Done);
     }
 }

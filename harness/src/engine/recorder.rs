@@ -46,10 +46,14 @@ impl Context<'_> {
         body: Arc<RawValue>,
         between_nodes: bool,
     ) -> Message {
+        let id = self.messages.total;
         self.messages.total += 1;
-        self.messages.between_nodes += u64::from(between_nodes);
+        if between_nodes {
+            self.messages.between_nodes += 1;
+        }
+
         Message {
-            id: self.messages.total - 1,
+            id,
             src,
             dest,
             body,
@@ -60,23 +64,24 @@ impl Context<'_> {
     /// Emits an event for the sending, delivery or drop of a message.
     pub(super) fn record_message(
         &mut self,
-        step: MessageEventKind,
+        kind: MessageEventKind,
         message: &Message,
         note: Option<MessageNote>,
     ) {
         debug_assert!(
-            step != MessageEventKind::Send || message.id + 1 == self.messages.total,
+            kind != MessageEventKind::Send || message.id + 1 == self.messages.total,
             "messages must be sent in the order of their IDs"
         );
         debug_assert_eq!(
-            step == MessageEventKind::Drop,
+            kind == MessageEventKind::Drop,
             note.as_ref().is_some_and(MessageNote::is_drop),
             "a message has a drop reason if and only if it is dropped"
         );
+
         self.emit(Event::Message(MessageEvent {
             time_ns: self.now_ns,
             id: message.id,
-            kind: step,
+            kind,
             src: Arc::clone(&message.src),
             dest: Arc::clone(&message.dest),
             is_internal: message.between_nodes,
@@ -88,8 +93,11 @@ impl Context<'_> {
     /// Records that a node sent a message. Names the actual sender if it differs from `src`.
     pub(super) fn record_send(&mut self, from: usize, message: &Message) {
         let writer = self.plan.layout.node_of(from);
-        let note = (*self.plan.layout.ids[writer] != *message.src)
-            .then(|| MessageNote::WrittenBy(self.name(writer)));
+        let note = if *self.plan.layout.ids[writer] == *message.src {
+            None
+        } else {
+            Some(MessageNote::WrittenBy(self.name(writer)))
+        };
         self.record_message(MessageEventKind::Send, message, note);
     }
 
@@ -123,6 +131,7 @@ impl Context<'_> {
             op,
         };
         self.record_node_event(node, NodeEventKind::Problem(Box::new(event)));
+
         let is_test_broken = match problem.category() {
             ProblemCategory::Start => self.plan.layout.has_adapters(),
             ProblemCategory::Note => false,

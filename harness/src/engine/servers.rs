@@ -2,13 +2,12 @@
 
 use core::net::SocketAddr;
 use std::collections::BTreeSet;
-use workloads::scenario::TaskPhase;
 
 use checker::history::{EndReason, ErrorCause};
 use workloads::event::{
     DropReason, NodeEventKind, Problem, ServerStage, StartError, Symptom, TaskOutcome,
 };
-use workloads::scenario::{ExitPolicy, Role};
+use workloads::scenario::{ExitPolicy, Role, TaskPhase};
 
 use super::node_state::NodeState;
 use super::phases::Phase;
@@ -51,8 +50,10 @@ impl Engine<'_> {
         problem: Problem,
         symptom: Symptom,
     ) {
-        self.has_failed_to_start |= self.cx.phase == Phase::Boot
-            || self.plan.layout.processes[node].runs_in(TaskPhase::Setup);
+        let is_setup_task = self.plan.layout.processes[node].runs_in(TaskPhase::Setup);
+        if self.cx.phase == Phase::Boot || is_setup_task {
+            self.has_failed_to_start = true;
+        }
         self.cx
             .report_problem(node, problem, symptom, ProblemDetails::NONE);
     }
@@ -74,12 +75,8 @@ impl Engine<'_> {
 
     /// Returns the first port of a server on which it does not listen.
     fn first_closed_port(&self, node: usize) -> Option<u16> {
-        let is_open = |port| {
-            self.nodes[node]
-                .listening
-                .iter()
-                .any(|it| it.port() == port)
-        };
+        let listening = &self.nodes[node].listening;
+        let is_open = |port| listening.iter().any(|address| address.port() == port);
         self.plan.layout.processes[node]
             .ports
             .iter()
@@ -93,40 +90,33 @@ impl Engine<'_> {
     }
 
     pub(super) fn on_process_exited(&mut self, node: usize, exit: ExitInfo) {
-        let state = std::mem::replace(&mut self.nodes[node].state, NodeState::Dead);
-        self.nodes[node].paused = false;
-        self.nodes[node].outcome = Some(TaskOutcome::Exited(exit.summary.clone()));
-        if self.nodes[node].role == Role::Task {
-            return self.on_task_exited(node, exit);
+        let process = &mut self.nodes[node];
+        let was_booting = process.is_booting();
+        process.state = NodeState::Dead;
+        process.paused = false;
+        process.outcome = Some(TaskOutcome::Exited(exit.summary.clone()));
+        if process.role == Role::Task {
+            self.on_task_exited(node, exit);
+            return;
         }
-        let is_forming = self.plan.layout.has_adapters()
-            && matches!(
-                self.cx.phase,
-                Phase::Boot | Phase::Setup | Phase::Ready { .. }
-            );
+
+        let is_before_main_phase = matches!(
+            self.cx.phase,
+            Phase::Boot | Phase::Setup | Phase::Ready { .. }
+        );
+        let is_forming = self.plan.layout.has_adapters() && is_before_main_phase;
         let policy = self.exit_policy(node);
         if policy != ExitPolicy::Fail && !is_forming {
-            if policy == ExitPolicy::Restart {
-                self.nodes[node].state = NodeState::Down;
-                self.cx.schedule_in(RESTART_DELAY_NS, Timer::Restart(node));
-            }
-            self.cx
-                .record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
-            if self.nodes[node].role == Role::Node {
-                self.abandon_work(
-                    node,
-                    DropReason::NodeExited,
-                    &ErrorCause::ExitedWhilePending,
-                );
-            }
-            return self.start_queued_nodes();
+            self.on_allowed_exit(node, exit, policy);
+            return;
         }
-        let (problem, stage) = match state {
-            _ if is_forming => (Problem::NeverReady, ServerStage::Forming),
-            NodeState::Starting | NodeState::Initializing => {
-                (Problem::NeverReady, ServerStage::Starting)
-            }
-            _ => (Problem::ExitedEarly, ServerStage::Running),
+
+        let (problem, stage) = if is_forming {
+            (Problem::NeverReady, ServerStage::Forming)
+        } else if was_booting {
+            (Problem::NeverReady, ServerStage::Starting)
+        } else {
+            (Problem::ExitedEarly, ServerStage::Running)
         };
         let symptom = Symptom::ServerExited {
             exit: exit.summary,
@@ -136,12 +126,33 @@ impl Engine<'_> {
         self.report_process_problem(node, problem, symptom);
     }
 
+    /// Records an exit that is not a problem, and schedules a restart if `policy` asks for one.
+    fn on_allowed_exit(&mut self, node: usize, exit: ExitInfo, policy: ExitPolicy) {
+        if policy == ExitPolicy::Restart {
+            self.nodes[node].state = NodeState::Down;
+            self.cx.schedule_in(RESTART_DELAY_NS, Timer::Restart(node));
+        }
+
+        self.cx
+            .record_node_event(node, NodeEventKind::Exited(Box::new(exit.summary)));
+        if self.nodes[node].role == Role::Node {
+            self.abandon_work(
+                node,
+                DropReason::NodeExited,
+                &ErrorCause::ExitedWhilePending,
+            );
+        }
+        self.start_queued_nodes();
+    }
+
     /// Returns the policy for the exit of a process. If the run waits for the process to become
     /// ready, it is restarted only until its timeout has passed, because the run must end.
     fn exit_policy(&mut self, node: usize) -> ExitPolicy {
-        let (state, spec) = (&mut self.nodes[node], &self.plan.layout.processes[node]);
-        let since_ns = *state.failing_since_ns.get_or_insert(self.cx.now_ns);
-        let is_awaited = self.cx.phase == Phase::Boot || state.role == Role::Node;
+        let process = &mut self.nodes[node];
+        let spec = &self.plan.layout.processes[node];
+        let since_ns = *process.failing_since_ns.get_or_insert(self.cx.now_ns);
+
+        let is_awaited = self.cx.phase == Phase::Boot || process.role == Role::Node;
         let is_overdue = self.cx.now_ns - since_ns >= spec.timeout_ms * NS_PER_MS;
         match spec.on_exit {
             ExitPolicy::Restart if is_awaited && is_overdue => ExitPolicy::Fail,
@@ -151,38 +162,58 @@ impl Engine<'_> {
 
     /// Reports a server that is not ready in time, or stops a task that has not exited.
     pub(super) fn on_process_timeout(&mut self, node: usize) {
-        let (state, spec) = (&mut self.nodes[node], &self.plan.layout.processes[node]);
-        if state.role == Role::Task && state.kill(&mut self.cx) {
-            (state.state, state.outcome) = (NodeState::Dead, Some(TaskOutcome::TimedOut));
-            self.crash_connections(node);
-            if spec.on_exit == ExitPolicy::Fail {
-                let symptom = Symptom::TaskTimeout {
-                    timeout_ms: self.plan.timeout_ms(node),
-                };
-                self.report_process_problem(node, Problem::TimedOut, symptom);
-            }
-        } else if matches!(state.state, NodeState::Starting | NodeState::Initializing)
-            && !state.paused
-        {
-            state.state = NodeState::InitTimedOut;
-            if !state.has_damaged_disk {
+        let process = &mut self.nodes[node];
+        if process.role == Role::Task {
+            self.on_task_timeout(node);
+        } else if process.is_booting() && !process.paused {
+            process.state = NodeState::InitTimedOut;
+            if !process.has_damaged_disk {
                 self.report_process_problem(node, Problem::NeverReady, self.not_listening(node));
             }
         }
     }
 
+    /// Kills a task that has used up its time, unless it has already stopped.
+    fn on_task_timeout(&mut self, task: usize) {
+        let process = &mut self.nodes[task];
+        let was_alive = process.kill(&mut self.cx);
+        if !was_alive {
+            return;
+        }
+
+        process.state = NodeState::Dead;
+        process.outcome = Some(TaskOutcome::TimedOut);
+        self.crash_connections(task);
+
+        if self.plan.layout.processes[task].on_exit == ExitPolicy::Fail {
+            let symptom = Symptom::TaskTimeout {
+                timeout_ms: self.plan.timeout_ms(task),
+            };
+            self.report_process_problem(task, Problem::TimedOut, symptom);
+        }
+    }
+
     fn not_listening(&self, node: usize) -> Symptom {
-        let (state, spec) = (&self.nodes[node], &self.plan.layout.processes[node]);
+        let spec = &self.plan.layout.processes[node];
         // In real time, the numbers of assigned ports differ from those in the plan.
-        let listening: BTreeSet<u16> = state.listening.iter().map(SocketAddr::port).collect();
-        let others = listening.into_iter().filter(|it| !spec.ports.contains(it));
+        let port = if spec.has_fixed_ports {
+            self.first_closed_port(node)
+        } else {
+            None
+        };
+
+        let mut other_ports = BTreeSet::new();
+        for address in &self.nodes[node].listening {
+            if !spec.ports.contains(&address.port()) {
+                other_ports.insert(address.port());
+            }
+        }
+
         Symptom::NotListening {
             timeout_ms: spec.timeout_ms,
-            port: self
-                .first_closed_port(node)
-                .filter(|_| spec.has_fixed_ports),
+            port,
             port_count: spec.ports.len(),
-            other_ports: others.collect(),
+            other_ports: other_ports.into_iter().collect(),
         }
     }
 }

@@ -52,20 +52,19 @@ impl ServiceMemory {
             self.sessions.insert(src.to_owned());
             self.bytes += 2 * (VALUE_BYTES + src.len());
         }
+
         let text = body.get();
-        let key =
-            serde_json::from_str::<KeyedRequest<'_>>(text).map_or("", |keyed| keyed.key.get());
-        // A service that allows stale reads has two replicas, and the checks keep one stale
-        // response per node.
-        let (replicas, stale) = if service.allows_stale_reads() {
-            (2, self.nodes)
-        } else {
-            (1, 0)
+        let key = match serde_json::from_str::<KeyedRequest<'_>>(text) {
+            Ok(request) => request.key.get(),
+            Err(_) => "",
         };
-        let bytes = replicas * estimate_parsed_bytes(text)
-            + stale * text.len()
-            + 3 * key.len()
-            + self.nodes * CLOCK_ENTRY_BYTES;
+        let replica_bytes = estimate_parsed_bytes(text);
+        let mut bytes = replica_bytes + 3 * key.len() + self.nodes * CLOCK_ENTRY_BYTES;
+        if service.allows_stale_reads() {
+            // The service has a second replica, and the checks keep one stale response per node.
+            bytes += replica_bytes + self.nodes * text.len();
+        }
+
         let largest = self
             .max_bytes_by_key
             .entry((service.name(), key.to_owned()))
@@ -77,28 +76,33 @@ impl ServiceMemory {
 
     /// Returns an error message if the memory limit was exceeded.
     pub(super) fn limit_error(&self) -> Option<String> {
-        (self.bytes > MAX_BYTES).then(|| {
-            format!(
-                "the services reached their memory limit of {} MiB, with {} keys. Use fewer keys \
-                 or smaller values",
-                MAX_BYTES >> 20,
-                self.max_bytes_by_key.len()
-            )
-        })
+        if self.bytes <= MAX_BYTES {
+            return None;
+        }
+        Some(format!(
+            "the services reached their memory limit of {} MiB, with {} keys. Use fewer keys or \
+             smaller values",
+            MAX_BYTES >> 20,
+            self.max_bytes_by_key.len()
+        ))
     }
 }
 
 /// Estimates the memory that `json` uses after parsing, in one pass.
 fn estimate_parsed_bytes(json: &str) -> usize {
-    let (mut in_string, mut is_escaped, mut bytes) = (false, false, json.len());
+    let mut in_string = false;
+    let mut is_escaped = false;
+    let mut bytes = json.len();
     for byte in json.bytes() {
+        if is_escaped {
+            is_escaped = false;
+            continue;
+        }
         match byte {
-            _ if is_escaped => is_escaped = false,
             b'\\' => is_escaped = true,
             b'"' => in_string = !in_string,
-            _ if in_string => {}
-            b'{' => bytes += OBJECT_BYTES,
-            b'[' | b',' | b':' => bytes += VALUE_BYTES,
+            b'{' if !in_string => bytes += OBJECT_BYTES,
+            b'[' | b',' | b':' if !in_string => bytes += VALUE_BYTES,
             _ => {}
         }
     }
@@ -112,11 +116,14 @@ mod tests {
     /// Returns how many of 1,000 requests fit into the budget.
     fn count_accepted(request: impl Fn(usize) -> String) -> usize {
         let mut memory = ServiceMemory::new(25);
-        let fits = |n: &usize| {
-            let body = RawValue::from_string(request(*n)).expect("JSON");
-            memory.try_reserve(Service::LwwKv, "n0", &body)
-        };
-        (0..1000).take_while(fits).count()
+        for index in 0..1000 {
+            let body = RawValue::from_string(request(index)).expect("JSON");
+            let fits = memory.try_reserve(Service::LwwKv, "n0", &body);
+            if !fits {
+                return index;
+            }
+        }
+        1000
     }
 
     #[test]
@@ -124,13 +131,14 @@ mod tests {
         let value = "{},".repeat(500);
         let write = |key| format!(r#"{{"type":"write","key":{key},"value":[{value}0]}}"#);
         assert!(count_accepted(write) < 1000);
-        assert_eq!(count_accepted(|n| write(n % 10)), 1000);
+        assert_eq!(count_accepted(|index| write(index % 10)), 1000);
     }
 
     #[test]
     fn read_only_keys_use_budget() {
-        let long = "x".repeat(20_000);
-        assert!(count_accepted(|n| format!(r#"{{"type":"read","key":"{long}{n}"}}"#)) < 1000);
+        let prefix = "x".repeat(20_000);
+        let read = |index| format!(r#"{{"type":"read","key":"{prefix}{index}"}}"#);
+        assert!(count_accepted(read) < 1000);
     }
 
     #[test]

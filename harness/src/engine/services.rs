@@ -73,17 +73,16 @@ impl ServiceHost {
 
     /// Iterates over the services that nodes have sent requests to.
     pub(super) fn used(&self) -> impl Iterator<Item = Service> {
-        let all = Service::ALL.into_iter();
-        all.filter(|service| self.used[*service as usize].is_some())
+        Service::ALL
+            .into_iter()
+            .filter(|service| self.used[*service as usize].is_some())
     }
 
     /// Samples the fault for a request, if any. Consumes the same random numbers either way.
     fn sample_fault(&mut self, probability: f64) -> Option<ServiceFault> {
         let fails = self.fault_rng.random_bool(probability);
-        self.fault_rng
-            .choose(&SERVICE_FAULTS)
-            .copied()
-            .filter(|_| fails)
+        let fault = self.fault_rng.choose(&SERVICE_FAULTS).copied();
+        if fails { fault } else { None }
     }
 
     fn reply(
@@ -116,23 +115,31 @@ impl ServiceHost {
         is_from_node: bool,
     ) -> Option<Message> {
         self.follow_fork(cx);
-        let fault = self.sample_fault(cx.plan.options.service_failure);
-        let fault = fault.filter(|_| cx.is_main_phase());
+        let sampled_fault = self.sample_fault(cx.plan.options.service_failure);
+        let fault = if cx.is_main_phase() {
+            sampled_fault
+        } else {
+            None
+        };
         if fault == Some(ServiceFault::RequestLost) {
             cx.record_drop(request, DropReason::ServiceFailed);
             return None;
         }
-        if !self
+
+        let fits = self
             .memory
-            .try_reserve(service, &request.src, &request.body)
-        {
+            .try_reserve(service, &request.src, &request.body);
+        if !fits {
             cx.cut_short(EndReason::ServiceOutOfMemory);
             cx.record_drop(request, DropReason::ServiceOutOfMemory);
             return None;
         }
+
         cx.record_message(MessageEventKind::Deliver, request, None);
         let ServiceReply { body, newest } = self.reply(service, request, fault);
-        let (src, dest) = (Arc::clone(&request.dest), Arc::clone(&request.src));
+
+        let src = Arc::clone(&request.dest);
+        let dest = Arc::clone(&request.src);
         let reply = cx.new_message(src, dest, body.into(), is_from_node);
         let current = newest.map(|value| Excerpt::new(value.to_string().as_bytes()));
         cx.record_message(
@@ -140,6 +147,7 @@ impl ServiceHost {
             &reply,
             current.map(MessageNote::Stale),
         );
+
         if fault == Some(ServiceFault::ReplyLost) {
             cx.record_drop(&reply, DropReason::ServiceFailed);
             return None;

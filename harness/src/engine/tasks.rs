@@ -10,19 +10,18 @@ impl Engine<'_> {
     fn tasks(&self, phase: TaskPhase) -> impl Iterator<Item = &Node> {
         self.nodes
             .iter()
-            .filter(move |it| self.plan.layout.processes[it.index].runs_in(phase))
+            .filter(move |node| self.plan.layout.processes[node.index].runs_in(phase))
     }
 
     /// Starts the next task of a phase, unless one is running. Returns whether all have ended.
     pub(super) fn advance_tasks(&mut self, phase: TaskPhase) -> bool {
         let layout = &self.plan.layout;
-        let unfinished = self
+        let first_unfinished = self
             .tasks(phase)
-            .filter(|it| it.state == NodeState::Queued || !it.has_stopped());
-        let Some(next) = unfinished
-            .map(|it| it.index)
-            .min_by_key(|it| &layout.processes[*it].table)
-        else {
+            .filter(|task| task.state == NodeState::Queued || !task.has_stopped())
+            .map(|task| task.index)
+            .min_by_key(|&index| &layout.processes[index].table);
+        let Some(next) = first_unfinished else {
             self.apply_faults(self.nemesis.on_task_change(None));
             return true;
         };
@@ -36,13 +35,16 @@ impl Engine<'_> {
     }
 
     pub(super) fn have_final_tasks_succeeded(&self) -> bool {
-        self.tasks(TaskPhase::Final).all(|it| it.has_exited_with(0))
+        self.tasks(TaskPhase::Final)
+            .all(|task| task.has_exited_with(0))
     }
 
     /// Queues all final tasks again, because they must succeed in the same pass.
     pub(super) fn repeat_final_tasks(&mut self) {
-        for task in Vec::from_iter(self.tasks(TaskPhase::Final).map(|it| it.index)) {
-            self.nodes[task].state = NodeState::Queued;
+        for node in &mut self.nodes {
+            if self.plan.layout.processes[node.index].runs_in(TaskPhase::Final) {
+                node.state = NodeState::Queued;
+            }
         }
     }
 

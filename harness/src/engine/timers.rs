@@ -57,11 +57,18 @@ pub(super) enum Timer {
     Phase,
 }
 
+/// A timer in the queue. The order of the fields is the order in which timers fire.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Entry {
+    deadline_ns: TimeNs,
+    sequence: u64,
+    timer: Timer,
+}
+
 /// A priority queue of timers. Timers with equal deadlines fire in insertion order.
 #[derive(Debug, Default)]
 pub(super) struct TimerQueue {
-    /// The timers, as (deadline, insertion sequence number, timer).
-    heap: BinaryHeap<Reverse<(TimeNs, u64, Timer)>>,
+    heap: BinaryHeap<Reverse<Entry>>,
     sequence: u64,
     is_batching: bool,
 }
@@ -78,23 +85,27 @@ impl TimerQueue {
 
     /// Schedules `timer` to fire at `time_ns`, or with the next batch.
     pub(super) fn schedule(&mut self, mut time_ns: TimeNs, timer: Timer) {
-        if self.is_batching
-            && matches!(
-                timer,
-                Timer::Client(_) | Timer::Link(..) | Timer::Stream(_) | Timer::Datagram
-            )
-        {
+        let is_input = matches!(
+            timer,
+            Timer::Client(_) | Timer::Link(..) | Timer::Stream(_) | Timer::Datagram
+        );
+        if self.is_batching && is_input {
             time_ns = time_ns
                 .checked_next_multiple_of(BATCH_INTERVAL_NS)
                 .unwrap_or(time_ns);
         }
+
         self.sequence += 1;
-        self.heap.push(Reverse((time_ns, self.sequence, timer)));
+        self.heap.push(Reverse(Entry {
+            deadline_ns: time_ns,
+            sequence: self.sequence,
+            timer,
+        }));
     }
 
     /// Returns the earliest deadline.
     pub(super) fn next_deadline_ns(&self) -> Option<TimeNs> {
-        self.heap.peek().map(|Reverse((time_ns, ..))| *time_ns)
+        self.heap.peek().map(|Reverse(entry)| entry.deadline_ns)
     }
 
     /// Removes and returns the earliest timer, if it is due at `now_ns`.
@@ -102,7 +113,7 @@ impl TimerQueue {
         if self.next_deadline_ns()? > now_ns {
             return None;
         }
-        self.heap.pop().map(|Reverse((_, _, timer))| timer)
+        self.heap.pop().map(|Reverse(entry)| entry.timer)
     }
 }
 
@@ -116,6 +127,7 @@ mod tests {
         timers.schedule(20, Timer::Restart(2));
         timers.schedule(10, Timer::Restart(1));
         timers.schedule(10, Timer::Restart(0));
+
         assert_eq!(timers.next_deadline_ns(), Some(10));
         assert_eq!(timers.pop_due(15), Some(Timer::Restart(1)));
         assert_eq!(timers.pop_due(15), Some(Timer::Restart(0)));

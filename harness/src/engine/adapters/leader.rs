@@ -26,13 +26,22 @@ const NOT_SUPPORTED: i64 = 10;
 pub(in crate::engine) struct LeaderTracker {
     /// The most recent leader. It stays set while the cluster has none.
     current: Option<usize>,
-    /// For each node, the leader that it named last, and the time of the next request.
-    views: Vec<(Option<usize>, TimeNs)>,
+    /// The view of each node.
+    views: Vec<NodeView>,
     support: Support,
     /// Whether a fault is aimed at the leader.
     is_required: bool,
     /// The last response that named no leader.
     last_refusal: Option<Excerpt>,
+}
+
+/// The state of the `leader` requests about one node.
+#[derive(Clone, Default)]
+struct NodeView {
+    /// The leader that the node named last.
+    leader: Option<usize>,
+    /// The earliest time of the next request.
+    next_query_ns: TimeNs,
 }
 
 /// Whether the adapter implements the `leader` request.
@@ -45,15 +54,18 @@ enum Support {
 
 impl LeaderTracker {
     pub(super) fn new(plan: &Plan) -> Self {
+        let has_adapters = plan.layout.has_adapters();
+        let support = if has_adapters {
+            Support::Untried
+        } else {
+            Support::No
+        };
+
         Self {
             current: None,
-            views: vec![(None, 0); plan.options.node_count],
-            support: match plan.layout.has_adapters() {
-                true => Support::Untried,
-                false => Support::No,
-            },
-            is_required: plan.layout.has_adapters()
-                && plan.faults.iter().any(|fault| fault.aim.is_at_leader),
+            views: vec![NodeView::default(); plan.options.node_count],
+            support,
+            is_required: has_adapters && plan.faults.iter().any(|fault| fault.aim.is_at_leader),
             last_refusal: None,
         }
     }
@@ -65,10 +77,27 @@ impl LeaderTracker {
 
     /// Records the leader that `node` named. Returns the new leader if it has changed.
     fn vote(&mut self, node: usize, leader: Option<usize>) -> Option<usize> {
-        self.views[node].0 = leader;
-        let votes = |it: usize| self.views.iter().filter(|view| view.0 == Some(it)).count();
-        let best = (0..self.views.len()).rev().max_by_key(|it| votes(*it))?;
-        (votes(best) > self.current.map_or(0, votes)).then(|| *self.current.insert(best))
+        self.views[node].leader = leader;
+
+        // Of equal candidates, `max_by_key` returns the last, so ties go to the lowest index.
+        let winner = (0..self.views.len())
+            .rev()
+            .max_by_key(|candidate| self.votes_for(*candidate))?;
+        let current_votes = self.current.map_or(0, |current| self.votes_for(current));
+        if self.votes_for(winner) <= current_votes {
+            return None;
+        }
+
+        self.current = Some(winner);
+        Some(winner)
+    }
+
+    /// Counts the nodes that named `candidate` last.
+    fn votes_for(&self, candidate: usize) -> usize {
+        self.views
+            .iter()
+            .filter(|view| view.leader == Some(candidate))
+            .count()
     }
 }
 
@@ -84,14 +113,14 @@ impl Engine<'_> {
 
     /// Asks the idle adapters for the leader, and schedules the next round.
     pub(in crate::engine) fn poll_leader(&mut self) {
-        if self.adapters.leader.support == Support::No
-            || !matches!(
-                self.cx.phase,
-                Phase::Setup | Phase::Ready { .. } | Phase::Main { .. }
-            )
-        {
+        let is_polling_phase = matches!(
+            self.cx.phase,
+            Phase::Setup | Phase::Ready { .. } | Phase::Main { .. }
+        );
+        if self.adapters.leader.support == Support::No || !is_polling_phase {
             return;
         }
+
         for client in self.clients.ids() {
             let deadline_ns = self.adapters.all[client.0].leader_deadline_ns;
             if deadline_ns.is_none() && self.clients.is_idle(client) {
@@ -108,18 +137,20 @@ impl Engine<'_> {
         let node = self.plan.layout.node_of(process);
         let is_due = match self.adapters.leader.support {
             Support::Untried => client == ClientId(0),
-            Support::Yes => self.cx.now_ns >= self.adapters.leader.views[node].1,
+            Support::Yes => self.cx.now_ns >= self.adapters.leader.views[node].next_query_ns,
             Support::No => false,
         };
-        if is_due && self.is_adapter_free(client) {
-            let deadline_ns = self.cx.now_ns + self.plan.options.timeout * NS_PER_MS;
-            self.adapters.all[client.0].leader_deadline_ns = Some(deadline_ns);
-            self.adapters.leader.views[node].1 = deadline_ns + QUERY_INTERVAL_NS;
-            self.cx
-                .timers
-                .schedule(deadline_ns, Timer::LeaderTimeout(client));
-            self.send_admin_request(process, &Request::new("leader"), false, REPLY_KIND);
+        if !is_due || !self.is_adapter_free(client) {
+            return;
         }
+
+        let deadline_ns = self.cx.now_ns + self.plan.options.timeout * NS_PER_MS;
+        self.adapters.all[client.0].leader_deadline_ns = Some(deadline_ns);
+        self.adapters.leader.views[node].next_query_ns = deadline_ns + QUERY_INTERVAL_NS;
+        self.cx
+            .timers
+            .schedule(deadline_ns, Timer::LeaderTimeout(client));
+        self.send_admin_request(process, &Request::new("leader"), false, REPLY_KIND);
     }
 
     pub(super) fn on_leader_response(
@@ -130,28 +161,32 @@ impl Engine<'_> {
     ) {
         let process = self.adapter_process(client);
         let node = self.plan.layout.node_of(process);
-        let response = message.excerpt();
-        let named = reply.get("node").filter(|name| !name.is_null());
-        let leader = named.and_then(|name| self.find_node(name));
-        let tracker = &mut self.adapters.leader;
-        self.adapters.all[client.0].leader_deadline_ns = None;
-        tracker.views[node].1 = self.cx.now_ns + QUERY_INTERVAL_NS;
+        let leader_name = reply.get("node").filter(|name| !name.is_null());
+        let leader = leader_name.and_then(|name| self.find_node(name));
         let is_unsupported = reply.error_code() == Some(NOT_SUPPORTED);
+
+        self.adapters.all[client.0].leader_deadline_ns = None;
+        let tracker = &mut self.adapters.leader;
+        tracker.views[node].next_query_ns = self.cx.now_ns + QUERY_INTERVAL_NS;
         tracker.support = if is_unsupported {
             Support::No
         } else {
             Support::Yes
         };
-        if named.is_some() && leader.is_none() || is_unsupported && tracker.is_required {
-            tracker.last_refusal = Some(response);
-            return self.report_no_leader(process);
+
+        let names_unknown_node = leader_name.is_some() && leader.is_none();
+        if names_unknown_node || (is_unsupported && tracker.is_required) {
+            tracker.last_refusal = Some(message.excerpt());
+            self.report_no_leader(process);
+            return;
         }
+
         if leader.is_none() {
-            tracker.last_refusal = Some(response);
+            tracker.last_refusal = Some(message.excerpt());
         }
-        if let Some(leader) = tracker.vote(node, leader) {
-            self.nemesis.set_leader(leader);
-            self.cx.record_node_event(leader, NodeEventKind::Leader);
+        if let Some(new_leader) = tracker.vote(node, leader) {
+            self.nemesis.set_leader(new_leader);
+            self.cx.record_node_event(new_leader, NodeEventKind::Leader);
         }
         self.on_adapter_available(client);
     }
@@ -170,11 +205,11 @@ impl Engine<'_> {
             return;
         }
         if self.nodes[self.adapter_process(client)].paused {
-            let deadline_ns = self.cx.now_ns + self.plan.options.timeout * NS_PER_MS;
-            return self
-                .cx
+            let extended_ns = self.cx.now_ns + self.plan.options.timeout * NS_PER_MS;
+            self.cx
                 .timers
-                .schedule(deadline_ns, Timer::LeaderTimeout(client));
+                .schedule(extended_ns, Timer::LeaderTimeout(client));
+            return;
         }
         self.give_up_on_leader(client);
         self.replace_adapter(client);

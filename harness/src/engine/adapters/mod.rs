@@ -54,12 +54,16 @@ impl Adapters {
 
     /// Returns whether no `leader` request is pending.
     pub(super) fn are_idle(&self) -> bool {
-        self.all.iter().all(|it| it.leader_deadline_ns.is_none())
+        self.all
+            .iter()
+            .all(|adapter| adapter.leader_deadline_ns.is_none())
     }
 
     /// Records that a fault was healed at `now_ns`.
     pub(super) fn on_healed(&mut self, now_ns: TimeNs) {
-        self.all.iter_mut().for_each(|it| it.excused_ns = now_ns);
+        for adapter in &mut self.all {
+            adapter.excused_ns = now_ns;
+        }
     }
 }
 
@@ -67,25 +71,26 @@ impl Engine<'_> {
     /// Returns whether `process` is an adapter that must wait until the first one has responded to
     /// `init`, and thereby created its tables.
     pub(super) fn waits_for_first_adapter(&self, process: usize) -> bool {
-        let is_later = self
-            .cx
-            .client_of(process)
-            .is_some_and(|it| it != ClientId(0));
-        is_later && self.nodes[self.adapter_process(ClientId(0))].state != NodeState::Initialized
+        let Some(client) = self.cx.client_of(process) else {
+            return false;
+        };
+        let first_adapter = self.adapter_process(ClientId(0));
+        client != ClientId(0) && self.nodes[first_adapter].state != NodeState::Initialized
     }
 
     /// Sends `init` to an adapter, unless it has already succeeded or is pending.
     pub(super) fn send_adapter_init(&mut self, process: usize) {
-        let state = &self.nodes[process];
-        if state.state != NodeState::Initializing
-            || self.admin.is_waiting_for(process, state.incarnation)
+        let adapter = &self.nodes[process];
+        if adapter.state != NodeState::Initializing
+            || self.admin.is_waiting_for(process, adapter.incarnation)
         {
             return;
         }
+
         let layout = &self.plan.layout;
-        let mut request =
-            self.init_request(layout.node_of(process), &layout.ids[..layout.node_count]);
-        if self.plan.layout.adapter(0) == Some(process) && self.cx.phase == Phase::Boot {
+        let node_ids = &layout.ids[..layout.node_count];
+        let mut request = self.init_request(layout.node_of(process), node_ids);
+        if layout.adapter(0) == Some(process) && self.cx.phase == Phase::Boot {
             request.body.insert("first".to_owned(), true.into());
         }
         self.send_admin_request(process, &request, true, "init_ok");
@@ -106,16 +111,20 @@ impl Engine<'_> {
             self.on_leader_response(client, &reply, message);
             return true;
         }
-        let is_retried = reply_kind == "init_ok" && reply.kind() == "error";
-        if is_retried {
-            let text = reply.get("text").and_then(|text| text.as_str());
-            let text = text.unwrap_or(message.body.get());
-            let process = self.adapter_process(client);
-            self.nodes[process].init_error = Some(Excerpt::new(text.as_bytes()));
-            let retry = Timer::AdapterInit(process);
-            self.cx.schedule_in(INIT_RETRY_NS, retry);
+        let has_init_failed = reply_kind == "init_ok" && reply.kind() == "error";
+        if !has_init_failed {
+            return false;
         }
-        is_retried
+
+        let text = reply
+            .get("text")
+            .and_then(|text| text.as_str())
+            .unwrap_or(message.body.get());
+        let process = self.adapter_process(client);
+        self.nodes[process].init_error = Some(Excerpt::new(text.as_bytes()));
+        self.cx
+            .schedule_in(INIT_RETRY_NS, Timer::AdapterInit(process));
+        true
     }
 
     fn adapter_process(&self, client: ClientId) -> usize {
@@ -136,13 +145,16 @@ impl Engine<'_> {
             return false;
         }
         self.query_leader(client);
-        self.adapters.all[client.0].is_awaited = !self.is_adapter_free(client);
-        self.adapters.all[client.0].is_awaited
+        let must_wait = !self.is_adapter_free(client);
+        self.adapters.all[client.0].is_awaited = must_wait;
+        must_wait
     }
 
     /// Lets a client continue after its adapter became ready, responded or was resumed.
     pub(super) fn on_adapter_available(&mut self, client: ClientId) {
-        if std::mem::take(&mut self.adapters.all[client.0].is_awaited) {
+        let adapter = &mut self.adapters.all[client.0];
+        if adapter.is_awaited {
+            adapter.is_awaited = false;
             self.cx
                 .timers
                 .schedule(self.cx.now_ns, Timer::Client(client));
@@ -153,13 +165,16 @@ impl Engine<'_> {
     /// long, with no fault active, that it may have lost its connection for good.
     pub(super) fn on_adapter_result(&mut self, client: ClientId, result: AdapterResult) {
         let ready_ns = self.nodes[self.adapter_process(client)].ready_ns;
-        let (adapter, options) = (&mut self.adapters.all[client.0], &self.plan.options);
+        let adapter = &mut self.adapters.all[client.0];
         if result == AdapterResult::Served || self.nemesis.is_active() {
             adapter.excused_ns = self.cx.now_ns;
         }
-        let limit_ns = (options.timeout * NS_PER_MS).min((options.recovery * 0.5e9) as TimeNs);
-        let is_stuck = self.cx.now_ns > adapter.excused_ns.max(ready_ns) + limit_ns;
-        if result == AdapterResult::TimedOut || result == AdapterResult::Error && is_stuck {
+
+        let timeout_ns = self.plan.options.timeout * NS_PER_MS;
+        let half_recovery_ns = (self.plan.options.recovery * 0.5e9) as TimeNs;
+        let failing_since_ns = adapter.excused_ns.max(ready_ns);
+        let is_stuck = self.cx.now_ns > failing_since_ns + timeout_ns.min(half_recovery_ns);
+        if result == AdapterResult::TimedOut || (result == AdapterResult::Error && is_stuck) {
             self.replace_adapter(client);
         }
     }
@@ -168,7 +183,8 @@ impl Engine<'_> {
     /// so its last request can still take effect.
     pub(super) fn replace_adapter(&mut self, client: ClientId) {
         let process = self.adapter_process(client);
-        if self.nodes[process].kill(&mut self.cx) {
+        let was_alive = self.nodes[process].kill(&mut self.cx);
+        if was_alive {
             self.cx.record_node_event(process, NodeEventKind::Replaced);
         }
         self.adapters.all[client.0].leader_deadline_ns = None;
@@ -178,24 +194,26 @@ impl Engine<'_> {
     /// Handles an adapter that has not become ready within `init_timeout`.
     pub(super) fn on_adapter_timeout(&mut self, client: ClientId) {
         let process = self.adapter_process(client);
-        let state = &self.nodes[process];
-        if state.state == NodeState::Up || state.is_dead() {
+        let adapter = &self.nodes[process];
+        if adapter.state == NodeState::Up || adapter.is_dead() {
             return;
         }
-        let is_pending = self.admin.is_waiting_for(process, state.incarnation);
+
+        let is_pending = self.admin.is_waiting_for(process, adapter.incarnation);
         if !matches!(self.cx.phase, Phase::Boot | Phase::Setup) {
-            if is_pending && !state.paused {
+            if is_pending && !adapter.paused {
                 self.replace_adapter(client);
             }
             return;
         }
-        if state.state == NodeState::Initialized && !is_pending {
+        if adapter.state == NodeState::Initialized && !is_pending {
             return;
         }
+
         let symptom = Symptom::AdapterTimeout {
             timeout_ms: self.plan.options.init_timeout,
             server: self.nodes[self.plan.layout.node_of(process)].id.to_string(),
-            error: self.nodes[self.adapter_process(client)].init_error.clone(),
+            error: adapter.init_error.clone(),
         };
         self.cx
             .report_problem(process, Problem::NeverReady, symptom, ProblemDetails::NONE);
@@ -204,14 +222,18 @@ impl Engine<'_> {
     /// Reports an adapter that exited unexpectedly.
     pub(super) fn on_adapter_exited(&mut self, client: ClientId, exit: ExitInfo) {
         let process = self.adapter_process(client);
-        if self.give_up_on_leader(client) {
+        let lacks_leader_request = self.give_up_on_leader(client);
+        if lacks_leader_request {
             self.nodes[process].state = NodeState::Down;
-            return self.replace_adapter(client);
+            self.replace_adapter(client);
+            return;
         }
-        let state = &mut self.nodes[process];
-        state.state = NodeState::Dead;
+
+        let adapter = &mut self.nodes[process];
+        adapter.state = NodeState::Dead;
+        let last_request = adapter.last_message.take();
         let symptom = Symptom::AdapterExited {
-            request: state.last_message.take().as_ref().map(Message::excerpt),
+            request: last_request.as_ref().map(Message::excerpt),
             output: exit.summary.error.is_none().then_some(exit.output),
             exit: exit.summary,
         };

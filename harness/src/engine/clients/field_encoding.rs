@@ -34,7 +34,8 @@ impl OmittedFields {
         response: &Response<'_>,
         encodings: Vec<(SmolStr, FieldEncoding)>,
     ) {
-        let (node, details) = (response.from, response.details());
+        let node = response.from;
+        let details = response.details();
         for (field, encoding) in encodings {
             let key = (response.pending.op.f.clone(), field.clone());
             let problem = match encoding {

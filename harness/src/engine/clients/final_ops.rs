@@ -28,22 +28,28 @@ impl Clients<'_> {
         cx: &mut Context<'_>,
         nodes: &[Node],
         client: ClientId,
-        (pass, round): (u32, u32),
+        pass: u32,
+        round: u32,
     ) -> bool {
         let state = &mut self.all[client.0];
         // An adapter stays with its node, and the layout has put the first ones in this order.
-        if let (Some(&node), None) = (cx.plan.layout.workload_nodes.get(client.0), state.adapter) {
+        if state.adapter.is_none()
+            && let Some(&node) = cx.plan.layout.workload_nodes.get(client.0)
+        {
             state.node = node;
         }
+
         let node = &nodes[state.node];
-        if (pass > 0 || node.has_damaged_disk) && node.is_dead()
-            || cx.plan.is_left_broken(state.node)
-        {
+        let is_given_up = node.is_dead() && (pass > 0 || node.has_damaged_disk);
+        if is_given_up || cx.plan.is_left_broken(state.node) {
             return false;
         }
-        let op = self.next_final_op(cx, client, pass, round);
-        op.map(|op| self.invoke(cx, nodes, client, op, true))
-            .is_some()
+
+        let Some(op) = self.next_final_op(cx, client, pass, round) else {
+            return false;
+        };
+        self.invoke(cx, nodes, client, op, true);
+        true
     }
 
     /// With `liveness`, each pass starts with a round of updates, because a cluster may be able to
@@ -58,33 +64,53 @@ impl Clients<'_> {
         let context = self.generator_context(cx, client);
         let has_updates =
             cx.plan.options.liveness.is_some() && !self.workload.converges_without_reads();
-        match round.checked_sub(has_updates.into()) {
-            Some(round) => self.generator.next_final_op(pass, round, context),
-            None => self.draw_update(cx, client),
+        if has_updates && round == 0 {
+            return self.draw_update(cx, client);
         }
+
+        let read_round = if has_updates { round - 1 } else { round };
+        self.generator.next_final_op(pass, read_round, context)
     }
 
     /// Invokes one more update on each node.
     pub(in crate::engine) fn invoke_updates(&mut self, cx: &mut Context<'_>, nodes: &[Node]) {
         for client in self.ids() {
-            // Adding 0 to a counter would leave nothing to replicate.
-            let mut updates = (0..MAX_DRAWS).map_while(|_| self.draw_update(cx, client));
-            if let Some(op) = updates.find(|op| op.value != 0) {
+            if let Some(op) = self.draw_nonzero_update(cx, client) {
                 self.invoke(cx, nodes, client, op, true);
             }
         }
     }
 
+    /// Returns an update whose value is not 0, which would leave a counter nothing to replicate.
+    fn draw_nonzero_update(&mut self, cx: &Context<'_>, client: ClientId) -> Option<GeneratedOp> {
+        for _ in 0..MAX_DRAWS {
+            let op = self.draw_update(cx, client)?;
+            if op.value != 0 {
+                return Some(op);
+            }
+        }
+        None
+    }
+
     /// Returns an update, if the client is one of those that do the final reads.
     fn draw_update(&mut self, cx: &Context<'_>, client: ClientId) -> Option<GeneratedOp> {
-        cx.plan.layout.workload_nodes.get(client.0)?;
+        if client.0 >= cx.plan.layout.workload_nodes.len() {
+            return None;
+        }
+
         self.follow_fork(cx);
-        let (context, required) = (
-            self.generator_context(cx, client),
-            self.workload.required_functions(),
-        );
+        let context = self.generator_context(cx, client);
+        let required = self.workload.required_functions();
         let random = &mut self.all[client.0].random.ops;
-        let mut ops = (0..MAX_DRAWS).filter_map(|_| self.generator.next(context, random));
-        ops.find(|op| !op.is_read_only && required.iter().any(|it| it.f == op.f))
+
+        for _ in 0..MAX_DRAWS {
+            let Some(op) = self.generator.next(context, random) else {
+                continue;
+            };
+            if !op.is_read_only && required.iter().any(|function| function.f == op.f) {
+                return Some(op);
+            }
+        }
+        None
     }
 }

@@ -7,9 +7,9 @@ use protocol::{Body, Reply};
 use vtime::ConnectionId;
 use workloads::http::{decode_response, message_to_request, response_to_message};
 
-use super::Clients;
 use super::responses::Response;
-use crate::engine::connections::{HttpFailure, HttpResult, PartialResponse};
+use super::{Clients, PendingOp};
+use crate::engine::connections::{HttpError, HttpFailure, HttpResult, PartialResponse};
 use crate::engine::context::Context;
 use crate::engine::ids::ClientId;
 use crate::engine::node_state::Node;
@@ -23,12 +23,17 @@ impl Clients<'_> {
         connection: ConnectionId,
     ) -> Body {
         self.record_invocation(cx, client);
-        let pending = self.all[client.0].pending.as_mut();
-        let pending = pending.expect("a client connects for a pending operation");
+        let pending = self.all[client.0]
+            .pending
+            .as_mut()
+            .expect("a client connects for a pending operation");
         pending.connection = Some(connection);
-        match self.workload.is_http() {
-            true => pending.op.request.body.clone(),
-            false => message_to_request(&pending.op.request.body),
+
+        let body = &pending.op.request.body;
+        if self.workload.is_http() {
+            body.clone()
+        } else {
+            message_to_request(body)
         }
     }
 
@@ -43,36 +48,37 @@ impl Clients<'_> {
     ) {
         let state = &mut self.all[client.0];
         // If a resend is refused, the original request has still taken effect.
-        let is_first = (state.pending.as_ref()).is_some_and(|it| it.retry_response.is_none());
+        let is_first = state
+            .pending
+            .as_ref()
+            .is_some_and(PendingOp::is_first_attempt);
         let http = match result {
             Ok(http) => http,
-            Err(failure) => {
-                let cause = match failure {
-                    (HttpFailure::Refused, _) if is_first => ErrorCause::ConnectionRefused,
-                    (_, PartialResponse::NotHttp(_)) => ErrorCause::NotHttp,
-                    _ => ErrorCause::ConnectionClosed,
+            Err(HttpError { failure, partial }) => {
+                let cause = if failure == HttpFailure::Refused && is_first {
+                    ErrorCause::ConnectionRefused
+                } else if matches!(partial, PartialResponse::NotHttp(_)) {
+                    ErrorCause::NotHttp
+                } else {
+                    ErrorCause::ConnectionClosed
                 };
-                return self.abandon_op(cx, nodes, client, cause.into());
+                self.abandon_op(cx, nodes, client, cause.into());
+                return;
             }
         };
-        if let Some(pending) = state.pending.take() {
-            let body = decode_response(http.status, &http.headers, &http.body);
-            let reply = Reply::new(match self.workload.is_http() {
-                true => body,
-                false => response_to_message(body, &pending.op.reply_kind),
-            });
-            let (from, message) = (state.node, &http.message);
-            self.on_response(
-                cx,
-                nodes,
-                client,
-                Response {
-                    from,
-                    message,
-                    pending,
-                },
-                Ok(reply),
-            );
+        let Some(pending) = state.pending.take() else {
+            return;
+        };
+
+        let mut body = decode_response(http.status, &http.headers, &http.body);
+        if !self.workload.is_http() {
+            body = response_to_message(body, &pending.op.reply_kind);
         }
+        let response = Response {
+            from: state.node,
+            message: &http.message,
+            pending,
+        };
+        self.on_response(cx, nodes, client, response, Ok(Reply::new(body)));
     }
 }

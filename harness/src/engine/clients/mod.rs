@@ -117,6 +117,13 @@ struct PendingOp {
     invocation: Invocation,
 }
 
+impl PendingOp {
+    /// Returns whether no response has asked the client to retry.
+    fn is_first_attempt(&self) -> bool {
+        self.retry_response.is_none()
+    }
+}
+
 impl ClientRandom {
     fn new(seed: Seed, slot: usize) -> Self {
         Self {
@@ -168,12 +175,14 @@ impl<'a> Clients<'a> {
             }
             all.push(Client::new(plan, slot, spec));
         }
+
         Self {
             history: OpRecorder::new(all.len()),
             all,
             workload,
             generator,
-            scripts: (scenario.is_scripted())
+            scripts: scenario
+                .is_scripted()
                 .then(|| scripts.expect("the plan has been validated")),
             op_count: 0,
             unanswered_final_ops: 0,
@@ -194,7 +203,7 @@ impl<'a> Clients<'a> {
 
     /// Returns the name of a client in the journal, if the run has that client.
     pub(super) fn name(&self, client: ClientId) -> Option<&Arc<str>> {
-        self.all.get(client.0).map(|it| &it.name)
+        self.all.get(client.0).map(|state| &state.name)
     }
 
     /// Returns the generator, which also knows the `init` fields and setup requests of each node.
@@ -217,19 +226,24 @@ impl<'a> Clients<'a> {
 
     /// Returns whether a client has a pending request to `process`, or through it.
     pub(super) fn is_waiting_for(&self, process: usize) -> bool {
-        let mut waiting = self.all.iter().filter(|it| it.pending.is_some());
-        waiting.any(|it| it.node == process || it.adapter == Some(process))
+        self.all
+            .iter()
+            .filter(|client| client.pending.is_some())
+            .any(|client| client.node == process || client.adapter == Some(process))
     }
 
     /// Schedules each client's first operation after a random delay.
     pub(super) fn on_main_phase(&mut self, cx: &mut Context<'_>) {
         if self.scripts.is_some() {
-            return self
-                .ids()
-                .for_each(|client| self.schedule_scripted_op(cx, client));
-        } else if cx.plan.options.rate == 0.0 {
+            for client in self.ids() {
+                self.schedule_scripted_op(cx, client);
+            }
             return;
         }
+        if cx.plan.options.rate == 0.0 {
+            return;
+        }
+
         for client in self.ids() {
             let gap_ns = self.sample_interval_ns(cx, client) / 2;
             self.all[client.0].next_op_ns = cx.now_ns + gap_ns;
@@ -254,34 +268,41 @@ impl<'a> Clients<'a> {
 
     /// Returns whether a client can invoke an operation of the main phase now.
     pub(super) fn can_invoke(&self, cx: &Context<'_>, client: ClientId) -> bool {
+        let Phase::Main { end_ns } = cx.phase else {
+            return false;
+        };
         // The main phase lasts longer while a task or a script is running.
-        let is_due = |end_ns| cx.now_ns <= end_ns || self.scripts.is_some();
-        matches!(cx.phase, Phase::Main { end_ns } if is_due(end_ns)) && self.is_idle(client)
+        let has_time_left = cx.now_ns <= end_ns || self.scripts.is_some();
+        has_time_left && self.is_idle(client)
     }
 
     /// Generates and invokes a client's next main-phase operation. One that the plan skips still
     /// uses its time slot, so the other operations keep their timing.
     pub(super) fn invoke_next(&mut self, cx: &mut Context<'_>, nodes: &[Node], client: ClientId) {
         if self.scripts.is_some() {
-            return self.invoke_scripted_op(cx, nodes, client);
+            self.invoke_scripted_op(cx, nodes, client);
+            return;
         }
-        let (targets, number) = (
-            &cx.plan.layout.clients[client.0].nodes,
-            self.all[client.0].generated_ops,
-        );
-        self.all[client.0].node = targets[number as usize % targets.len()];
-        let (context, gap_ns) = (
-            self.generator_context(cx, client),
-            self.sample_interval_ns(cx, client),
-        );
+
+        let targets = &cx.plan.layout.clients[client.0].nodes;
+        let op_number = self.all[client.0].generated_ops;
+        self.all[client.0].node = targets[op_number as usize % targets.len()];
+        let context = self.generator_context(cx, client);
+
+        let gap_ns = self.sample_interval_ns(cx, client);
         let state = &mut self.all[client.0];
         // A client that has fallen behind does not catch up, which would cause a burst.
-        state.next_op_ns = state.next_op_ns.max(cx.now_ns.saturating_sub(gap_ns)) + gap_ns;
-        let op = self.generator.next(context, &mut state.random.ops);
-        state.generated_ops += u64::from(op.is_some());
-        match op.filter(|_| !cx.plan.omitted_ops.contains(client.0, number)) {
-            Some(op) => self.invoke(cx, nodes, client, op, false),
-            None => self.schedule_next_op(cx, nodes, client),
+        state.next_op_ns = cx.now_ns.max(state.next_op_ns + gap_ns);
+
+        let Some(op) = self.generator.next(context, &mut state.random.ops) else {
+            self.schedule_next_op(cx, nodes, client);
+            return;
+        };
+        state.generated_ops += 1;
+        if cx.plan.omitted_ops.contains(client.0, op_number) {
+            self.schedule_next_op(cx, nodes, client);
+        } else {
+            self.invoke(cx, nodes, client, op, false);
         }
     }
 
@@ -295,14 +316,20 @@ impl<'a> Clients<'a> {
     }
 
     fn schedule_next_op(&self, cx: &mut Context<'_>, nodes: &[Node], client: ClientId) {
-        let (state, targets) = (&self.all[client.0], &cx.plan.layout.clients[client.0].nodes);
-        let is_gone = |node: &usize| nodes[*node].role == Role::Node && nodes[*node].is_dead();
         if self.scripts.is_some() {
             self.schedule_scripted_op(cx, client);
-        } else if cx.is_main_phase()
-            && !targets.iter().all(is_gone)
-            && state.lease_release.is_none()
-        {
+            return;
+        }
+        let holds_lease = self.all[client.0].lease_release.is_some();
+        if !cx.is_main_phase() || holds_lease {
+            return;
+        }
+
+        let targets = &cx.plan.layout.clients[client.0].nodes;
+        let are_targets_dead = targets
+            .iter()
+            .all(|&target| nodes[target].role == Role::Node && nodes[target].is_dead());
+        if !are_targets_dead {
             self.schedule_op(cx, client);
         }
     }
@@ -311,11 +338,10 @@ impl<'a> Clients<'a> {
     /// the preceding burst, so that handlers overlap. Half of the clients take part in an average
     /// burst.
     fn schedule_op(&self, cx: &mut Context<'_>, client: ClientId) {
-        let (options, mut at_ns) = (&cx.plan.options, self.all[client.0].next_op_ns);
-        if let Some(start_ns) = cx
-            .milestones
-            .main_phase_ns
-            .filter(|_| options.explore.is_some())
+        let options = &cx.plan.options;
+        let mut at_ns = self.all[client.0].next_op_ns;
+        if options.explore.is_some()
+            && let Some(start_ns) = cx.milestones.main_phase_ns
         {
             let period_ns = (self.all.len() as f64 / options.rate * 1e9 / 2.0) as TimeNs;
             at_ns -= (at_ns - start_ns) % period_ns.max(1);
@@ -355,7 +381,8 @@ impl<'a> Clients<'a> {
         nodes: &[Node],
         client: ClientId,
         invocation: Invocation,
-        (outcome, response): (OpOutcome, Option<u64>),
+        outcome: OpOutcome,
+        response: Option<u64>,
     ) {
         let state = &self.all[client.0];
         debug_assert!(state.pending.is_none(), "a completed request is pending");
@@ -363,18 +390,24 @@ impl<'a> Clients<'a> {
             invocation.time_ns <= cx.now_ns,
             "completion before invocation"
         );
-        let op = (self.history).complete(client.0, invocation, outcome, response, cx.now_ns);
+
+        let op = self
+            .history
+            .complete(client.0, invocation, outcome, response, cx.now_ns);
         let is_answered = match state.adapter {
             Some(_) => has_server_response(&op),
             None => op.has_non_transient_response(),
         };
-        let is_unanswered = op.invocation.is_final && !is_answered;
-        self.unanswered_final_ops += u64::from(is_unanswered && !nodes[state.node].is_dead());
+        if op.invocation.is_final && !is_answered && !nodes[state.node].is_dead() {
+            self.unanswered_final_ops += 1;
+        }
         if state.adapter.is_some() {
-            let result = match (is_answered, response) {
-                (true, _) => AdapterResult::Served,
-                (false, Some(_)) => AdapterResult::Error,
-                (false, None) => AdapterResult::Abandoned,
+            let result = if is_answered {
+                AdapterResult::Served
+            } else if response.is_some() {
+                AdapterResult::Error
+            } else {
+                AdapterResult::Abandoned
             };
             self.actions
                 .push_back(ClientAction::AdapterResult(client, result));

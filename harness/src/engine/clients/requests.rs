@@ -34,9 +34,12 @@ impl Clients<'_> {
         is_final: bool,
     ) {
         let invocation = self.new_invocation(cx, client, &op, is_final);
-        if let Some(reason) = nodes[self.all[client.0].handler()].unreachable_reason() {
-            return self.fail_unreachable(cx, nodes, client, (&op, invocation), reason);
+        let handler = &nodes[self.all[client.0].handler()];
+        if let Some(reason) = handler.unreachable_reason() {
+            self.fail_unreachable(cx, nodes, client, &op, invocation, reason);
+            return;
         }
+
         self.all[client.0].pending = Some(PendingOp {
             msg_id: None,
             connection: None,
@@ -51,22 +54,27 @@ impl Clients<'_> {
     /// Sends the request of a client's pending operation, if one is waiting to be sent.
     pub(in crate::engine) fn send_request(&mut self, cx: &mut Context<'_>, client: ClientId) {
         let state = &mut self.all[client.0];
-        let Some(pending) = state.pending.as_mut().filter(|it| it.msg_id.is_none()) else {
+        let Some(pending) = &mut state.pending else {
             return;
         };
-        let msg_id = *pending.msg_id.insert(state.next_msg_id);
+        if pending.msg_id.is_some() {
+            return;
+        }
+
+        let msg_id = state.next_msg_id;
+        pending.msg_id = Some(msg_id);
         state.next_msg_id += 1;
         if cx.plan.layout.transport == Some(Transport::Http) {
-            return self
-                .actions
+            self.actions
                 .push_back(ClientAction::Connect(client, state.node));
+            return;
         }
+
         let body = encode_message(&pending.op.request, msg_id);
-        let (src, dest, handler) = (
-            Arc::clone(&state.name),
-            cx.name(state.node),
-            state.handler(),
-        );
+        let src = Arc::clone(&state.name);
+        let dest = cx.name(state.node);
+        let handler = state.handler();
+
         self.record_invocation(cx, client);
         let message = cx.new_message(src, dest, body, false);
         cx.record_message(MessageEventKind::Send, &message, None);
@@ -76,8 +84,9 @@ impl Clients<'_> {
     /// Records the invocation of the pending operation, unless this is a retry. Its request must be
     /// the next message.
     pub(super) fn record_invocation(&mut self, cx: &mut Context<'_>, client: ClientId) {
-        let pending = self.all[client.0].pending.as_mut();
-        if let Some(pending) = pending.filter(|it| it.retry_response.is_none()) {
+        if let Some(pending) = &mut self.all[client.0].pending
+            && pending.is_first_attempt()
+        {
             pending.invocation.message = Some(cx.messages.total);
             cx.emit(Event::Invoke(Box::new(pending.invocation.clone())));
             self.arm_timeout(cx, client);
@@ -90,32 +99,20 @@ impl Clients<'_> {
         cx: &mut Context<'_>,
         nodes: &[Node],
         client: ClientId,
-        (op, invocation): (&GeneratedOp, Invocation),
+        op: &GeneratedOp,
+        invocation: Invocation,
         reason: DropReason,
     ) {
         cx.emit(Event::Invoke(Box::new(invocation.clone())));
-        let init_error = &nodes[self.all[client.0].handler()].init_error;
-        let mut error = OpError::from(match reason {
-            _ if init_error.is_some() => ErrorCause::InitRefused,
-            DropReason::NodeRestarting => ErrorCause::NodeStarting,
-            DropReason::NodeExited => ErrorCause::NodeExited,
-            DropReason::InitTimedOut => ErrorCause::NodeNotInitialized,
-            _ => ErrorCause::NodeDown,
-        });
-        error
-            .text
-            .extend(init_error.iter().map(ToString::to_string));
+
+        let handler = &nodes[self.all[client.0].handler()];
+        let error = unreachable_error(handler, reason);
         let context = self.generator_context(cx, client);
         self.generator.on_op_error(context, op, &error);
+
         let state = &mut self.all[client.0];
         state.next_op_ns = state.next_op_ns.max(cx.now_ns + NODE_DOWN_BACKOFF_NS);
-        self.complete(
-            cx,
-            nodes,
-            client,
-            invocation,
-            (OpOutcome::Fail(error), None),
-        );
+        self.complete(cx, nodes, client, invocation, OpOutcome::Fail(error), None);
     }
 
     /// Schedules a follow-up request for an operation that the node has not finished yet.
@@ -133,6 +130,7 @@ impl Clients<'_> {
         pending.retry_response = Some(response_id);
         pending.deadline_ns = last_ns.min(cx.now_ns + timeout_ns);
         pending.op.request = request;
+
         self.all[client.0].pending = Some(pending);
         cx.schedule_in(RETRY_DELAY_NS, Timer::Retry(client));
     }
@@ -141,8 +139,9 @@ impl Clients<'_> {
     fn arm_timeout(&mut self, cx: &mut Context<'_>, client: ClientId) {
         let state = &mut self.all[client.0];
         if let Some(pending) = &state.pending
-            && !std::mem::replace(&mut state.timeout_armed, true)
+            && !state.timeout_armed
         {
+            state.timeout_armed = true;
             cx.timers
                 .schedule(pending.deadline_ns, Timer::Timeout(client));
         }
@@ -158,22 +157,28 @@ impl Clients<'_> {
     ) {
         let state = &mut self.all[client.0];
         state.timeout_armed = false;
-        if (state.pending.as_ref()).is_none_or(|it| it.deadline_ns > cx.now_ns) {
-            return self.arm_timeout(cx, client);
+        let is_overdue = state
+            .pending
+            .as_ref()
+            .is_some_and(|pending| pending.deadline_ns <= cx.now_ns);
+        if !is_overdue {
+            self.arm_timeout(cx, client);
+            return;
         }
-        let (handler, has_adapter) = (&nodes[state.handler()], state.adapter.is_some());
+
+        let handler = &nodes[state.handler()];
+        let has_adapter = state.adapter.is_some();
         // A paused client does not notice the time. Its timeout starts again when it is resumed.
         if has_adapter && handler.paused {
             return;
         }
-        self.abandon_op(
-            cx,
-            nodes,
-            client,
-            handler.timeout_error(cx.plan.options.timeout),
-        );
-        let action = ClientAction::AdapterResult(client, AdapterResult::TimedOut);
-        self.actions.extend(has_adapter.then_some(action));
+
+        let error = handler.timeout_error(cx.plan.options.timeout);
+        self.abandon_op(cx, nodes, client, error);
+        if has_adapter {
+            self.actions
+                .push_back(ClientAction::AdapterResult(client, AdapterResult::TimedOut));
+        }
     }
 
     /// Restarts the timeout of a client's pending operation.
@@ -196,24 +201,34 @@ impl Clients<'_> {
         let Some(pending) = self.all[client.0].pending.take() else {
             return;
         };
-        let (time_ns, op) = (cx.now_ns, pending.invocation.index);
-        debug!(time_ns, op, error = error.name, "operation abandoned");
-        match pending.connection {
-            Some(connection) => self.actions.push_back(ClientAction::Disconnect(connection)),
-            None => self.all[client.0].abandoned.extend(pending.msg_id),
+        let op = pending.invocation.index;
+        debug!(
+            time_ns = cx.now_ns,
+            op,
+            error = error.name,
+            "operation abandoned"
+        );
+
+        if let Some(connection) = pending.connection {
+            self.actions.push_back(ClientAction::Disconnect(connection));
+        } else if let Some(msg_id) = pending.msg_id {
+            self.all[client.0].abandoned.insert(msg_id);
         }
+
         let context = self.generator_context(cx, client);
         self.generator.on_op_error(context, &pending.op, &error);
-        let outcome = match pending.op.is_read_only || error.was_not_sent() {
-            true => OpOutcome::Fail(error),
-            false => OpOutcome::Info(error),
+        let outcome = if pending.op.is_read_only || error.was_not_sent() {
+            OpOutcome::Fail(error)
+        } else {
+            OpOutcome::Info(error)
         };
         self.complete(
             cx,
             nodes,
             client,
             pending.invocation,
-            (outcome, pending.retry_response),
+            outcome,
+            pending.retry_response,
         );
     }
 
@@ -243,6 +258,23 @@ impl Clients<'_> {
             self.abandon_op(cx, nodes, client, ErrorCause::RunEnded(reason).into());
         }
     }
+}
+
+/// Returns the error of an operation whose node or adapter is unreachable.
+fn unreachable_error(handler: &Node, reason: DropReason) -> OpError {
+    if let Some(init_error) = &handler.init_error {
+        let mut error = OpError::from(ErrorCause::InitRefused);
+        error.text.push_str(&init_error.to_string());
+        return error;
+    }
+
+    let cause = match reason {
+        DropReason::NodeRestarting => ErrorCause::NodeStarting,
+        DropReason::NodeExited => ErrorCause::NodeExited,
+        DropReason::InitTimedOut => ErrorCause::NodeNotInitialized,
+        _ => ErrorCause::NodeDown,
+    };
+    cause.into()
 }
 
 /// Returns the body of the message for `request`. An HTTP request gets the type `request`.

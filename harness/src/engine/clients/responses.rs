@@ -47,21 +47,28 @@ impl Clients<'_> {
         &mut self,
         cx: &mut Context<'_>,
         nodes: &[Node],
-        (from, client): (usize, ClientId),
+        from: usize,
+        client: ClientId,
         message: &Message,
         msg_id: u64,
     ) {
         let state = &mut self.all[client.0];
-        if let Some(pending) = state.pending.take_if(|it| it.msg_id == Some(msg_id)) {
+        let answered_op = state
+            .pending
+            .take_if(|pending| pending.msg_id == Some(msg_id));
+        if let Some(pending) = answered_op {
             let reply = serde_json::from_str(message.body.get()).map(Reply::new);
             let response = Response {
                 from,
                 message,
                 pending,
             };
-            return self.on_response(cx, nodes, client, response, reply);
+            self.on_response(cx, nodes, client, response, reply);
+            return;
         }
-        let problem = if state.abandoned.remove(&msg_id) {
+
+        let was_abandoned = state.abandoned.remove(&msg_id);
+        let problem = if was_abandoned {
             Problem::LateReply
         } else if (1..state.next_msg_id).contains(&msg_id) {
             Problem::DuplicateReply
@@ -80,12 +87,15 @@ impl Clients<'_> {
         response: Response<'_>,
         reply: serde_json::Result<Reply>,
     ) {
-        let (context, id) = (self.generator_context(cx, client), response.message.id);
+        let context = self.generator_context(cx, client);
+        let response_id = response.message.id;
         if let Ok(reply) = &reply
             && let Some(request) = self.generator.follow_up_request(context, reply)
         {
-            return self.schedule_retry(cx, client, response.pending, request, id);
+            self.schedule_retry(cx, client, response.pending, request, response_id);
+            return;
         }
+
         let op = &response.pending.op;
         let outcome = match reply {
             Ok(reply) => {
@@ -98,8 +108,10 @@ impl Clients<'_> {
             Err(error) => OpOutcome::Malformed(Expected::ParsableBody(error.to_string())),
         };
         if let OpOutcome::Malformed(expected) = &outcome {
-            let (exchange, expected) = (response.exchange(), expected.clone());
-            let symptom = Symptom::MalformedResponse { exchange, expected };
+            let symptom = Symptom::MalformedResponse {
+                exchange: response.exchange(),
+                expected: expected.clone(),
+            };
             cx.report_problem(
                 response.from,
                 Problem::MalformedReply,
@@ -109,10 +121,13 @@ impl Clients<'_> {
             self.generator
                 .on_op_error(context, op, &OpOutcome::malformed_error());
         }
+
         let invocation = response.pending.invocation;
-        let lease = self.start_lease(cx, client, invocation.time_ns);
-        let outcome = lease.map_or_else(OpOutcome::Fail, |()| outcome);
-        self.complete(cx, nodes, client, invocation, (outcome, Some(id)));
+        let outcome = match self.start_lease(cx, client, invocation.time_ns) {
+            Ok(()) => outcome,
+            Err(error) => OpOutcome::Fail(error),
+        };
+        self.complete(cx, nodes, client, invocation, outcome, Some(response_id));
     }
 
     /// Reports the fields that every response omitted. Called at the end of the run.
@@ -133,12 +148,14 @@ impl Clients<'_> {
         let Some((release, lease_ns)) = self.generator.lease_expiry(context) else {
             return Ok(());
         };
-        if requested_ns + lease_ns <= cx.now_ns {
+
+        let expiry_ns = requested_ns + lease_ns;
+        if expiry_ns <= cx.now_ns {
             return Err(ErrorCause::LeaseExpired.into());
         }
+
         self.all[client.0].lease_release = Some(release);
-        cx.timers
-            .schedule(requested_ns + lease_ns, Timer::LeaseExpiry(client));
+        cx.timers.schedule(expiry_ns, Timer::LeaseExpiry(client));
         Ok(())
     }
 
@@ -152,13 +169,8 @@ impl Clients<'_> {
         if let Some(release) = self.all[client.0].lease_release.take() {
             let invocation = self.new_invocation(cx, client, &release, false);
             cx.emit(Event::Invoke(Box::new(invocation.clone())));
-            self.complete(
-                cx,
-                nodes,
-                client,
-                invocation,
-                (OpOutcome::Ok(release.value), None),
-            );
+            let outcome = OpOutcome::Ok(release.value);
+            self.complete(cx, nodes, client, invocation, outcome, None);
         }
     }
 }

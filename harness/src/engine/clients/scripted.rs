@@ -15,7 +15,10 @@ impl Clients<'_> {
     }
 
     fn next_scripted_ns(&self, cx: &Context<'_>, client: ClientId) -> Option<TimeNs> {
-        Some(cx.milestones.main_phase_ns? + self.scripts.as_ref()?[client.0].front()?.at_ns)
+        let start_ns = cx.milestones.main_phase_ns?;
+        let scripts = self.scripts.as_ref()?;
+        let request = scripts[client.0].front()?;
+        Some(start_ns + request.at_ns)
     }
 
     pub(super) fn schedule_scripted_op(&self, cx: &mut Context<'_>, client: ClientId) {
@@ -32,14 +35,22 @@ impl Clients<'_> {
         nodes: &[Node],
         client: ClientId,
     ) {
-        let is_due = self.next_scripted_ns(cx, client) <= Some(cx.now_ns);
-        let scripts = self.scripts.as_mut().filter(|_| is_due);
-        let Some(next) = scripts.and_then(|it| it[client.0].pop_front()) else {
+        if let Some(at_ns) = self.next_scripted_ns(cx, client)
+            && at_ns > cx.now_ns
+        {
+            return;
+        }
+        let Some(scripts) = &mut self.scripts else {
             return;
         };
+        let Some(next) = scripts[client.0].pop_front() else {
+            return;
+        };
+
         let state = &mut self.all[client.0];
         let is_omitted = cx.plan.omitted_ops.contains(client.0, state.generated_ops);
-        (state.node, state.generated_ops) = (next.node, state.generated_ops + 1);
+        state.node = next.node;
+        state.generated_ops += 1;
         let context = self.generator_context(cx, client);
         match self.generator.scripted_op(context, &next.request) {
             Ok(op) if !is_omitted => self.invoke(cx, nodes, client, op, false),

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use vtime::{Datagram, SocketCommand};
 use workloads::event::{DropReason, MessageEventKind};
 
-use super::traffic::{describe_data, record_traffic};
+use super::traffic::{describe_data, has_adapter, record_traffic};
 use super::{ConnectionEvent, Connections, command};
 use crate::engine::context::Context;
-use crate::engine::node_state::Node;
+use crate::engine::node_state::{Node, is_host_down};
 use crate::engine::recorder::Message;
 use crate::engine::router::streams::Route;
 use crate::engine::router::{MAX_QUEUED_BYTES, Router};
@@ -17,9 +17,23 @@ use crate::engine::{TimeNs, Timer};
 /// The datagrams in flight.
 #[derive(Default)]
 pub(super) struct DatagramQueue {
-    /// The key is the arrival time, the message ID and the number of the copy.
-    entries: BTreeMap<(TimeNs, u64, usize), (Route, Message, Datagram)>,
+    entries: BTreeMap<Arrival, QueuedDatagram>,
     bytes: usize,
+}
+
+/// The position of a datagram in the queue. The order of the fields is the order of delivery.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Arrival {
+    at_ns: TimeNs,
+    message_id: u64,
+    is_duplicate: bool,
+}
+
+/// A datagram in flight, with its record in the journal.
+struct QueuedDatagram {
+    route: Route,
+    message: Message,
+    datagram: Datagram,
 }
 
 impl Connections {
@@ -34,31 +48,39 @@ impl Connections {
         let layout = &cx.plan.layout;
         let from = layout.processes[process].host;
         let to = layout.host_at(datagram.to.ip()).unwrap_or(from);
-        let (route, mut body) = ([from, to], describe_data(&datagram.bytes));
-        (body["type"], body["port"]) = ("datagram".into(), datagram.to.port().into());
-        let is_internal = route.iter().all(|it| layout.client_of(*it).is_none());
-        let message = record_traffic(
-            cx,
-            route.map(|it| cx.name(it)),
-            [process, to],
-            &body,
-            is_internal,
-        );
+        let route = Route { from, to };
+
+        let mut body = describe_data(&datagram.bytes);
+        body["type"] = "datagram".into();
+        body["port"] = datagram.to.port().into();
+        let is_internal = !has_adapter(cx, route);
+        let processes = Route { from: process, to };
+        let message = record_traffic(cx, route, processes, &body, is_internal);
+
         if !layout.has_link(from, to) && !layout.has_link(to, from) {
-            return cx.record_drop(&message, DropReason::NoLink);
-        } else if self.datagrams.bytes > MAX_QUEUED_BYTES {
-            return cx.record_drop(&message, DropReason::NetworkFull);
+            cx.record_drop(&message, DropReason::NoLink);
+            return;
         }
+        if self.datagrams.bytes > MAX_QUEUED_BYTES {
+            cx.record_drop(&message, DropReason::NetworkFull);
+            return;
+        }
+
         router.follow_fork(cx);
-        for (copy, at_ns) in router
-            .datagram_arrivals(route, cx.now_ns, datagram.bytes.len())
-            .enumerate()
-        {
+        let arrivals = router.datagram_arrivals(route, cx.now_ns, datagram.bytes.len());
+        for (copy, at_ns) in arrivals.enumerate() {
+            let arrival = Arrival {
+                at_ns,
+                message_id: message.id,
+                is_duplicate: copy > 0,
+            };
+            let entry = QueuedDatagram {
+                route,
+                message: message.clone(),
+                datagram: datagram.clone(),
+            };
             self.datagrams.bytes += message.size_bytes() + datagram.bytes.len();
-            self.datagrams.entries.insert(
-                (at_ns, message.id, copy),
-                (route, message.clone(), datagram.clone()),
-            );
+            self.datagrams.entries.insert(arrival, entry);
             cx.timers.schedule(at_ns, Timer::Datagram);
         }
     }
@@ -70,26 +92,30 @@ impl Connections {
         router: &mut Router,
         nodes: &[Node],
     ) {
-        let (_, (route, message, datagram)) = self
+        let (_, entry) = self
             .datagrams
             .entries
             .pop_first()
             .expect("each timer has a datagram");
+        let QueuedDatagram {
+            route,
+            message,
+            datagram,
+        } = entry;
         self.datagrams.bytes -= message.size_bytes() + datagram.bytes.len();
+
         router.follow_fork(cx);
-        let is_down = cx
-            .plan
-            .layout
-            .processes_on(route[1])
-            .all(|it| nodes[it].has_stopped());
-        if let Some(reason) = router
-            .drop_datagram(route)
-            .or(is_down.then_some(DropReason::NodeDown))
-        {
-            return cx.record_drop(&message, reason);
+        if let Some(reason) = router.drop_datagram(route) {
+            cx.record_drop(&message, reason);
+            return;
         }
+        if is_host_down(cx, nodes, route.to) {
+            cx.record_drop(&message, DropReason::NodeDown);
+            return;
+        }
+
         cx.record_message(MessageEventKind::Deliver, &message, None);
         self.events.push_back(ConnectionEvent::DataDelivered(route));
-        command(cx, SocketCommand::Deliver(route[1], datagram));
+        command(cx, SocketCommand::Deliver(route.to, datagram));
     }
 }

@@ -5,6 +5,8 @@ use std::collections::VecDeque;
 
 /// Maximum size of a start line with its headers. Longer input is treated as another protocol.
 const MAX_HEAD_BYTES: usize = 64 * 1024;
+/// The blank line that ends the headers.
+const HEAD_END: &[u8] = b"\r\n\r\n";
 /// Maximum number of headers.
 const MAX_HEADERS: usize = 100;
 /// Number of body bytes to keep, unless the parser keeps whole bodies.
@@ -100,9 +102,13 @@ impl ConnectionParser {
         mut bytes: &[u8],
         on_message: &mut dyn FnMut(HttpMessage),
     ) {
-        while let Some(message) = self.responses.next_message(&mut bytes, |head| {
-            parse_response_head(head, self.pending_is_head.front() == Some(&true))
-        }) {
+        loop {
+            let is_head = self.pending_is_head.front() == Some(&true);
+            let parse_head = |head: &[u8]| parse_response_head(head, is_head);
+            let Some(message) = self.responses.next_message(&mut bytes, parse_head) else {
+                return;
+            };
+
             // After an interim (1xx) response, the request is still pending.
             if !matches!(message.start_line, StartLine::Response { status } if status < 200) {
                 self.pending_is_head.pop_front();
@@ -111,14 +117,14 @@ impl ConnectionParser {
         }
     }
 
-    /// Handles EOF from the server, which completes a body without a length.
-    pub(super) fn on_server_eof(&mut self, on_message: &mut dyn FnMut(HttpMessage)) {
-        if let (State::UntilClose, Some(mut message)) =
-            (&self.responses.state, self.responses.message.take())
-        {
-            message.end_offset = self.responses.position;
-            on_message(message);
+    /// Handles EOF from the server. Returns the response without a length that it completes.
+    pub(super) fn on_server_eof(&mut self) -> Option<HttpMessage> {
+        let mut message = self.responses.message.take()?;
+        if self.responses.state != State::UntilClose {
+            return None;
         }
+        message.end_offset = self.responses.position;
+        Some(message)
     }
 }
 
@@ -231,30 +237,31 @@ impl Parser {
     fn consume_body(&mut self, bytes: &[u8], left: u64) -> usize {
         let consumed = bytes.len().min(usize::try_from(left).unwrap_or(usize::MAX));
         if let Some(message) = &mut self.message {
-            let kept = self
-                .max_body_bytes
-                .saturating_sub(message.body.len())
-                .min(consumed);
-            message.body.extend_from_slice(&bytes[..kept]);
+            let capacity = self.max_body_bytes.saturating_sub(message.body.len());
+            let kept_bytes = consumed.min(capacity);
+            message.body.extend_from_slice(&bytes[..kept_bytes]);
             message.body_bytes += consumed as u64;
         }
         consumed
     }
 
     fn consume_head(&mut self, bytes: &[u8], parse: &impl Fn(&[u8]) -> ParsedHead) -> usize {
-        let before = self.partial.len();
+        let old_len = self.partial.len();
         self.partial.extend_from_slice(bytes);
+
         // The terminating CRLF CRLF may span two reads.
-        let from = before.saturating_sub(3);
-        let end = self.partial[from..]
-            .windows(4)
-            .position(|four| four == b"\r\n\r\n");
-        let Some(end) = end.map(|end| from + end + 4) else {
+        let search_start = old_len.saturating_sub(HEAD_END.len() - 1);
+        let position = self.partial[search_start..]
+            .windows(HEAD_END.len())
+            .position(|window| window == HEAD_END);
+        let Some(position) = position else {
             if self.partial.len() > MAX_HEAD_BYTES {
                 self.state = State::NotHttp;
             }
             return bytes.len();
         };
+
+        let end = search_start + position + HEAD_END.len();
         let head = std::mem::take(&mut self.partial);
         match parse(&head[..end]) {
             Ok(Some((start_line, length))) => {
@@ -272,7 +279,7 @@ impl Parser {
             }
             Ok(None) | Err(NotHttpError) => self.state = State::NotHttp,
         }
-        end - before
+        end - old_len
     }
 
     /// Consumes a framing line of a chunked body, and returns the number of bytes consumed.
@@ -286,6 +293,7 @@ impl Parser {
             }
             return consumed;
         }
+
         let line = std::mem::take(&mut self.partial);
         let line = line.trim_ascii();
         self.state = match self.state {
@@ -311,15 +319,19 @@ fn parse_request_head(head: &[u8]) -> ParsedHead {
     let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
     let mut request = httparse::Request::new(&mut headers);
     request.parse(head).map_err(|_| NotHttpError)?;
-    let (Some(method), Some(path)) = (request.method, request.path) else {
+    let Some(method) = request.method else {
         return Ok(None);
     };
-    let head = StartLine::Request {
+    let Some(path) = request.path else {
+        return Ok(None);
+    };
+
+    let start_line = StartLine::Request {
         method: method.to_owned(),
         path: path.to_owned(),
     };
     let length = body_length(request.headers)?.unwrap_or(BodyLength::Known(0));
-    Ok(Some((head, length)))
+    Ok(Some((start_line, length)))
 }
 
 fn parse_response_head(head: &[u8], is_head: bool) -> ParsedHead {
@@ -329,6 +341,7 @@ fn parse_response_head(head: &[u8], is_head: bool) -> ParsedHead {
     let Some(status) = response.code else {
         return Ok(None);
     };
+
     // RFC 9112, section 6.3.
     let length = match status {
         101 => return Err(NotHttpError),
@@ -344,31 +357,37 @@ fn parse_response_headers(head: &[u8]) -> Vec<(String, String)> {
     let mut response = httparse::Response::new(&mut headers);
     // The head has been parsed successfully before.
     let _ = response.parse(head);
-    let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
-    let headers = response.headers.iter();
-    headers
-        .map(|header| (header.name.to_owned(), text(header.value)))
+    response
+        .headers
+        .iter()
+        .map(|header| {
+            let value = String::from_utf8_lossy(header.value).into_owned();
+            (header.name.to_owned(), value)
+        })
         .collect()
 }
 
 /// Returns the body framing from `Transfer-Encoding` or `Content-Length`, if either specifies one.
 fn body_length(headers: &[httparse::Header<'_>]) -> Result<Option<BodyLength>, NotHttpError> {
-    let header_value = |name: &str| {
-        let header = headers
-            .iter()
-            .find(|header| header.name.eq_ignore_ascii_case(name))?;
-        std::str::from_utf8(header.value).ok()
-    };
-    if header_value("transfer-encoding")
-        .is_some_and(|value| value.to_ascii_lowercase().contains("chunked"))
+    if let Some(encoding) = header_value(headers, "transfer-encoding")
+        && encoding.to_ascii_lowercase().contains("chunked")
     {
         return Ok(Some(BodyLength::Chunked));
     }
-    let Some(value) = header_value("content-length") else {
+
+    let Some(value) = header_value(headers, "content-length") else {
         return Ok(None);
     };
     let length = value.trim().parse().map_err(|_| NotHttpError)?;
     Ok(Some(BodyLength::Known(length)))
+}
+
+/// Returns the value of the first header with this name, if it is valid UTF-8.
+fn header_value<'h>(headers: &[httparse::Header<'h>], name: &str) -> Option<&'h str> {
+    let header = headers
+        .iter()
+        .find(|header| header.name.eq_ignore_ascii_case(name))?;
+    std::str::from_utf8(header.value).ok()
 }
 
 #[cfg(test)]
@@ -382,10 +401,13 @@ mod tests {
         for piece in requests.chunks(size) {
             parser.feed_client(piece, &mut |message| found.push(describe(&message)));
         }
+
         for piece in responses.chunks(size) {
             parser.feed_server(piece, &mut |message| found.push(describe(&message)));
         }
-        parser.on_server_eof(&mut |message| found.push(describe(&message)));
+        if let Some(message) = parser.on_server_eof() {
+            found.push(describe(&message));
+        }
         found
     }
 
@@ -464,13 +486,12 @@ mod tests {
             "PUT / HTTP/1.1\r\ncontent-length: {}\r\n\r\n{body}",
             body.len()
         );
-        let mut kept = (0, 0);
-        ConnectionParser::default().feed_client(requests.as_bytes(), &mut |message| {
-            kept = (message.body.len(), message.body_bytes);
-        });
-        assert_eq!(
-            kept,
-            (DEFAULT_MAX_BODY_BYTES, 3 * DEFAULT_MAX_BODY_BYTES as u64)
-        );
+        let mut messages = Vec::new();
+        let mut parser = ConnectionParser::default();
+        parser.feed_client(requests.as_bytes(), &mut |message| messages.push(message));
+
+        let message = messages.last().expect("a request");
+        assert_eq!(message.body.len(), DEFAULT_MAX_BODY_BYTES);
+        assert_eq!(message.body_bytes, body.len() as u64);
     }
 }

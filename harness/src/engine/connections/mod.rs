@@ -27,7 +27,7 @@ use super::router::Router;
 use super::router::streams::{Effect, Route, Step, Streams};
 use super::{Output, Timer};
 use crate::plan::Plan;
-pub(super) use requests::{HttpFailure, HttpResult, PartialResponse, Requester};
+pub(super) use requests::{HttpError, HttpFailure, HttpResult, PartialResponse, Requester};
 use substitution::Substitutions;
 use traffic::Traffic;
 
@@ -61,11 +61,17 @@ pub(super) struct Connections {
 
 struct Connection {
     route: Route,
-    /// The addresses of the client and of the server.
-    addresses: [SocketAddr; 2],
+    addresses: Addresses,
     client: Party,
     /// The journal's view of the connection. `None` within a node.
     traffic: Option<Traffic>,
+}
+
+/// The socket addresses of a connection.
+#[derive(Clone, Copy)]
+struct Addresses {
+    client: SocketAddr,
+    server: SocketAddr,
 }
 
 /// The client of a connection.
@@ -122,22 +128,22 @@ impl Connections {
                 to,
             } => {
                 let host = cx.plan.layout.processes[process.index].host;
-                let (route, addresses) = find_route(&cx.plan.layout, host, [from, to]);
-                self.open(
-                    cx,
-                    connection,
-                    route,
-                    addresses,
-                    Party::Program(process.index),
-                );
+                let requested = Addresses {
+                    client: from,
+                    server: to,
+                };
+                let (route, addresses) = find_route(&cx.plan.layout, host, requested);
+                let client = Party::Program(process.index);
+                self.open(cx, connection, route, addresses, client);
                 self.streams
                     .connect(&mut step(cx, router), connection, route);
             }
             SocketEvent::Accepted(id) => {
                 if let Some(traffic) = self.traffic(End::server(id)) {
-                    traffic.processes[1] = process.index;
+                    traffic.processes.to = process.index;
                 }
-                if !self.streams.on_accepted(&mut step(cx, router), id) {
+                let is_wanted = self.streams.on_accepted(&mut step(cx, router), id);
+                if !is_wanted {
                     command(cx, SocketCommand::Reset(End::server(id)));
                 }
             }
@@ -154,7 +160,9 @@ impl Connections {
             SocketEvent::Timeouts(end, timeouts) => {
                 self.streams.set_timeouts(cx.now_ns, end, timeouts);
             }
-            SocketEvent::Datagram(it) => self.send_datagram(cx, router, process.index, &it),
+            SocketEvent::Datagram(datagram) => {
+                self.send_datagram(cx, router, process.index, &datagram);
+            }
             SocketEvent::Congested(end, is_on) => {
                 self.streams
                     .set_congested(&mut step(cx, router), end, is_on);
@@ -163,14 +171,18 @@ impl Connections {
     }
 
     fn on_data(&mut self, cx: &mut Context<'_>, router: &mut Router, end: End, bytes: &Bytes) {
-        let client = self.table.get(&end.connection).map(|it| it.route[0]);
-        let rewritten = client.and_then(|it| self.substitutions.apply(cx, it, end.side, bytes));
-        let forwarded = rewritten.map_or_else(|| bytes.clone(), Into::into);
+        let forwarded = match self.table.get(&end.connection) {
+            Some(connection) => {
+                let client = connection.route.from;
+                self.substitutions.apply(cx, client, end.side, bytes)
+            }
+            None => bytes.clone(),
+        };
+
         // The journal has the bytes as the server sees them.
-        let recorded = if end.side == Side::Client {
-            &forwarded
-        } else {
-            bytes
+        let recorded = match end.side {
+            Side::Client => &forwarded,
+            Side::Server => bytes,
         };
         self.record_sent(cx, end, recorded);
         self.streams.send(&mut step(cx, router), end, forwarded);
@@ -181,12 +193,15 @@ impl Connections {
         cx: &mut Context<'_>,
         id: ConnectionId,
         route: Route,
-        addresses: [SocketAddr; 2],
+        addresses: Addresses,
         client: Party,
     ) {
-        let traffic =
-            (route[0] != route[1]).then(|| Traffic::open(cx, route, addresses[1], client));
-        self.counts.connections += u64::from(traffic.is_some());
+        let mut traffic = None;
+        if !route.is_local() {
+            traffic = Some(Traffic::open(cx, route, addresses.server, client));
+            self.counts.connections += 1;
+        }
+
         let connection = Connection {
             route,
             addresses,
@@ -198,11 +213,17 @@ impl Connections {
 
     /// Resets the connections of a host that has crashed. Its bytes in flight are lost.
     pub(super) fn crash(&mut self, cx: &mut Context<'_>, router: &mut Router, host: usize) {
-        let ends = self.table.iter().flat_map(|(id, connection)| {
-            let ends = [End::client(*id), End::server(*id)].into_iter();
-            ends.filter(move |end| connection.route[end.side as usize] == host)
-        });
-        for end in ends.collect::<Vec<_>>() {
+        let mut ends = Vec::new();
+        for (&id, connection) in &self.table {
+            if connection.route.from == host {
+                ends.push(End::client(id));
+            }
+            if connection.route.to == host {
+                ends.push(End::server(id));
+            }
+        }
+
+        for end in ends {
             command(cx, SocketCommand::Reset(end));
             self.streams.crash(&mut step(cx, router), end);
             self.apply_effects(cx, router);
@@ -229,29 +250,29 @@ impl Connections {
         let Some(connection) = self.table.get(&id) else {
             return;
         };
-        let ([client, node], [from, to], layout) =
-            (connection.route, connection.addresses, &cx.plan.layout);
-        let is_linked = client == node
-            || client >= layout.processes.len()
-            || layout.has_link(client, node)
-            || layout.client_of(node).is_some();
-        let reason = match (is_linked, is_host_up) {
-            (true, true) => {
-                let connection = id;
-                return command(
-                    cx,
-                    SocketCommand::Open {
-                        connection,
-                        node,
-                        from,
-                        to,
-                    },
-                );
-            }
-            (true, false) => DropReason::ConnectionRefused,
-            (false, _) => DropReason::NoLink,
-        };
-        self.streams.on_refused(&mut step(cx, router), id, reason);
+        let client = connection.route.from;
+        let server = connection.route.to;
+        let layout = &cx.plan.layout;
+        let is_from_harness = client >= layout.processes.len();
+        let is_to_adapter = layout.client_of(server).is_some();
+        let is_linked =
+            client == server || is_from_harness || is_to_adapter || layout.has_link(client, server);
+
+        if !is_linked {
+            self.streams
+                .on_refused(&mut step(cx, router), id, DropReason::NoLink);
+        } else if !is_host_up {
+            self.streams
+                .on_refused(&mut step(cx, router), id, DropReason::ConnectionRefused);
+        } else {
+            let open = SocketCommand::Open {
+                connection: id,
+                node: server,
+                from: connection.addresses.client,
+                to: connection.addresses.server,
+            };
+            command(cx, open);
+        }
     }
 
     /// Applies the effects of the streams in order, until one causes an event.
@@ -266,11 +287,10 @@ impl Connections {
     fn apply_effect(&mut self, cx: &mut Context<'_>, router: &mut Router, effect: Effect) {
         match effect {
             Effect::Arrived(id) => {
-                let arrival = self
-                    .table
-                    .get(&id)
-                    .map(|it| ConnectionEvent::Arrived(id, it.route[1]));
-                self.events.extend(arrival);
+                if let Some(connection) = self.table.get(&id) {
+                    self.events
+                        .push_back(ConnectionEvent::Arrived(id, connection.route.to));
+                }
             }
             Effect::Established(id) => {
                 self.command_end(cx, End::client(id), SocketCommand::Establish(id));
@@ -302,7 +322,9 @@ impl Connections {
                 for end in [End::client(id), End::server(id)] {
                     self.command_end(cx, end, SocketCommand::Release(end));
                 }
-                if let Some(traffic) = self.table.remove(&id).and_then(|it| it.traffic) {
+                if let Some(connection) = self.table.remove(&id)
+                    && let Some(traffic) = connection.traffic
+                {
                     self.record_closed(cx, traffic, reason);
                 }
             }
@@ -311,7 +333,10 @@ impl Connections {
 
     /// Issues a command for `end`, unless that end belongs to the harness.
     fn command_end(&self, cx: &mut Context<'_>, end: End, socket_command: SocketCommand) {
-        let client = self.table.get(&end.connection).map(|it| it.client);
+        let client = self
+            .table
+            .get(&end.connection)
+            .map(|connection| connection.client);
         if end.side == Side::Server || matches!(client, Some(Party::Program(_))) {
             command(cx, socket_command);
         }
@@ -332,31 +357,41 @@ fn step<'r>(cx: &Context<'_>, router: &'r mut Router) -> Step<'r> {
 }
 
 /// Returns the route and the addresses of a connection that `host` opens between two addresses.
-fn find_route(
-    layout: &Layout,
-    host: usize,
-    [from, to]: [SocketAddr; 2],
-) -> (Route, [SocketAddr; 2]) {
-    let Some(peer) = find_peer_on_localhost(layout, host, to) else {
-        return ([host, layout.host_at(to.ip()).unwrap_or(host)], [from, to]);
+fn find_route(layout: &Layout, host: usize, requested: Addresses) -> (Route, Addresses) {
+    let server_ip = requested.server.ip();
+    let Some(peer) = find_peer_on_localhost(layout, host, requested.server) else {
+        let to = layout.host_at(server_ip).unwrap_or(host);
+        return (Route { from: host, to }, requested);
     };
-    let address = |host, port| match to.ip() {
-        IpAddr::V4(_) => SocketAddr::from((ipv4_address(host), port)),
-        IpAddr::V6(_) => SocketAddr::from((ipv6_address(host), port)),
+
+    let address_of = |endpoint, port| match server_ip {
+        IpAddr::V4(_) => SocketAddr::from((ipv4_address(endpoint), port)),
+        IpAddr::V6(_) => SocketAddr::from((ipv6_address(endpoint), port)),
     };
-    (
-        [host, peer],
-        [address(host, from.port()), address(peer, to.port())],
-    )
+    let route = Route {
+        from: host,
+        to: peer,
+    };
+    let addresses = Addresses {
+        client: address_of(host, requested.client.port()),
+        server: address_of(peer, requested.server.port()),
+    };
+    (route, addresses)
 }
 
 /// Returns the peer that a node means by a loopback address. Many programs take the port of a peer
 /// from their environment, but not its host.
 fn find_peer_on_localhost(layout: &Layout, node: usize, to: SocketAddr) -> Option<usize> {
-    let has_port = |host: &usize| layout.ports_on(*host).any(|port| port == to.port());
-    let mut candidates = (layout.hosts()).filter(|it| has_port(it) && layout.has_link(node, *it));
+    let has_port = |host| layout.ports_on(host).any(|port| port == to.port());
     // A node of an installed server may probe a port on which only it is expected to listen.
-    let is_local = !to.ip().is_loopback() || has_port(&node) || layout.has_adapters();
-    let peer = candidates.next().filter(|_| !is_local)?;
-    candidates.next().is_none().then_some(peer)
+    if !to.ip().is_loopback() || has_port(node) || layout.has_adapters() {
+        return None;
+    }
+
+    let mut candidates = layout
+        .hosts()
+        .filter(|&host| has_port(host) && layout.has_link(node, host));
+    let peer = candidates.next()?;
+    let is_unique = candidates.next().is_none();
+    is_unique.then_some(peer)
 }

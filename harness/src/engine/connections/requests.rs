@@ -8,14 +8,21 @@ pub(in crate::engine) use workloads::event::PartialResponse;
 use workloads::http::encode_request;
 use workloads::scenario::ipv4_address;
 
-use super::{ConnectionEvent, Connections, Party, step};
+use super::{Addresses, ConnectionEvent, Connections, Party, step};
 use crate::engine::context::Context;
 use crate::engine::ids::ClientId;
 use crate::engine::recorder::Message;
 use crate::engine::router::Router;
+use crate::engine::router::streams::Route;
 
 /// The range of source ports.
 const SOURCE_PORTS: std::ops::Range<u64> = 49_152..65_536;
+
+/// The start of every HTTP/1 response.
+const RESPONSE_PREFIX: &[u8] = b"HTTP/1.";
+
+/// Number of characters that an error quotes from a response that is not HTTP.
+const MAX_QUOTED_CHARS: usize = 40;
 
 /// The part of the harness that waits for a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,8 +54,16 @@ pub(in crate::engine) struct HttpResponse {
     pub(in crate::engine) body: Vec<u8>,
 }
 
-/// The response to a request, or the failure with the part of the response that has arrived.
-pub(in crate::engine) type HttpResult = Result<HttpResponse, (HttpFailure, PartialResponse)>;
+/// The end of a request that got no complete response.
+#[derive(Debug)]
+pub(in crate::engine) struct HttpError {
+    pub(in crate::engine) failure: HttpFailure,
+    /// The part of the response that has arrived.
+    pub(in crate::engine) partial: PartialResponse,
+}
+
+/// The result of a request of the harness.
+pub(in crate::engine) type HttpResult = Result<HttpResponse, HttpError>;
 
 impl Connections {
     /// Records the opening of a connection to a server's first port. Call `send_request` next.
@@ -58,29 +73,27 @@ impl Connections {
         requester: Requester,
         server: usize,
     ) -> ConnectionId {
-        let own = &mut self.own_count;
-        let (id, port) = (
-            2 * *own + 1,
-            SOURCE_PORTS.start + *own % (SOURCE_PORTS.end - SOURCE_PORTS.start),
-        );
-        *own += 1;
+        let id = 2 * self.own_count + 1;
+        let port_count = SOURCE_PORTS.end - SOURCE_PORTS.start;
+        let client_port = SOURCE_PORTS.start + self.own_count % port_count;
+        self.own_count += 1;
+
         let endpoint = match requester {
             Requester::Client(client) => cx.plan.layout.processes.len() + client.0,
             Requester::Check => cx.probe_endpoint(),
         };
-        let server_port = cx.plan.layout.processes[server].ports.first().copied();
-        let server = cx.plan.layout.processes[server].host;
-        let addresses = [
-            SocketAddr::from((ipv4_address(endpoint), port as u16)),
-            SocketAddr::from((ipv4_address(server), server_port.unwrap_or(0))),
-        ];
-        self.open(
-            cx,
-            id,
-            [endpoint, server],
-            addresses,
-            Party::Harness(Some(requester)),
-        );
+        let spec = &cx.plan.layout.processes[server];
+        let server_port = spec.ports.first().copied().unwrap_or(0);
+        let route = Route {
+            from: endpoint,
+            to: spec.host,
+        };
+        let addresses = Addresses {
+            client: SocketAddr::from((ipv4_address(route.from), client_port as u16)),
+            server: SocketAddr::from((ipv4_address(route.to), server_port)),
+        };
+
+        self.open(cx, id, route, addresses, Party::Harness(Some(requester)));
         id
     }
 
@@ -94,7 +107,7 @@ impl Connections {
     ) {
         let connection = &self.table[&id];
         let route = connection.route;
-        let bytes = encode_request(request, &connection.addresses[1].to_string());
+        let bytes = encode_request(request, &connection.addresses.server.to_string());
         self.record_sent(cx, End::client(id), bytes.as_bytes());
         self.streams.connect(&mut step(cx, router), id, route);
         self.streams
@@ -110,7 +123,8 @@ impl Connections {
         id: ConnectionId,
     ) -> PartialResponse {
         let partial = self.partial_response(id);
-        if self.take_requester(End::client(id)).is_some() {
+        let requester = self.take_requester(End::client(id));
+        if requester.is_some() {
             self.streams.crash(&mut step(cx, router), End::client(id));
             self.apply_effects(cx, router);
         }
@@ -140,7 +154,7 @@ impl Connections {
         failure: HttpFailure,
     ) {
         let partial = self.partial_response(end.connection);
-        self.finish_request(cx, router, end, Err((failure, partial)));
+        self.finish_request(cx, router, end, Err(HttpError { failure, partial }));
     }
 
     fn take_requester(&mut self, end: End) -> Option<Requester> {
@@ -152,23 +166,29 @@ impl Connections {
 
     fn partial_response(&self, id: ConnectionId) -> PartialResponse {
         let connection = self.table.get(&id);
-        let Some(traffic) = connection.and_then(|it| it.traffic.as_ref()) else {
+        let Some(traffic) = connection.and_then(|connection| connection.traffic.as_ref()) else {
             return PartialResponse::Nothing;
         };
-        let headers = traffic
-            .parser
-            .partial_response()
-            .into_iter()
-            .flat_map(|it| &it.headers);
-        let mut lengths = headers.filter(|(name, _)| name.eq_ignore_ascii_case("content-length"));
-        match &traffic.preview[..] {
-            [] => PartialResponse::Nothing,
-            bytes if bytes.iter().zip(b"HTTP/1.").all(|(a, b)| a == b) => {
-                PartialResponse::Incomplete(lengths.next().map(|(_, length)| length.clone()))
-            }
-            bytes => {
-                PartialResponse::NotHttp(String::from_utf8_lossy(bytes).chars().take(40).collect())
-            }
+        let preview = &traffic.preview;
+        if preview.is_empty() {
+            return PartialResponse::Nothing;
         }
+
+        let may_be_http =
+            preview.starts_with(RESPONSE_PREFIX) || RESPONSE_PREFIX.starts_with(preview);
+        if !may_be_http {
+            let text = String::from_utf8_lossy(preview);
+            return PartialResponse::NotHttp(text.chars().take(MAX_QUOTED_CHARS).collect());
+        }
+
+        let Some(response) = traffic.parser.partial_response() else {
+            return PartialResponse::Incomplete(None);
+        };
+        let content_length = response
+            .headers
+            .iter()
+            .find(|(name, _)| name.eq_ignore_ascii_case("content-length"))
+            .map(|(_, value)| value.clone());
+        PartialResponse::Incomplete(content_length)
     }
 }

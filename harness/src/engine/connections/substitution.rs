@@ -7,45 +7,82 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
+use bytes::Bytes;
 use vtime::Side;
 use workloads::Scenario;
 use workloads::event::NodeEventKind;
+use workloads::random::RandomStream;
 
 use crate::engine::context::Context;
 use crate::plan::Plan;
 
-/// The words of each task, by the index of its host.
-#[derive(Default)]
-pub(super) struct Substitutions(BTreeMap<usize, Vec<Swap>>);
+/// The letters of replacements. Without vowels and hexadecimal digits, a replacement is unlikely to
+/// occur in other data.
+const LETTERS: &[u8] = b"gjkmqvwxz";
 
+/// The words of all tasks.
+#[derive(Default)]
+pub(super) struct Substitutions {
+    swaps_by_host: BTreeMap<usize, Vec<Swap>>,
+}
+
+/// A word and its replacement, in each encoding that is recognized.
 struct Swap {
-    /// The word and its replacement: as text, in hexadecimal and in Base64.
-    encodings: [[String; 2]; 3],
+    text: WordPair,
+    hex: WordPair,
+    base64: WordPair,
+    /// Whether the task has sent the word.
     is_sent: bool,
 }
 
+/// A word and its replacement in one encoding. They have the same length.
+struct WordPair {
+    word: String,
+    replacement: String,
+}
+
 impl Swap {
-    fn new(pair: [String; 2]) -> Self {
-        let hex = |word: &String| word.bytes().map(|it| format!("{it:02x}")).collect();
-        let base64 = pair.each_ref().map(|word| STANDARD_NO_PAD.encode(word));
-        let hex = pair.each_ref().map(hex);
+    fn new(word: String, replacement: String) -> Self {
         Self {
-            encodings: [pair, hex, base64],
+            hex: WordPair {
+                word: encode_hex(&word),
+                replacement: encode_hex(&replacement),
+            },
+            base64: WordPair {
+                word: STANDARD_NO_PAD.encode(&word),
+                replacement: STANDARD_NO_PAD.encode(&replacement),
+            },
+            text: WordPair { word, replacement },
             is_sent: false,
         }
     }
 
+    /// If `bytes` starts with the word or its replacement, returns the other in the same encoding.
+    fn counterpart(&self, bytes: &[u8]) -> Option<&str> {
+        for pair in [&self.text, &self.hex, &self.base64] {
+            if bytes.starts_with(pair.word.as_bytes()) {
+                return Some(&pair.replacement);
+            }
+            if bytes.starts_with(pair.replacement.as_bytes()) {
+                return Some(&pair.word);
+            }
+        }
+        None
+    }
+
     /// Swaps the word and its replacement in `bytes`. Returns whether either occurred.
     fn apply(&self, bytes: &mut [u8]) -> bool {
-        let (mut at, mut is_found) = (0, false);
-        while at < bytes.len() {
-            let mut pairs = self.encodings.iter().flat_map(|[a, b]| [(a, b), (b, a)]);
-            let Some((_, new)) = pairs.find(|it| bytes[at..].starts_with(it.0.as_bytes())) else {
-                at += 1;
+        let mut offset = 0;
+        let mut is_found = false;
+        while offset < bytes.len() {
+            let Some(counterpart) = self.counterpart(&bytes[offset..]) else {
+                offset += 1;
                 continue;
             };
-            bytes[at..at + new.len()].copy_from_slice(new.as_bytes());
-            (at, is_found) = (at + new.len(), true);
+            let end = offset + counterpart.len();
+            bytes[offset..end].copy_from_slice(counterpart.as_bytes());
+            offset = end;
+            is_found = true;
         }
         is_found
     }
@@ -53,44 +90,62 @@ impl Swap {
 
 impl Substitutions {
     pub(super) fn new(plan: &Plan, scenario: &Scenario) -> Self {
-        // Without vowels and hexadecimal digits, a replacement is unlikely to occur in other data.
-        const LETTERS: &[u8] = b"gjkmqvwxz";
-        let (mut all, mut random) = (Self::default(), plan.seed.stream("randomize"));
+        let mut random = plan.seed.stream("randomize");
+        let mut swaps_by_host: BTreeMap<usize, Vec<Swap>> = BTreeMap::new();
         for process in &plan.layout.processes {
-            for word in process
-                .table
-                .iter()
-                .flat_map(|it| &scenario.processes[it.0].randomize)
-            {
-                let letters = word.bytes().filter_map(|_| random.choose(LETTERS));
-                let swap = Swap::new([word.clone(), letters.copied().map(char::from).collect()]);
-                all.0.entry(process.host).or_default().push(swap);
+            let Some((table_index, _)) = &process.table else {
+                continue;
+            };
+            for word in &scenario.processes[*table_index].randomize {
+                let swap = Swap::new(word.clone(), random_word(word.len(), &mut random));
+                swaps_by_host.entry(process.host).or_default().push(swap);
             }
         }
-        all
+        Self { swaps_by_host }
     }
 
     /// Rewrites the bytes of one write on a connection that `host` has opened. The first time that
-    /// the host sends a word, its replacement is recorded. Returns `None` if it has no words.
+    /// the host sends a word, its replacement is recorded.
     pub(super) fn apply(
         &mut self,
         cx: &mut Context<'_>,
         host: usize,
         sender: Side,
-        bytes: &[u8],
-    ) -> Option<Vec<u8>> {
-        let (swaps, mut bytes) = (self.0.get_mut(&host)?, bytes.to_vec());
+        bytes: &Bytes,
+    ) -> Bytes {
+        let Some(swaps) = self.swaps_by_host.get_mut(&host) else {
+            return bytes.clone();
+        };
+
+        let mut bytes = bytes.to_vec();
         for swap in swaps {
-            if swap.apply(&mut bytes)
-                && sender == Side::Client
-                && !std::mem::replace(&mut swap.is_sent, true)
-            {
-                let [word, replacement] = swap.encodings[0].clone();
-                cx.record_node_event(host, NodeEventKind::Randomized { word, replacement });
+            let is_found = swap.apply(&mut bytes);
+            if is_found && sender == Side::Client && !swap.is_sent {
+                swap.is_sent = true;
+                let event = NodeEventKind::Randomized {
+                    word: swap.text.word.clone(),
+                    replacement: swap.text.replacement.clone(),
+                };
+                cx.record_node_event(host, event);
             }
         }
-        Some(bytes)
+        bytes.into()
     }
+}
+
+/// Samples a word of `length` letters.
+fn random_word(length: usize, random: &mut RandomStream) -> String {
+    let mut word = String::new();
+    for _ in 0..length {
+        let letter = random.choose(LETTERS).expect("there are letters");
+        word.push(char::from(*letter));
+    }
+    word
+}
+
+/// Encodes a word in lowercase hexadecimal.
+fn encode_hex(word: &str) -> String {
+    word.bytes().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]
@@ -99,7 +154,7 @@ mod tests {
 
     #[test]
     fn swaps_each_encoding_in_both_directions() {
-        let swap = Swap::new(["beta", "zzzz"].map(String::from));
+        let swap = Swap::new("beta".to_owned(), "zzzz".to_owned());
         let mut bytes = *b"v=beta&zzzz 62657461 YmV0YQ== bet";
         assert!(swap.apply(&mut bytes));
         assert_eq!(&bytes, b"v=zzzz&beta 7a7a7a7a enp6eg== bet");

@@ -11,8 +11,8 @@
 
 use core::net::SocketAddr;
 use std::collections::VecDeque;
-use std::sync::Arc;
 
+use results::document::TrafficCounts;
 use serde_json::{Value, json};
 use vtime::{End, Side};
 use workloads::event::{DropReason, MessageEventKind, MessageNote};
@@ -32,21 +32,47 @@ const DATA_PREVIEW_BYTES: usize = 200;
 /// Number of bytes of an HTTP body that the journal shows.
 const BODY_PREVIEW_BYTES: usize = 4096;
 
+/// Minimum length of the printable strings that the journal shows of binary data.
+const MIN_STRING_BYTES: usize = 3;
+
+/// Number of hexadecimal digits in the hash of a `data` message.
+const HASH_DIGITS: usize = 8;
+
+/// The headers that HTTP libraries add to every response. The journal omits them.
+const TRANSPORT_HEADERS: [&str; 7] = [
+    "connection",
+    "content-length",
+    "content-type",
+    "date",
+    "keep-alive",
+    "server",
+    "transfer-encoding",
+];
+
 /// The messages of one connection. Arrays are indexed by the side that sends.
 pub(super) struct Traffic {
     opening: Message,
+    hosts: Route,
     /// The endpoints that own the sockets, which need not be the first processes of their hosts.
     pub(super) processes: Route,
     pub(super) parser: ConnectionParser,
     sent_bytes: [u64; 2],
     delivered_bytes: [u64; 2],
     in_flight: [VecDeque<InFlight>; 2],
-    /// The message ID and the text of each request that has no response yet.
-    requests: VecDeque<(u64, String)>,
+    /// The requests that have no response yet.
+    requests: VecDeque<PendingRequest>,
     /// The first bytes from the server.
     pub(super) preview: Vec<u8>,
 }
 
+/// An HTTP request that waits for its final response.
+struct PendingRequest {
+    message_id: u64,
+    /// The method, the path and the start of the body.
+    text: String,
+}
+
+/// A message that has been sent and has not arrived yet.
 struct InFlight {
     /// The number of delivered bytes at which the message has arrived. `None` means at EOF.
     offset: Option<u64>,
@@ -59,25 +85,27 @@ struct InFlight {
 impl Traffic {
     /// Records that a connection is being opened.
     pub(super) fn open(cx: &mut Context<'_>, route: Route, to: SocketAddr, client: Party) -> Self {
-        let names = route.map(|endpoint| cx.name(endpoint));
-        let body = json!({"type": "connection", "port": to.port()});
-        let has_adapter = route.iter().any(|it| cx.client_of(*it).is_some());
         let layout = &cx.plan.layout;
-        let server = layout
-            .processes_on(route[1])
-            .find(|it| layout.processes[*it].ports.contains(&to.port()));
-        let processes = [
-            if let Party::Program(it) = client {
-                it
-            } else {
-                route[0]
-            },
-            server.unwrap_or(route[1]),
-        ];
-        let is_internal = matches!(client, Party::Program(_)) && !has_adapter;
-        let opening = record_traffic(cx, names, processes, &body, is_internal);
+        let client_process = match client {
+            Party::Program(process) => process,
+            Party::Harness(_) => route.from,
+        };
+        let server_process = layout
+            .processes_on(route.to)
+            .find(|&process| layout.processes[process].ports.contains(&to.port()))
+            .unwrap_or(route.to);
+        let processes = Route {
+            from: client_process,
+            to: server_process,
+        };
+
+        let body = json!({"type": "connection", "port": to.port()});
+        let is_internal = matches!(client, Party::Program(_)) && !has_adapter(cx, route);
+        let opening = record_traffic(cx, route, processes, &body, is_internal);
+
         Self {
             opening,
+            hosts: route,
             processes,
             parser: match client {
                 Party::Program(_) => ConnectionParser::default(),
@@ -90,24 +118,112 @@ impl Traffic {
             preview: Vec::new(),
         }
     }
+
+    /// Records an HTTP message that arrives with the byte at `offset`, or with EOF if it is `None`.
+    fn record_http(
+        &mut self,
+        cx: &mut Context<'_>,
+        counts: &mut TrafficCounts,
+        sender: Side,
+        offset: Option<u64>,
+        http: HttpMessage,
+    ) {
+        let preview = &http.body[..http.body.len().min(BODY_PREVIEW_BYTES)];
+        let text = String::from_utf8_lossy(preview);
+
+        let mut answered_request = None;
+        let mut body = match &http.start_line {
+            StartLine::Request { method, path } => {
+                let message_id = cx.messages.total;
+                self.requests.push_back(PendingRequest {
+                    message_id,
+                    text: format!("{method} {path}\n{text}"),
+                });
+                counts.requests += 1;
+                json!({"type": "request", "msg_id": message_id, "method": method, "path": path})
+            }
+            StartLine::Response { status } => {
+                let is_final = *status >= 200;
+                if is_final {
+                    answered_request = self.requests.pop_front();
+                    counts.responses += 1;
+                }
+                describe_response(*status, &http.headers, answered_request.as_ref())
+            }
+        };
+
+        // Rules can then match the fields of a JSON body.
+        body["body"] = match serde_json::from_slice::<Value>(preview) {
+            Ok(json) if json.is_object() || json.is_array() => json,
+            _ => text.into(),
+        };
+        body["bytes"] = http.body_bytes.into();
+
+        let message = self.record_message(cx, sender, body);
+        self.in_flight[sender as usize].push_back(InFlight {
+            offset,
+            message,
+            http: Some(http),
+            request: answered_request.map(|request| request.text),
+        });
+    }
+
+    /// Records bytes that complete no HTTP message, and that follow `start` earlier ones.
+    fn record_data(&mut self, cx: &mut Context<'_>, sender: Side, start: u64, bytes: &[u8]) {
+        let message = self.record_message(cx, sender, describe_data(bytes));
+        self.in_flight[sender as usize].push_back(InFlight {
+            offset: Some(start + 1),
+            message,
+            http: None,
+            request: None,
+        });
+    }
+
+    /// Records that `sender` sends a message on this connection.
+    fn record_message(&self, cx: &mut Context<'_>, sender: Side, mut body: Value) -> Message {
+        body["connection"] = self.opening.id.into();
+        let hosts = self.hosts.starting_at(sender);
+        let processes = self.processes.starting_at(sender);
+        record_traffic(cx, hosts, processes, &body, self.opening.between_nodes)
+    }
+
+    /// Removes and returns the oldest message of `sender`, if it has arrived.
+    fn pop_arrived(&mut self, sender: Side, is_eof: bool) -> Option<InFlight> {
+        let side = sender as usize;
+        let delivered_bytes = self.delivered_bytes[side];
+        self.in_flight[side].pop_front_if(|entry| match entry.offset {
+            Some(offset) => offset <= delivered_bytes,
+            None => is_eof && delivered_bytes == self.sent_bytes[side],
+        })
+    }
+}
+
+/// Returns whether one end of a route is an adapter.
+pub(super) fn has_adapter(cx: &Context<'_>, route: Route) -> bool {
+    cx.client_of(route.from).is_some() || cx.client_of(route.to).is_some()
 }
 
 /// Records that a message is sent between two hosts, by and to the given processes.
 pub(super) fn record_traffic(
     cx: &mut Context<'_>,
-    [src, dest]: [Arc<str>; 2],
+    hosts: Route,
     processes: Route,
     body: &Value,
     is_internal: bool,
 ) -> Message {
+    let src = cx.name(hosts.from);
+    let dest = cx.name(hosts.to);
+    let sender = cx.name(processes.from);
+    let receiver = cx.name(processes.to);
+    let note = if sender == src && receiver == dest {
+        None
+    } else {
+        Some(MessageNote::Between([sender, receiver]))
+    };
+
     let body = serde_json::value::to_raw_value(body).expect("JSON values are serializable");
-    let ends = Some(processes.map(|it| cx.name(it))).filter(|it| it.each_ref() != [&src, &dest]);
     let message = cx.new_message(src, dest, body.into(), is_internal);
-    cx.record_message(
-        MessageEventKind::Send,
-        &message,
-        ends.map(MessageNote::Between),
-    );
+    cx.record_message(MessageEventKind::Send, &message, note);
     message
 }
 
@@ -117,118 +233,48 @@ impl Connections {
     }
 
     /// Records the messages that `sender` completes with `bytes`, and the remaining bytes as data.
-    pub(super) fn record_sent(
-        &mut self,
-        cx: &mut Context<'_>,
-        sender: End,
-        bytes: &[u8],
-    ) -> Option<()> {
-        let traffic = self.traffic(sender)?;
+    pub(super) fn record_sent(&mut self, cx: &mut Context<'_>, sender: End, bytes: &[u8]) {
+        let Some(connection) = self.table.get_mut(&sender.connection) else {
+            return;
+        };
+        let Some(traffic) = &mut connection.traffic else {
+            return;
+        };
+
         let start = traffic.sent_bytes[sender.side as usize];
         traffic.sent_bytes[sender.side as usize] += bytes.len() as u64;
-        let mut complete = Vec::new();
-        match sender.side {
-            Side::Client => traffic
-                .parser
-                .feed_client(bytes, &mut |it| complete.push(it)),
-            Side::Server => traffic
-                .parser
-                .feed_server(bytes, &mut |it| complete.push(it)),
-        }
         if sender.side == Side::Server && start == 0 {
             traffic.preview = bytes[..bytes.len().min(DATA_PREVIEW_BYTES)].to_vec();
         }
-        let end = complete.last().map_or(start, |last| last.end_offset);
-        for message in complete {
-            self.record_http(cx, sender, Some(message.end_offset), message);
+
+        let mut messages = Vec::new();
+        let mut on_message = |message| messages.push(message);
+        match sender.side {
+            Side::Client => traffic.parser.feed_client(bytes, &mut on_message),
+            Side::Server => traffic.parser.feed_server(bytes, &mut on_message),
         }
+
+        let mut end = start;
+        for message in messages {
+            end = message.end_offset;
+            traffic.record_http(cx, &mut self.counts, sender.side, Some(end), message);
+        }
+
         let rest = &bytes[(end - start) as usize..];
-        let body = (!rest.is_empty()).then(|| describe_data(rest))?;
-        self.push_in_flight(cx, sender, Some(end + 1), body, None, None)
+        if !rest.is_empty() {
+            traffic.record_data(cx, sender.side, end, rest);
+        }
     }
 
     /// Records a response whose end is marked by the server closing the connection.
-    pub(super) fn record_eof(&mut self, cx: &mut Context<'_>, sender: End) -> Option<()> {
-        let mut last = None;
-        let traffic = self
-            .traffic(sender)
-            .filter(|_| sender.side == Side::Server)?;
-        traffic
-            .parser
-            .on_server_eof(&mut |message| last = Some(message));
-        self.record_http(cx, sender, None, last?)
-    }
-
-    fn record_http(
-        &mut self,
-        cx: &mut Context<'_>,
-        sender: End,
-        offset: Option<u64>,
-        http: HttpMessage,
-    ) -> Option<()> {
-        let id = cx.messages.total;
-        let traffic = self.traffic(sender)?;
-        let preview = &http.body[..http.body.len().min(BODY_PREVIEW_BYTES)];
-        let text = String::from_utf8_lossy(preview);
-        let mut request = None;
-        let mut body = match &http.start_line {
-            StartLine::Request { method, path } => {
-                traffic
-                    .requests
-                    .push_back((id, format!("{method} {path}\n{text}")));
-                self.counts.requests += 1;
-                json!({"type": "request", "msg_id": id, "method": method, "path": path})
-            }
-            StartLine::Response { status } => {
-                let answered = traffic.requests.pop_front_if(|_| *status >= 200);
-                let mut body = json!({"type": "response", "status": status});
-                if let Some((id, text)) = answered {
-                    (body["in_reply_to"], request) = (id.into(), Some(text));
-                }
-                let mut headers = http.headers.clone();
-                headers.retain(|(name, _)| !is_transport_header(name));
-                if !headers.is_empty() {
-                    body["headers"] = decode_response(*status, &headers, &[])["headers"].take();
-                }
-                self.counts.responses += u64::from(*status >= 200);
-                body
-            }
-        };
-        // Rules can then match the fields of a JSON body.
-        let fields = serde_json::from_slice(preview)
-            .ok()
-            .filter(|it: &Value| it.is_object() || it.is_array());
-        body["body"] = fields.unwrap_or_else(|| text.into());
-        body["bytes"] = http.body_bytes.into();
-        self.push_in_flight(cx, sender, offset, body, Some(http), request)
-    }
-
-    fn push_in_flight(
-        &mut self,
-        cx: &mut Context<'_>,
-        sender: End,
-        offset: Option<u64>,
-        mut body: Value,
-        http: Option<HttpMessage>,
-        request: Option<String>,
-    ) -> Option<()> {
-        let opening = self.traffic(sender)?.opening.clone();
-        body["connection"] = opening.id.into();
-        let names = match sender.side {
-            Side::Client => [opening.src, opening.dest],
-            Side::Server => [opening.dest, opening.src],
-        };
-        let mut processes = self.traffic(sender)?.processes;
-        processes.rotate_left(sender.side as usize);
-        let message = record_traffic(cx, names, processes, &body, opening.between_nodes);
-        let entry = InFlight {
-            offset,
-            message,
-            http,
-            request,
-        };
-        self.traffic(sender)?.in_flight[sender.side as usize].push_back(entry);
-        Some(())
+    pub(super) fn record_eof(&mut self, cx: &mut Context<'_>, sender: End) {
+        if sender.side == Side::Server
+            && let Some(connection) = self.table.get_mut(&sender.connection)
+            && let Some(traffic) = &mut connection.traffic
+            && let Some(response) = traffic.parser.on_server_eof()
+        {
+            traffic.record_http(cx, &mut self.counts, Side::Server, None, response);
+        }
     }
 
     /// Records that `receiver` got `count` more bytes, or EOF if it is `None`.
@@ -238,29 +284,26 @@ impl Connections {
         router: &mut Router,
         receiver: End,
         count: Option<u64>,
-    ) -> Option<()> {
-        let side = receiver.peer().side as usize;
-        let route = self.table.get(&receiver.connection)?.route;
-        let traffic = self.traffic(receiver)?;
-        traffic.delivered_bytes[side] += count.unwrap_or(0);
-        let (delivered, is_complete) = (
-            traffic.delivered_bytes[side],
-            traffic.delivered_bytes[side] == traffic.sent_bytes[side],
-        );
-        let has_arrived = |it: &mut InFlight| {
-            it.offset
-                .map_or(count.is_none() && is_complete, |at| at <= delivered)
+    ) {
+        let Some(traffic) = self.traffic(receiver) else {
+            return;
         };
+        let route = traffic.hosts;
+        let sender = receiver.peer().side;
         if let Some(count) = count {
+            traffic.delivered_bytes[sender as usize] += count;
             self.counts.bytes += count;
             self.events.push_back(ConnectionEvent::DataDelivered(route));
         }
-        while let Some(entry) = self.traffic(receiver)?.in_flight[side].pop_front_if(has_arrived) {
+
+        let is_eof = count.is_none();
+        while let Some(traffic) = self.traffic(receiver)
+            && let Some(entry) = traffic.pop_arrived(sender, is_eof)
+        {
             cx.record_message(MessageEventKind::Deliver, &entry.message, None);
             if let Some(http) = entry.http
-                && let StartLine::Response {
-                    status: status @ 200..,
-                } = http.start_line
+                && let StartLine::Response { status } = http.start_line
+                && status >= 200
             {
                 let response = HttpResponse {
                     message: entry.message,
@@ -269,12 +312,12 @@ impl Connections {
                     body: http.body,
                 };
                 self.finish_request(cx, router, receiver, Ok(response));
-                let acknowledged = entry.request.filter(|_| status < 300);
+
+                let acknowledged = if status < 300 { entry.request } else { None };
                 self.events
                     .push_back(ConnectionEvent::ResponseDelivered(route, acknowledged));
             }
         }
-        Some(())
     }
 
     /// Records the end of a connection, and drops its messages that are still in flight.
@@ -287,47 +330,74 @@ impl Connections {
         let mut lost: Vec<InFlight> = traffic.in_flight.into_iter().flatten().collect();
         lost.sort_unstable_by_key(|entry| entry.message.id);
         for entry in lost {
-            self.counts.lost += u64::from(entry.http.is_some());
+            if entry.http.is_some() {
+                self.counts.lost += 1;
+            }
             cx.record_drop(&entry.message, reason.unwrap_or(DropReason::ResetByPeer));
         }
-        self.counts.broken += u64::from(reason.is_some());
-        let kind = reason.map_or(MessageEventKind::Deliver, |_| MessageEventKind::Drop);
-        let bytes = traffic.delivered_bytes;
-        cx.record_message(
-            kind,
-            &traffic.opening,
-            Some(MessageNote::Closed { reason, bytes }),
-        );
+
+        let note = MessageNote::Closed {
+            reason,
+            bytes: traffic.delivered_bytes,
+        };
+        if reason.is_some() {
+            self.counts.broken += 1;
+            cx.record_message(MessageEventKind::Drop, &traffic.opening, Some(note));
+        } else {
+            cx.record_message(MessageEventKind::Deliver, &traffic.opening, Some(note));
+        }
     }
 }
 
-/// Returns whether a header is one that HTTP libraries add to every response. The journal omits it.
+/// Returns the fields of a `response` message that come from its status line and its headers.
+fn describe_response(
+    status: u16,
+    headers: &[(String, String)],
+    request: Option<&PendingRequest>,
+) -> Value {
+    let mut body = json!({"type": "response", "status": status});
+    if let Some(request) = request {
+        body["in_reply_to"] = request.message_id.into();
+    }
+
+    let mut headers = headers.to_vec();
+    headers.retain(|(name, _)| !is_transport_header(name));
+    if !headers.is_empty() {
+        let mut response = decode_response(status, &headers, &[]);
+        body["headers"] = response["headers"].take();
+    }
+    body
+}
+
 fn is_transport_header(name: &str) -> bool {
-    const NAMES: &str =
-        "connection content-length content-type date keep-alive server transfer-encoding";
-    NAMES
-        .split(' ')
-        .any(|known| name.eq_ignore_ascii_case(known))
+    TRANSPORT_HEADERS
+        .iter()
+        .any(|header| name.eq_ignore_ascii_case(header))
+}
+
+/// Returns whether a character stands for invalid UTF-8, or is a control character that text lacks.
+fn is_binary(character: char) -> bool {
+    let is_whitespace = matches!(character, '\r' | '\n' | '\t');
+    character == char::REPLACEMENT_CHARACTER || (character.is_control() && !is_whitespace)
 }
 
 /// Returns the body of a `data` message. Of binary data, it has the text that `strings` would show.
 pub(super) fn describe_data(bytes: &[u8]) -> Value {
     let preview = String::from_utf8_lossy(&bytes[..bytes.len().min(DATA_PREVIEW_BYTES)]);
-    let is_binary =
-        |it: char| it == char::REPLACEMENT_CHARACTER || it.is_control() && !"\r\n\t".contains(it);
-    let text = match preview.contains(is_binary) {
-        true => Vec::from_iter(
-            preview
-                .split(is_binary)
-                .map(str::trim)
-                .filter(|it| it.len() >= 3),
-        )
-        .join(" "),
-        false => preview.into_owned(),
+    let text = if preview.contains(is_binary) {
+        let strings: Vec<&str> = preview
+            .split(is_binary)
+            .map(str::trim)
+            .filter(|string| string.len() >= MIN_STRING_BYTES)
+            .collect();
+        strings.join(" ")
+    } else {
+        preview.into_owned()
     };
+
     let mut body = json!({"type": "data", "bytes": bytes.len(), "text": text});
     if text.as_bytes() != bytes {
-        body["hash"] = blake3::hash(bytes).to_hex()[..8].into();
+        body["hash"] = blake3::hash(bytes).to_hex()[..HASH_DIGITS].into();
     }
     body
 }

@@ -39,28 +39,30 @@ pub(in crate::engine) fn check(
     time: Duration,
     limit: Option<Duration>,
 ) {
-    node.compute_time = limit.map_or(Duration::ZERO, |_| node.compute_time + time);
-    let Some(limit) = limit.filter(|limit| node.compute_time >= *limit) else {
+    let Some(limit) = limit else {
+        node.compute_time = Duration::ZERO;
         return;
     };
-    let cpu_ms = limit.as_millis() as u64;
-    let details = ProblemDetails::message(node.last_message.as_ref().map(|it| it.id));
+    node.compute_time += time;
+    if node.compute_time < limit {
+        return;
+    }
+
+    let symptom = Symptom::EndlessLoop {
+        cpu_ms: limit.as_millis() as u64,
+    };
+    let details = ProblemDetails::message(node.last_message.as_ref().map(|message| message.id));
     let problem = match node.role {
         Role::Node => Problem::EndlessLoop,
         _ => Problem::TimedOut,
     };
-    cx.report_problem(
-        node.index,
-        problem,
-        Symptom::EndlessLoop { cpu_ms },
-        details,
-    );
+    cx.report_problem(node.index, problem, symptom, details);
     cx.abort_reason = Some(EndReason::EndlessLoop);
 }
 
 #[cfg(test)]
 mod tests {
-    use workloads::event::{NodeEventKind, Problem, Symptom};
+    use workloads::event::{NodeEventKind, Problem, ProblemEvent, Symptom};
     use workloads::random::Seed;
     use workloads::{Event, RunOptions, scenario_by_name};
 
@@ -80,6 +82,16 @@ mod tests {
         Input::Computing(0, computation)
     }
 
+    /// Returns the problem that `output` reports, if any.
+    fn as_problem(output: &Output) -> Option<&ProblemEvent> {
+        if let Output::Event(Event::Node(event)) = output
+            && let NodeEventKind::Problem(problem) = &event.kind
+        {
+            return Some(problem);
+        }
+        None
+    }
+
     #[test]
     fn infinite_loop_is_reported_only_with_pending_request() {
         let options = RunOptions {
@@ -94,37 +106,37 @@ mod tests {
             max_lines_per_second: None,
         };
         let echo = scenario_by_name("echo").expect("a workload");
-        let mut core = Engine::new(&plan, echo, limits);
+        let mut engine = Engine::new(&plan, echo, limits);
+
         let mut out = Vec::new();
-        core.start(&mut out);
-        core.step(0, Input::Started(0), &mut out);
-        core.step(0, computing_input(9), &mut out);
+        engine.start(&mut out);
+        engine.step(0, Input::Started(0), &mut out);
+        engine.step(0, computing_input(9), &mut out);
+
         let init_ok = br#"{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#;
-        core.step(1, Input::Line(0, init_ok), &mut out);
-        core.step(2, computing_input(60), &mut out);
+        engine.step(1, Input::Line(0, init_ok), &mut out);
+        engine.step(2, computing_input(60), &mut out);
         assert!(
-            !out.iter().any(|o| matches!(o, Output::Done)),
+            !out.iter().any(|output| matches!(output, Output::Done)),
             "no request is pending, so the run must continue"
         );
+
         out.clear();
-        while !out.iter().any(|o| matches!(o, Output::Send(..))) {
-            let next_ns = core.next_deadline_ns().expect("a client timer is pending");
-            core.step(next_ns, Input::Tick, &mut out);
+        while !out.iter().any(|output| matches!(output, Output::Send(..))) {
+            let next_ns = engine
+                .next_deadline_ns()
+                .expect("a client timer is pending");
+            engine.step(next_ns, Input::Tick, &mut out);
         }
-        core.step(0, computing_input(4), &mut out);
+
+        engine.step(0, computing_input(4), &mut out);
         assert!(
             !matches!(out.last(), Some(Output::Done)),
             "within the limit"
         );
-        core.step(0, computing_input(1), &mut out);
-        let reported = out.iter().find_map(|output| match output {
-            Output::Event(Event::Node(event)) => match &event.kind {
-                NodeEventKind::Problem(problem) => Some(problem),
-                _ => None,
-            },
-            _ => None,
-        });
-        let reported = reported.expect("an endless loop");
+
+        engine.step(0, computing_input(1), &mut out);
+        let reported = out.iter().find_map(as_problem).expect("an endless loop");
         assert_eq!(reported.problem, Problem::EndlessLoop);
         assert_eq!(reported.symptom, Symptom::EndlessLoop { cpu_ms: 5000 });
         assert_eq!(reported.message, Some(2));

@@ -52,14 +52,23 @@ pub(super) struct FinalChecks<'a> {
 
 impl<'a> FinalChecks<'a> {
     pub(super) fn new(scenario: &'a Scenario, layout: &Layout) -> Self {
-        let subject = |check: &Check| check.subject(layout).expect("the plan has been validated");
-        let conditions = scenario.checks.iter().flat_map(|it| match &it.target {
-            CheckTarget::Traffic(all) => all.as_slice(),
-            _ => &[],
-        });
+        let mut checks = Vec::new();
+        let mut awaited_traffic = Vec::new();
+        for check in &scenario.checks {
+            let subject = check.subject(layout).expect("the plan has been validated");
+            checks.push((check, subject));
+
+            if let CheckTarget::Traffic(conditions) = &check.target {
+                let with_pattern = conditions
+                    .iter()
+                    .filter(|condition| condition.request.is_some());
+                awaited_traffic.extend(with_pattern);
+            }
+        }
+
         Self {
-            checks: scenario.checks.iter().map(|it| (it, subject(it))).collect(),
-            awaited_traffic: conditions.filter(|it| it.request.is_some()).collect(),
+            checks,
+            awaited_traffic,
             ..Self::default()
         }
     }
@@ -82,9 +91,15 @@ impl<'a> FinalChecks<'a> {
     /// Records the delivery of an HTTP response on a link. `acknowledged` is the text of its
     /// request if it has a 2xx status.
     pub(super) fn on_response_delivered(&mut self, link: (&str, &str), acknowledged: Option<&str>) {
+        let Some(request) = acknowledged else {
+            return;
+        };
         self.awaited_traffic.retain(|condition| {
-            let mut matches = condition.request.iter().zip(acknowledged);
-            !condition.includes(link) || !matches.any(|(pattern, it)| pattern.check(it).is_ok())
+            let Some(pattern) = &condition.request else {
+                return true;
+            };
+            let is_met = condition.includes(link) && pattern.check(request).is_ok();
+            !is_met
         });
     }
 
@@ -92,8 +107,9 @@ impl<'a> FinalChecks<'a> {
         if condition.request.is_some() {
             return !self.awaited_traffic.contains(&condition);
         }
-        let mut routes = self.used_routes.iter();
-        routes.any(|[from, to]| condition.includes((&cx.name(*from), &cx.name(*to))))
+        self.used_routes
+            .iter()
+            .any(|route| condition.includes((&cx.name(route.from), &cx.name(route.to))))
     }
 
     /// Starts a round of checks.
@@ -116,25 +132,30 @@ impl<'a> FinalChecks<'a> {
                     return None;
                 }
                 CheckTarget::Http { path, .. } => {
-                    let fields = [("method", "GET"), ("path", path)];
-                    let fields = fields.map(|(name, text)| (name.to_owned(), text.into()));
-                    return Some(CheckAction::Probe(subject, Body::from_iter(fields)));
+                    let mut request = Body::new();
+                    request.insert("method".to_owned(), "GET".into());
+                    request.insert("path".to_owned(), path.as_str().into());
+                    return Some(CheckAction::Probe(subject, request));
                 }
                 CheckTarget::Exit(code) => {
-                    let is_wrong =
-                        |it: &usize| nodes[*it].has_exited_with(*code) == check.is_negated;
-                    let copy = cx
-                        .plan
-                        .layout
+                    // The first copy of the task that fails the check becomes its subject.
+                    let layout = &cx.plan.layout;
+                    let must_match = !check.is_negated;
+                    let new_subject = layout
                         .copies_of(subject)
-                        .find(is_wrong)
+                        .find(|&copy| nodes[copy].has_exited_with(*code) != must_match)
                         .unwrap_or(subject);
-                    self.checks[self.outcomes.len()].1 = copy;
-                    verdicts::check_exit(&nodes[copy], *code)
+                    self.checks[self.outcomes.len()] = (check, new_subject);
+                    verdicts::check_exit(&nodes[new_subject], *code)
                 }
-                CheckTarget::Traffic(all) => {
-                    let missing = all.iter().position(|it| !self.is_traffic_met(cx, it));
-                    missing.map_or(Ok(()), |index| Err(CheckFailure::NoTraffic(index)))
+                CheckTarget::Traffic(conditions) => {
+                    let first_unmet = conditions
+                        .iter()
+                        .position(|condition| !self.is_traffic_met(cx, condition));
+                    match first_unmet {
+                        Some(index) => Err(CheckFailure::NoTraffic(index)),
+                        None => Ok(()),
+                    }
                 }
             };
             self.outcomes.push(verdicts::conclude(check, outcome));
@@ -187,12 +208,18 @@ impl<'a> FinalChecks<'a> {
         let Phase::Checks { start_ns, can_wait } = cx.phase else {
             return None;
         };
-        let results = self.checks.iter().zip(&self.outcomes);
-        let failing = results.filter(|(_, outcome)| outcome.is_err());
-        let deadlines = failing.map(|((check, _), _)| start_ns + (check.within_s * 1e9) as TimeNs);
-        let Some(deadline_ns) = deadlines.max().filter(|ns| can_wait && *ns > cx.now_ns) else {
+
+        let mut deadline_ns = 0;
+        for ((check, _), outcome) in self.checks.iter().zip(&self.outcomes) {
+            if outcome.is_err() {
+                let within_ns = (check.within_s * 1e9) as TimeNs;
+                deadline_ns = deadline_ns.max(start_ns + within_ns);
+            }
+        }
+        if !can_wait || deadline_ns <= cx.now_ns {
             return Some(CheckAction::Report);
-        };
+        }
+
         let pause_ns = MIN_PAUSE_NS.max((cx.now_ns - start_ns) / 4);
         cx.schedule_in(pause_ns.min(deadline_ns - cx.now_ns), Timer::CheckRound);
         None

@@ -16,14 +16,17 @@ pub(super) type Outcome = Result<(), CheckFailure>;
 
 /// Applies a check's negation to the outcome of its condition.
 pub(super) fn conclude(check: &Check, condition: Outcome) -> Outcome {
+    if !check.is_negated {
+        return condition;
+    }
+
     // A missing page is a proper way to hide data, but says nothing about server errors.
     let forbids_error = matches!(check.target, CheckTarget::Http { status: 500.., .. });
-    match (condition, check.is_negated) {
-        (condition, false) => condition,
-        (Ok(()), true) => Err(CheckFailure::Forbidden),
-        (Err(CheckFailure::NoFile), true) if !check.may_be_missing => Err(CheckFailure::NoFile),
-        (missing @ Err(CheckFailure::WrongStatus(404)), true) if forbids_error => missing,
-        (Err(_), true) => Ok(()),
+    match condition {
+        Ok(()) => Err(CheckFailure::Forbidden),
+        Err(CheckFailure::NoFile) if !check.may_be_missing => condition,
+        Err(CheckFailure::WrongStatus(404)) if forbids_error => condition,
+        Err(_) => Ok(()),
     }
 }
 
@@ -32,30 +35,41 @@ pub(super) fn check_file(check: &Check, owner: &Node, contents: &io::Result<Vec<
     let CheckTarget::File { expected, .. } = &check.target else {
         return Ok(());
     };
-    match (contents, &owner.outcome) {
-        (Ok(bytes), _) => expected
-            .check(&String::from_utf8_lossy(bytes))
-            .map_err(CheckFailure::WrongFile),
-        (Err(_), Some(TaskOutcome::Exited(exit))) if exit.status != ExitStatus::Code(0) => {
-            Err(CheckFailure::OwnerCrashed {
-                process: owner.id.to_string(),
-                exit: Box::new(exit.clone()),
-            })
+    let error = match contents {
+        Ok(bytes) => {
+            let text = String::from_utf8_lossy(bytes);
+            return expected.check(&text).map_err(CheckFailure::WrongFile);
         }
-        (Err(error), _) if error.kind() == io::ErrorKind::NotFound => Err(CheckFailure::NoFile),
-        (Err(error), _) => Err(CheckFailure::UnreadableFile(error.to_string())),
+        Err(error) => error,
+    };
+
+    if let Some(TaskOutcome::Exited(exit)) = &owner.outcome
+        && exit.status != ExitStatus::Code(0)
+    {
+        Err(CheckFailure::OwnerCrashed {
+            process: owner.id.to_string(),
+            exit: Box::new(exit.clone()),
+        })
+    } else if error.kind() == io::ErrorKind::NotFound {
+        Err(CheckFailure::NoFile)
+    } else {
+        Err(CheckFailure::UnreadableFile(error.to_string()))
     }
 }
 
 /// Checks the exit code of a task.
 pub(super) fn check_exit(node: &Node, expected: i32) -> Outcome {
-    Err(CheckFailure::WrongExit(match &node.outcome {
-        _ if node.has_exited_with(expected) => return Ok(()),
+    if node.has_exited_with(expected) {
+        return Ok(());
+    }
+
+    let outcome = match &node.outcome {
         Some(outcome) => outcome.clone(),
         None if node.state == NodeState::Queued => TaskOutcome::NotRun,
         None if node.has_stopped() => TaskOutcome::Killed,
         None => TaskOutcome::Running,
-    }))
+    };
+    Err(CheckFailure::WrongExit(outcome))
 }
 
 /// Checks the response to a `get` check.
@@ -66,17 +80,20 @@ pub(super) fn check_response(check: &Check, result: &HttpResult) -> Outcome {
     else {
         return Ok(());
     };
+
     match result {
-        Err((HttpFailure::Refused, _)) => Err(CheckFailure::Refused),
-        Err((failure, partial)) => Err(CheckFailure::NoResponse {
-            timeout_s: (*failure == HttpFailure::TimedOut).then_some(PROBE_TIMEOUT_S),
-            partial: partial.clone(),
+        Err(error) if error.failure == HttpFailure::Refused => Err(CheckFailure::Refused),
+        Err(error) => Err(CheckFailure::NoResponse {
+            timeout_s: (error.failure == HttpFailure::TimedOut).then_some(PROBE_TIMEOUT_S),
+            partial: error.partial.clone(),
         }),
         Ok(http) if http.status != *status => Err(CheckFailure::WrongStatus(http.status)),
         Ok(http) => {
+            let Some(expected) = expected else {
+                return Ok(());
+            };
             let body = String::from_utf8_lossy(&http.body);
-            let result = expected.as_ref().map_or(Ok(()), |it| it.check(&body));
-            result.map_err(CheckFailure::WrongBody)
+            expected.check(&body).map_err(CheckFailure::WrongBody)
         }
     }
 }

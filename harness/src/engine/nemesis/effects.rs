@@ -7,6 +7,7 @@ use super::{Nemesis, NemesisAction};
 use crate::engine::Output;
 use crate::engine::context::Context;
 use crate::engine::ids::FaultId;
+use crate::engine::router::streams::Route;
 
 impl Nemesis<'_> {
     /// Injects a fault that has just become active.
@@ -16,7 +17,9 @@ impl Nemesis<'_> {
                 vec![NemesisAction::BreakLinks(id, links.clone(), *effect)]
             }
             FaultAction::Connections { link, effect } => {
-                vec![NemesisAction::BreakConnections(id, (*link).into(), *effect)]
+                let (from, to) = *link;
+                let route = Route { from, to };
+                vec![NemesisAction::BreakConnections(id, route, *effect)]
             }
             FaultAction::Hold(_) => Vec::new(),
             FaultAction::Nodes { effect, .. } => self.apply_node_fault(cx, id, effect),

@@ -37,7 +37,7 @@ pub(super) enum NemesisAction {
     /// Remove whatever effect the fault had on the network.
     Healed(FaultId),
     /// Send a message that was held back on this link.
-    Transmit((usize, usize), Message),
+    Transmit(Route, Message),
     Kill(usize),
     /// Undo the unsynced changes of a process that is down.
     LosePower(usize),
@@ -60,8 +60,7 @@ pub(super) struct Nemesis<'a> {
     leader: Option<usize>,
     /// The number of packets since a test first sent or received one.
     packets: u64,
-    /// The faults that wait for a packet, with its number and whether it must follow the fork.
-    awaited_packets: BTreeMap<(u64, FaultId), bool>,
+    awaited_packets: BTreeSet<AwaitedPacket>,
     syncs: power::SyncCounter,
     triggers: triggers::Triggers,
 }
@@ -75,6 +74,28 @@ struct Countdown<'a> {
     remaining: u64,
 }
 
+impl Countdown<'_> {
+    /// Returns whether a response counts. See [`Nemesis::count_response`] for the arguments.
+    fn matches(&self, (from, to): (&str, &str), acknowledged: Option<&str>) -> bool {
+        if self.responses.from != from || self.responses.to != to {
+            return false;
+        }
+        match &self.pattern {
+            Some(pattern) => acknowledged.is_some_and(|request| pattern.check(request).is_ok()),
+            None => true,
+        }
+    }
+}
+
+/// A fault that waits for a packet. The earliest packet sorts first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct AwaitedPacket {
+    number: u64,
+    fault: FaultId,
+    /// Whether the fault is left out if the packet precedes the plan's fork.
+    needs_fork: bool,
+}
+
 impl<'a> Nemesis<'a> {
     pub(super) fn new(plan: &'a Plan) -> Self {
         Self {
@@ -85,14 +106,14 @@ impl<'a> Nemesis<'a> {
             aimed: BTreeMap::new(),
             leader: None,
             packets: 0,
-            awaited_packets: BTreeMap::new(),
+            awaited_packets: BTreeSet::new(),
             syncs: power::SyncCounter::default(),
             triggers: triggers::Triggers::new(plan),
         }
     }
 
     /// Iterates over all faults, as they were planned.
-    fn planned(&self) -> impl Iterator<Item = (FaultId, &'a PlannedFault)> + Clone + use<'a> {
+    fn planned(&self) -> impl Iterator<Item = (FaultId, &'a PlannedFault)> + use<'a> {
         (0..).map(FaultId).zip(&self.plan.faults)
     }
 
@@ -166,6 +187,7 @@ impl<'a> Nemesis<'a> {
         if self.plan.can_lose_power() && !self.plan.options.unsynced_boot {
             cx.outputs.push(Output::SyncDisks);
         }
+
         for (id, fault) in self.planned() {
             match fault.trigger {
                 Trigger::MainPhase => cx.schedule_in(fault.begin_ns, Timer::FaultStart(id)),
@@ -173,7 +195,11 @@ impl<'a> Nemesis<'a> {
                 Trigger::Sync { timeout_ns, .. } => self.await_sync(cx, id, timeout_ns),
                 Trigger::Message(_) => cx.schedule_in(fault.begin_ns, Timer::TriggerArmed(id)),
                 Trigger::Packet { number, needs_fork } => {
-                    self.awaited_packets.insert((number, id), needs_fork);
+                    self.awaited_packets.insert(AwaitedPacket {
+                        number,
+                        fault: id,
+                        needs_fork,
+                    });
                 }
                 Trigger::After(_) | Trigger::Task(_) | Trigger::Recovery { .. } => {}
             }
@@ -183,42 +209,53 @@ impl<'a> Nemesis<'a> {
     /// Heals all faults except those that outlast the main phase. Then breaks the nodes that stay
     /// broken in the final phase.
     pub(super) fn on_recovery(&self) -> Vec<NemesisAction> {
-        let healed = (self.active.iter()).filter(|id| !self.fault(**id).outlasts_main_phase());
-        let last =
-            (self.planned()).filter(|(_, it)| matches!(it.trigger, Trigger::Recovery { .. }));
-        let stops = healed.copied().map(NemesisAction::Stop);
-        stops
-            .chain(last.map(|(id, _)| NemesisAction::Start(id)))
-            .collect()
+        let mut actions = Vec::new();
+        for &id in &self.active {
+            if !self.fault(id).outlasts_main_phase() {
+                actions.push(NemesisAction::Stop(id));
+            }
+        }
+
+        for (id, fault) in self.planned() {
+            if matches!(fault.trigger, Trigger::Recovery { .. }) {
+                actions.push(NemesisAction::Start(id));
+            }
+        }
+        actions
     }
 
     /// Heals the faults of the task that has ended, and starts those of the `next` one.
     pub(super) fn on_task_change(&self, next: Option<usize>) -> Vec<NemesisAction> {
-        let ended = (self.active.iter()).filter(|id| self.fault(**id).until == Until::TaskEnds);
-        let due = next.into_iter().flat_map(|task| {
-            self.planned()
-                .filter(move |(_, it)| it.trigger == Trigger::Task(task))
-        });
-        let starts = due.map(|(id, _)| NemesisAction::Start(id));
-        ended
-            .copied()
-            .map(NemesisAction::Stop)
-            .chain(starts)
-            .collect()
+        let mut actions = Vec::new();
+        for &id in &self.active {
+            if self.fault(id).until == Until::TaskEnds {
+                actions.push(NemesisAction::Stop(id));
+            }
+        }
+
+        if let Some(task) = next {
+            for (id, fault) in self.planned() {
+                if fault.trigger == Trigger::Task(task) {
+                    actions.push(NemesisAction::Start(id));
+                }
+            }
+        }
+        actions
     }
 
     /// Counts a packet of a connection that `client` has opened, and schedules the faults that
     /// waited for it.
     pub(super) fn count_packet(&mut self, cx: &mut Context<'_>, client: usize) {
-        self.packets += u64::from(self.packets > 0 || self.plan.layout.is_test(client));
-        while let Some(due) = self
-            .awaited_packets
-            .first_entry()
-            .filter(|it| it.key().0 <= self.packets)
+        if self.packets > 0 || self.plan.layout.is_test(client) {
+            self.packets += 1;
+        }
+
+        while let Some(&packet) = self.awaited_packets.first()
+            && packet.number <= self.packets
         {
-            let ((_, id), needs_fork) = due.remove_entry();
-            if !needs_fork || cx.fork_seed.is_some() {
-                schedule_start(cx, id, 0);
+            self.awaited_packets.pop_first();
+            if !packet.needs_fork || cx.fork_seed.is_some() {
+                schedule_start(cx, packet.fault, 0);
             }
         }
     }
@@ -232,26 +269,31 @@ impl<'a> Nemesis<'a> {
         });
     }
 
-    /// Counts a response from `to` to `from`, and starts or heals the faults that waited for it.
-    /// `acknowledged` is the text of the request if the response has a 2xx status.
+    /// Counts a response on a link, given as the names of the client and the server, and starts or
+    /// heals the faults that waited for it. `acknowledged` is the text of the request if the
+    /// response has a 2xx status.
     pub(super) fn count_response(
         &mut self,
-        (from, to): (&str, &str),
+        link: (&str, &str),
         acknowledged: Option<&str>,
     ) -> Vec<NemesisAction> {
-        let finished = self.countdowns.extract_if(.., |countdown| {
-            let is_on_link = countdown.responses.from == from && countdown.responses.to == to;
-            let matches =
-                |pattern: &ExpectedText| acknowledged.is_some_and(|it| pattern.check(it).is_ok());
-            let counts = is_on_link && countdown.pattern.as_ref().is_none_or(matches);
-            countdown.remaining = countdown.remaining.saturating_sub(counts.into());
-            countdown.remaining == 0
-        });
-        let to_action = |countdown: Countdown<'_>| match self.started.contains(&countdown.fault) {
-            true => NemesisAction::Stop(countdown.fault),
-            false => NemesisAction::Start(countdown.fault),
-        };
-        finished.map(to_action).collect()
+        let mut actions = Vec::new();
+        for countdown in &mut self.countdowns {
+            if countdown.matches(link, acknowledged) {
+                countdown.remaining = countdown.remaining.saturating_sub(1);
+            }
+            if countdown.remaining > 0 {
+                continue;
+            }
+            if self.started.contains(&countdown.fault) {
+                actions.push(NemesisAction::Stop(countdown.fault));
+            } else {
+                actions.push(NemesisAction::Start(countdown.fault));
+            }
+        }
+
+        self.countdowns.retain(|countdown| countdown.remaining > 0);
+        actions
     }
 
     /// Injects a planned fault and schedules its end. Only a scenario's own faults can start
@@ -272,6 +314,7 @@ impl<'a> Nemesis<'a> {
         let is_new = self.started.insert(id);
         debug_assert!(is_new, "{id:?} started twice");
         self.active.insert(id);
+
         if let Until::After(responses) = &planned.until {
             self.await_responses(id, responses);
         }
@@ -279,13 +322,15 @@ impl<'a> Nemesis<'a> {
             let (node, selection) = self.find_leader();
             self.aimed.insert(id, planned.at_node(node, selection));
         }
+
         cx.record_fault(id, self.fault(id), true);
         self.apply_effect(cx, id)
     }
 
     /// Heals a fault if it is still active.
     pub(super) fn stop(&mut self, cx: &mut Context<'_>, id: FaultId) -> Vec<NemesisAction> {
-        if !self.active.remove(&id) {
+        let was_active = self.active.remove(&id);
+        if !was_active {
             return Vec::new();
         }
         let mut actions = vec![NemesisAction::Healed(id)];
@@ -297,12 +342,21 @@ impl<'a> Nemesis<'a> {
 
     /// Records that some faults of the scenario have never started, if that is the case.
     pub(super) fn report_unstarted(&self, cx: &mut Context<'_>) {
-        let scheduled = self.planned().filter(|(_, fault)| fault.is_scheduled);
-        let unstarted = (scheduled.clone()).filter(|(id, _)| !self.started.contains(id));
-        if let Some((_, first)) = unstarted.clone().next() {
+        let mut total = 0;
+        let mut unstarted = Vec::new();
+        for (id, fault) in self.planned() {
+            if fault.is_scheduled {
+                total += 1;
+                if !self.started.contains(&id) {
+                    unstarted.push(fault);
+                }
+            }
+        }
+
+        if let Some(first) = unstarted.first() {
             let event = NodeEventKind::FaultsNotStarted {
-                count: unstarted.count(),
-                total: scheduled.count(),
+                count: unstarted.len(),
+                total,
                 first: Box::new(self.plan.fault_spec(first)),
             };
             cx.record_node_event(0, event);

@@ -61,33 +61,46 @@ impl Nemesis<'_> {
         process: usize,
         end_ns: TimeNs,
     ) {
-        let (host, (leader, _)) = (self.plan.layout.processes[process].host, self.find_leader());
-        let is_target = |fault: &PlannedFault| match &fault.action {
-            FaultAction::Nodes { nodes, .. } if fault.action.is_power() => {
-                if fault.aim.is_at_leader {
-                    leader == host
-                } else {
-                    nodes.contains(&host)
-                }
-            }
-            _ => false,
-        };
+        let host = self.plan.layout.processes[process].host;
+        let (leader, _) = self.find_leader();
+        let is_target = |fault: &PlannedFault| cuts_power_to(fault, host, leader);
         if !cx.is_main_phase() || !self.plan.faults.iter().any(is_target) {
             return;
         }
+
         self.syncs.total += 1;
         // Losing power late in the sync gives a premature acknowledgement time to reach its client.
         let delay_ns = end_ns.saturating_sub(cx.now_ns) / 10 * 9;
         for (&id, countdown) in &mut self.syncs.waiting {
             let fault = &self.plan.faults[id.0];
-            if countdown.from_ns <= cx.now_ns && !self.started.contains(&id) && is_target(fault) {
-                countdown.seen += 1;
-                if matches!(fault.trigger, Trigger::Sync { number, .. } if number == countdown.seen)
-                {
-                    schedule_start(cx, id, delay_ns);
-                }
+            let is_waiting = countdown.from_ns <= cx.now_ns && !self.started.contains(&id);
+            if !is_waiting || !is_target(fault) {
+                continue;
+            }
+
+            countdown.seen += 1;
+            if let Trigger::Sync { number, .. } = fault.trigger
+                && number == countdown.seen
+            {
+                schedule_start(cx, id, delay_ns);
             }
         }
+    }
+}
+
+/// Returns whether `fault` is a power loss that would hit `host` under the current `leader`.
+fn cuts_power_to(fault: &PlannedFault, host: usize, leader: usize) -> bool {
+    let FaultAction::Nodes { nodes, .. } = &fault.action else {
+        return false;
+    };
+    if !fault.action.is_power() {
+        return false;
+    }
+
+    if fault.aim.is_at_leader {
+        leader == host
+    } else {
+        nodes.contains(&host)
     }
 }
 

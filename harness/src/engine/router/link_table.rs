@@ -11,13 +11,27 @@ use workloads::random::{RandomStream, Seed};
 pub(in crate::engine) struct LinkTable<T> {
     seed: Seed,
     names: Vec<String>,
-    links: Vec<Option<Box<(T, RandomStream)>>>,
-    /// The active faults by plan index, each with its effect and a mask of the affected links.
-    faults: BTreeMap<usize, (LinkEffect, Vec<bool>)>,
+    links: Vec<Option<Box<LinkEntry<T>>>>,
+    /// The active faults, by plan index.
+    faults: BTreeMap<usize, ActiveFault>,
+}
+
+/// A link that has been used.
+pub(super) struct LinkEntry<T> {
+    pub(super) state: T,
+    pub(super) random: RandomStream,
+}
+
+/// A fault that currently applies to some links.
+struct ActiveFault {
+    effect: LinkEffect,
+    /// Whether the fault applies, by link index.
+    is_affected: Vec<bool>,
 }
 
 fn link_stream(seed: Seed, names: &[String], link: usize) -> RandomStream {
-    let (from, to) = (&names[link / names.len()], &names[link % names.len()]);
+    let from = &names[link / names.len()];
+    let to = &names[link % names.len()];
     seed.stream(&format!("link/{from}>{to}"))
 }
 
@@ -32,9 +46,13 @@ impl<T: Default> LinkTable<T> {
     }
 
     /// Returns a link's state and random stream, creating them on first use.
-    pub(super) fn get_or_init(&mut self, link: usize) -> &mut (T, RandomStream) {
-        let create = || Box::new((T::default(), link_stream(self.seed, &self.names, link)));
-        self.links[link].get_or_insert_with(create)
+    pub(super) fn get_or_init(&mut self, link: usize) -> &mut LinkEntry<T> {
+        self.links[link].get_or_insert_with(|| {
+            Box::new(LinkEntry {
+                state: T::default(),
+                random: link_stream(self.seed, &self.names, link),
+            })
+        })
     }
 
     /// Derives the random streams of all links from `seed` from now on.
@@ -42,14 +60,14 @@ impl<T: Default> LinkTable<T> {
         self.seed = seed;
         for (index, link) in self.links.iter_mut().enumerate() {
             if let Some(link) = link {
-                link.1 = link_stream(seed, &self.names, index);
+                link.random = link_stream(seed, &self.names, index);
             }
         }
     }
 
     /// Iterates over the links that have been used, in index order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
-        self.links.iter().flatten().map(|link| &link.0)
+        self.links.iter().flatten().map(|link| &link.state)
     }
 
     /// Activates a fault on `links`, given as `(from, to)` pairs.
@@ -63,7 +81,14 @@ impl<T: Default> LinkTable<T> {
         for (from, to) in links {
             is_affected[from * self.names.len() + to] = true;
         }
-        self.faults.insert(fault, (effect, is_affected));
+
+        self.faults.insert(
+            fault,
+            ActiveFault {
+                effect,
+                is_affected,
+            },
+        );
     }
 
     /// Deactivates the fault with this plan index.
@@ -73,12 +98,12 @@ impl<T: Default> LinkTable<T> {
 
     /// Returns the combined effect of the active faults on a link, in O(active faults).
     pub(super) fn effect(&self, link: usize) -> LinkEffect {
-        let applicable = self
-            .faults
-            .values()
-            .filter(|(_, is_affected)| is_affected[link]);
-        applicable.fold(LinkEffect::default(), |all, (effect, _)| {
-            all.combine(*effect)
-        })
+        let mut effect = LinkEffect::default();
+        for fault in self.faults.values() {
+            if fault.is_affected[link] {
+                effect = effect.combine(fault.effect);
+            }
+        }
+        effect
     }
 }

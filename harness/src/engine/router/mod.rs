@@ -22,7 +22,7 @@ use super::context::{Context, ForkWatch};
 use super::recorder::Message;
 use super::{NS_PER_MS, TimeNs};
 use crate::plan::Plan;
-use link_table::LinkTable;
+use link_table::{LinkEntry, LinkTable};
 use streams::Route;
 
 /// Maximum total size of all link queues. Further messages are dropped, so that a message storm
@@ -125,18 +125,23 @@ struct QueuedMessage {
 
 impl PartialEq for QueuedMessage {
     fn eq(&self, other: &Self) -> bool {
-        (self.at_ns, self.sequence) == (other.at_ns, other.sequence)
+        self.at_ns == other.at_ns && self.sequence == other.sequence
     }
 }
+
 impl Eq for QueuedMessage {}
+
 impl PartialOrd for QueuedMessage {
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
+
 impl Ord for QueuedMessage {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        (self.at_ns, self.sequence).cmp(&(other.at_ns, other.sequence))
+        self.at_ns
+            .cmp(&other.at_ns)
+            .then(self.sequence.cmp(&other.sequence))
     }
 }
 
@@ -147,8 +152,15 @@ struct MessageSamples {
     duplication: f64,
     reorder: f64,
     extra_delay: f64,
-    /// The latency of the message, and of its duplicate if one is sent.
-    latency_ns: [TimeNs; 2],
+    latency_ns: TimeNs,
+    duplicate_latency_ns: TimeNs,
+}
+
+impl MessageSamples {
+    /// Returns the extra delay, scaled to at most `max_ns`.
+    fn extra_delay_ns(&self, max_ns: TimeNs) -> TimeNs {
+        (self.extra_delay * max_ns as f64) as TimeNs
+    }
 }
 
 impl Router {
@@ -158,11 +170,14 @@ impl Router {
         ids.push(PROBE_NAME);
         let first_service = ids.len();
         ids.extend(Service::ALL.map(Service::name));
+
         Self {
             node_count: plan.layout.ids.len(),
             first_service,
             endpoint_count: ids.len(),
-            fault_domains: (0..ids.len()).map(|it| plan.layout.node_of(it)).collect(),
+            fault_domains: (0..ids.len())
+                .map(|endpoint| plan.layout.node_of(endpoint))
+                .collect(),
             links: LinkTable::new(
                 plan.environment_seed(),
                 ids.into_iter().map(str::to_owned).collect(),
@@ -191,12 +206,13 @@ impl Router {
 
     /// Returns the service that has this endpoint index.
     pub(super) fn service_at(&self, endpoint: usize) -> Option<Service> {
-        Some(Service::ALL[endpoint.checked_sub(self.first_service)?])
+        let index = endpoint.checked_sub(self.first_service)?;
+        Some(Service::ALL[index])
     }
 
     /// Returns whether a fault has cut the link between two endpoints.
     pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
-        self.links.effect(from * self.endpoint_count + to).cut
+        self.links.effect(self.link_index(from, to)).cut
     }
 
     /// Switches the random streams to the seed of the plan's fork, once it has been reached.
@@ -206,28 +222,46 @@ impl Router {
         }
     }
 
+    /// Returns the index of the link between two endpoints.
+    fn link_index(&self, from: usize, to: usize) -> usize {
+        from * self.endpoint_count + to
+    }
+
+    /// Returns the endpoints of the link with this index.
+    fn link_route(&self, link: usize) -> Route {
+        Route {
+            from: link / self.endpoint_count,
+            to: link % self.endpoint_count,
+        }
+    }
+
     /// Returns whether a link leads to or from a service.
     fn is_service_link(&self, link: usize) -> bool {
-        (link / self.endpoint_count).max(link % self.endpoint_count) >= self.first_service
+        let route = self.link_route(link);
+        route.from >= self.first_service || route.to >= self.first_service
     }
 
     fn sample(&mut self, link: usize, now_ns: TimeNs) -> MessageSamples {
         let latency = &self.latency;
-        let mean_ms = match self.is_service_link(link) {
-            true => latency.service_mean_ms,
-            false => latency.mean_ms,
+        let mean_ms = if self.is_service_link(link) {
+            latency.service_mean_ms
+        } else {
+            latency.mean_ms
         };
-        let (link, random) = self.links.get_or_init(link);
+
+        let LinkEntry { state, random } = self.links.get_or_init(link);
         let mut samples = MessageSamples {
             loss: random.next_f64(),
             duplication: random.next_f64(),
             reorder: random.next_f64(),
             extra_delay: random.next_f64(),
-            latency_ns: [0; 2].map(|_| sample_latency_ns(latency.dist, mean_ms, random)),
+            latency_ns: sample_latency_ns(latency.dist, mean_ms, random),
+            duplicate_latency_ns: sample_latency_ns(latency.dist, mean_ms, random),
         };
+
         if latency.is_fifo {
-            link.last_arrival_ns = link.last_arrival_ns.max(now_ns + samples.latency_ns[0]);
-            samples.latency_ns[0] = link.last_arrival_ns - now_ns;
+            state.last_arrival_ns = state.last_arrival_ns.max(now_ns + samples.latency_ns);
+            samples.latency_ns = state.last_arrival_ns - now_ns;
         }
         samples
     }
@@ -245,43 +279,49 @@ impl Router {
 
     /// Iterates over all queued messages.
     pub(super) fn messages(&self) -> impl Iterator<Item = &Message> {
-        let queues = self.links.iter().flat_map(|link| &link.queue);
-        queues.map(|Reverse(queued)| &queued.message)
+        self.links
+            .iter()
+            .flat_map(|link| &link.queue)
+            .map(|Reverse(queued)| &queued.message)
     }
 
     fn enqueue(&mut self, link: usize, at_ns: TimeNs, is_delayed: bool, message: Message) {
         self.queued_bytes += message.size_bytes();
-        self.in_flight += usize::from(!is_delayed && !self.is_service_link(link));
+        if !is_delayed && !self.is_service_link(link) {
+            self.in_flight += 1;
+        }
+
         self.sequence += 1;
-        let sequence = self.sequence;
-        self.links
-            .get_or_init(link)
-            .0
-            .queue
-            .push(Reverse(QueuedMessage {
-                at_ns,
-                sequence,
-                is_delayed,
-                message,
-            }));
+        let queue = &mut self.links.get_or_init(link).state.queue;
+        queue.push(Reverse(QueuedMessage {
+            at_ns,
+            sequence: self.sequence,
+            is_delayed,
+            message,
+        }));
     }
 
     /// Removes and returns the next message between two endpoints, if it has arrived at `now_ns`.
     pub(super) fn pop_due(&mut self, from: usize, to: usize, now_ns: TimeNs) -> Option<Message> {
-        let link = from * self.endpoint_count + to;
-        let queue = &mut self.links.get_or_init(link).0.queue;
-        if queue.peek()?.0.at_ns > now_ns {
+        let link = self.link_index(from, to);
+        let queue = &mut self.links.get_or_init(link).state.queue;
+        let Reverse(next) = queue.peek()?;
+        if next.at_ns > now_ns {
             return None;
         }
-        let Reverse(QueuedMessage {
-            is_delayed: is_late,
-            message,
-            ..
-        }) = queue.pop()?;
-        self.queued_bytes -= message.size_bytes();
-        self.in_flight -= usize::from(!is_late && !self.is_service_link(link));
-        Some(message)
+
+        let Reverse(next) = queue.pop()?;
+        self.queued_bytes -= next.message.size_bytes();
+        if !next.is_delayed && !self.is_service_link(link) {
+            self.in_flight -= 1;
+        }
+        Some(next.message)
     }
+}
+
+/// Converts a percentage to a probability.
+fn to_probability(percent: u64) -> f64 {
+    percent as f64 / 100.0
 }
 
 fn sample_latency_ns(dist: LatencyDist, mean_ms: f64, random: &mut RandomStream) -> TimeNs {

@@ -3,8 +3,9 @@
 use workloads::event::DropReason;
 use workloads::fault::{LinkEffect, LinkFault};
 
+use super::link_table::LinkEntry;
 use super::streams::{Links, Route, delay_and_rate, to_ns};
-use super::{Router, sample_latency_ns};
+use super::{DEFAULT_PACKET_LATENCY_MS, Router, sample_latency_ns, to_probability};
 use crate::engine::{NS_PER_MS, TimeNs};
 
 /// The latency within a host, and the minimum between hosts.
@@ -13,49 +14,47 @@ const MIN_LATENCY_NS: TimeNs = 20_000;
 impl Router {
     /// Returns the effect of the active faults on packets between two endpoints.
     fn packet_effect(&self, from: usize, to: usize) -> LinkEffect {
-        let [from, to] = [from, to].map(|endpoint| self.fault_domains[endpoint]);
-        self.links.effect(from * self.endpoint_count + to)
+        let link = self.link_index(self.fault_domains[from], self.fault_domains[to]);
+        self.links.effect(link)
     }
 
     /// Samples the arrival time of a datagram with this many bytes, and that of its duplicate if it
     /// has one.
     pub(in crate::engine) fn datagram_arrivals(
         &mut self,
-        route @ [from, to]: Route,
+        route: Route,
         now_ns: TimeNs,
         bytes: usize,
     ) -> impl Iterator<Item = TimeNs> + use<> {
-        let (link, effect) = (
-            from * self.endpoint_count + to,
-            self.packet_effect(from, to),
-        );
-        let (delay_ns, rate) = delay_and_rate(&Links::connection_faults(self, route));
-        let (state, random) = self.links.get_or_init(link);
-        let (duplication, lag) = (random.next_f64(), random.next_f64());
+        let Route { from, to } = route;
+        let link = self.link_index(from, to);
+        let effect = self.packet_effect(from, to);
+        let (delay_ns, bytes_per_s) = delay_and_rate(&self.connection_faults(route));
+
+        let LinkEntry { state, random } = self.links.get_or_init(link);
+        let duplication_sample = random.next_f64();
+        let duplicate_delay_s = random.next_f64() / 10.0;
+
         let backlog_s = state.departs_ns.saturating_sub(now_ns) as f64 / 1e9;
-        state.departs_ns = now_ns + to_ns(backlog_s + bytes as f64 / rate);
+        state.departs_ns = now_ns + to_ns(backlog_s + bytes as f64 / bytes_per_s);
         let mut at_ns = state.departs_ns + delay_ns + self.latency_ns(from, to, true);
         if self.keeps_order && effect.reorder_percent == 0 {
-            at_ns += self.wait_for_earlier(link, at_ns, 0);
+            at_ns += self.reserve_arrival(link, at_ns);
         }
+
         let is_duplicated = self.fault_domains[from] != self.fault_domains[to]
-            && duplication < self.duplicate.max(effect.duplicate_percent as f64 / 100.0);
-        [at_ns]
-            .into_iter()
-            .chain(is_duplicated.then(|| at_ns + to_ns(lag / 10.0)))
+            && duplication_sample < self.duplicate.max(to_probability(effect.duplicate_percent));
+        let duplicate_ns = is_duplicated.then(|| at_ns + to_ns(duplicate_delay_s));
+        std::iter::once(at_ns).chain(duplicate_ns)
     }
 
     /// Decides whether a datagram that arrives now is dropped, and returns the reason.
-    pub(in crate::engine) fn drop_datagram(
-        &mut self,
-        route @ [from, to]: Route,
-    ) -> Option<DropReason> {
+    pub(in crate::engine) fn drop_datagram(&mut self, route: Route) -> Option<DropReason> {
         let sample = self.sample_unit(route);
-        for (_, fault) in self
-            .connection_faults
-            .values_mut()
-            .filter(|it| it.0 == route)
-        {
+        for (fault_route, fault) in self.connection_faults.values_mut() {
+            if *fault_route != route {
+                continue;
+            }
             match fault {
                 LinkFault::Cut { .. } => return Some(DropReason::LinkCut),
                 LinkFault::Loss {
@@ -64,17 +63,23 @@ impl Router {
                     count,
                     ..
                 } if sample < *probability && *count != Some(0) => {
-                    *count = count.map(|it| it - 1);
+                    if let Some(remaining) = count {
+                        *remaining -= 1;
+                    }
                     return Some(DropReason::RandomLoss);
                 }
                 _ => {}
             }
         }
-        self.drops_packet(from, to)
-            .then(|| match self.packet_effect(from, to).cut {
-                true => DropReason::LinkCut,
-                false => DropReason::RandomLoss,
-            })
+
+        let is_dropped = self.drops_packet(route.from, route.to);
+        if !is_dropped {
+            None
+        } else if self.packet_effect(route.from, route.to).cut {
+            Some(DropReason::LinkCut)
+        } else {
+            Some(DropReason::RandomLoss)
+        }
     }
 }
 
@@ -83,48 +88,68 @@ impl Links for Router {
         if from == to {
             return MIN_LATENCY_NS;
         }
-        let link = from * self.endpoint_count + to;
+
+        let link = self.link_index(from, to);
         let effect = self.packet_effect(from, to);
         // `--latency` applies between nodes, not to clients.
-        let mean_ms = match from.max(to) < self.node_count {
-            true => self.latency.packet_mean_ms,
-            false => super::DEFAULT_PACKET_LATENCY_MS,
+        let mean_ms = if from < self.node_count && to < self.node_count {
+            self.latency.packet_mean_ms
+        } else {
+            DEFAULT_PACKET_LATENCY_MS
         };
-        let random = &mut self.links.get_or_init(link).1;
-        let latency_ns = sample_latency_ns(self.latency.dist, mean_ms, random).max(MIN_LATENCY_NS);
-        // TCP restores the order, so a reordered packet delays those behind it.
+
+        // Every packet takes all samples, even if it does not use them.
+        let random = &mut self.links.get_or_init(link).random;
+        let mut latency_ns =
+            sample_latency_ns(self.latency.dist, mean_ms, random).max(MIN_LATENCY_NS);
         let is_reordered = random.next_f64() * 100.0 < effect.reorder_percent as f64;
         let reorder_ns = random.next_f64() * (effect.reorder_ms * NS_PER_MS) as f64;
-        let extra_ns = effect.delay_ms * NS_PER_MS + u64::from(is_reordered) * reorder_ns as TimeNs;
-        latency_ns + u64::from(is_data) * extra_ns
+
+        if is_data {
+            latency_ns += effect.delay_ms * NS_PER_MS;
+            // TCP restores the order, so a reordered packet delays those behind it.
+            if is_reordered {
+                latency_ns += reorder_ns as TimeNs;
+            }
+        }
+        latency_ns
     }
 
     fn drops_packet(&mut self, from: usize, to: usize) -> bool {
-        if self.fault_domains[from] == self.fault_domains[to] || from.max(to) >= self.node_count {
+        let is_between_nodes = from < self.node_count && to < self.node_count;
+        if !is_between_nodes || self.fault_domains[from] == self.fault_domains[to] {
             return false;
         }
-        let link = from * self.endpoint_count + to;
+
         let effect = self.packet_effect(from, to);
-        let probability = self.loss.max(effect.loss_percent as f64 / 100.0);
-        effect.cut || probability > 0.0 && self.links.get_or_init(link).1.next_f64() < probability
+        if effect.cut {
+            return true;
+        }
+        let probability = self.loss.max(to_probability(effect.loss_percent));
+        if probability == 0.0 {
+            return false;
+        }
+
+        let link = self.link_index(from, to);
+        self.links.get_or_init(link).random.next_f64() < probability
     }
 
     fn connection_faults(&self, route: Route) -> Vec<(usize, LinkFault)> {
-        let faults = self
-            .connection_faults
-            .iter()
-            .filter(|(_, (own, _))| *own == route);
-        faults.map(|(index, (_, fault))| (*index, *fault)).collect()
+        let mut faults = Vec::new();
+        for (&index, &(fault_route, fault)) in &self.connection_faults {
+            if fault_route == route {
+                faults.push((index, fault));
+            }
+        }
+        faults
     }
 
-    fn sample_unit(&mut self, [client, server]: Route) -> f64 {
+    fn sample_unit(&mut self, route: Route) -> f64 {
         // Connections within a node must not shift the latencies of its messages to itself.
-        if client == server {
+        if route.is_local() {
             return 0.0;
         }
-        self.links
-            .get_or_init(client * self.endpoint_count + server)
-            .1
-            .next_f64()
+        let link = self.link_index(route.from, route.to);
+        self.links.get_or_init(link).random.next_f64()
     }
 }

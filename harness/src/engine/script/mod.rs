@@ -79,10 +79,15 @@ impl<'a> Script<'a> {
     /// Sends the input lines that are due at `now`.
     fn send_input(&mut self, now: Duration, out: &mut Vec<Output>) {
         while !self.has_input_ended && !self.pacer.is_waiting(now) {
-            let (index, pause) = (self.pacer.sent, Duration::from_millis(self.case.pause_ms));
-            if index > 0 && now < *self.pause_end.get_or_insert(now + pause) {
-                return;
+            let index = self.pacer.sent;
+            if index > 0 {
+                let pause = Duration::from_millis(self.case.pause_ms);
+                let pause_end = *self.pause_end.get_or_insert(now + pause);
+                if now < pause_end {
+                    return;
+                }
             }
+
             if self.pacer.is_done(now) {
                 // With several nodes, stdin stays open so that they keep receiving messages.
                 if self.case.nodes.is_empty() {
@@ -90,19 +95,21 @@ impl<'a> Script<'a> {
                     self.output.mark_input_closed();
                 }
                 self.has_input_ended = true;
-                return self.update_completion(now);
+                self.update_completion(now);
+                return;
             }
+
             let Some(line) = self.case.input_line(index, &self.output.lines) else {
                 return;
             };
             self.pacer.next_line(now);
             self.pause_end = None;
+
             let node = self.case.receiver_index(&line).unwrap_or(0);
-            for line in [line]
-                .into_iter()
-                .chain(self.held[node].take().unwrap_or_default())
-            {
-                self.forward(node, line, out);
+            let held_lines = self.held[node].take().unwrap_or_default();
+            self.forward(node, line, out);
+            for held_line in held_lines {
+                self.forward(node, held_line, out);
             }
         }
     }
@@ -125,12 +132,12 @@ impl<'a> Script<'a> {
 
     /// Shortens the deadline to `EXIT_TIMEOUT` once all expected output has arrived.
     fn update_completion(&mut self, now: Duration) {
+        if self.is_complete || !self.has_input_ended {
+            return;
+        }
+
         let lines = &self.output.lines;
-        if !self.is_complete
-            && self.has_input_ended
-            && lines.len() >= self.case.expected.len()
-            && self.case.check(lines).is_complete
-        {
+        if lines.len() >= self.case.expected.len() && self.case.check(lines).is_complete {
             self.is_complete = true;
             self.deadline = self.deadline.min(now + EXIT_TIMEOUT);
         }
@@ -157,10 +164,8 @@ impl<'a> Script<'a> {
             Input::Line(node, line)
             | Input::LineTooLong(node, line, _)
             | Input::PartialLine(node, line) => {
-                match self
-                    .case
-                    .describe_forgery(node, &String::from_utf8_lossy(line))
-                {
+                let text = String::from_utf8_lossy(line);
+                match self.case.describe_forgery(node, &text) {
                     Some(note) => self.on_line(cx, services, note.as_bytes()),
                     None => self.on_line(cx, services, line),
                 }
@@ -184,47 +189,55 @@ impl<'a> Script<'a> {
             self.end = Some(ScriptEnd::OutputLimitExceeded);
             return;
         };
-        let (case, request) = (self.case, Envelope::parse(line.as_bytes()).ok());
-        // If the input has messages from a service, the transcript plays that service.
-        let service = request
-            .as_ref()
-            .and_then(|it| Service::from_address(&it.dest));
-        let service = service.filter(|service| !case.has_input_from(service.name()));
-        match (case.receiver_index(&line), request.zip(service)) {
-            (Some(node), _) => self.forward(node, line.clone(), &mut cx.outputs),
-            (None, Some((Envelope { src, dest, body }, service))) => {
-                let reply = services.execute(service, &src, body);
-                let line = json!({"src": dest, "dest": src, "body": reply.body}).to_string();
-                self.forward(
-                    case.receiver_index(&line).unwrap_or(0),
-                    line,
-                    &mut cx.outputs,
-                );
-            }
-            (None, None) => self.pacer.on_output(&line),
+
+        if let Some(node) = self.case.receiver_index(&line) {
+            self.forward(node, line, &mut cx.outputs);
+        } else if let Ok(Envelope { src, dest, body }) = Envelope::parse(line.as_bytes())
+            && let Some(service) = self.hosted_service(&dest)
+        {
+            let reply = services.execute(service, &src, body);
+            let reply_line = json!({"src": dest, "dest": src, "body": reply.body}).to_string();
+            let node = self.case.receiver_index(&reply_line).unwrap_or(0);
+            self.forward(node, reply_line, &mut cx.outputs);
+        } else {
+            self.pacer.on_output(&line);
         }
+
         if let Some(start_ns) = self.start_ns {
             self.update_completion(Duration::from_nanos(cx.now_ns - start_ns));
         }
     }
 
+    /// Returns the service at `address`, if the harness must respond for it. If the input has
+    /// messages from a service, the transcript plays that service.
+    fn hosted_service(&self, address: &str) -> Option<Service> {
+        Service::from_address(address).filter(|service| !self.case.has_input_from(service.name()))
+    }
+
     /// Sends the input that is due, ends the transcript at its deadline, and sets the next timer.
     pub(super) fn advance(&mut self, cx: &mut Context<'_>) {
-        let (Some(start_ns), None) = (self.start_ns, &self.end) else {
+        let Some(start_ns) = self.start_ns else {
             return;
         };
+        if self.end.is_some() {
+            return;
+        }
+
         let now = Duration::from_nanos(cx.now_ns - start_ns);
         self.send_input(now, &mut cx.outputs);
         if now >= self.deadline {
-            return self.expire();
+            self.expire();
+            return;
         }
-        let wake = self
-            .pause_end
-            .or(self.pacer.deadline())
-            .filter(|wake| *wake > now);
-        let wake = wake.map_or(self.deadline, |wake| wake.min(self.deadline));
-        let at_ns = start_ns + wake.as_nanos() as TimeNs;
-        if std::mem::replace(&mut self.timer_ns, at_ns) != at_ns {
+
+        let next_input = self.pause_end.or(self.pacer.deadline());
+        let wakeup = match next_input {
+            Some(time) if time > now => time.min(self.deadline),
+            _ => self.deadline,
+        };
+        let at_ns = start_ns + wakeup.as_nanos() as TimeNs;
+        if self.timer_ns != at_ns {
+            self.timer_ns = at_ns;
             cx.timers.schedule(at_ns, Timer::Script);
         }
     }

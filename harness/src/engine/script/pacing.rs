@@ -16,10 +16,15 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct Pacer<'a> {
     lines: &'a [String],
     pub(super) sent: usize,
-    /// The `msg_id` whose response is pending, and the deadline for it.
-    pending: Option<(Value, Duration)>,
+    pending: Option<PendingRequest>,
     /// The time since the program's start after which the pacer no longer waits for any response.
     limit: Duration,
+}
+
+/// A request whose response the pacer waits for.
+struct PendingRequest {
+    msg_id: Value,
+    deadline: Duration,
 }
 
 impl<'a> Pacer<'a> {
@@ -39,22 +44,23 @@ impl<'a> Pacer<'a> {
         if self.is_waiting(now) {
             return None;
         }
+
         let line = self.lines.get(self.sent)?;
-        let until = match self.sent {
+        let deadline = match self.sent {
             0 => self.limit,
             _ => self.limit.min(now + RESPONSE_TIMEOUT),
         };
         self.sent += 1;
-        self.pending = msg_id(line).map(|id| (id, until));
+        self.pending = body_field(line, "msg_id").map(|msg_id| PendingRequest { msg_id, deadline });
         Some(line)
     }
 
     /// Handles a line of output, and ends the current wait if it is the pending response.
     pub(super) fn on_output(&mut self, line: &str) {
-        let Some((pending_id, _)) = &self.pending else {
-            return;
-        };
-        if body_field(line, "in_reply_to").is_some_and(|id| number::json_eq(&id, pending_id)) {
+        if let Some(request) = &self.pending
+            && let Some(in_reply_to) = body_field(line, "in_reply_to")
+            && number::json_eq(&in_reply_to, &request.msg_id)
+        {
             self.pending = None;
         }
     }
@@ -66,23 +72,20 @@ impl<'a> Pacer<'a> {
 
     /// Returns the time at which the current wait times out, if a response is pending.
     pub(super) fn deadline(&self) -> Option<Duration> {
-        self.pending.as_ref().map(|(_, until)| *until)
+        self.pending.as_ref().map(|request| request.deadline)
     }
 
     /// Returns true if a response is pending and its deadline has not passed.
     pub(super) fn is_waiting(&self, now: Duration) -> bool {
-        self.pending.as_ref().is_some_and(|(_, until)| now < *until)
+        self.deadline().is_some_and(|deadline| now < deadline)
     }
-}
-
-fn msg_id(line: &str) -> Option<Value> {
-    body_field(line, "msg_id")
 }
 
 /// Returns a field of a message body. The message may have an envelope or be a bare body.
 fn body_field(line: &str, name: &str) -> Option<Value> {
     let value: Value = serde_json::from_str(line).ok()?;
-    value.get("body").unwrap_or(&value).get(name).cloned()
+    let body = value.get("body").unwrap_or(&value);
+    body.get(name).cloned()
 }
 
 #[cfg(test)]
@@ -100,45 +103,45 @@ mod tests {
     #[test]
     fn request_waits_for_previous_response() {
         let input = lines(&[r#"{"body":{"msg_id":1}}"#, r#"{"msg_id":2}"#]);
-        let mut pacing = Pacer::new(&input, ms(5000));
-        assert!(pacing.next_line(ms(0)).is_some());
-        assert_eq!(pacing.next_line(ms(10)), None);
-        pacing.on_output("starting");
-        pacing.on_output(r#"{"body":{"in_reply_to":7}}"#);
-        assert_eq!(pacing.next_line(ms(20)), None);
-        pacing.on_output(r#"{"body":{"in_reply_to":1.0}}"#);
-        assert_eq!(pacing.next_line(ms(20)), Some(input[1].as_str()));
-        assert!(!pacing.is_done(ms(20)));
-        pacing.on_output(r#"{"in_reply_to":2}"#);
-        assert!(pacing.is_done(ms(20)));
+        let mut pacer = Pacer::new(&input, ms(5000));
+        assert!(pacer.next_line(ms(0)).is_some());
+        assert_eq!(pacer.next_line(ms(10)), None);
+
+        pacer.on_output("starting");
+        pacer.on_output(r#"{"body":{"in_reply_to":7}}"#);
+        assert_eq!(pacer.next_line(ms(20)), None);
+
+        pacer.on_output(r#"{"body":{"in_reply_to":1.0}}"#);
+        assert_eq!(pacer.next_line(ms(20)), Some(input[1].as_str()));
+        assert!(!pacer.is_done(ms(20)));
+        pacer.on_output(r#"{"in_reply_to":2}"#);
+        assert!(pacer.is_done(ms(20)));
     }
 
     #[test]
     fn waits_are_bounded() {
         let input = lines(&[r#"{"msg_id":1}"#, r#"{"msg_id":2}"#, r#"{"msg_id":3}"#]);
-        let mut pacing = Pacer::new(&input, ms(5000));
-        pacing.next_line(ms(0));
-        assert_eq!(pacing.deadline(), Some(ms(2500)), "a slow start");
-        pacing.on_output(r#"{"in_reply_to":1}"#);
-        pacing.next_line(ms(100));
-        assert_eq!(pacing.deadline(), Some(ms(1100)));
-        pacing.next_line(ms(2400));
-        assert_eq!(
-            pacing.deadline(),
-            Some(ms(2500)),
-            "half of the time at most"
-        );
-        assert!(pacing.is_done(ms(2500)));
+        let mut pacer = Pacer::new(&input, ms(5000));
+        pacer.next_line(ms(0));
+        assert_eq!(pacer.deadline(), Some(ms(2500)), "a slow start");
+
+        pacer.on_output(r#"{"in_reply_to":1}"#);
+        pacer.next_line(ms(100));
+        assert_eq!(pacer.deadline(), Some(ms(1100)));
+
+        pacer.next_line(ms(2400));
+        assert_eq!(pacer.deadline(), Some(ms(2500)), "half of the time at most");
+        assert!(pacer.is_done(ms(2500)));
     }
 
     #[test]
     fn lines_without_msg_id_do_not_wait() {
         let input = lines(&["hello", r#"{"body":{"type":"gossip"}}"#, "[1]"]);
-        let mut pacing = Pacer::new(&input, ms(5000));
+        let mut pacer = Pacer::new(&input, ms(5000));
         for line in &input {
-            assert_eq!(pacing.next_line(ms(0)), Some(line.as_str()));
+            assert_eq!(pacer.next_line(ms(0)), Some(line.as_str()));
         }
-        assert!(pacing.is_done(ms(0)));
-        assert_eq!(pacing.next_line(ms(0)), None);
+        assert!(pacer.is_done(ms(0)));
+        assert_eq!(pacer.next_line(ms(0)), None);
     }
 }

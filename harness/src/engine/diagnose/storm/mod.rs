@@ -12,7 +12,7 @@
 mod sample;
 
 use checker::history::EndReason;
-use protocol::{BodyHeader, Envelope};
+use protocol::Envelope;
 use workloads::event::{Excerpt, Problem, Storm, StormCriterion, Symptom};
 
 use crate::engine::context::Context;
@@ -20,7 +20,7 @@ use crate::engine::recorder::ProblemDetails;
 use crate::engine::router::Router;
 use crate::engine::{NS_PER_MS, TimeNs};
 use crate::plan::Plan;
-use sample::Sample;
+use sample::{MessageKind, Sample};
 
 /// Storm threshold in virtual time, in lines per second from all nodes. It only applies if the
 /// client operations do not explain the traffic.
@@ -44,9 +44,11 @@ const SAMPLE_SIZE: u64 = 1_000;
 /// them.
 const MAX_IN_FLIGHT: usize = 10_000;
 
-/// Allowed messages in flight per link and operation. The first value is for the default latency.
-/// The second is for `--latency`, where a node may retry many times before a response arrives.
-const MAX_IN_FLIGHT_PER_OP: [usize; 2] = [5, 20];
+/// Allowed messages in flight per link and operation, at the default latency.
+const MAX_IN_FLIGHT_PER_OP: usize = 5;
+
+/// The same limit with `--latency`, where a node may retry many times before a response arrives.
+const MAX_IN_FLIGHT_PER_OP_WITH_LATENCY: usize = 20;
 
 /// Number of messages per link that counts as a storm if that many stay in flight for a whole
 /// window. Each operation started in the window allows one more. Nodes that reply to every reply
@@ -129,9 +131,10 @@ impl StormDetector {
         self.total_lines += 1;
         self.lines_this_second += 1;
         self.lines_by_node[from] += 1;
-        if self.lines_this_second + SAMPLE_SIZE <= self.limit
-            || self.total_lines < MAX_LINES_PER_OP * ops.max(1)
-        {
+
+        let is_near_limit = self.lines_this_second + SAMPLE_SIZE > self.limit;
+        let is_explained_by_ops = self.total_lines < MAX_LINES_PER_OP * ops.max(1);
+        if !is_near_limit || is_explained_by_ops {
             return false;
         }
         self.sample_line(line, message);
@@ -139,13 +142,14 @@ impl StormDetector {
     }
 
     fn sample_line(&mut self, line: &[u8], message: u64) {
-        let kind = Envelope::parse(line).ok().map(|envelope| {
-            let kind = BodyHeader::parse(envelope.body).kind.unwrap_or_default();
-            let (src, dest) = (envelope.src.to_string(), envelope.dest.to_string());
-            (kind.into_owned(), src, dest)
-        });
-        let message = kind.as_ref().map(|_| message);
-        self.sample.add(kind, message, || Excerpt::new(line));
+        let excerpt = || Excerpt::new(line);
+        match Envelope::parse(line) {
+            Ok(envelope) => {
+                let kind = MessageKind::new(envelope.body, &envelope.src, &envelope.dest);
+                self.sample.add(Some(kind), Some(message), excerpt);
+            }
+            Err(_) => self.sample.add(None, None, excerpt),
+        }
     }
 
     /// Updates the window's minimum with the number of messages in flight after a delivery.
@@ -162,28 +166,37 @@ impl StormDetector {
         ops: u64,
     ) -> Option<StormCriterion> {
         let ops = usize::try_from(ops).unwrap_or(usize::MAX);
-        let per_op = MAX_IN_FLIGHT_PER_OP[usize::from(!self.has_default_latency)];
+        let per_op = if self.has_default_latency {
+            MAX_IN_FLIGHT_PER_OP
+        } else {
+            MAX_IN_FLIGHT_PER_OP_WITH_LATENCY
+        };
         let allowed = (per_op * self.links).saturating_mul(ops);
         if count > allowed.max(MAX_IN_FLIGHT) {
             return Some(StormCriterion::Amplification(count));
         }
+
         let window = now_ns / WINDOW_NS;
         if window == self.window {
             return None;
         }
+
+        let min_in_flight = self.min_in_flight;
+        let recent_ops = ops - self.ops_before_window;
         self.window = window;
-        let min_in_flight = std::mem::replace(&mut self.min_in_flight, count);
-        let recent = ops - std::mem::replace(&mut self.ops_before_window, ops);
+        self.min_in_flight = count;
+        self.ops_before_window = ops;
+
         let is_sustained = self.has_default_latency
-            && min_in_flight >= self.links * (SUSTAINED_THRESHOLD_PER_LINK + recent);
+            && min_in_flight >= self.links * (SUSTAINED_THRESHOLD_PER_LINK + recent_ops);
         is_sustained.then_some(StormCriterion::Sustained(min_in_flight))
     }
 
+    /// Returns the node that wrote the most lines in this second. Ties go to the lowest index.
     fn busiest_node(&self) -> usize {
-        let nodes = 0..self.lines_by_node.len();
-        nodes
+        (0..self.lines_by_node.len())
             .rev()
-            .max_by_key(|n| self.lines_by_node[*n])
+            .max_by_key(|&node| self.lines_by_node[node])
             .unwrap_or(0)
     }
 
@@ -193,14 +206,17 @@ impl StormDetector {
         &mut self,
         cx: &mut Context<'_>,
         router: &Router,
-        (from, line): (usize, &[u8]),
+        from: usize,
+        line: &[u8],
         ops: u64,
     ) {
         if self.is_reported {
             return;
         }
+
         let message = cx.messages.total;
-        let criterion = if self.on_line(cx.now_ns, from, line, ops, message) {
+        let exceeds_line_rate = self.on_line(cx.now_ns, from, line, ops, message);
+        let criterion = if exceeds_line_rate {
             Some(StormCriterion::LineRate {
                 limit: self.limit,
                 node_lines: self.lines_by_node[self.busiest_node()],
@@ -222,18 +238,18 @@ impl StormDetector {
         ops: u64,
         services: usize,
     ) {
-        let (sent, nodes) = (cx.messages.between_nodes, self.lines_by_node.len());
-        let others = nodes.saturating_sub(1) + services;
-        let links = (nodes * others) as u64;
-        let allowed = ops.max(1) * ALLOWED_MESSAGES_PER_OP
-            + cx.now_ns / SECOND_NS * ALLOWED_MESSAGES_PER_SECOND;
-        if self.is_reported || cx.plan.layout.has_network || sent <= allowed * links {
+        let nodes = self.lines_by_node.len();
+        let peers_per_node = nodes.saturating_sub(1) + services;
+        let links = (nodes * peers_per_node) as u64;
+        let seconds = cx.now_ns / SECOND_NS;
+        let allowed_per_link =
+            ops.max(1) * ALLOWED_MESSAGES_PER_OP + seconds * ALLOWED_MESSAGES_PER_SECOND;
+        let messages = cx.messages.between_nodes;
+        if self.is_reported || cx.plan.layout.has_network || messages <= allowed_per_link * links {
             return;
         }
-        let symptom = Symptom::ExcessMessages {
-            messages: sent,
-            ops,
-        };
+
+        let symptom = Symptom::ExcessMessages { messages, ops };
         let busiest = self.busiest_node();
         cx.report_problem(
             busiest,
@@ -254,16 +270,12 @@ impl StormDetector {
         if !matches!(criterion, StormCriterion::LineRate { .. }) {
             self.sample = Sample::default();
             for message in router.messages() {
-                let kind = BodyHeader::parse(&message.body).kind.unwrap_or_default();
-                let kind = (
-                    kind.into_owned(),
-                    message.src.to_string(),
-                    message.dest.to_string(),
-                );
-                let text = || message.excerpt();
-                self.sample.add(Some(kind), Some(message.id), text);
+                let kind = MessageKind::new(&message.body, &message.src, &message.dest);
+                self.sample
+                    .add(Some(kind), Some(message.id), || message.excerpt());
             }
         }
+
         let symptom = Symptom::Storm(Storm {
             criterion,
             ops,
@@ -272,7 +284,7 @@ impl StormDetector {
             stops_run,
         });
         let most_frequent = self.sample.most_frequent();
-        let details = ProblemDetails::message(most_frequent.and_then(|(_, most)| most.message));
+        let details = ProblemDetails::message(most_frequent.and_then(|(_, entry)| entry.message));
         let busiest = self.busiest_node();
         self.is_reported = true;
         cx.abort_reason = stops_run.then_some(EndReason::MessageStorm);

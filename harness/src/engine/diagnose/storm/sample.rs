@@ -2,10 +2,30 @@
 
 use std::collections::BTreeMap;
 
+use protocol::{BodyHeader, RawValue};
 use workloads::event::{Excerpt, StormSample};
 
-/// The `(type, src, dest)` of a message, or `None` for a line that is not a message.
-pub(super) type LineKind = Option<(String, String, String)>;
+/// The kind of a message, or `None` for a line that is not a message.
+pub(super) type LineKind = Option<MessageKind>;
+
+/// The properties by which messages are grouped.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct MessageKind {
+    body_type: String,
+    src: String,
+    dest: String,
+}
+
+impl MessageKind {
+    pub(super) fn new(body: &RawValue, src: &str, dest: &str) -> Self {
+        let body_type = BodyHeader::parse(body).kind.unwrap_or_default();
+        Self {
+            body_type: body_type.into_owned(),
+            src: src.to_owned(),
+            dest: dest.to_owned(),
+        }
+    }
+}
 
 /// Counts of sampled lines, by kind.
 #[derive(Default)]
@@ -33,32 +53,41 @@ impl Sample {
         line: impl FnOnce() -> Excerpt,
     ) {
         self.total += 1;
-        let first = || SampleEntry {
+        let entry = self.kinds.entry(kind).or_insert_with(|| SampleEntry {
             count: 0,
             line: line(),
             message,
-        };
-        self.kinds.entry(kind).or_insert_with(first).count += 1;
+        });
+        entry.count += 1;
     }
 
     /// Returns the most frequent kind. Ties go to the first in sort order.
     pub(super) fn most_frequent(&self) -> Option<(&LineKind, &SampleEntry)> {
-        self.kinds.iter().rev().max_by_key(|(_, s)| s.count)
+        self.kinds.iter().rev().max_by_key(|(_, entry)| entry.count)
     }
 
     /// Returns the most frequent kind with its share of the sample.
     pub(super) fn summarize(&self) -> Option<StormSample> {
-        let (kind, entry) = self.most_frequent()?;
-        let of_type = self.kinds.iter().filter(|(k, _)| has_same_type(k, kind));
+        let (top_kind, top_entry) = self.most_frequent()?;
+        let same_type_count: u64 = self
+            .kinds
+            .iter()
+            .filter(|(kind, _)| body_type(kind) == body_type(top_kind))
+            .map(|(_, entry)| entry.count)
+            .sum();
+
         Some(StormSample {
             total: self.total,
-            percent: of_type.map(|(_, s)| s.count).sum::<u64>() * 100 / self.total,
-            kind: kind.clone(),
-            example: entry.line.clone(),
+            percent: same_type_count * 100 / self.total,
+            kind: top_kind
+                .clone()
+                .map(|kind| (kind.body_type, kind.src, kind.dest)),
+            example: top_entry.line.clone(),
         })
     }
 }
 
-fn has_same_type(a: &LineKind, b: &LineKind) -> bool {
-    a.as_ref().map(|a| &a.0) == b.as_ref().map(|b| &b.0)
+/// Returns the `type` of a line that is a message.
+fn body_type(kind: &LineKind) -> Option<&str> {
+    kind.as_ref().map(|kind| kind.body_type.as_str())
 }

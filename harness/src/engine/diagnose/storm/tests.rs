@@ -45,43 +45,80 @@ fn storm_report(output: &Output) -> Option<String> {
     None
 }
 
-/// Feeds `(time, node, line)` inputs to a two-node run with zero latency. Returns the storm reports
-/// and whether the run ended.
-fn feed_lines(
-    lines: impl Iterator<Item = (TimeNs, usize, &'static [u8])>,
-    lines_per_second: Option<u64>,
-) -> (Vec<String>, bool) {
-    let plan = plan(Some(0.0));
-    let mut engine = new_engine(&plan, lines_per_second);
+/// A line that a node writes.
+struct TimedLine {
+    time_ns: TimeNs,
+    node: usize,
+    text: &'static [u8],
+}
+
+/// The result of [`feed_lines`].
+#[derive(Default)]
+struct Run {
+    storm_reports: Vec<String>,
+    has_ended: bool,
+}
+
+/// Starts the run and both its nodes, and returns the outputs.
+fn start_nodes(engine: &mut Engine<'_>) -> Vec<Output> {
     let mut out = Vec::new();
     engine.start(&mut out);
-    (0..2).for_each(|node| engine.step(0, Input::Started(node), &mut out));
-    let (mut reports, mut done) = (Vec::new(), false);
-    for (now_ns, from, line) in lines {
-        engine.step(now_ns, Input::Line(from, line), &mut out);
+    engine.step(0, Input::Started(0), &mut out);
+    engine.step(0, Input::Started(1), &mut out);
+    out
+}
+
+/// Feeds lines to a two-node run with zero latency.
+fn feed_lines(lines: impl Iterator<Item = TimedLine>, lines_per_second: Option<u64>) -> Run {
+    let plan = plan(Some(0.0));
+    let mut engine = new_engine(&plan, lines_per_second);
+    let mut out = start_nodes(&mut engine);
+
+    let mut run = Run::default();
+    for line in lines {
+        engine.step(line.time_ns, Input::Line(line.node, line.text), &mut out);
         for output in out.drain(..) {
-            assert!(!done, "after the end: {output:?}");
-            reports.extend(storm_report(&output));
-            done |= matches!(output, Output::Done);
+            assert!(!run.has_ended, "after the end: {output:?}");
+            if let Some(report) = storm_report(&output) {
+                run.storm_reports.push(report);
+            }
+            run.has_ended = matches!(output, Output::Done);
         }
     }
-    (reports, done)
+    run
 }
 
 /// Returns `count` lines from n0, evenly spaced over `seconds` seconds, starting at 2 s.
-fn gossip(count: u64, seconds: u64) -> impl Iterator<Item = (TimeNs, usize, &'static [u8])> {
-    (0..count).map(move |i| ((2 * count + i * seconds) * SECOND_NS / count, 0, GOSSIP))
+fn gossip(count: u64, seconds: u64) -> impl Iterator<Item = TimedLine> {
+    (0..count).map(move |index| TimedLine {
+        time_ns: 2 * SECOND_NS + index * seconds * SECOND_NS / count,
+        node: 0,
+        text: GOSSIP,
+    })
+}
+
+/// Returns the report about a storm in which n1 repeats one line.
+fn report_for(text: &'static [u8]) -> String {
+    let lines = (0..50_001).map(|time_ns| TimedLine {
+        time_ns,
+        node: 1,
+        text,
+    });
+    let mut run = feed_lines(lines, Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    run.storm_reports.pop().expect("a storm")
 }
 
 #[test]
 fn exceeding_line_rate_ends_virtual_run() {
-    let (reports, done) = feed_lines(gossip(50_000, 1), Some(MAX_LINES_PER_VIRTUAL_SECOND));
-    assert_eq!((reports.len(), done), (0, false));
-    let (reports, done) = feed_lines(gossip(50_001, 1), Some(MAX_LINES_PER_VIRTUAL_SECOND));
-    assert!(done);
-    assert_eq!(reports.len(), 1);
+    let at_limit = feed_lines(gossip(50_000, 1), Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    assert_eq!(at_limit.storm_reports.len(), 0);
+    assert!(!at_limit.has_ended);
+
+    let over_limit = feed_lines(gossip(50_001, 1), Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    assert!(over_limit.has_ended);
+    assert_eq!(over_limit.storm_reports.len(), 1);
     insta::assert_snapshot!(
-        reports[0],
+        over_limit.storm_reports[0],
         @"n0: Message storm: the nodes wrote more than 50000 lines between 2 s and 3 s (before \
           the first operation), and n0 wrote 50001 of them. Of the last 1001, 100% had type \
           `gossip`, most often from n0 to n1, such as \
@@ -93,24 +130,22 @@ fn exceeding_line_rate_ends_virtual_run() {
 
 #[test]
 fn line_rate_is_measured_per_second() {
-    let (reports, done) = feed_lines(gossip(99_000, 2), Some(MAX_LINES_PER_VIRTUAL_SECOND));
-    assert_eq!((reports.len(), done), (0, false));
+    let run = feed_lines(gossip(99_000, 2), Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    assert_eq!(run.storm_reports.len(), 0);
+    assert!(!run.has_ended);
 }
 
 #[test]
 fn real_time_storm_is_reported_once_and_run_continues() {
-    let (reports, done) = feed_lines(gossip(200_000, 2), None);
-    assert_eq!((reports.len(), done), (1, false));
-    assert!(!reports[0].contains("stopped"), "{}", reports[0]);
+    let run = feed_lines(gossip(200_000, 2), None);
+    assert!(!run.has_ended);
+    assert_eq!(run.storm_reports.len(), 1);
+    let report = &run.storm_reports[0];
+    assert!(!report.contains("stopped"), "{report}");
 }
 
 #[test]
 fn non_peer_storms_get_specific_hints() {
-    let report_for = |line: &'static [u8]| {
-        let lines = (0..50_001).map(move |i| (i, 1, line));
-        let (mut reports, _) = feed_lines(lines, Some(MAX_LINES_PER_VIRTUAL_SECOND));
-        reports.pop().expect("a storm")
-    };
     let junk = report_for(b"x");
     insta::assert_snapshot!(
         junk,
@@ -119,6 +154,7 @@ fn non_peer_storms_get_specific_hints() {
           messages, such as `x`. The run was stopped. Look for a print statement in an infinite \
           loop."
     );
+
     let responses =
         report_for(br#"{"src":"n1","dest":"c1","body":{"type":"echo_ok","in_reply_to":1}}"#);
     insta::assert_snapshot!(
@@ -130,6 +166,7 @@ fn non_peer_storms_get_specific_hints() {
           The run was stopped. Respond to each request once. Look for an infinite loop that sends \
           responses."
     );
+
     let self_sends = report_for(br#"{"src":"n1","dest":"n1","body":{"type":"tick"}}"#);
     insta::assert_snapshot!(
         self_sends,
@@ -146,9 +183,9 @@ fn non_peer_storms_get_specific_hints() {
 fn run_gossip(first: usize, replies: usize) -> Option<(String, TimeNs)> {
     let plan = plan(None);
     let mut engine = new_engine(&plan, Some(MAX_LINES_PER_VIRTUAL_SECOND));
-    let (mut out, mut now_ns) = (Vec::new(), 0);
-    engine.start(&mut out);
-    (0..2).for_each(|node| engine.step(0, Input::Started(node), &mut out));
+    let mut out = start_nodes(&mut engine);
+
+    let mut now_ns = 0;
     while now_ns < SECOND_NS / 2 {
         for output in std::mem::take(&mut out) {
             if let Some(report) = storm_report(&output) {
@@ -157,17 +194,14 @@ fn run_gossip(first: usize, replies: usize) -> Option<(String, TimeNs)> {
             let Output::Send(node, line) = output else {
                 continue;
             };
-            let is_init = line.windows(6).any(|part| part == b"\"init\"");
-            let gossip = GOSSIP_BY_NODE[node];
+
+            let is_init = String::from_utf8_lossy(&line).contains("\"init\"");
             if is_init {
-                let msg_id = node + 1;
-                let ok = format!(
-                    r#"{{"src":"n{node}","dest":"c0","body":{{"type":"init_ok","in_reply_to":{msg_id}}}}}"#
-                );
-                engine.step(now_ns, Input::Line(node, ok.as_bytes()), &mut out);
+                engine.step(now_ns, Input::Line(node, INIT_OK_BY_NODE[node]), &mut out);
             }
-            for _ in 0..if is_init { first } else { replies } {
-                engine.step(now_ns, Input::Line(node, gossip), &mut out);
+            let count = if is_init { first } else { replies };
+            for _ in 0..count {
+                engine.step(now_ns, Input::Line(node, GOSSIP_BY_NODE[node]), &mut out);
             }
         }
         if out.is_empty() {
@@ -177,6 +211,11 @@ fn run_gossip(first: usize, replies: usize) -> Option<(String, TimeNs)> {
     }
     None
 }
+
+const INIT_OK_BY_NODE: [&[u8]; 2] = [
+    br#"{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#,
+    br#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":2}}"#,
+];
 
 const GOSSIP_BY_NODE: [&[u8]; 2] = [
     GOSSIP,
@@ -213,7 +252,8 @@ fn amplification_is_detected_quickly() {
 #[test]
 fn thresholds_scale_with_op_count() {
     let mut detector = StormDetector::new(&plan(None), Some(MAX_LINES_PER_VIRTUAL_SECOND));
-    let mut detects_storm = |ops| (0..60_000).any(|i| detector.on_line(i, 0, GOSSIP, ops, 0));
+    let mut detects_storm =
+        |ops| (0..60_000).any(|now_ns| detector.on_line(now_ns, 0, GOSSIP, ops, 0));
     assert!(!detects_storm(25), "fewer than 5000 lines per operation");
     assert!(detects_storm(20), "up to 6000 lines per operation");
     assert_eq!(detector.check_in_flight(0, 20_000, 2_000), None);
@@ -224,9 +264,11 @@ fn thresholds_scale_with_op_count() {
 fn line_limit_scales_with_cluster_size() {
     let limit = |nodes| {
         let mut plan = plan(None);
-        plan.layout.ids = (0..nodes).map(|n| format!("n{n}")).collect();
+        plan.layout.ids = (0..nodes).map(|node| format!("n{node}")).collect();
         StormDetector::new(&plan, Some(MAX_LINES_PER_VIRTUAL_SECOND)).limit
     };
-    assert_eq!([1, 2, 5, 7].map(limit), [50_000; 4]);
+    for nodes in [1, 2, 5, 7] {
+        assert_eq!(limit(nodes), 50_000, "{nodes} nodes");
+    }
     assert_eq!(limit(25), 600_000);
 }

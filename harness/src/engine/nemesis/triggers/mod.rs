@@ -13,6 +13,7 @@ use super::{Nemesis, NemesisAction, record_trigger, schedule_start};
 use crate::engine::context::Context;
 use crate::engine::ids::FaultId;
 use crate::engine::recorder::Message;
+use crate::engine::router::streams::Route;
 use crate::engine::{TimeNs, Timer};
 use crate::plan::{Plan, RareMessage, Trigger};
 
@@ -40,41 +41,78 @@ pub(super) struct Triggers {
 
 /// The messages of one shape that are held back on one link.
 struct Hold {
-    link: (usize, usize),
+    route: Route,
     shape: u64,
     trigger: RareMessage,
     messages: Vec<Message>,
 }
 
+impl Hold {
+    /// Returns whether the hold ends on a message whose sender has not used its shape for
+    /// `silence_ns`.
+    fn ends_on(&self, route: Route, shape: u64, silence_ns: TimeNs) -> bool {
+        if self.messages.len() >= MAX_HELD_MESSAGES {
+            return true;
+        }
+        let is_overtaking = self.route.to == route.to && !self.applies_to(route, shape);
+        let is_rare = silence_ns >= self.trigger.quiet_ns;
+        is_overtaking && is_rare && self.trigger.selects_release(shape)
+    }
+
+    /// Returns whether messages with this route and shape are held back.
+    fn applies_to(&self, route: Route, shape: u64) -> bool {
+        self.route == route && self.shape == shape
+    }
+}
+
 impl Triggers {
     pub(super) fn new(plan: &Plan) -> Self {
-        let mut faults = plan.faults.iter();
         Self {
-            is_watching_shapes: faults
-                .clone()
-                .any(|it| matches!(it.trigger, Trigger::Message(_))),
-            is_watching_deliveries: faults.any(|it| it.aim.is_at_leader),
+            is_watching_shapes: plan
+                .faults
+                .iter()
+                .any(|fault| matches!(fault.trigger, Trigger::Message(_))),
+            is_watching_deliveries: plan.faults.iter().any(|fault| fault.aim.is_at_leader),
             ..Self::default()
         }
     }
 
+    /// Records that `node` sends a shape. Returns the time since it last did, or `TimeNs::MAX`.
+    fn record_shape(&mut self, node: usize, shape: u64, now_ns: TimeNs) -> TimeNs {
+        if self.last_sent_ns.len() >= MAX_SHAPES {
+            self.last_sent_ns.clear();
+        }
+        let last_ns = self.last_sent_ns.insert((node, shape), now_ns);
+        last_ns.map_or(TimeNs::MAX, |last_ns| now_ns - last_ns)
+    }
+
     /// Returns the actions that send the messages that a fault has held back.
-    pub(super) fn release_hold(
-        &mut self,
-        id: FaultId,
-    ) -> impl Iterator<Item = NemesisAction> + use<> {
-        self.holds.remove(&id).into_iter().flat_map(|hold| {
-            let messages = hold.messages.into_iter();
-            messages.map(move |message| NemesisAction::Transmit(hold.link, message))
-        })
+    pub(super) fn release_hold(&mut self, id: FaultId) -> Vec<NemesisAction> {
+        let Some(hold) = self.holds.remove(&id) else {
+            return Vec::new();
+        };
+        hold.messages
+            .into_iter()
+            .map(|message| NemesisAction::Transmit(hold.route, message))
+            .collect()
     }
 
     /// Returns the node that received most of the latest messages. A leader hears from all its
     /// followers, even if they forward requests and therefore answer clients too.
     pub(super) fn busiest_node(&self) -> usize {
-        let count = |node: &usize| self.receivers.iter().filter(|it| *it == node).count();
-        let receivers = self.receivers.iter().copied();
-        receivers.max_by_key(count).unwrap_or(0)
+        self.receivers
+            .iter()
+            .copied()
+            .max_by_key(|&node| self.deliveries_to(node))
+            .unwrap_or(0)
+    }
+
+    /// Counts the latest messages that `node` has received.
+    fn deliveries_to(&self, node: usize) -> usize {
+        self.receivers
+            .iter()
+            .filter(|&&receiver| receiver == node)
+            .count()
     }
 }
 
@@ -95,9 +133,11 @@ impl Nemesis<'_> {
     ) -> Vec<NemesisAction> {
         let is_hold = matches!(self.fault(id).action, FaultAction::Hold(_));
         record_trigger(cx, id);
-        match self.triggers.armed.remove(&id) {
-            Some(_) if !is_hold => self.start(cx, id),
-            _ => Vec::new(),
+        let was_armed = self.triggers.armed.remove(&id).is_some();
+        if was_armed && !is_hold {
+            self.start(cx, id)
+        } else {
+            Vec::new()
         }
     }
 
@@ -106,48 +146,44 @@ impl Nemesis<'_> {
     pub(in crate::engine) fn intercept(
         &mut self,
         cx: &mut Context<'_>,
-        (from, to): (usize, usize),
+        route: Route,
         message: &Message,
     ) -> bool {
         let triggers = &mut self.triggers;
-        if !triggers.is_watching_shapes || from == to {
+        if !triggers.is_watching_shapes || route.is_local() {
             return false;
         }
         let shape = shape::shape_of(&message.body);
-        if triggers.last_sent_ns.len() >= MAX_SHAPES {
-            triggers.last_sent_ns.clear();
-        }
-        let last_ns = triggers.last_sent_ns.insert((from, shape), cx.now_ns);
-        let silence_ns = last_ns.map_or(TimeNs::MAX, |last_ns| cx.now_ns - last_ns);
-        for (id, hold) in &triggers.holds {
-            let is_overtaking = hold.link.1 == to && (hold.link.0, hold.shape) != (from, shape);
-            let is_rare = silence_ns >= hold.trigger.quiet_ns;
-            if is_overtaking && is_rare && hold.trigger.selects_release(shape)
-                || hold.messages.len() >= MAX_HELD_MESSAGES
-            {
-                cx.schedule_in(hold.trigger.reaction_ns, Timer::FaultEnd(*id));
+        let silence_ns = triggers.record_shape(route.from, shape, cx.now_ns);
+
+        for (&id, hold) in &triggers.holds {
+            if hold.ends_on(route, shape, silence_ns) {
+                cx.schedule_in(hold.trigger.reaction_ns, Timer::FaultEnd(id));
             }
         }
-        let matches = |it: &RareMessage| silence_ns >= it.quiet_ns && it.selects(shape, 0);
-        let first = triggers.armed.extract_if(.., |_, it| matches(it)).next();
-        if let Some((id, trigger)) = first {
-            let (link, messages) = ((from, to), Vec::new());
-            self.fire(
-                cx,
-                id,
-                Hold {
-                    link,
-                    shape,
-                    trigger,
-                    messages,
-                },
-                message,
-            );
+
+        let first_match = triggers
+            .armed
+            .iter()
+            .find(|(_, trigger)| silence_ns >= trigger.quiet_ns && trigger.selects_start(shape));
+        if let Some((&id, &trigger)) = first_match {
+            triggers.armed.remove(&id);
+            let hold = Hold {
+                route,
+                shape,
+                trigger,
+                messages: Vec::new(),
+            };
+            self.fire(cx, id, hold, message);
         }
-        let mut holds = self.triggers.holds.values_mut();
-        let hold = holds.find(|hold| (hold.link, hold.shape) == ((from, to), shape));
-        hold.map(|hold| hold.messages.push(message.clone()))
-            .is_some()
+
+        for hold in self.triggers.holds.values_mut() {
+            if hold.applies_to(route, shape) {
+                hold.messages.push(message.clone());
+                return true;
+            }
+        }
+        false
     }
 
     /// Aims a fault at the sender of `message`, or makes it hold back what `hold` describes.
@@ -159,12 +195,17 @@ impl Nemesis<'_> {
             kind: format!("{kind:.40}"),
         }));
         if !matches!(fault.action, FaultAction::Hold(_)) {
-            self.aimed.insert(id, fault.at_node(hold.link.0, selection));
-            return schedule_start(cx, id, hold.trigger.reaction_ns);
+            self.aimed
+                .insert(id, fault.at_node(hold.route.from, selection));
+            schedule_start(cx, id, hold.trigger.reaction_ns);
+            return;
         }
-        let mut aimed = fault.clone();
-        (aimed.action, aimed.aim.selection) = (FaultAction::Hold(hold.link), Some(selection));
-        self.aimed.insert(id, aimed);
+
+        let mut aimed_fault = fault.clone();
+        aimed_fault.action = FaultAction::Hold((hold.route.from, hold.route.to));
+        aimed_fault.aim.selection = Some(selection);
+        self.aimed.insert(id, aimed_fault);
+
         let actions = self.start(cx, id);
         debug_assert!(actions.is_empty(), "a hold needs no help from the engine");
         if self.active.contains(&id) {
@@ -191,6 +232,12 @@ impl RareMessage {
         hash.is_multiple_of(self.one_in.max(1))
     }
 
+    /// Returns whether a rare message of this shape starts the fault.
+    fn selects_start(&self, shape: u64) -> bool {
+        self.selects(shape, 0)
+    }
+
+    /// Returns whether a rare message of this shape ends a hold.
     fn selects_release(&self, shape: u64) -> bool {
         self.selects(shape, 1)
     }

@@ -5,7 +5,7 @@ use workloads::event::DropReason;
 use workloads::fault::{FailureMode, LinkFault};
 
 use super::pipe::Segment;
-use super::{Connection, Effect, Step, Streams, cut_mode};
+use super::{Connection, Effect, Route, Step, Streams, cut_mode};
 use crate::engine::{NS_PER_MS, TimeNs};
 
 /// The time after which Linux gives up on a handshake.
@@ -20,12 +20,14 @@ impl Streams {
         let Some(connection) = self.connections.get_mut(&sender.connection) else {
             return;
         };
+
         let is_alive = connection.is_alive[sender.side as usize];
         let pipe = connection.pipe(sender);
         if let Some(&(at_ns, _)) = pipe.front()
             && at_ns > step.now_ns
-            && std::mem::replace(&mut pipe.timer_ns, at_ns) != at_ns
+            && at_ns != pipe.timer_ns
         {
+            pipe.timer_ns = at_ns;
             self.effects.push_back(Effect::Timer(sender, at_ns));
         }
         if is_alive && pipe.is_throttled != pipe.is_full() {
@@ -41,30 +43,33 @@ impl Streams {
         let Some(connection) = self.connections.get_mut(&id) else {
             return false;
         };
-        let awaits_server = sender.side == Side::Client && !connection.is_accepted;
-        let pipe = connection.pipe(sender);
-        let is_syn = match pipe.front() {
+        let is_syn = match connection.due_segment(sender, step.now_ns) {
+            Some(segment) => matches!(segment, Segment::Syn),
             None => return false,
-            Some((at_ns, _)) if *at_ns > step.now_ns => return false,
-            Some((_, Segment::Syn)) => true,
-            Some((_, Segment::Data(_))) if pipe.is_blocked => return false,
-            Some(_) if awaits_server => return false,
-            Some(_) => false,
         };
+
+        let Route { from, to } = connection.route.starting_at(sender.side);
         let faults = step.links.connection_faults(connection.route);
         let cut = cut_mode(&faults);
-        let (from, to) = connection.direction(sender);
-        let abort = cut.filter(|mode| *mode != FailureMode::BlackHole);
-        if let Some(mode) = abort.or_else(|| is_syn.then(|| self.sample_loss(id, &faults, 0))?) {
+        let abort_mode = match cut {
+            Some(FailureMode::Reset | FailureMode::Close) => cut,
+            _ if is_syn => self.sample_loss(id, &faults, 0),
+            _ => None,
+        };
+        if let Some(mode) = abort_mode {
             self.abort(id, mode);
             return false;
         }
-        if cut.is_some() {
+
+        let is_black_hole = cut == Some(FailureMode::BlackHole);
+        if is_black_hole {
             // A scenario's black hole stands for a peer that accepts connections and never
             // responds.
             self.establish(id);
         }
-        if cut.is_some() || step.links.drops_packet(from, to) {
+
+        let is_lost = is_black_hole || step.links.drops_packet(from, to);
+        if is_lost {
             self.on_lost(step.now_ns, sender);
             return false;
         }
@@ -77,6 +82,7 @@ impl Streams {
         let Some(connection) = self.connections.get_mut(&id) else {
             return;
         };
+
         let is_refusal = matches!(connection.pipe(sender).front(), Some((_, Segment::Refusal)));
         let is_connecting =
             !connection.is_established && connection.is_alive[Side::Client as usize];
@@ -84,12 +90,20 @@ impl Streams {
             connection.failure = Some(DropReason::ConnectionTimedOut);
             self.remove_end(End::client(id), ConnectError::TimedOut);
             self.remove_end(End::server(id), ConnectError::TimedOut);
-        } else if !is_connecting && connection.record_loss(now_ns, sender) {
-            self.time_out(sender);
-        } else if connection.is_alive[sender.side as usize]
+            return;
+        }
+        if !is_connecting {
+            let gives_up = connection.record_loss(now_ns, sender);
+            if gives_up {
+                self.time_out(sender);
+                return;
+            }
+        }
+
+        let is_retransmitted = connection.is_alive[sender.side as usize]
             || is_refusal
-            || connection.has_unacknowledged
-        {
+            || connection.has_unacknowledged;
+        if is_retransmitted {
             connection.pipe(sender).back_off(now_ns);
         } else {
             // An end that no longer exists does not retransmit.
@@ -101,10 +115,12 @@ impl Streams {
     }
 
     fn on_arrival(&mut self, step: &mut Step<'_>, sender: End, faults: &Faults) {
-        let (id, receiver) = (sender.connection, sender.peer());
+        let id = sender.connection;
+        let receiver = sender.peer();
         let Some(connection) = self.connections.get_mut(&id) else {
             return;
         };
+
         let is_received = connection.is_alive[receiver.side as usize];
         connection.record_arrival(step.now_ns);
         let max_bytes = connection.bytes_until_loss(sender, faults);
@@ -144,8 +160,9 @@ impl Streams {
 
     fn establish(&mut self, id: ConnectionId) {
         if let Some(connection) = self.alive(End::client(id))
-            && !std::mem::replace(&mut connection.is_established, true)
+            && !connection.is_established
         {
+            connection.is_established = true;
             self.effects.push_back(Effect::Established(id));
         }
     }
@@ -155,9 +172,11 @@ impl Streams {
         if let Some(connection) = self.alive(end) {
             connection.is_alive[end.side as usize] = false;
             connection.pipe(end).clear();
-            let effect = match end.side == Side::Client && !connection.is_established {
-                true => Effect::Failed(end.connection, error),
-                false => Effect::Reset(end),
+            let is_connecting = end.side == Side::Client && !connection.is_established;
+            let effect = if is_connecting {
+                Effect::Failed(end.connection, error)
+            } else {
+                Effect::Reset(end)
             };
             self.effects.push_back(effect);
         }
@@ -167,34 +186,48 @@ impl Streams {
     /// Ends a connection at once because of a fault. The server always gets a reset, and `mode`
     /// determines what the client sees.
     pub(super) fn abort(&mut self, id: ConnectionId, mode: FailureMode) {
-        let Some(connection) = self.connections.get_mut(&id).filter(|it| !it.is_discarding) else {
+        let Some(connection) = self.connections.get_mut(&id) else {
             return;
         };
+        if connection.is_discarding {
+            return;
+        }
+
         connection.is_discarding = true;
         connection.failure = Some(match mode {
             FailureMode::Reset => DropReason::ResetByFault,
             FailureMode::Close => DropReason::ClosedByFault,
             FailureMode::BlackHole => DropReason::BlackHoled,
         });
+
         let client = End::client(id);
         let was_throttled = std::mem::take(&mut connection.pipe(client).is_throttled);
+
         // A client that has already sent EOF will not report that it closes.
         let has_closed = connection.pipe(client).has_sent_fin;
         let has_eof = connection.pipe(client.peer()).is_finished;
-        connection.pipes.iter_mut().for_each(super::Pipe::clear);
+        for pipe in &mut connection.pipes {
+            pipe.clear();
+        }
+
         self.remove_end(End::server(id), ConnectError::Refused);
         if mode == FailureMode::Reset || self.alive(client).is_none() {
-            return self.remove_end(client, ConnectError::Refused);
+            self.remove_end(client, ConnectError::Refused);
+            return;
         }
+
         self.establish(id);
-        self.effects
-            .extend(was_throttled.then_some(Effect::Throttle(client, false)));
-        self.effects
-            .extend((mode == FailureMode::Close && !has_eof).then_some(Effect::Eof(client)));
-        if let Some(connection) = self
-            .alive(client)
-            .filter(|_| has_closed && mode == FailureMode::Close)
-        {
+        if was_throttled {
+            self.effects.push_back(Effect::Throttle(client, false));
+        }
+        if mode != FailureMode::Close {
+            return;
+        }
+
+        if !has_eof {
+            self.effects.push_back(Effect::Eof(client));
+        }
+        if has_closed && let Some(connection) = self.alive(client) {
             connection.is_alive[Side::Client as usize] = false;
             self.close_if_finished(id);
         }
@@ -209,7 +242,7 @@ impl Streams {
         delivered: u64,
     ) -> Option<FailureMode> {
         let sample = self.connections.get(&id)?.loss_sample;
-        faults.iter().find_map(|&(index, fault)| {
+        for &(index, fault) in faults {
             let LinkFault::Loss {
                 probability,
                 how,
@@ -217,29 +250,56 @@ impl Streams {
                 count,
             } = fault
             else {
-                return None;
+                continue;
             };
-            let dropped = self.loss_counts.entry(index).or_default();
-            let is_due = (after_bytes == 0) == (delivered == 0) && after_bytes <= delivered;
-            let applies = is_due && sample < probability && count.is_none_or(|max| *dropped < max);
-            *dropped += u64::from(applies);
-            applies.then_some(how)
-        })
+
+            // A fault without `after_bytes` applies only to the handshake.
+            let is_due = if after_bytes == 0 {
+                delivered == 0
+            } else {
+                delivered >= after_bytes
+            };
+            let drop_count = self.loss_counts.entry(index).or_default();
+            let has_drops_left = count.is_none_or(|limit| *drop_count < limit);
+            if is_due && has_drops_left && sample < probability {
+                *drop_count += 1;
+                return Some(how);
+            }
+        }
+        None
     }
 }
 
 impl Connection {
+    /// Returns the next segment of `sender`, if it is due and the receiver can take it.
+    fn due_segment(&self, sender: End, now_ns: TimeNs) -> Option<&Segment> {
+        let pipe = &self.pipes[sender.side as usize];
+        let (at_ns, segment) = pipe.front()?;
+        if *at_ns > now_ns {
+            return None;
+        }
+
+        let awaits_server = sender.side == Side::Client && !self.is_accepted;
+        let must_wait = match segment {
+            Segment::Syn => false,
+            Segment::Data(_) => awaits_server || pipe.is_blocked,
+            _ => awaits_server,
+        };
+        if must_wait { None } else { Some(segment) }
+    }
+
     /// Returns how many more bytes `sender` can deliver before a loss fault may drop the
     /// connection.
     fn bytes_until_loss(&mut self, sender: End, faults: &Faults) -> u64 {
         let delivered = self.pipe(sender).delivered_bytes;
-        let remaining = faults.iter().filter_map(|(_, fault)| match *fault {
-            LinkFault::Loss { after_bytes, .. } => after_bytes.checked_sub(delivered),
-            _ => None,
-        });
+        let mut remaining = u64::MAX;
+        for &(_, fault) in faults {
+            if let LinkFault::Loss { after_bytes, .. } = fault
+                && after_bytes > delivered
+            {
+                remaining = remaining.min(after_bytes - delivered);
+            }
+        }
         remaining
-            .filter(|bytes| *bytes > 0)
-            .min()
-            .unwrap_or(u64::MAX)
     }
 }

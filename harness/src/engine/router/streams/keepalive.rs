@@ -5,7 +5,7 @@
 use vtime::{ConnectError, End, Timeouts};
 use workloads::event::DropReason;
 
-use super::{Connection, Effect, Step, Streams, cut_mode};
+use super::{Connection, Effect, Route, Step, Streams, cut_mode};
 use crate::engine::TimeNs;
 
 /// The keepalive state of one end.
@@ -22,7 +22,14 @@ pub(super) struct Keepalive {
 
 impl Keepalive {
     fn next_probe_ns(&self) -> Option<TimeNs> {
-        Some(self.heard_ns + self.timeouts.idle_ns? + self.probes * self.timeouts.interval_ns)
+        let idle_ns = self.timeouts.idle_ns?;
+        Some(self.heard_ns + idle_ns + self.probes * self.timeouts.interval_ns)
+    }
+
+    /// Starts the idle time again.
+    fn restart(&mut self, now_ns: TimeNs) {
+        self.heard_ns = now_ns;
+        self.probes = 0;
     }
 
     fn has_expired(&self, now_ns: TimeNs) -> bool {
@@ -36,31 +43,30 @@ impl Keepalive {
 impl Connection {
     /// Records that a segment has arrived, and was acknowledged.
     pub(super) fn record_arrival(&mut self, now_ns: TimeNs) {
-        for state in &mut self.keepalives {
-            (state.heard_ns, state.probes) = (now_ns, 0);
+        for keepalive in &mut self.keepalives {
+            keepalive.restart(now_ns);
         }
     }
 
     /// Records that a segment of `sender` was lost, and returns whether that end gives up.
     pub(super) fn record_loss(&mut self, now_ns: TimeNs, sender: End) -> bool {
-        let (side, since_ns) = (
-            sender.side as usize,
-            *self.pipe(sender).lost_since_ns.get_or_insert(now_ns),
-        );
-        self.is_alive[side]
-            && self.keepalives[side]
-                .timeouts
-                .user_timeout_ns
-                .is_some_and(|it| now_ns - since_ns >= it)
+        let lost_since_ns = *self.pipe(sender).lost_since_ns.get_or_insert(now_ns);
+
+        let side = sender.side as usize;
+        let Some(timeout_ns) = self.keepalives[side].timeouts.user_timeout_ns else {
+            return false;
+        };
+        self.is_alive[side] && now_ns - lost_since_ns >= timeout_ns
     }
 }
 
 impl Streams {
     /// Sets the options of an end. Within a host, they have no effect.
     pub(in crate::engine) fn set_timeouts(&mut self, now_ns: TimeNs, end: End, timeouts: Timeouts) {
-        if let Some(connection) = self.alive(end).filter(|it| it.route[0] != it.route[1]) {
-            let state = &mut connection.keepalives[end.side as usize];
-            *state = Keepalive {
+        if let Some(connection) = self.alive(end)
+            && !connection.route.is_local()
+        {
+            connection.keepalives[end.side as usize] = Keepalive {
                 timeouts,
                 heard_ns: now_ns,
                 ..Keepalive::default()
@@ -70,44 +76,70 @@ impl Streams {
     }
 
     /// Sends a probe from `end`, if one is due.
-    pub(super) fn probe(&mut self, step: &mut Step<'_>, end: End) -> Option<()> {
-        let (connection, now_ns) = (self.alive(end)?, step.now_ns);
-        let ((from, to), is_sending) = (
-            connection.direction(end),
-            connection.pipe(end).front().is_some(),
-        );
-        let state = &mut connection.keepalives[end.side as usize];
-        if now_ns >= state.next_probe_ns()? {
+    pub(super) fn probe(&mut self, step: &mut Step<'_>, end: End) {
+        let Some(connection) = self.alive(end) else {
+            return;
+        };
+        let is_sending = connection.pipe(end).front().is_some();
+        let keepalive = &mut connection.keepalives[end.side as usize];
+        let Some(probe_ns) = keepalive.next_probe_ns() else {
+            return;
+        };
+
+        let now_ns = step.now_ns;
+        if now_ns >= probe_ns {
             // As on Linux, an end with unacknowledged data retransmits that instead.
             if is_sending {
-                (state.heard_ns, state.probes) = (now_ns, 0);
-            } else if state.has_expired(now_ns) {
+                keepalive.restart(now_ns);
+            } else if keepalive.has_expired(now_ns) {
                 self.time_out(end);
-            } else if connection.is_discarding
-                || cut_mode(&step.links.connection_faults(connection.route)).is_some()
-                || step.links.drops_packet(from, to)
-                || step.links.drops_packet(to, from)
-            {
-                state.probes += 1;
-            } else if connection.is_alive[end.peer().side as usize]
-                || connection.pipe(end.peer()).front().is_some()
-            {
-                connection.record_arrival(now_ns);
             } else {
-                self.remove_end(end, ConnectError::Refused);
+                self.send_probe(step, end);
             }
         }
-        self.schedule_probe(now_ns, end)
+        self.schedule_probe(now_ns, end);
+    }
+
+    /// Sends a probe, which is lost, acknowledged, or answered with a reset.
+    fn send_probe(&mut self, step: &mut Step<'_>, end: End) {
+        let Some(connection) = self.alive(end) else {
+            return;
+        };
+
+        let Route { from, to } = connection.route.starting_at(end.side);
+        let is_lost = connection.is_discarding
+            || cut_mode(&step.links.connection_faults(connection.route)).is_some()
+            || step.links.drops_packet(from, to)
+            || step.links.drops_packet(to, from);
+        if is_lost {
+            connection.keepalives[end.side as usize].probes += 1;
+            return;
+        }
+
+        let peer = end.peer();
+        let is_peer_sending = connection.pipe(peer).front().is_some();
+        if connection.is_alive[peer.side as usize] || is_peer_sending {
+            connection.record_arrival(step.now_ns);
+        } else {
+            self.remove_end(end, ConnectError::Refused);
+        }
     }
 
     /// Requests a timer for the next probe, unless one is pending.
-    fn schedule_probe(&mut self, now_ns: TimeNs, end: End) -> Option<()> {
-        let state = Some(&mut self.alive(end)?.keepalives[end.side as usize])
-            .filter(|it| it.timer_ns <= now_ns)?;
-        let at_ns = state.next_probe_ns()?.max(now_ns + 1);
-        state.timer_ns = at_ns;
-        self.effects.push_back(Effect::Timer(end, at_ns));
-        Some(())
+    fn schedule_probe(&mut self, now_ns: TimeNs, end: End) {
+        let Some(connection) = self.alive(end) else {
+            return;
+        };
+        let keepalive = &mut connection.keepalives[end.side as usize];
+        if keepalive.timer_ns > now_ns {
+            return;
+        }
+
+        if let Some(probe_ns) = keepalive.next_probe_ns() {
+            let at_ns = probe_ns.max(now_ns + 1);
+            keepalive.timer_ns = at_ns;
+            self.effects.push_back(Effect::Timer(end, at_ns));
+        }
     }
 
     /// Removes an end without telling its peer, which it cannot reach.

@@ -26,8 +26,30 @@ use crate::engine::TimeNs;
 use pipe::{Pipe, Segment};
 pub(super) use pipe::{delay_and_rate, to_ns};
 
-/// The endpoint indexes of a connection's client and server.
-pub(in crate::engine) type Route = [usize; 2];
+/// A directed pair of endpoints. The route of a connection leads from its client to its server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::engine) struct Route {
+    pub(in crate::engine) from: usize,
+    pub(in crate::engine) to: usize,
+}
+
+impl Route {
+    /// Returns whether the route leads from an endpoint to itself.
+    pub(in crate::engine) fn is_local(self) -> bool {
+        self.from == self.to
+    }
+
+    /// Returns the route of the packets that one side of a connection sends.
+    pub(in crate::engine) fn starting_at(self, sender: Side) -> Self {
+        match sender {
+            Side::Client => self,
+            Side::Server => Self {
+                from: self.to,
+                to: self.from,
+            },
+        }
+    }
+}
 
 /// The network that connections run over.
 pub(in crate::engine) trait Links {
@@ -101,14 +123,6 @@ impl Connection {
     fn pipe(&mut self, sender: End) -> &mut Pipe {
         &mut self.pipes[sender.side as usize]
     }
-
-    /// Returns the endpoints of a packet from `sender`, as (from, to).
-    fn direction(&self, sender: End) -> (usize, usize) {
-        (
-            self.route[sender.side as usize],
-            self.route[sender.peer().side as usize],
-        )
-    }
 }
 
 /// The time and the network of one step.
@@ -172,17 +186,22 @@ impl Streams {
 
     /// Sends bytes. A client's bytes wait until the server has accepted the connection.
     pub(in crate::engine) fn send(&mut self, step: &mut Step<'_>, sender: End, bytes: Bytes) {
-        if self.alive(sender).is_some_and(|it| !it.is_discarding) {
+        if let Some(connection) = self.alive(sender)
+            && !connection.is_discarding
+        {
             self.enqueue(step, sender, Segment::Data(bytes));
         }
     }
 
     /// Sends EOF.
     pub(in crate::engine) fn shut_down(&mut self, step: &mut Step<'_>, sender: End) {
-        match self.alive(sender).map(|it| it.is_discarding) {
-            Some(true) => self.reset(step, sender),
-            Some(false) => self.enqueue(step, sender, Segment::Fin),
-            None => {}
+        let Some(connection) = self.alive(sender) else {
+            return;
+        };
+        if connection.is_discarding {
+            self.reset(step, sender);
+        } else {
+            self.enqueue(step, sender, Segment::Fin);
         }
     }
 
@@ -228,26 +247,34 @@ impl Streams {
 
     /// Aborts the connections on links that a fault has just cut.
     pub(in crate::engine) fn on_faults_changed(&mut self, step: &Step<'_>) {
-        let connections = self.connections.iter();
-        let modes =
-            connections.map(|(id, it)| (*id, cut_mode(&step.links.connection_faults(it.route))));
-        for (id, mode) in modes.collect::<Vec<_>>() {
-            if let Some(mode) = mode.filter(|mode| *mode != FailureMode::BlackHole) {
-                self.abort(id, mode);
+        let mut aborts = Vec::new();
+        for (&id, connection) in &self.connections {
+            let faults = step.links.connection_faults(connection.route);
+            if let Some(mode) = cut_mode(&faults)
+                && mode != FailureMode::BlackHole
+            {
+                aborts.push((id, mode));
             }
+        }
+
+        for (id, mode) in aborts {
+            self.abort(id, mode);
         }
     }
 
+    /// Returns the connection of `end`, if that end exists.
     fn alive(&mut self, end: End) -> Option<&mut Connection> {
-        let connection = self.connections.get_mut(&end.connection);
-        connection.filter(|it| it.is_alive[end.side as usize])
+        self.connections
+            .get_mut(&end.connection)
+            .filter(|connection| connection.is_alive[end.side as usize])
     }
 
     fn enqueue(&mut self, step: &mut Step<'_>, sender: End, segment: Segment) {
         let Some(connection) = self.connections.get_mut(&sender.connection) else {
             return;
         };
-        let (from, to) = connection.direction(sender);
+
+        let Route { from, to } = connection.route.starting_at(sender.side);
         let is_data = matches!(segment, Segment::Data(_));
         let latency_ns = step.links.latency_ns(from, to, is_data);
         let faults = step.links.connection_faults(connection.route);
@@ -264,7 +291,7 @@ impl Streams {
         };
         let is_closed = connection.pipes.iter().all(|pipe| pipe.is_finished);
         if is_closed || connection.is_alive == [false; 2] {
-            let failure = connection.failure.filter(|_| !is_closed);
+            let failure = if is_closed { None } else { connection.failure };
             self.connections.remove(&id);
             self.effects.push_back(Effect::Closed(id, failure));
         }
@@ -274,16 +301,15 @@ impl Streams {
 /// Returns the failure mode if one of `faults` cuts the link. A reset takes precedence over a
 /// close, and a close over a black hole.
 fn cut_mode(faults: &[(usize, LinkFault)]) -> Option<FailureMode> {
-    let is_active = |mode: &FailureMode| {
-        faults
-            .iter()
-            .any(|(_, it)| *it == LinkFault::Cut { how: *mode })
-    };
-    [
+    for how in [
         FailureMode::Reset,
         FailureMode::Close,
         FailureMode::BlackHole,
-    ]
-    .into_iter()
-    .find(is_active)
+    ] {
+        let cut = LinkFault::Cut { how };
+        if faults.iter().any(|(_, fault)| *fault == cut) {
+            return Some(how);
+        }
+    }
+    None
 }

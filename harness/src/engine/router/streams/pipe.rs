@@ -67,18 +67,21 @@ impl Pipe {
     ) {
         self.has_sent_fin |= segment == Segment::Fin;
         let Segment::Data(mut bytes) = segment else {
-            return self.queue.push_back((now_ns + latency_ns, segment));
+            self.queue.push_back((now_ns + latency_ns, segment));
+            return;
         };
-        let (delay_ns, rate) = delay_and_rate(faults);
+
+        let (delay_ns, bytes_per_s) = delay_and_rate(faults);
+        let piece_bytes = (bytes_per_s / SLOW_PIECES_PER_S) as usize;
         self.queued_bytes += bytes.len();
         while !bytes.is_empty() {
-            let piece = bytes.split_to(((rate / SLOW_PIECES_PER_S) as usize).clamp(1, bytes.len()));
-            let departs_ns = self.departs_ns.max(now_ns) + to_ns(piece.len() as f64 / rate);
+            let piece = bytes.split_to(piece_bytes.clamp(1, bytes.len()));
+            let transmission_ns = to_ns(piece.len() as f64 / bytes_per_s);
+            let departs_ns = self.departs_ns.max(now_ns) + transmission_ns;
             self.departs_ns = departs_ns.min(now_ns + to_ns(MAX_DURATION_S));
-            self.queue.push_back((
-                self.departs_ns + latency_ns + delay_ns,
-                Segment::Data(piece),
-            ));
+
+            let at_ns = self.departs_ns + latency_ns + delay_ns;
+            self.queue.push_back((at_ns, Segment::Data(piece)));
         }
     }
 
@@ -89,13 +92,19 @@ impl Pipe {
 
     /// Removes the next segment, but at most `max_bytes` of its data.
     pub(super) fn pop(&mut self, max_bytes: u64) -> Option<Segment> {
-        (self.rto_ns, self.lost_since_ns) = (0, None);
+        self.rto_ns = 0;
+        self.lost_since_ns = None;
+
         let segment = match self.queue.front_mut()? {
             (_, Segment::Data(bytes)) if bytes.len() as u64 > max_bytes => {
                 Segment::Data(bytes.split_to(max_bytes as usize))
             }
-            _ => self.queue.pop_front()?.1,
+            _ => {
+                let (_, segment) = self.queue.pop_front()?;
+                segment
+            }
         };
+
         if let Segment::Data(bytes) = &segment {
             self.queued_bytes -= bytes.len();
             self.delivered_bytes += bytes.len() as u64;
@@ -129,7 +138,8 @@ pub(in crate::engine) fn to_ns(seconds: f64) -> TimeNs {
 
 /// Returns the latency that `faults` add, and the bandwidth that they leave in bytes per second.
 pub(in crate::engine) fn delay_and_rate(faults: &[(usize, LinkFault)]) -> (TimeNs, f64) {
-    let (mut delay_ns, mut rate) = (0, f64::INFINITY);
+    let mut delay_ns = 0;
+    let mut rate = f64::INFINITY;
     for (_, fault) in faults {
         match *fault {
             LinkFault::Delay { latency_ms } => delay_ns += to_ns(latency_ms / 1e3),

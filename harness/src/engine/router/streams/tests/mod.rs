@@ -68,9 +68,10 @@ fn harmless_action() -> impl Strategy<Value = Action> {
 }
 
 fn any_action() -> impl Strategy<Value = Action> {
-    let faults = MODES
-        .map(|how| [LinkFault::Cut { how }, loss(how, 0), loss(how, 100)])
-        .concat();
+    let mut faults = Vec::new();
+    for how in MODES {
+        faults.extend([LinkFault::Cut { how }, loss(how, 0), loss(how, 100)]);
+    }
     prop_oneof![
         20 => harmless_action(),
         2 => prop::sample::select(faults).prop_map(|fault| Action::Fault(Some(fault))),
@@ -87,8 +88,12 @@ fn packets() -> impl Strategy<Value = Vec<(TimeNs, bool)>> {
 /// Opens a connection, applies `actions`, and heals the network.
 fn run(packets: Vec<(TimeNs, bool)>, actions: &[Action]) -> Network {
     let mut network = Network::default();
-    (network.links.jitter_ns, network.links.losses) = packets.into_iter().unzip();
+    for (jitter_ns, is_lost) in packets {
+        network.links.jitter_ns.push_back(jitter_ns);
+        network.links.losses.push_back(is_lost);
+    }
     network.connect();
+
     for action in actions {
         match *action {
             Action::Send(end, count) => network.send(end, count),
@@ -142,7 +147,10 @@ proptest! {
     ) {
         let mut network = Network::established();
         network.set_faults(&[LinkFault::Slow { bytes_per_s: rate as f64 }]);
-        counts.iter().for_each(|count| network.send(CLIENT, *count));
+        for &count in &counts {
+            network.send(CLIENT, count);
+        }
+
         let total: usize = counts.iter().sum();
         for elapsed_ms in 1..=total * 1000 / rate + 2 {
             network.wait_ms(1);
@@ -159,8 +167,11 @@ proptest! {
     ) {
         let mut network = Network::established();
         network.set_faults(&[loss(mode, after_bytes)]);
-        (0..400usize.div_ceil(count)).for_each(|_| network.send(SERVER, count));
+        for _ in 0..400usize.div_ceil(count) {
+            network.send(SERVER, count);
+        }
         network.wait_ms(1);
+
         prop_assert_eq!(network.socket(CLIENT).received as u64, after_bytes);
         prop_assert_eq!(network.events, abort_effects(mode));
     }
@@ -168,13 +179,15 @@ proptest! {
 
 /// Returns the effects of a fault that ends an established connection.
 fn abort_effects(mode: FailureMode) -> Vec<Effect> {
-    let mut effects = vec![Effect::Reset(SERVER)];
-    effects.extend(match mode {
-        FailureMode::Reset => vec![Effect::Reset(CLIENT), closed(DropReason::ResetByFault)],
-        FailureMode::Close => vec![Effect::Eof(CLIENT)],
-        FailureMode::BlackHole => Vec::new(),
-    });
-    effects
+    match mode {
+        FailureMode::Reset => vec![
+            Effect::Reset(SERVER),
+            Effect::Reset(CLIENT),
+            closed(DropReason::ResetByFault),
+        ],
+        FailureMode::Close => vec![Effect::Reset(SERVER), Effect::Eof(CLIENT)],
+        FailureMode::BlackHole => vec![Effect::Reset(SERVER)],
+    }
 }
 
 fn closed(reason: DropReason) -> Effect {
@@ -188,6 +201,7 @@ fn closed_port_refuses_after_a_round_trip() {
     network.connect();
     network.wait_ms(1);
     assert_eq!(network.take_events(), [Effect::Arrived(ID)]);
+
     network.wait_ms(1);
     let failed = Effect::Failed(ID, ConnectError::Refused);
     assert_eq!(
@@ -203,6 +217,7 @@ fn handshake_times_out_in_a_partition() {
     network.connect();
     network.wait_ms(CONNECT_TIMEOUT_NS / NS_PER_MS - 1);
     assert_eq!(network.events, []);
+
     network.wait_ms(MAX_RTO_NS / NS_PER_MS + 1);
     let failed = Effect::Failed(ID, ConnectError::TimedOut);
     assert_eq!(
@@ -240,6 +255,7 @@ fn delay_applies_to_data_but_not_to_the_handshake() {
         network.events,
         [Effect::Arrived(ID), Effect::Established(ID)]
     );
+
     network.wait_ms(123);
     assert_eq!(network.in_flight(CLIENT), 1);
     network.wait_ms(1);
@@ -248,13 +264,18 @@ fn delay_applies_to_data_but_not_to_the_handshake() {
 
 #[test]
 fn reset_follows_sent_bytes_but_crash_discards_them() {
-    let (reset, crash) = (Network::reset as fn(&mut Network, End), Network::crash);
-    for (remove, received) in [(reset, 5), (crash, 0)] {
+    for is_crash in [false, true] {
         let mut network = Network::established();
         network.send(SERVER, 5);
-        remove(&mut network, SERVER);
+        if is_crash {
+            network.crash(SERVER);
+        } else {
+            network.reset(SERVER);
+        }
         network.heal();
-        assert_eq!(network.socket(CLIENT).received, received);
+
+        let expected_bytes = if is_crash { 0 } else { 5 };
+        assert_eq!(network.socket(CLIENT).received, expected_bytes);
         assert_eq!(
             network.events,
             [Effect::Reset(CLIENT), closed(DropReason::ResetByPeer)]
@@ -286,12 +307,14 @@ fn survivor_repeats_its_data_until_a_reset_arrives() {
     network.links.is_cut = true;
     network.crash(SERVER);
     network.wait_ms(1);
+
     network.links.is_cut = false;
     network.send(CLIENT, 1);
     network.wait_ms(1);
     network.links.is_cut = true;
     network.wait_ms(5000);
     assert_eq!(network.events, []);
+
     network.heal();
     assert_eq!(
         network.events,
@@ -355,6 +378,7 @@ const KEEPALIVE: vtime::Timeouts = vtime::Timeouts {
 fn keepalive_gives_up_after_its_probes() {
     let mut network = Network::established();
     network.set_timeouts(CLIENT, KEEPALIVE);
+
     network.wait_ms(100_000);
     network.links.is_cut = true;
     network.wait_ms(12_999);
@@ -370,6 +394,7 @@ fn keepalive_finds_a_half_open_connection() {
     network.links.is_cut = true;
     network.crash(SERVER);
     network.wait_ms(5000);
+
     network.links.is_cut = false;
     assert_eq!(network.take_events(), []);
     network.wait_ms(5000);
@@ -379,14 +404,12 @@ fn keepalive_finds_a_half_open_connection() {
 #[test]
 fn user_timeout_limits_retransmission() {
     let mut network = Network::established();
-    let user_timeout_ns = Some(3000 * NS_PER_MS);
-    network.set_timeouts(
-        CLIENT,
-        vtime::Timeouts {
-            user_timeout_ns,
-            ..KEEPALIVE
-        },
-    );
+    let timeouts = vtime::Timeouts {
+        user_timeout_ns: Some(3000 * NS_PER_MS),
+        ..KEEPALIVE
+    };
+    network.set_timeouts(CLIENT, timeouts);
+
     network.links.is_cut = true;
     network.send(CLIENT, 1);
     network.wait_ms(3000);

@@ -21,6 +21,9 @@ pub(super) const LATENCY_NS: TimeNs = NS_PER_MS;
 /// Enough time for every retransmission in a test, and less than the handshake's timeout.
 const SETTLE_MS: u64 = 60_000;
 
+/// The period of the bytes that are sent. It is prime, so that it does not align with chunks.
+const PATTERN_BYTES: usize = 251;
+
 #[derive(Default)]
 pub(super) struct ScriptedLinks {
     /// The extra latency of the next packets.
@@ -108,20 +111,26 @@ impl Network {
     }
 
     pub(super) fn connect(&mut self) {
-        self.change(|streams, step| streams.connect(step, ID, [0, 1]));
+        self.change(|streams, step| streams.connect(step, ID, Route { from: 0, to: 1 }));
+    }
+
+    /// Returns whether an end has been created. The server's is created when it accepts.
+    fn is_created(&self, end: End) -> bool {
+        end == CLIENT || self.is_accepted
     }
 
     fn can_send(&mut self, end: End) -> bool {
-        (end == CLIENT || self.is_accepted) && !self.socket(end).is_shut_down
+        self.is_created(end) && !self.socket(end).is_shut_down
     }
 
     /// Sends `count` bytes if the end can. Their values depend on the side and the offset.
     pub(super) fn send(&mut self, end: End, count: usize) {
         if self.can_send(end) {
-            let (now_ns, sent) = (self.now_ns, &mut self.socket(end).sent);
+            let now_ns = self.now_ns;
+            let sent = &mut self.socket(end).sent;
             let offsets = sent.len()..sent.len() + count;
             let bytes: Bytes = offsets
-                .map(|at| (at % 251) as u8 + end.side as u8)
+                .map(|offset| (offset % PATTERN_BYTES) as u8 + end.side as u8)
                 .collect();
             sent.extend(bytes.iter().map(|byte| (*byte, now_ns)));
             self.change(|streams, step| streams.send(step, end, bytes));
@@ -136,17 +145,17 @@ impl Network {
     }
 
     pub(super) fn reset(&mut self, end: End) {
-        self.socket(end).is_gone |= end == CLIENT || self.is_accepted;
+        self.socket(end).is_gone |= self.is_created(end);
         self.change(|streams, step| streams.reset(step, end));
     }
 
     pub(super) fn crash(&mut self, end: End) {
-        self.socket(end).is_gone |= end == CLIENT || self.is_accepted;
+        self.socket(end).is_gone |= self.is_created(end);
         self.change(|streams, step| streams.crash(step, end));
     }
 
     pub(super) fn set_congested(&mut self, end: End, is_on: bool) {
-        if end == CLIENT || self.is_accepted {
+        if self.is_created(end) {
             self.socket(end).is_congested = is_on;
             self.change(|streams, step| streams.set_congested(step, end, is_on));
         }
@@ -163,7 +172,9 @@ impl Network {
 
     pub(super) fn wait_ms(&mut self, duration_ms: u64) {
         let end_ns = self.now_ns + duration_ms * NS_PER_MS;
-        while let Some(&(at_ns, sender)) = self.timers.first().filter(|it| it.0 <= end_ns) {
+        while let Some(&(at_ns, sender)) = self.timers.first()
+            && at_ns <= end_ns
+        {
             self.timers.pop_first();
             self.now_ns = at_ns;
             self.change(|streams, step| streams.on_timer(step, sender));
@@ -182,13 +193,12 @@ impl Network {
     }
 
     fn change(&mut self, change: impl FnOnce(&mut Streams, &mut Step<'_>)) {
-        change(
-            &mut self.streams,
-            &mut Step {
-                now_ns: self.now_ns,
-                links: &mut self.links,
-            },
-        );
+        let mut step = Step {
+            now_ns: self.now_ns,
+            links: &mut self.links,
+        };
+        change(&mut self.streams, &mut step);
+
         while let Some(effect) = self.streams.effects.pop_front() {
             assert!(
                 !matches!(self.events.last(), Some(Effect::Closed(..))),
@@ -205,10 +215,9 @@ impl Network {
                 self.timers.insert((at_ns, sender));
             }
             Effect::Throttle(end, is_on) => {
-                assert_ne!(
-                    std::mem::replace(&mut self.socket(end).is_throttled, is_on),
-                    is_on
-                );
+                let socket = self.socket(end);
+                assert_ne!(socket.is_throttled, is_on);
+                socket.is_throttled = is_on;
             }
             Effect::Data(end, bytes) => self.on_data(end, &bytes),
             event => {
@@ -224,9 +233,12 @@ impl Network {
             how: FailureMode::BlackHole,
         };
         assert!(!self.links.is_cut && !self.links.faults.contains(&hole));
-        assert!(end == CLIENT || self.is_accepted);
-        let (now_ns, socket) = (self.now_ns, self.socket(end));
+        assert!(self.is_created(end));
+
+        let now_ns = self.now_ns;
+        let socket = self.socket(end);
         assert!(!socket.is_congested && !socket.has_eof && !socket.is_gone);
+
         let offset = socket.received;
         socket.received += bytes.len();
         let sent = &self.socket(end.peer()).sent[offset..offset + bytes.len()];
@@ -252,11 +264,16 @@ impl Network {
             }
             Effect::Arrived(id) => self.is_accepted = self.streams.on_accepted(step, id),
             Effect::Eof(end) => self.socket(end).has_eof = true,
-            Effect::Reset(end) => assert!(!std::mem::replace(&mut self.socket(end).is_gone, true)),
-            Effect::Failed(..) => {
-                assert!(!std::mem::replace(&mut self.socket(CLIENT).is_gone, true));
-            }
+            Effect::Reset(end) => self.on_removed(end),
+            Effect::Failed(..) => self.on_removed(CLIENT),
             _ => {}
         }
+    }
+
+    /// Records that the model has removed an end, which must happen only once.
+    fn on_removed(&mut self, end: End) {
+        let socket = self.socket(end);
+        assert!(!socket.is_gone);
+        socket.is_gone = true;
     }
 }
