@@ -382,6 +382,7 @@ fn explain<O: Object>(
 }
 
 /// Checks a single part and returns its violation, if one is found within the budget.
+#[cfg(test)]
 pub(crate) fn find_violation<O: Object>(
     object: &O,
     history: &History,

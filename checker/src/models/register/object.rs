@@ -9,7 +9,6 @@ use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
-use crate::linearizability::{Model, Role};
 use crate::models::register::fast_path;
 use crate::models::register::spec::{Register, RegisterOp};
 use crate::report::AnomalyKind;
