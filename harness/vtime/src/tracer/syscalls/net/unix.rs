@@ -118,10 +118,11 @@ fn socket_name(world: &mut World, call: &Syscall) -> NetResult {
     write_memory(call, LENGTH_POINTER, &SOCKADDR_UN_BYTES.to_le_bytes())?;
     inject(world, call, call.number, &[fd, BUFFER, LENGTH_POINTER])?;
 
+    // The program can write to this page. The kernel counts a null byte even after a full path.
     let length = call.memory.read_u32(LENGTH_POINTER).ok_or(libc::EFAULT)? as usize;
     let mut name = call
         .memory
-        .read_vec(BUFFER, length.max(PATH_OFFSET))
+        .read_vec(BUFFER, length.clamp(PATH_OFFSET, SOCKADDR_UN_BYTES + 1))
         .ok_or(libc::EFAULT)?;
     if let Some(path) = world.aliases().visible_path(&name[PATH_OFFSET..]) {
         name.splice(PATH_OFFSET.., path);
