@@ -81,10 +81,8 @@ fn take_delegated() -> io::Result<Option<PathBuf>> {
     };
     let dir = Path::new("/sys/fs/cgroup").join(name);
     let has_memory = fs::read_to_string(dir.join("cgroup.controllers"))?.contains("memory");
-    let is_alone = fs::read_to_string(dir.join("cgroup.procs"))?
-        .lines()
-        .count()
-        == 1;
+    let members = fs::read_to_string(dir.join("cgroup.procs"))?;
+    let is_alone = members.lines().count() == 1;
     if !has_memory || !is_alone {
         return Ok(None);
     }

@@ -120,7 +120,9 @@ impl Confinement {
             .extend([settings.scratch_dir.clone(), settings.cache_dir.clone()]);
         let own_dirs = access.writable.clone();
         // Only clusters in real time need the locks, and they report the error.
-        access.writable.extend(port_lock_dir());
+        if let Ok(dir) = port_lock_dir() {
+            access.writable.push(dir);
+        }
         if let Some(caches) = GoCaches::shared() {
             access.writable.extend([caches.build, caches.modules]);
         }
@@ -185,10 +187,8 @@ impl Confinement {
 
     /// Returns the limit at which the worker was killed, if any.
     pub(super) fn exceeded_limit(&self) -> Option<WorkerLimit> {
-        if self
-            .cgroup
-            .as_ref()
-            .is_some_and(Cgroup::has_reached_memory_limit)
+        if let Some(cgroup) = &self.cgroup
+            && cgroup.has_reached_memory_limit()
         {
             return Some(WorkerLimit::Memory(self.max_memory_bytes));
         }
@@ -204,20 +204,18 @@ impl Confinement {
         if self.remaining_time.is_zero() {
             return Some(WorkerLimit::Deadline);
         }
-        let pids = processes
-            .descendants(worker)
-            .into_iter()
-            .map(|process| process.pid);
-        let sizes = pids.chain([worker]).map(os::resident_bytes);
-        if self.cgroup.is_none() && sizes.sum::<u64>() > self.max_memory_bytes {
+        if self.cgroup.is_none() && total_resident_bytes(worker, processes) > self.max_memory_bytes
+        {
             return Some(WorkerLimit::Memory(self.max_memory_bytes));
         }
         let is_due = self.poll_count.is_multiple_of(POLLS_PER_DISK_CHECK);
         if is_due && self.exceeds_disk_limit() {
             return Some(WorkerLimit::Disk(self.max_disk_bytes));
         }
-        self.has_lost_headroom(worker_count)
-            .then_some(WorkerLimit::Headroom)
+        if self.has_lost_headroom(worker_count) {
+            return Some(WorkerLimit::Headroom);
+        }
+        None
     }
 
     /// Returns whether more has vanished during this step than all workers together may use.
@@ -229,30 +227,40 @@ impl Confinement {
 
     /// Leaves out the results and cached builds of earlier commands.
     fn exceeds_disk_limit(&self) -> bool {
-        let mut total = 0;
-        for entry in self
-            .own_dirs
-            .iter()
-            .flat_map(|dir| dir.read_dir())
-            .flatten()
-            .flatten()
-        {
-            // Unlike the time of the last modification, a program cannot set this one.
-            if entry
-                .metadata()
-                .is_ok_and(|file| file.ctime() < self.started_at_s)
-            {
+        let mut total_bytes = 0;
+        for dir in &self.own_dirs {
+            let Ok(entries) = dir.read_dir() else {
                 continue;
-            }
-            for (_, bytes) in tree_entries(&entry.path()).flatten() {
-                total += bytes;
-                if total > self.max_disk_bytes {
-                    return true;
+            };
+            for entry in entries.flatten() {
+                // Unlike the time of the last modification, a program cannot set this one.
+                let is_old = entry
+                    .metadata()
+                    .is_ok_and(|file| file.ctime() < self.started_at_s);
+                if is_old {
+                    continue;
+                }
+
+                for (_, bytes) in tree_entries(&entry.path()).flatten() {
+                    total_bytes += bytes;
+                    if total_bytes > self.max_disk_bytes {
+                        return true;
+                    }
                 }
             }
         }
         false
     }
+}
+
+/// Returns the resident memory of a worker and all of its descendants.
+fn total_resident_bytes(worker: Pid, processes: &ProcessTable) -> u64 {
+    let descendant_bytes: u64 = processes
+        .descendants(worker)
+        .into_iter()
+        .map(|process| os::resident_bytes(process.pid))
+        .sum();
+    descendant_bytes + os::resident_bytes(worker)
 }
 
 #[cfg(test)]
@@ -272,11 +280,9 @@ mod tests {
 
         std::fs::write(results.path().join("log"), [1; 100 << 10]).unwrap();
         assert!(!confinement.exceeds_disk_limit());
-        std::fs::write(
-            inheritance.settings.scratch_dir.join("data"),
-            [1; 100 << 10],
-        )
-        .unwrap();
+
+        let scratch_file = inheritance.settings.scratch_dir.join("data");
+        std::fs::write(scratch_file, [1; 100 << 10]).unwrap();
         assert!(confinement.exceeds_disk_limit());
     }
 }

@@ -30,8 +30,10 @@ impl Headroom {
 
     /// Returns the largest loss of any file system.
     pub(super) fn disk_lost_since(&self, earlier: &Self) -> u64 {
-        let pairs = earlier.disks.iter().zip(&self.disks);
-        pairs
+        earlier
+            .disks
+            .iter()
+            .zip(&self.disks)
             .map(|(before, after)| loss(*before, *after))
             .max()
             .unwrap_or(0)
@@ -39,9 +41,10 @@ impl Headroom {
 }
 
 fn loss(before: Option<u64>, after: Option<u64>) -> u64 {
-    before
-        .zip(after)
-        .map_or(0, |(before, after)| before.saturating_sub(after))
+    match (before, after) {
+        (Some(before), Some(after)) => before.saturating_sub(after),
+        _ => 0,
+    }
 }
 
 fn free_bytes(dir: &Path) -> Option<u64> {

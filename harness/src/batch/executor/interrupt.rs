@@ -40,13 +40,15 @@ impl InterruptListener {
                 "the terminal was closed (SIGHUP)",
             ),
         ];
+
         for (kind, exit, reason) in kinds {
             // Keep ignoring signals that were ignored at startup, such as SIGHUP under `nohup`.
             if crate::os::is_signal_ignored(kind.as_raw_value()) {
                 continue;
             }
             let mut signals = signal(kind)?;
-            let (sender, received) = (sender.clone(), Arc::clone(&received));
+            let sender = sender.clone();
+            let received = Arc::clone(&received);
             tokio::spawn(async move {
                 while signals.recv().await.is_some() {
                     received.store(exit.code(), Ordering::Relaxed);
@@ -56,6 +58,7 @@ impl InterruptListener {
                 }
             });
         }
+
         let cancellation = Cancellation::new(requests, limits);
         Ok(Self {
             signal_exit_code: received,
@@ -68,6 +71,6 @@ impl InterruptListener {
         let code = self.signal_exit_code.load(Ordering::Relaxed);
         [Exit::Interrupted, Exit::Terminated]
             .into_iter()
-            .find(|e| e.code() == code)
+            .find(|exit| exit.code() == code)
     }
 }

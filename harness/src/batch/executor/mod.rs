@@ -15,9 +15,9 @@ mod limit_flags;
 mod pool;
 mod reporter;
 mod run_status;
+mod running_tasks;
 mod worker;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -34,9 +34,10 @@ pub(crate) use confinement::WorkerLimit;
 use interrupt::InterruptListener;
 pub(crate) use limit_flags::LimitFlags;
 pub(crate) use pool::WorkerError;
-use pool::WorkerPool;
+use pool::{LineHandler, WorkerExit, WorkerPool};
 pub(crate) use reporter::{ProgressLine, Reporter};
 pub(crate) use run_status::RunStatus;
+use running_tasks::RunningTasks;
 use worker::Job;
 pub(crate) use worker::{send_notice, serve_task};
 
@@ -139,8 +140,10 @@ impl Executor {
 
     /// Fails with the signal's exit code if one has arrived.
     pub(crate) fn check_signal(&self) -> Result<(), FatalError> {
-        let stopped = |exit| Err(FatalError::new(exit, "stopped by a signal"));
-        self.signal_exit().map_or(Ok(()), stopped)
+        match self.signal_exit() {
+            Some(exit) => Err(FatalError::new(exit, "stopped by a signal")),
+            None => Ok(()),
+        }
     }
 
     /// Runs `work` in this process.
@@ -156,49 +159,65 @@ impl Executor {
         dir: &Path,
         batch: &mut B,
     ) -> Result<(), FatalError> {
-        let mut pool = self.runtime.block_on(async { WorkerPool::new(dir) });
+        let mut pool = self.create_pool(dir);
         std::fs::create_dir_all(dir)?;
+
+        let mut running = RunningTasks::<B>::new();
         let mut has_waited = false;
         loop {
-            while pool.len() < self.max_workers
-                && self.signal_exit().is_none()
-                && let Some((tag, task)) = batch.next_task(pool.len() == 0)?
-            {
+            while pool.len() < self.max_workers && self.signal_exit().is_none() {
+                let is_idle = pool.len() == 0;
+                let Some((tag, task)) = batch.next_task(is_idle)? else {
+                    break;
+                };
                 if task.access().is_none() && !has_waited {
                     worker::wait_for_earlier_workers(dir)?;
                     has_waited = true;
                 }
                 let _context = self.runtime.enter();
-                pool.spawn(tag, Job::new(task, &self.limits));
+                let worker = pool.spawn(Job::new(task, &self.limits));
+                running.push(worker, tag);
             }
-            let Some((tag, result)) = self.wait_for_worker(&mut pool, batch) else {
+
+            let mut on_line = |worker, line: &str| running.on_line(worker, line, batch);
+            let Some(exit) = self.wait_for_worker(&mut pool, &mut on_line) else {
                 return Ok(());
             };
+            let (tag, result) = running.finish(exit);
             if result.is_ok() || self.signal_exit().is_none() {
                 batch.on_finish(tag, result)?;
             }
         }
     }
 
+    /// Creates a pool that uses the timers of this executor's runtime.
+    fn create_pool(&self, dir: &Path) -> WorkerPool {
+        let _context = self.runtime.enter();
+        WorkerPool::new(dir)
+    }
+
     /// Waits for the next job in `pool` to finish, and terminates all workers if a signal arrives
     /// in the meantime. Returns `None` if no job is running.
-    fn wait_for_worker<B: Batch>(
+    fn wait_for_worker(
         &mut self,
-        pool: &mut WorkerPool<B>,
-        batch: &mut B,
-    ) -> Option<(B::Tag, TaskResult<B::Task>)> {
+        pool: &mut WorkerPool,
+        on_line: LineHandler<'_>,
+    ) -> Option<WorkerExit> {
         self.runtime.block_on(async {
             loop {
                 tokio::select! {
                     biased;
                     // The deadline of an earlier run in this process does not apply to the workers.
-                    reason = self.interrupts.cancellation.cancelled() => if reason.is_interrupt() {
-                        pool.terminate(match self.interrupts.exit_code() {
-                            Some(Exit::Interrupted) => Signal::SIGINT,
-                            _ => Signal::SIGTERM,
-                        });
-                    },
-                    finished = pool.join_next(batch) => return finished,
+                    reason = self.interrupts.cancellation.cancelled() => {
+                        if reason.is_interrupt() {
+                            let signal = match self.interrupts.exit_code() {
+                                Some(Exit::Interrupted) => Signal::SIGINT,
+                                _ => Signal::SIGTERM,
+                            };
+                            pool.terminate(signal);
+                        }
+                    }
+                    exit = pool.join_next(on_line) => return exit,
                 }
             }
         })
@@ -212,19 +231,23 @@ impl Executor {
         tasks: Vec<T>,
     ) -> Result<Option<Vec<TaskResult<T>>>, FatalError> {
         let mut batch = TaskList {
+            results: tasks.iter().map(|_| None).collect(),
             waiting: tasks.into_iter().enumerate(),
-            results: BTreeMap::new(),
         };
         self.run_batch(dir, &mut batch)?;
-        let results = batch.results.into_values().collect();
-        Ok(self.signal_exit().is_none().then_some(results))
+
+        if self.signal_exit().is_some() {
+            return Ok(None);
+        }
+        Ok(Some(batch.results.into_iter().flatten().collect()))
     }
 }
 
 /// A batch whose tasks are known in advance.
 struct TaskList<T: Task> {
     waiting: std::iter::Enumerate<std::vec::IntoIter<T>>,
-    results: BTreeMap<usize, TaskResult<T>>,
+    /// The result of each task, once it has finished.
+    results: Vec<Option<TaskResult<T>>>,
 }
 
 impl<T: Task> Batch for TaskList<T> {
@@ -236,7 +259,7 @@ impl<T: Task> Batch for TaskList<T> {
     }
 
     fn on_finish(&mut self, index: usize, result: TaskResult<T>) -> Result<(), FatalError> {
-        self.results.insert(index, result);
+        self.results[index] = Some(result);
         Ok(())
     }
 }

@@ -1,10 +1,11 @@
 //! A pool of worker processes. Each worker reads a JSON job from stdin, and writes one
-//! [`WorkerMessage`] per line to stdout.
+//! `WorkerMessage` per line to stdout.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
+use std::time::Duration;
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
@@ -14,9 +15,9 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Interval, MissedTickBehavior};
 use tracing::level_filters::LevelFilter;
 
+use super::Task;
 use super::confinement::{Confinement, POLL_INTERVAL, WorkerLimit};
-use super::worker::{Job, WorkerMessage};
-use super::{Batch, Task, TaskResult};
+use super::worker::Job;
 use crate::supervisor::ProcessTable;
 
 /// The reason why a job has no result.
@@ -33,32 +34,47 @@ pub(crate) enum WorkerError {
     Limit(WorkerLimit),
 }
 
-/// An event of the worker with the given number.
-enum PoolEvent {
-    Line(u64, String),
-    /// The worker has exited. The error applies if it has not sent a result.
-    Exit(u64, WorkerError),
+/// The number of a worker within its pool.
+pub(super) type WorkerId = u64;
+
+/// A callback for each line that a worker prints. If the line announces a step, it returns the
+/// step's time limit.
+pub(super) type LineHandler<'a> = &'a mut dyn FnMut(WorkerId, &str) -> Option<Duration>;
+
+/// The end of a worker process.
+pub(super) struct WorkerExit {
+    pub(super) worker: WorkerId,
+    /// The limit at which the worker was killed. It voids any result that the worker has sent.
+    pub(super) exceeded_limit: Option<WorkerLimit>,
+    /// The error that applies if the worker has not sent a result.
+    pub(super) error: WorkerError,
 }
 
-struct Worker<B: Batch> {
-    tag: B::Tag,
+/// An event of one worker.
+enum PoolEvent {
+    Line(WorkerId, String),
+    /// The worker has exited. The error applies if it has not sent a result.
+    Exit(WorkerId, WorkerError),
+}
+
+#[derive(Default)]
+struct Worker {
     /// The leader of its process group, unless it could not be started.
     pid: Option<Pid>,
     confinement: Option<Confinement>,
-    output: Option<<B::Task as Task>::Output>,
 }
 
 /// The running workers of a batch.
-pub(super) struct WorkerPool<B: Batch> {
+pub(super) struct WorkerPool {
     dir: PathBuf,
-    workers: BTreeMap<u64, Worker<B>>,
+    workers: BTreeMap<WorkerId, Worker>,
     started_count: u64,
     sender: UnboundedSender<PoolEvent>,
     events: UnboundedReceiver<PoolEvent>,
     polls: Interval,
 }
 
-impl<B: Batch> WorkerPool<B> {
+impl WorkerPool {
     /// Creates a pool whose workers write under `dir`. Needs the context of a Tokio runtime.
     pub(super) fn new(dir: &Path) -> Self {
         let (sender, events) = unbounded_channel();
@@ -81,53 +97,54 @@ impl<B: Batch> WorkerPool<B> {
     }
 
     /// Starts a worker process, and sends it `job`. A failure to start becomes the job's result.
-    pub(super) fn spawn(&mut self, tag: B::Tag, job: Job<B::Task>) {
-        let mut worker = Worker {
-            tag,
-            pid: None,
-            confinement: None,
-            output: None,
-        };
+    pub(super) fn spawn<T: Task>(&mut self, job: Job<T>) -> WorkerId {
+        let mut worker = Worker::default();
         let started = self.start_process(&mut worker, job);
+        self.add(worker, started)
+    }
+
+    /// Adds a worker to the pool, and communicates with its process in the background.
+    fn add(&mut self, worker: Worker, started: io::Result<(Child, Vec<u8>)>) -> WorkerId {
         self.started_count += 1;
-        let number = self.started_count;
-        self.workers.insert(number, worker);
+        let id = self.started_count;
+        self.workers.insert(id, worker);
 
         let sender = self.sender.clone();
         tokio::spawn(async move {
             let error = match started {
-                Ok((child, job)) => communicate(child, &job, number, &sender).await,
+                Ok((child, job)) => communicate(child, &job, id, &sender).await,
                 Err(error) => error.into(),
             };
             // The pool is gone if its batch has failed.
-            let _ = sender.send(PoolEvent::Exit(number, error));
+            let _ = sender.send(PoolEvent::Exit(id, error));
         });
+        id
     }
 
-    /// Returns the process and its input.
-    fn start_process(
-        &self,
-        worker: &mut Worker<B>,
-        mut job: Job<B::Task>,
-    ) -> io::Result<(Child, Vec<u8>)> {
-        let mut command = Command::new(std::env::current_exe()?);
-        command
-            .args([
-                "worker",
-                &std::process::id().to_string(),
-                B::Task::KIND,
-                "--",
-            ])
-            .arg(&self.dir);
+    /// Returns the command that starts a worker for a task of this kind.
+    fn worker_command(&self, task_kind: &str) -> io::Result<Command> {
         // If logging is on, the worker's log goes straight to the user.
         let stderr = match LevelFilter::current() {
             LevelFilter::OFF => Stdio::piped(),
             _ => Stdio::inherit(),
         };
+        let mut command = Command::new(std::env::current_exe()?);
         command
+            .args(["worker", &std::process::id().to_string(), task_kind, "--"])
+            .arg(&self.dir)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(stderr);
+        Ok(command)
+    }
+
+    /// Returns the process and its input.
+    fn start_process<T: Task>(
+        &self,
+        worker: &mut Worker,
+        mut job: Job<T>,
+    ) -> io::Result<(Child, Vec<u8>)> {
+        let mut command = self.worker_command(T::KIND)?;
 
         // Either way the worker leads a process group, so that Ctrl-C reaches only the parent.
         if let Some(access) = job.task.access() {
@@ -137,18 +154,16 @@ impl<B: Batch> WorkerPool<B> {
         } else {
             command.process_group(0);
         }
+
         let input = serde_json::to_vec(&job)?;
         let child = command.spawn()?;
         worker.pid = child.id().map(|pid| Pid::from_raw(pid.cast_signed()));
         Ok((child, input))
     }
 
-    /// Waits for the next job to finish and returns its tag and result. Meanwhile enforces the
-    /// limits, and passes notices to `batch`. Returns `None` if no job is running.
-    pub(super) async fn join_next(
-        &mut self,
-        batch: &mut B,
-    ) -> Option<(B::Tag, TaskResult<B::Task>)> {
+    /// Waits for the next worker to exit. Meanwhile enforces the limits, and passes the output of
+    /// all workers to `on_line`. Returns `None` if no job is running.
+    pub(super) async fn join_next(&mut self, on_line: LineHandler<'_>) -> Option<WorkerExit> {
         while !self.workers.is_empty() {
             let has_limits = self
                 .workers
@@ -156,11 +171,15 @@ impl<B: Batch> WorkerPool<B> {
                 .any(|worker| worker.confinement.is_some());
             tokio::select! {
                 event = self.events.recv() => match event? {
-                    PoolEvent::Line(number, line) => {
-                        self.workers.get_mut(&number)?.on_line(&line, batch);
+                    PoolEvent::Line(id, line) => {
+                        let worker = self.workers.get_mut(&id)?;
+                        if let Some(limit) = on_line(id, &line) {
+                            worker.start_step(limit);
+                        }
                     }
-                    PoolEvent::Exit(number, error) => {
-                        return Some(self.workers.remove(&number)?.finish(error));
+                    PoolEvent::Exit(id, error) => {
+                        let worker = self.workers.remove(&id)?;
+                        return Some(worker.finish(id, error));
                     }
                 },
                 _ = self.polls.tick(), if has_limits => self.enforce_limits(),
@@ -173,7 +192,9 @@ impl<B: Batch> WorkerPool<B> {
         let processes = ProcessTable::read();
         let worker_count = self.workers.len() as u64;
         for worker in self.workers.values_mut() {
-            if let Some((confinement, pid)) = worker.confinement.as_mut().zip(worker.pid) {
+            if let Some(confinement) = &mut worker.confinement
+                && let Some(pid) = worker.pid
+            {
                 confinement.poll(pid, &processes, worker_count);
             }
         }
@@ -193,27 +214,24 @@ impl<B: Batch> WorkerPool<B> {
     }
 }
 
-impl<B: Batch> Worker<B> {
-    fn on_line(&mut self, line: &str, batch: &mut B) {
-        match serde_json::from_str::<WorkerMessage<B::Task>>(line) {
-            Ok(WorkerMessage::Step(limit)) => {
-                if let Some(confinement) = &mut self.confinement {
-                    confinement.start_step(limit);
-                }
-            }
-            Ok(WorkerMessage::Notice(notice)) => batch.on_notice(&self.tag, notice),
-            Ok(WorkerMessage::Output(output)) => self.output = Some(output),
-            // The worker was killed in the middle of the line, which its exit will show.
-            Err(error) => tracing::debug!(%error, "malformed message from a worker"),
+impl Worker {
+    /// Sets the deadline for a step that starts now, if the worker is confined.
+    fn start_step(&mut self, limit: Duration) {
+        if let Some(confinement) = &mut self.confinement {
+            confinement.start_step(limit);
         }
     }
 
-    fn finish(self, error: WorkerError) -> (B::Tag, TaskResult<B::Task>) {
-        let result = match self.confinement.and_then(|limits| limits.exceeded_limit()) {
-            Some(limit) => Err(WorkerError::Limit(limit)),
-            None => self.output.ok_or(error),
-        };
-        (self.tag, result)
+    /// Releases the resources of a worker that has exited.
+    fn finish(self, id: WorkerId, error: WorkerError) -> WorkerExit {
+        let exceeded_limit = self
+            .confinement
+            .and_then(|confinement| confinement.exceeded_limit());
+        WorkerExit {
+            worker: id,
+            exceeded_limit,
+            error,
+        }
     }
 }
 
@@ -221,20 +239,23 @@ impl<B: Batch> Worker<B> {
 async fn communicate(
     mut child: Child,
     job: &[u8],
-    number: u64,
+    id: WorkerId,
     sender: &UnboundedSender<PoolEvent>,
 ) -> WorkerError {
     if let Some(mut stdin) = child.stdin.take() {
         // If the write fails, the worker has exited, and its exit status is reported below.
         let _ = stdin.write_all(job).await;
     }
+
     let mut lines = BufReader::new(child.stdout.take().expect("stdout is piped")).lines();
     let forward = async {
         while let Ok(Some(line)) = lines.next_line().await {
-            let _ = sender.send(PoolEvent::Line(number, line));
+            let _ = sender.send(PoolEvent::Line(id, line));
         }
     };
-    match tokio::join!(forward, child.wait_with_output()).1 {
+    let ((), exit) = tokio::join!(forward, child.wait_with_output());
+
+    match exit {
         Ok(output) => WorkerError::Failed {
             status: output.status,
             stderr: String::from_utf8_lossy(&output.stderr).trim().to_owned(),

@@ -24,11 +24,15 @@ impl RunStatus {
             Event::Invoke(op) => op.time_ns,
             Event::Complete(op) => {
                 self.ops += 1;
-                self.failed += u64::from(!op.is_ok());
+                if !op.is_ok() {
+                    self.failed += 1;
+                }
                 op.completion.time_ns
             }
             Event::Message(message) => {
-                self.messages += u64::from(message.kind == MessageEventKind::Send);
+                if message.kind == MessageEventKind::Send {
+                    self.messages += 1;
+                }
                 message.time_ns
             }
             Event::Fault(fault) => {
@@ -42,6 +46,7 @@ impl RunStatus {
             }
             Event::Node(node) => node.time_ns,
         };
+
         if time_ns < self.last_update_ns + UPDATE_INTERVAL_NS {
             return None;
         }

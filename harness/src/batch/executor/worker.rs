@@ -56,7 +56,8 @@ pub(super) enum WorkerMessage<T: Task> {
 
 impl<T: Task> WorkerMessage<T> {
     fn send(&self) -> io::Result<()> {
-        Stream::Stdout.print_ci_commands(&(serde_json::to_string(self)? + "\n"))
+        let line = serde_json::to_string(self)? + "\n";
+        Stream::Stdout.print_ci_commands(&line)
     }
 }
 
@@ -73,17 +74,20 @@ pub(crate) fn serve_task<T: Task>(
     dir: &Path,
     reporter: impl Reporter + 'static,
 ) -> Result<(), FatalError> {
-    let job: Job<T> = serde_json::from_str(&io::read_to_string(io::stdin())?)?;
+    let job: Job<T> = serde_json::from_slice(io::read_to_string(io::stdin())?.as_bytes())?;
     let is_confined = job.inheritance.is_some();
     let _lock = match job.inheritance {
         // The kernel kills a confined worker together with its parent.
         Some(inheritance) => {
             inheritance.install();
-            deadline::set_listener(|limit| drop(WorkerMessage::<T>::Step(limit).send()));
+            deadline::set_listener(|limit| {
+                let _ = WorkerMessage::<T>::Step(limit).send();
+            });
             None
         }
         None => Some(follow_parent(parent_pid, dir)?),
     };
+
     if let Some(text) = &job.given_seed {
         results::seed::set_cli_arg(text);
     }
@@ -91,7 +95,8 @@ pub(crate) fn serve_task<T: Task>(
         environment::restore_environment(variables);
     }
     Trust::of_run(job.is_graded).install();
-    let hidden = [vec![dir.to_owned()], job.task.hidden_paths()].concat();
+    let mut hidden = vec![dir.to_owned()];
+    hidden.extend(job.task.hidden_paths());
     job.limits.init_sandbox(&hidden)?;
 
     let mut executor = Executor::new(&job.limits, None, reporter)?;
@@ -99,7 +104,8 @@ pub(crate) fn serve_task<T: Task>(
     if !is_confined {
         executor.check_signal()?;
     }
-    Ok(WorkerMessage::<T>::Output(output?).send()?)
+    WorkerMessage::<T>::Output(output?).send()?;
+    Ok(())
 }
 
 /// Requests SIGTERM for when the parent exits. Returns a handle that holds a shared lock on `dir`.
