@@ -21,5 +21,8 @@ pub mod mutation;
 pub(crate) mod rerun;
 pub(crate) mod store;
 
+/// Maximum length of a summary or an error from a worker, in the results of a batch.
+const MAX_SUMMARY_CHARS: usize = 400;
+
 /// A function that records a machine-readable event, given its kind and a JSON object.
 pub(crate) type EventLog<'a> = &'a dyn Fn(&str, serde_json::Value) -> Result<(), error::FatalError>;

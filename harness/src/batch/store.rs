@@ -24,10 +24,10 @@ pub(crate) fn result_dir(
     if let Some(dir) = given {
         return Ok(dir);
     }
-    let (store, seed) = (Path::new(DEFAULT_STORE_DIR), results::seed::display(&seed));
-    Ok(RunDir::create(store, name, &now(), &seed)?
-        .path()
-        .to_owned())
+    let store = Path::new(DEFAULT_STORE_DIR);
+    let seed = results::seed::display(&seed);
+    let dir = RunDir::create(store, name, &now(), &seed)?;
+    Ok(dir.path().to_owned())
 }
 
 /// Returns the directories of the stored results, newest first.

@@ -38,37 +38,47 @@ pub(crate) fn merge(
         runs: BTreeMap::new(),
     };
     let mut runs = Vec::new();
-    for path in shards {
-        let shard = CampaignDir(path).read()?;
-        runs.extend(shard.runs.values().map(|run| (path, run.clone())));
+    for shard_path in shards {
+        let shard = CampaignDir(shard_path).read()?;
+        for run in shard.runs.values() {
+            runs.push((CampaignDir(shard_path), run.clone()));
+        }
         merged = merged
             .merge(shard)
-            .ok_or_else(|| plan_mismatch_error(path, &shards[0].display().to_string()))?;
+            .ok_or_else(|| plan_mismatch_error(shard_path, &shards[0].display().to_string()))?;
     }
+
     let path = result_dir(paths.out, &format!("campaign-{}", manifest.name), Seed(0))?;
-    let (dir, lock) = (CampaignDir(&path), DirLock::acquire(&path)?);
+    let dir = CampaignDir(&path);
+    let lock = DirLock::acquire(&path)?;
     let existing = load_existing_records(dir, &manifest)?;
     dir.write(&existing)?;
-    for (shard, run) in runs {
-        let (key, shrunk) = ((run.cell, run.number), format!("{}-shrunk", run.id));
-        if merged.runs.get(&key) == Some(&run) && existing.runs.get(&key) < Some(&run) {
-            [&run.id, &shrunk].iter().try_for_each(|id| {
-                link_run_files(&CampaignDir(shard).run_path(id), &dir.run_path(id))
-            })?;
+
+    for (shard_dir, run) in runs {
+        let key = (run.cell, run.number);
+        let is_merged = merged.runs.get(&key) == Some(&run);
+        let outranks_existing = existing.runs.get(&key).is_none_or(|earlier| *earlier < run);
+        if is_merged && outranks_existing {
+            let shrunk_id = format!("{}-shrunk", run.id);
+            link_run_files(&shard_dir.run_path(&run.id), &dir.run_path(&run.id))?;
+            link_run_files(&shard_dir.run_path(&shrunk_id), &dir.run_path(&shrunk_id))?;
         }
     }
+
     let merged = merged
         .merge(existing)
         .ok_or_else(|| plan_mismatch_error(&path, "the shards"))?;
     let previous = choose_previous(dir, &merged.manifest, paths.compare.as_deref())?;
-    Ok((finish(dir, merged, previous.as_deref(), reporter)?, lock))
+    let outcome = finish(dir, merged, previous.as_deref(), reporter)?;
+    Ok((outcome, lock))
 }
 
 /// Finds the directory of an unfinished campaign with the same plan that no other process has
 /// locked.
 pub(super) fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
     let is_unfinished = |found: Manifest| {
-        (&found.plan_hash, found.shard) == (&manifest.plan_hash, manifest.shard)
+        found.plan_hash == manifest.plan_hash
+            && found.shard == manifest.shard
             && found.ended.is_empty()
     };
     stored_results().find(|dir| {
@@ -90,18 +100,29 @@ fn plan_mismatch_error(dir: &Path, other: &str) -> FatalError {
 fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
     remove_tree(to)?;
     for subdir in ["", NODES_DIR] {
-        let dir = from.join(subdir);
-        let (Ok(entries), false) = (dir.read_dir(), from.is_symlink() || dir.is_symlink()) else {
+        let source_dir = from.join(subdir);
+        let Ok(entries) = source_dir.read_dir() else {
             break;
         };
-        fs::create_dir_all(to.join(subdir))?;
-        for file in entries
-            .flatten()
-            .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()))
-        {
-            let (from, to) = (file.path(), to.join(subdir).join(file.file_name()));
-            fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop))?;
+        if from.is_symlink() || source_dir.is_symlink() {
+            break;
         }
+
+        let target_dir = to.join(subdir);
+        fs::create_dir_all(&target_dir)?;
+        for entry in entries.flatten() {
+            if entry.file_type().is_ok_and(|kind| kind.is_file()) {
+                link_or_copy(&entry.path(), &target_dir.join(entry.file_name()))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Creates a hard link to a file, or else a copy.
+fn link_or_copy(from: &Path, to: &Path) -> std::io::Result<()> {
+    if fs::hard_link(from, to).is_err() {
+        fs::copy(from, to)?;
     }
     Ok(())
 }
@@ -112,36 +133,38 @@ pub(super) fn load_existing_records(
     dir: CampaignDir<'_>,
     manifest: &Manifest,
 ) -> Result<Records, FatalError> {
-    let reject = |reason: String| {
-        Err(FatalError::new(
-            Exit::CannotCreate,
-            format!("{} {reason}. Choose another --out.", dir.0.display()),
-        ))
+    let CampaignDir(path) = dir;
+    let reject = |reason: &str| {
+        let message = format!("{} {reason}. Choose another --out.", path.display());
+        Err(FatalError::new(Exit::CannotCreate, message))
     };
-    if !dir.0.join(MANIFEST_FILE).exists() {
+
+    if !path.join(MANIFEST_FILE).exists() {
         // Ignore hidden files, because a killed process may have left a temporary manifest behind.
-        return match dir
-            .0
+        let is_empty = path
             .read_dir()?
             .flatten()
-            .all(|entry| entry.file_name().to_string_lossy().starts_with('.'))
-        {
-            true => Ok(Records {
-                manifest: manifest.clone(),
-                runs: BTreeMap::new(),
-            }),
-            false => reject("is not empty and does not contain a campaign".to_owned()),
-        };
-    }
-    match dir.read()? {
-        found if found.manifest.plan_hash != manifest.plan_hash => {
-            Err(plan_mismatch_error(dir.0, "this campaign").with_hint("Choose another --out."))
+            .all(|entry| entry.file_name().to_string_lossy().starts_with('.'));
+        if !is_empty {
+            return reject("is not empty and does not contain a campaign");
         }
-        found if found.manifest.shard != manifest.shard => {
-            reject(format!("already contains shard {}", found.manifest.shard))
-        }
-        found => Ok(found),
+        return Ok(Records {
+            manifest: manifest.clone(),
+            runs: BTreeMap::new(),
+        });
     }
+
+    let records = dir.read()?;
+    if records.manifest.plan_hash != manifest.plan_hash {
+        return Err(plan_mismatch_error(path, "this campaign").with_hint("Choose another --out."));
+    }
+    if records.manifest.shard != manifest.shard {
+        return reject(&format!(
+            "already contains shard {}",
+            records.manifest.shard
+        ));
+    }
+    Ok(records)
 }
 
 /// Returns the directory of the campaign to compare with: `given`, or else the latest comparable
@@ -170,7 +193,9 @@ pub(super) fn finish(
     reporter: &dyn Reporter,
 ) -> Result<CommandOutcome, FatalError> {
     let document = dir.write(&records)?;
-    if let Some(Err(error)) = previous.map(|previous| dir.write_changes(&document, previous)) {
+    if let Some(previous) = previous
+        && let Err(error) = dir.write_changes(&document, previous)
+    {
         reporter.info(&format!(
             "Cannot compare with the previous campaign: {error}"
         ));

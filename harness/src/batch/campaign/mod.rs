@@ -56,29 +56,37 @@ pub(crate) fn run(
     paths: CampaignPaths,
     executor: &mut Executor,
 ) -> Result<(CommandOutcome, DirLock), FatalError> {
-    let (manifest, campaign) = (&request.manifest, &request.plan.campaign);
-    let path = paths.out.or_else(|| directory::find_unfinished(manifest));
-    let path = result_dir(path, &format!("campaign-{}", manifest.name), campaign.seed)?;
-    let (dir, lock) = (CampaignDir(&path), DirLock::acquire(&path)?);
+    let manifest = &request.manifest;
+    let campaign = &request.plan.campaign;
+    let out = paths.out.or_else(|| directory::find_unfinished(manifest));
+    let path = result_dir(out, &format!("campaign-{}", manifest.name), campaign.seed)?;
+    let dir = CampaignDir(&path);
+    let lock = DirLock::acquire(&path)?;
+
     let mut records = directory::load_existing_records(dir, manifest)?;
     records.runs.retain(|_, run| !run.machine_failed);
     if !records.runs.is_empty() {
         let completed = pluralize(records.runs.len(), "run");
-        (executor.reporter).info(&format!(
+        executor.reporter.info(&format!(
             "Resuming {} ({completed} already completed).",
             path.display()
         ));
     }
     let previous = directory::choose_previous(dir, &records.manifest, paths.compare.as_deref())?;
     dir.write(&records)?;
-    let time_limit =
-        (campaign.time_limit_minutes).map(|minutes| Duration::from_secs_f64(minutes * 60.0));
+
+    let time_limit = campaign
+        .time_limit_minutes
+        .map(|minutes| Duration::from_secs_f64(minutes * 60.0));
     let schedule = build_schedule(&request.plan, previous.as_deref(), &records);
     if !request.plan.clock.is_virtual() {
-        (executor.reporter).info("The runs use real time, so a failure may not replay.");
+        executor
+            .reporter
+            .info("The runs use real time, so a failure may not replay.");
     }
     let runs_dir = path.join(RUNS_DIR);
     calibrate(&mut request, &runs_dir, executor)?;
+
     let mut progress = executor.reporter.progress("runs");
     progress.set_total(schedule.remaining(), time_limit);
     let mut batch = RunBatch {
@@ -92,6 +100,7 @@ pub(crate) fn run(
     };
     executor.run_batch(&runs_dir, &mut batch)?;
     drop(batch);
+
     if executor.signal_exit().is_none() {
         records.manifest.ended.insert(request.manifest.shard);
     }
@@ -106,18 +115,23 @@ fn build_schedule(
     previous: Option<&Path>,
     records: &Records,
 ) -> CampaignScheduler {
+    let mut previous_results = Vec::new();
+    if let Some(dir) = previous
+        && let Ok(document) = read_json::<CampaignDocument>(&dir.join(CAMPAIGN_FILE))
+    {
+        previous_results = document.cells;
+    }
+
     let manifest = &records.manifest;
-    let previous = previous.and_then(|dir| read_json(&dir.join(CAMPAIGN_FILE)).ok());
-    let mut failed = previous.map_or_else(Vec::new, |it: CampaignDocument| it.cells);
-    failed.retain(|result| result.invalid > 0);
     let is_due = |cell, number| {
         manifest.shard.contains(cell, number) && !records.runs.contains_key(&(cell, number))
     };
-    CampaignScheduler::new(&plan.campaign, is_due, |cell| {
-        failed
+    let has_failed_before = |cell: usize| {
+        previous_results
             .iter()
-            .any(|result| result.cell == manifest.cells[cell])
-    })
+            .any(|result| result.invalid > 0 && result.cell == manifest.cells[cell])
+    };
+    CampaignScheduler::new(&plan.campaign, is_due, has_failed_before)
 }
 
 /// Measures the timing of the programs whose runs draw their own options, once for each workload.
@@ -130,30 +144,36 @@ fn calibrate(
     let mut groups: BTreeMap<_, Vec<usize>> = BTreeMap::new();
     for (index, cell) in campaign.cells.iter().enumerate() {
         // The faults of a user's tests follow their traffic, and not the clock.
-        let has_tests =
-            resolve_scenario(&cell.options).is_ok_and(|it| it.has_phase(TaskPhase::Test));
+        let has_tests = resolve_scenario(&cell.options)
+            .is_ok_and(|scenario| scenario.has_phase(TaskPhase::Test));
         if cell.fixed_options.is_some() && !has_tests {
             let key = (cell.program.name.clone(), cell.options.workload.clone());
             groups.entry(key).or_default().push(index);
         }
     }
+
     let tasks = groups.values().map(|cells| CalibrationTask {
         program: request.programs[cells[0]].clone(),
         options: campaign.plan_run(cells[0], 0).options,
         clock: request.plan.clock,
     });
-    let results = executor.run_all(dir, tasks.collect())?;
-    for (((name, _), cells), result) in groups.into_iter().zip(results.into_iter().flatten()) {
+    let Some(results) = executor.run_all(dir, tasks.collect())? else {
+        return Ok(());
+    };
+
+    for ((key, cells), result) in groups.into_iter().zip(results) {
+        let (name, _workload) = key;
         // With the default timing, the campaign could test a slow program too weakly and pass.
         let timing =
             result.map_err(|error| FatalError::new(Exit::Internal, format!("{name}: {error}")))?;
-        executor.reporter.info(&match timing {
+        let message = match timing {
             Some(timing) => format!("{name}: {timing}."),
             None => format!(
                 "{name}: no election was measured, so the runs assume {}.",
                 Timing::default()
             ),
-        });
+        };
+        executor.reporter.info(&message);
         for cell in cells {
             campaign.cells[cell].timing = timing.unwrap_or_default();
         }
@@ -173,18 +193,27 @@ struct RunBatch<'a> {
     has_found_failure: bool,
 }
 
+/// A run that a worker is executing.
+struct StartedRun {
+    /// The record without an outcome.
+    planned: RunRecord,
+    /// The real time since the start of the batch.
+    started_at: Duration,
+}
+
 impl Batch for RunBatch<'_> {
     type Task = RunTask;
-    /// The record without an outcome, and the time at which the run started.
-    type Tag = (RunRecord, Duration);
+    type Tag = StartedRun;
 
-    fn next_task(&mut self, _: bool) -> Result<Option<(Self::Tag, RunTask)>, FatalError> {
-        let (plan, elapsed) = (&self.request.plan, self.progress.elapsed());
+    fn next_task(&mut self, _: bool) -> Result<Option<(StartedRun, RunTask)>, FatalError> {
+        let plan = &self.request.plan;
+        let elapsed = self.progress.elapsed();
         let is_past_deadline = self.time_limit.is_some_and(|limit| elapsed >= limit)
-            || self.request.fail_fast && self.has_found_failure;
+            || (self.request.fail_fast && self.has_found_failure);
         let Some((cell, number)) = self.schedule.start_next(is_past_deadline) else {
             return Ok(None);
         };
+
         let run = plan.campaign.plan_run(cell, number);
         let record = RunRecord {
             cell,
@@ -195,7 +224,7 @@ impl Batch for RunBatch<'_> {
                 .options
                 .nemesis
                 .iter()
-                .map(|it| it.to_string())
+                .map(ToString::to_string)
                 .collect(),
             ..RunRecord::default()
         };
@@ -208,20 +237,29 @@ impl Batch for RunBatch<'_> {
             must_fail: plan.campaign.cells[cell].control == Some(Verdict::Invalid),
             shrinks: plan.campaign.shrink_failures,
         };
-        Ok(Some(((record, elapsed), task)))
+        let tag = StartedRun {
+            planned: record,
+            started_at: elapsed,
+        };
+        Ok(Some((tag, task)))
     }
 
     fn on_finish(
         &mut self,
-        (planned, started_at): Self::Tag,
+        tag: StartedRun,
         result: TaskResult<RunTask>,
     ) -> Result<(), FatalError> {
+        let StartedRun {
+            planned,
+            started_at,
+        } = tag;
         let cell = &self.request.manifest.cells[planned.cell];
         let has_failed = matches!(&result, Ok(run) if run.verdict == Verdict::Invalid);
         let elapsed = self.progress.elapsed().saturating_sub(started_at);
         self.schedule
             .finish_run(planned.cell, has_failed, elapsed.as_millis() as u64);
         self.has_found_failure |= has_failed && cell.control.is_none();
+
         let seed = results::seed::display(&planned.seed);
         let name = format!("{}, {}, seed {seed}", cell.program, cell.label());
         match result {
@@ -233,7 +271,11 @@ impl Batch for RunBatch<'_> {
             Ok(record) => {
                 self.dir.append(&record)?;
                 (self.request.log)("run", json!({"cell": cell, "run": record}))?;
-                let verdict = cell.control.map_or(record.verdict, |_| Verdict::Valid);
+                let verdict = if cell.control.is_some() {
+                    Verdict::Valid
+                } else {
+                    record.verdict
+                };
                 self.progress.on_job_finished(&name, verdict);
                 self.records.insert(record);
             }

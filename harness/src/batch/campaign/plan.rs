@@ -1,6 +1,6 @@
 //! The execution plan of a campaign: its cells, its plan hash and the runs of a shard.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use results::campaign::{Cell, Manifest, Origin, Shard};
@@ -39,13 +39,14 @@ impl CampaignPlan {
         if !clock.is_virtual() {
             // Power loss and exploration need virtual time, so they are not drawn.
             for cell in &mut campaign.cells {
-                if let Some(fixed) = &mut cell.fixed_options {
-                    fixed.insert("explore".to_owned());
-                    if !fixed.contains("nemesis") {
-                        cell.options.nemesis.retain(|fault| {
-                            !fault.definition().is_campaign_default || !fault.needs_virtual_time()
-                        });
-                    }
+                let Some(fixed_options) = &mut cell.fixed_options else {
+                    continue;
+                };
+                fixed_options.insert("explore".to_owned());
+                if !fixed_options.contains("nemesis") {
+                    cell.options.nemesis.retain(|fault| {
+                        !fault.definition().is_campaign_default || !fault.needs_virtual_time()
+                    });
                 }
             }
         }
@@ -60,12 +61,11 @@ impl CampaignPlan {
     /// notice, because each draws only some of them.
     pub(crate) fn validate(&self) -> Result<(), InvalidCellError> {
         let is_virtual = self.clock.is_virtual();
-        for cell in self
-            .campaign
-            .cells
-            .iter()
-            .filter(|cell| cell.control.is_none())
-        {
+        for cell in &self.campaign.cells {
+            if cell.control.is_some() {
+                continue;
+            }
+
             let invalid_cell = |source| InvalidCellError {
                 workload: cell.options.workload.clone(),
                 source,
@@ -82,52 +82,8 @@ impl CampaignPlan {
     }
 
     /// Builds the manifest for `shard`.
-    ///
-    /// The plan hash covers the files named in each program's command line, or the sources in its
-    /// directory, so that results from different versions of a program are never mixed. It includes
-    /// nothing else that is specific to this machine.
     pub(crate) fn to_manifest(&self, shard: Shard, limits: &LimitFlags) -> Manifest {
-        let Campaign {
-            name,
-            seed,
-            time_limit_minutes: minutes,
-            cells,
-            ..
-        } = &self.campaign;
-        let (mut hasher, mut files) = (blake3::Hasher::new(), BTreeMap::new());
-        hasher.update(
-            json!([
-                env!("CARGO_PKG_VERSION"),
-                name,
-                seed,
-                minutes.is_some(),
-                self.clock,
-                limits
-            ])
-            .to_string()
-            .as_bytes(),
-        );
-        for cell in cells {
-            let ProgramSpec {
-                bin,
-                args,
-                max_failure_rate,
-                ..
-            } = &cell.program;
-            self.hash_program_files(&cell.program, &mut files);
-            hasher.update(
-                json!([
-                    cell.identity_key(),
-                    bin,
-                    args,
-                    cell.planned_runs,
-                    max_failure_rate
-                ])
-                .to_string()
-                .as_bytes(),
-            );
-        }
-        let cells = cells.iter().map(|cell| Cell {
+        let cells = self.campaign.cells.iter().map(|cell| Cell {
             program: cell.program.name.clone(),
             workload: cell.options.workload.clone(),
             variant: cell.variant.clone(),
@@ -137,19 +93,49 @@ impl CampaignPlan {
             has_faults: !cell.options.nemesis.is_empty(),
         });
         Manifest {
-            name: name.clone(),
-            plan_hash: format!(
-                "blake3:{}",
-                hasher
-                    .update(json!(files).to_string().as_bytes())
-                    .finalize()
-            ),
-            is_timed: minutes.is_some(),
+            name: self.campaign.name.clone(),
+            plan_hash: self.plan_hash(limits),
+            is_timed: self.campaign.time_limit_minutes.is_some(),
             cells: cells.collect(),
             shard,
-            ended: [].into(),
+            ended: BTreeSet::new(),
             origin: current_origin(&self.base_dir),
         }
+    }
+
+    /// Returns the hash that identifies the plan.
+    ///
+    /// It covers the files named in each program's command line, or the sources in its directory,
+    /// so that results from different versions of a program are never mixed. It includes nothing
+    /// else that is specific to this machine.
+    fn plan_hash(&self, limits: &LimitFlags) -> String {
+        let campaign = &self.campaign;
+        let mut hasher = blake3::Hasher::new();
+        let settings = json!([
+            env!("CARGO_PKG_VERSION"),
+            campaign.name,
+            campaign.seed,
+            campaign.time_limit_minutes.is_some(),
+            self.clock,
+            limits
+        ]);
+        hasher.update(settings.to_string().as_bytes());
+
+        let mut files = BTreeMap::new();
+        for cell in &campaign.cells {
+            self.hash_program_files(&cell.program, &mut files);
+            let cell_settings = json!([
+                cell.identity_key(),
+                cell.program.bin,
+                cell.program.args,
+                cell.planned_runs,
+                cell.program.max_failure_rate
+            ]);
+            hasher.update(cell_settings.to_string().as_bytes());
+        }
+
+        hasher.update(json!(files).to_string().as_bytes());
+        format!("blake3:{}", hasher.finalize())
     }
 
     /// Adds the words of a program's command line to `files`, each with the hash of the file or
@@ -160,11 +146,19 @@ impl CampaignPlan {
         files: &mut BTreeMap<&'a String, Option<String>>,
     ) {
         let has_files = !["", "splitbrain"].contains(&spec.bin.as_str());
-        let words = spec.args.iter().chain([&spec.bin]).filter(|_| has_files);
-        for word in words.chain(&spec.dir) {
-            let path = self.base_dir.join(word);
-            let (path, _) = crate::program::split_entry(&path);
-            let is_program = path.is_file() || !spec.args.contains(word) && path.is_dir();
+        let mut words = Vec::new();
+        if has_files {
+            words.extend(&spec.args);
+            words.push(&spec.bin);
+        }
+        if let Some(dir) = &spec.dir {
+            words.push(dir);
+        }
+
+        for word in words {
+            let path_with_entry = self.base_dir.join(word);
+            let (path, _) = crate::program::split_entry(&path_with_entry);
+            let is_program = path.is_file() || (!spec.args.contains(word) && path.is_dir());
             files
                 .entry(word)
                 .or_insert_with(|| is_program.then(|| hash_sources(path)));
@@ -174,38 +168,42 @@ impl CampaignPlan {
     /// Returns the runs of the manifest's shard, each with its cell. For a campaign with a time
     /// limit, returns only the first few of each cell.
     pub(crate) fn list_runs<'a>(&self, manifest: &'a Manifest) -> Vec<(&'a Cell, PlannedRun)> {
-        let max_runs = match manifest.is_timed {
-            true => MAX_LISTED_TIMED_RUNS,
-            false => usize::MAX,
+        let max_runs = if manifest.is_timed {
+            MAX_LISTED_TIMED_RUNS
+        } else {
+            usize::MAX
         };
-        let runs = manifest.cells.iter().enumerate().flat_map(|(index, cell)| {
-            let numbers =
-                (0..cell.planned).filter(move |number| manifest.shard.contains(index, *number));
-            numbers
-                .take(max_runs)
-                .map(move |number| (cell, self.campaign.plan_run(index, number)))
-        });
-        runs.collect()
+
+        let mut runs = Vec::new();
+        for (index, cell) in manifest.cells.iter().enumerate() {
+            let numbers = (0..cell.planned)
+                .filter(|number| manifest.shard.contains(index, *number))
+                .take(max_runs);
+            for number in numbers {
+                runs.push((cell, self.campaign.plan_run(index, number)));
+            }
+        }
+        runs
     }
 }
 
 /// Returns the current time and the git commit that is checked out in `dir`. CI systems that check
 /// out without git name the commit in a variable.
 fn current_origin(dir: &Path) -> Origin {
-    let mut git = std::process::Command::new("git");
-    let output = git
+    let git_output = std::process::Command::new("git")
         .args(["rev-parse", "--verify", "HEAD"])
         .current_dir(dir)
         .output();
-    let head = output.ok().filter(|output| output.status.success());
-    let head = head.map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned());
-    let from_ci = || {
-        ["GITHUB_SHA", "CI_COMMIT_SHA"]
+    let commit = match git_output {
+        Ok(output) if output.status.success() => {
+            Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+        }
+        _ => ["GITHUB_SHA", "CI_COMMIT_SHA"]
             .iter()
-            .find_map(|it| std::env::var(it).ok())
+            .find_map(|variable| std::env::var(variable).ok()),
     };
     Origin {
         date: format!("{:.3}", now().timestamp()),
-        commit: head.or_else(from_ci),
+        commit,
     }
 }

@@ -142,7 +142,8 @@ mod tests {
             ),
             ("JOB_COMPLETION_INDEX=1 SPLITBRAIN_SHARDS=4", "shard 2/4"),
             (
-                "SLURM_ARRAY_TASK_ID=9 SLURM_ARRAY_TASK_COUNT=3 SLURM_ARRAY_TASK_MIN=5 SLURM_ARRAY_TASK_STEP=2",
+                "SLURM_ARRAY_TASK_ID=9 SLURM_ARRAY_TASK_COUNT=3 SLURM_ARRAY_TASK_MIN=5 \
+                 SLURM_ARRAY_TASK_STEP=2",
                 "shard 3/3",
             ),
             (
@@ -164,8 +165,10 @@ mod tests {
             ("CI_NODE_TOTAL=1", "none"),
         ] {
             let get_var = |name: &str| {
+                let prefix = format!("{name}=");
                 vars.split(' ')
-                    .find_map(|pair| Some(pair.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
+                    .find_map(|pair| pair.strip_prefix(&prefix))
+                    .map(str::to_owned)
             };
             let message = match detect_shard(get_var) {
                 Ok((_, origin)) => origin,

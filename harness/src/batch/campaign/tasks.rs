@@ -1,5 +1,6 @@
 //! The work that a campaign sends to its workers.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use workloads::RunOptions;
 use workloads::campaign::Timing;
 use workloads::random::Seed;
 
+use crate::batch::MAX_SUMMARY_CHARS;
 use crate::batch::error::FatalError;
 use crate::batch::executor::{Executor, Task};
 use crate::batch::rerun::SearchLimits;
@@ -79,6 +81,7 @@ impl Task for RunTask {
         if run.machine_failed {
             run = self.run_or_reuse(&dir, executor)?;
         }
+
         let is_unexpected = run.verdict == Verdict::Invalid && !self.must_fail && !run.interrupted;
         let mut flaky = false;
         if is_unexpected {
@@ -86,14 +89,15 @@ impl Task for RunTask {
             flaky = self.run_or_reuse(&rerun_dir, executor)?.verdict != Verdict::Invalid;
             remove_tree(&rerun_dir)?;
         }
-        let is_valid = run.verdict == Verdict::Valid;
-        if is_valid {
+
+        if run.verdict == Verdict::Valid {
             run.replay = test_command(&self.program, self.seed, &self.options, &dir);
             keep_only_verdict(&dir, &run)?;
         } else if !self.must_fail {
             // Best effort: `splitbrain report` can regenerate the HTML report.
             let _ = save_html(&CommandOutcome::from_run(&run));
         }
+
         executor.check_signal()?;
         if self.shrinks
             && is_unexpected
@@ -103,29 +107,7 @@ impl Task for RunTask {
             // A run that cannot be shrunk, such as one in real time, is kept unchanged.
             let _ = shrink(&recorded, &self.program, None, SHRINK_LIMITS, executor);
         }
-        Ok(RunRecord {
-            verdict: run.verdict,
-            flaky,
-            untested: run.is_untested(),
-            machine_failed: run.is_worth_retrying(),
-            cause: run.cause().to_owned(),
-            summary: if is_valid {
-                String::new()
-            } else {
-                escape_and_truncate_end(&run.summary, 400)
-            },
-            anomalies: (run.anomalies_by_kind().into_iter())
-                .map(|(kind, summary)| (kind.to_owned(), escape_and_truncate_end(summary, 400)))
-                .collect(),
-            assertions: workloads::checks::satisfied_assertions(&run.checks),
-            wall_ms: (run.stats.wall_s * 1e3) as u64,
-            journal_hash: if run.replayable {
-                run.journal_hash
-            } else {
-                String::new()
-            },
-            ..self.record
-        })
+        Ok(complete_record(self.record, run, flaky))
     }
 }
 
@@ -145,6 +127,7 @@ impl RunTask {
         {
             return Ok(earlier);
         }
+
         remove_tree(dir)?;
         let request = RunRequest {
             program: self.program.clone(),
@@ -155,6 +138,37 @@ impl RunTask {
             verify: false,
         };
         Ok(executor.block_on(async |stop| run::run(&request, &mut |_| {}, stop).await)?)
+    }
+}
+
+/// Adds the outcome of `run` to its record.
+fn complete_record(planned: RunRecord, run: VerdictDocument, flaky: bool) -> RunRecord {
+    let shorten = |text: &str| escape_and_truncate_end(text, MAX_SUMMARY_CHARS);
+    let mut anomalies = BTreeMap::new();
+    for (kind, summary) in run.anomalies_by_kind() {
+        anomalies.insert(kind.to_owned(), shorten(summary));
+    }
+
+    RunRecord {
+        verdict: run.verdict,
+        flaky,
+        untested: run.is_untested(),
+        machine_failed: run.is_worth_retrying(),
+        cause: run.cause().to_owned(),
+        summary: if run.verdict == Verdict::Valid {
+            String::new()
+        } else {
+            shorten(&run.summary)
+        },
+        anomalies,
+        assertions: workloads::checks::satisfied_assertions(&run.checks),
+        wall_ms: (run.stats.wall_s * 1e3) as u64,
+        journal_hash: if run.replayable {
+            run.journal_hash
+        } else {
+            String::new()
+        },
+        ..planned
     }
 }
 

@@ -9,7 +9,7 @@ use workloads::suite::Suite;
 use super::roster::RosterEntry;
 use super::submission::Layout;
 use crate::batch::grade::Finder;
-use crate::prepare::{PrepareError, Recipe, Workspace};
+use crate::prepare::{Recipe, Workspace};
 
 /// The plan for one submission, or for one of its items. Paths are relative to the submission's top
 /// directory.
@@ -36,62 +36,63 @@ pub(super) fn plan_all(
 ) -> io::Result<Vec<SubmissionPlan>> {
     let mut plans = Vec::new();
     for entry in roster {
-        let mut plan = SubmissionPlan {
-            name: entry.name.clone(),
-            ..SubmissionPlan::default()
-        };
         let dir = tempfile::tempdir()?;
-        let workspace = match Workspace::stage(&entry.uploads, dir.path(), &layout.expected) {
-            Ok(workspace) => workspace,
-            Err(error) => {
-                plans.push(SubmissionPlan {
-                    error: Some(error.message),
-                    ..plan
-                });
-                continue;
-            }
-        };
-        plan.build = workspace.custom_build(&entry.options).cloned();
-        let mut add = |item, found: Result<Option<Recipe>, PrepareError>| {
-            let mut plan = SubmissionPlan {
-                item,
-                ..plan.clone()
-            };
-            let result = found
-                .and_then(|it| it.map_or(Ok(()), |it| plan.set_recipe(&workspace, entry, &it)));
-            plan.error = result.err().map(|error| error.message);
-            plans.push(plan);
-        };
-        // The result of a custom build is not known in advance.
-        if plan.build.is_some() || !layout.needs_program(&workspace.root) {
-            add(None, Ok(None));
-        } else if layout.has_item_programs(&workspace, &entry.options) {
-            let finder = Finder::new(&workspace, &entry.options, &[]);
-            for item in &suite.items {
-                let found = if item.is_sub_suite() {
-                    Ok(None)
-                } else {
-                    finder.find_by_name(suite, item)
-                };
-                add(Some(item.id.clone()), found);
-            }
-        } else {
-            add(
-                None,
-                workspace.detect(&suite.name, &entry.options).map(Some),
-            );
+        match Workspace::stage(&entry.uploads, dir.path(), &layout.expected) {
+            Ok(workspace) => plans.extend(plan_submission(&workspace, entry, layout, suite)),
+            Err(error) => plans.push(SubmissionPlan {
+                name: entry.name.clone(),
+                error: Some(error.message),
+                ..SubmissionPlan::default()
+            }),
         }
     }
     Ok(plans)
 }
 
+/// Returns the plan of an unpacked submission, or one per item if each has its own program.
+fn plan_submission(
+    workspace: &Workspace,
+    entry: &RosterEntry,
+    layout: &Layout,
+    suite: &Suite,
+) -> Vec<SubmissionPlan> {
+    let mut plan = SubmissionPlan {
+        name: entry.name.clone(),
+        build: workspace.custom_build(&entry.options).cloned(),
+        ..SubmissionPlan::default()
+    };
+    // The result of a custom build is not known in advance.
+    if plan.build.is_some() || !layout.needs_program(&workspace.root) {
+        return vec![plan];
+    }
+
+    if !layout.has_item_programs(workspace, &entry.options) {
+        match workspace.detect(&suite.name, &entry.options) {
+            Ok(recipe) => plan.set_recipe(workspace, entry, &recipe),
+            Err(error) => plan.error = Some(error.message),
+        }
+        return vec![plan];
+    }
+
+    let finder = Finder::new(workspace, &entry.options, &[]);
+    let mut item_plans = Vec::new();
+    for item in &suite.items {
+        let mut item_plan = plan.clone();
+        item_plan.item = Some(item.id.clone());
+        if !item.is_sub_suite() {
+            match finder.find_by_name(suite, item) {
+                Ok(Some(recipe)) => item_plan.set_recipe(workspace, entry, &recipe),
+                Ok(None) => {}
+                Err(error) => item_plan.error = Some(error.message),
+            }
+        }
+        item_plans.push(item_plan);
+    }
+    item_plans
+}
+
 impl SubmissionPlan {
-    fn set_recipe(
-        &mut self,
-        workspace: &Workspace,
-        entry: &RosterEntry,
-        recipe: &Recipe,
-    ) -> Result<(), PrepareError> {
+    fn set_recipe(&mut self, workspace: &Workspace, entry: &RosterEntry, recipe: &Recipe) {
         let root = format!("{}/", workspace.root.display());
         self.program = Some(recipe.entry.display().to_string());
         self.build = recipe.build_tool().map(str::to_owned);
@@ -101,23 +102,41 @@ impl SubmissionPlan {
             .map(|word| word.replace(&root, ""))
             .collect();
         self.command.extend(entry.args.clone());
-        recipe.check_tools()
+        if let Err(error) = recipe.check_tools() {
+            self.error = Some(error.message);
+        }
     }
 
     /// Returns the name, the program, the build and the command.
     pub(crate) fn to_row(&self) -> Vec<String> {
-        let command = match (&self.error, &self.command[..], &self.build) {
-            (Some(error), ..) if self.item.is_some() => error.clone(),
-            (Some(error), ..) => format!("not graded: {error}"),
-            (None, [], Some(_)) => "chosen after the build".to_owned(),
-            (None, [], None) if self.item.is_some() => "chosen by probing, if any".to_owned(),
-            (None, [], None) => "the suite's commands".to_owned(),
-            (None, words, _) => Vec::from_iter(words.iter().map(|it| shell_quote(it))).join(" "),
+        let name = match &self.item {
+            Some(item) => format!("{}, item {item}", self.name),
+            None => self.name.clone(),
         };
-        let [program, build] =
-            [&self.program, &self.build].map(|it| it.clone().unwrap_or_default());
-        let mut name = self.name.clone();
-        name.extend(self.item.iter().map(|it| format!(", item {it}")));
-        vec![name, program, build, command]
+        let program = self.program.clone().unwrap_or_default();
+        let build = self.build.clone().unwrap_or_default();
+        vec![name, program, build, self.describe_command()]
+    }
+
+    /// Returns the command line, or the reason why there is none.
+    fn describe_command(&self) -> String {
+        if let Some(error) = &self.error {
+            return if self.item.is_some() {
+                error.clone()
+            } else {
+                format!("not graded: {error}")
+            };
+        }
+
+        if !self.command.is_empty() {
+            let words: Vec<_> = self.command.iter().map(|word| shell_quote(word)).collect();
+            words.join(" ")
+        } else if self.build.is_some() {
+            "chosen after the build".to_owned()
+        } else if self.item.is_some() {
+            "chosen by probing, if any".to_owned()
+        } else {
+            "the suite's commands".to_owned()
+        }
     }
 }

@@ -60,14 +60,20 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
     ) -> Result<Self, FatalError> {
         let (layout, template) = request.validate()?;
         let settings = request.describe_settings(&template);
-        let (location, suite) = (request.location()?, &request.suite.name);
+        let location = request.location()?;
+        let suite = &request.suite.name;
         let settings_hash = hash(&format!("{location:?} {settings}"));
+
         let has_same_settings = |dir: &PathBuf| {
-            let class = read_json::<ClassDocument>(&dir.join(CLASS_FILE));
-            class.is_ok_and(|it| it.suite == *suite && it.settings_hash == settings_hash)
+            read_json::<ClassDocument>(&dir.join(CLASS_FILE))
+                .is_ok_and(|class| class.suite == *suite && class.settings_hash == settings_hash)
         };
-        let dir = (request.out.clone()).or_else(|| stored_results().find(has_same_settings));
-        let dir = result_dir(dir, &format!("class-{suite}"), request.target.seed)?;
+        let out = request
+            .out
+            .clone()
+            .or_else(|| stored_results().find(has_same_settings));
+        let dir = result_dir(out, &format!("class-{suite}"), request.target.seed)?;
+
         let mut grader = Self {
             _lock: DirLock::acquire(&dir)?,
             roster: request.load_roster(&dir)?,
@@ -100,14 +106,13 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         let mut pending = Vec::new();
         for (index, entry) in self.roster.iter().enumerate() {
             let files = hash_uploads(&entry.uploads);
-            let inputs_hash = hash(&format!(
-                "{settings} {:?} {files}",
-                (&entry.options, &entry.args)
-            ));
+            let own_settings = (&entry.options, &entry.args);
+            let inputs_hash = hash(&format!("{settings} {own_settings:?} {files}"));
             let mut submission = Submission {
                 name: entry.name.clone(),
                 grade: placeholder_grade(suite, Verdict::Unknown, "not-run", "not run yet"),
             };
+
             match read_saved_grade(&self.dir, &submission) {
                 Some(saved) if saved.inputs_hash == inputs_hash && !saved.is_worth_retrying() => {
                     submission.grade = saved;
@@ -122,9 +127,11 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             self.class.submissions.push(submission);
         }
         write_json(&self.dir.join(CLASS_FILE), &self.class)?;
+
         if pending.len() < self.roster.len() {
             let kept = pluralize(self.roster.len() - pending.len(), "grade");
-            let (dir, remaining) = (self.dir.display(), pending.len());
+            let dir = self.dir.display();
+            let remaining = pending.len();
             reporter.info(&format!(
                 "Resuming {dir}: {kept} unchanged, {remaining} to do."
             ));
@@ -141,6 +148,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
     ) -> Result<(), FatalError> {
         let mut progress = executor.reporter.progress("submissions");
         progress.set_total(self.pending.len(), None);
+
         let dir = self.dir.join(SUBMISSIONS_DIR);
         let tasks = self.pending.iter().map(|index| self.task(*index)).collect();
         let suite = &self.request.suite;
@@ -160,8 +168,12 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         let mut access = suite_access(&self.template, &entry.options, &entry.args);
         access.hidden = vec![self.location.clone(), self.dir.clone()];
         access.writable.push(dir.clone());
-        let uploads = entry.uploads.iter().map(|upload| upload.path());
-        access.uploads.extend(uploads.flat_map(std::path::absolute));
+        for upload in &entry.uploads {
+            if let Ok(path) = std::path::absolute(upload.path()) {
+                access.uploads.push(path);
+            }
+        }
+
         GradeTask {
             suite: self.request.source.clone(),
             target: self.request.target.clone(),
@@ -185,8 +197,11 @@ fn hash(text: &str) -> String {
 /// Refuses to write into anything but the results of `grade --all`.
 fn check_results_dir(dir: &Path) -> Result<(), FatalError> {
     resolve_subdir(dir, SUBMISSIONS_DIR)?;
-    let mut entries = dir.join(SUBMISSIONS_DIR).read_dir().into_iter().flatten();
-    if entries.next().is_some() && !dir.join(CLASS_FILE).exists() {
+    let has_submissions = dir
+        .join(SUBMISSIONS_DIR)
+        .read_dir()
+        .is_ok_and(|mut entries| entries.next().is_some());
+    if has_submissions && !dir.join(CLASS_FILE).exists() {
         let error = format!(
             "{} already contains an unrelated `{SUBMISSIONS_DIR}` directory. Choose another --out.",
             dir.display()
@@ -204,12 +219,12 @@ struct GradeWriter<'a, 'b, S> {
 }
 
 impl<S> GradeListener for GradeWriter<'_, '_, S> {
-    fn on_grade(&mut self, index: usize, grade: GradeDocument) -> Result<(), FatalError> {
+    fn on_grade(&mut self, task_index: usize, grade: GradeDocument) -> Result<(), FatalError> {
         if grade.interrupted {
             return Ok(());
         }
         let grader = &mut *self.grader;
-        let index = grader.pending[index];
+        let index = grader.pending[task_index];
         let submission = &mut grader.class.submissions[index];
         let dir = submission_dir(&grader.dir, submission);
         submission.grade = GradeDocument {
@@ -219,7 +234,8 @@ impl<S> GradeListener for GradeWriter<'_, '_, S> {
 
         let Submission { name, grade } = submission;
         if let Err(error) = write_json(&dir.join(GRADE_FILE), grade) {
-            (self.progress).println(&format!("The grade of {name} was not saved: {error}"));
+            self.progress
+                .println(&format!("The grade of {name} was not saved: {error}"));
         }
         self.progress.on_job_finished(name, grade.verdict);
         let event = json!({"name": name, "points": grade.score(), "verdict": grade.verdict});

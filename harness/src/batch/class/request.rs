@@ -40,13 +40,12 @@ pub(crate) struct ClassRequest<S> {
 impl<S: SuiteSource> ClassRequest<S> {
     /// Returns what would run for each submission, without building or running anything.
     pub(crate) fn dry_run(&self) -> Result<Vec<SubmissionPlan>, FatalError> {
-        let ((layout, _), temp) = (self.validate()?, tempfile::tempdir()?);
+        let (layout, _) = self.validate()?;
+        let scratch = tempfile::tempdir()?;
+        // Report missing submissions with the same error as a real run.
         self.location()?;
-        Ok(plan_all(
-            &self.load_roster(temp.path())?,
-            &layout,
-            &self.suite,
-        )?)
+        let roster = self.load_roster(scratch.path())?;
+        Ok(plan_all(&roster, &layout, &self.suite)?)
     }
 
     /// Validates the suite once, so that its errors are not repeated for every submission. Returns
@@ -72,30 +71,45 @@ impl<S: SuiteSource> ClassRequest<S> {
 
     /// Lists the submissions. If they are in an archive, first unpacks it below `dir`.
     pub(super) fn load_roster(&self, dir: &Path) -> Result<Vec<RosterEntry>, FatalError> {
-        let (source, mut excluded) = (&self.submissions, self.report_files.clone());
-        excluded.extend(self.overrides.clone());
-        let mut roster;
-        if source.is_file() && is_archive(source) {
-            let mut export = Export::unpack(source, &dir.join(EXPORT_DIR)).map_err(|error| {
-                FatalError::new(
-                    Exit::BadData,
-                    format!("cannot unpack {}: {error}", source.display()),
-                )
-            })?;
-            roster = roster::list(&export.dir, &excluded, &self.target.build)?;
-            for upload in roster.iter_mut().flat_map(|entry| &mut entry.uploads) {
-                upload.damage = export.damage.remove(upload.path());
-            }
+        let mut excluded = self.report_files.clone();
+        if let Some(file) = &self.overrides {
+            excluded.push(file.clone());
+        }
+
+        let mut roster = if self.submissions.is_file() && is_archive(&self.submissions) {
+            self.list_archive(dir, &excluded)?
         } else {
             excluded.push(self.out.clone().unwrap_or(DEFAULT_STORE_DIR.into()));
             let suite_file = PathBuf::from(self.source.name());
             if suite_file.is_file() {
                 excluded.push(suite_file);
             }
-            roster = roster::list(source, &excluded, &self.target.build)?;
-        }
+            roster::list(&self.submissions, &excluded, &self.target.build)?
+        };
+
         if let Some(file) = &self.overrides {
             roster::apply_overrides(&mut roster, file)?;
+        }
+        Ok(roster)
+    }
+
+    /// Unpacks the archive of all submissions below `dir`, and lists them.
+    fn list_archive(
+        &self,
+        dir: &Path,
+        excluded: &[PathBuf],
+    ) -> Result<Vec<RosterEntry>, FatalError> {
+        let archive = &self.submissions;
+        let mut export = Export::unpack(archive, &dir.join(EXPORT_DIR)).map_err(|error| {
+            let message = format!("cannot unpack {}: {error}", archive.display());
+            FatalError::new(Exit::BadData, message)
+        })?;
+
+        let mut roster = roster::list(&export.dir, excluded, &self.target.build)?;
+        for entry in &mut roster {
+            for upload in &mut entry.uploads {
+                upload.damage = export.damage.remove(upload.path());
+            }
         }
         Ok(roster)
     }
@@ -109,6 +123,7 @@ impl<S: SuiteSource> ClassRequest<S> {
             self.limits,
             self.args
         ]);
+
         let mut text = options.to_string();
         for request in request.with_nested() {
             text += &format!("{:?}", request.suite.items);

@@ -63,42 +63,22 @@ pub(super) fn list(
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     paths.retain(|path| !excluded.iter().any(|other| contains(path, other)));
     paths.sort_unstable();
-    let patterns = EXPORTED_NAMES.map(|pattern| Regex::new(pattern).expect("the pattern is valid"));
-    // The entries of each student, each with its own name.
-    let mut groups: BTreeMap<String, Vec<(String, Upload)>> = BTreeMap::new();
-    for path in paths {
-        let mut name = decode_name(path.file_name().unwrap_or_default());
-        if name.starts_with('.') || NOT_SUBMISSIONS.contains(&&*name) {
-            continue;
-        }
-        let (student, original) = match patterns.iter().find_map(|it| it.captures(&name)) {
-            Some(found) => {
-                let parts = found.iter().skip(2).flatten().map(|part| part.as_str());
-                (found[1].to_owned(), parts.collect())
-            }
-            None => {
-                let original = name.clone();
-                // The UTF-8 and the Latin-1 spelling of a name are different submissions.
-                while groups.contains_key(&name) {
-                    name.push('~');
-                }
-                (name.clone(), original)
-            }
-        };
-        let upload = Upload::with_name(&path, original);
-        groups.entry(student).or_default().push((name, upload));
-    }
-    let to_entry = |(student, files): (String, Vec<(String, Upload)>)| RosterEntry {
-        name: match &files[..] {
-            [(only, _)] => only.clone(),
+
+    let mut roster = Vec::new();
+    for (student, files) in group_by_student(&paths) {
+        let name = match &files[..] {
+            [only_file] => only_file.name.clone(),
             _ => student,
-        },
-        uploads: files.into_iter().map(|(_, upload)| upload).collect(),
-        options: options.clone(),
-        args: Vec::new(),
-    };
-    let mut roster: Vec<RosterEntry> = groups.into_iter().map(to_entry).collect();
-    roster.sort_by(|a, b| a.name.cmp(&b.name));
+        };
+        roster.push(RosterEntry {
+            name,
+            uploads: files.into_iter().map(|file| file.upload).collect(),
+            options: options.clone(),
+            args: Vec::new(),
+        });
+    }
+    roster.sort_by(|left, right| left.name.cmp(&right.name));
+
     if roster.is_empty() {
         let message = format!("no submissions found in {}", dir.display());
         return Err(FatalError::new(Exit::NothingToRun, message));
@@ -106,14 +86,61 @@ pub(super) fn list(
     Ok(roster)
 }
 
+/// A file or folder in the directory of a class.
+struct StudentFile {
+    /// The name in that directory, which may differ from that of the upload.
+    name: String,
+    upload: Upload,
+}
+
+/// Returns the files of each student. Skips the paths that are not submissions.
+fn group_by_student(paths: &[PathBuf]) -> BTreeMap<String, Vec<StudentFile>> {
+    let patterns = EXPORTED_NAMES.map(|pattern| Regex::new(pattern).expect("the pattern is valid"));
+    let mut groups: BTreeMap<String, Vec<StudentFile>> = BTreeMap::new();
+    for path in paths {
+        let mut name = decode_name(path.file_name().unwrap_or_default());
+        if name.starts_with('.') || NOT_SUBMISSIONS.contains(&name.as_str()) {
+            continue;
+        }
+
+        let student;
+        let uploaded_name;
+        if let Some(captures) = patterns.iter().find_map(|pattern| pattern.captures(&name)) {
+            student = captures[1].to_owned();
+            uploaded_name = captures
+                .iter()
+                .skip(2)
+                .flatten()
+                .map(|part| part.as_str())
+                .collect();
+        } else {
+            uploaded_name = name.clone();
+            // The UTF-8 and the Latin-1 spelling of a name are different submissions.
+            while groups.contains_key(&name) {
+                name.push('~');
+            }
+            student = name.clone();
+        }
+
+        let upload = Upload::with_name(path, uploaded_name);
+        groups
+            .entry(student)
+            .or_default()
+            .push(StudentFile { name, upload });
+    }
+    groups
+}
+
 /// Returns whether `path`, which need not exist yet, is `entry` or lies inside it.
 fn contains(entry: &Path, path: &Path) -> bool {
     let path = std::path::absolute(path).unwrap_or(path.to_owned());
-    let existing = path.ancestors().find_map(|path| path.canonicalize().ok());
-    let entry = entry.canonicalize().ok().filter(|_| !entry.is_symlink());
-    existing
-        .zip(entry)
-        .is_some_and(|(path, entry)| path.starts_with(entry))
+    let Some(real_ancestor) = path.ancestors().find_map(|dir| dir.canonicalize().ok()) else {
+        return false;
+    };
+    let Ok(real_entry) = entry.canonicalize() else {
+        return false;
+    };
+    !entry.is_symlink() && real_ancestor.starts_with(real_entry)
 }
 
 /// Sets the options of the submissions that the TOML file `file` names.
@@ -126,26 +153,25 @@ pub(super) fn apply_overrides(roster: &mut [RosterEntry], file: &Path) -> Result
     };
     let overrides: BTreeMap<String, Override> =
         toml::from_str(&text).map_err(|error| invalid(error.to_string()))?;
-    for (
-        name,
-        Override {
-            program,
-            build,
-            args,
-        },
-    ) in overrides
-    {
-        let Some(at) = roster.iter().position(|entry| entry.name == name) else {
+
+    for (name, table) in overrides {
+        let Some(entry) = roster.iter_mut().find(|entry| entry.name == name) else {
             let known = roster.iter().map(|entry| entry.name.as_str());
             return Err(invalid(unknown_name_message("submission", &name, known)));
         };
-        if let Some(Err(error)) = program.as_deref().map(PathPattern::new) {
+        if let Some(pattern) = &table.program
+            && let Err(error) = PathPattern::new(pattern)
+        {
             return Err(invalid(format!("`program` of {name}: {error}")));
         }
-        roster[at].args = args;
-        let options = &mut roster[at].options;
-        options.pattern = program.or(options.pattern.take());
-        options.build = build.or(options.build.take());
+
+        entry.args = table.args;
+        if table.program.is_some() {
+            entry.options.pattern = table.program;
+        }
+        if table.build.is_some() {
+            entry.options.build = table.build;
+        }
     }
     Ok(())
 }
@@ -157,7 +183,11 @@ mod tests {
     fn list_names(dir: &Path, excluded: &[PathBuf]) -> Vec<String> {
         let roster = list(dir, excluded, &BuildOptions::default()).expect("a class");
         let describe = |entry: &RosterEntry| {
-            let files: Vec<&str> = entry.uploads.iter().map(|it| it.name.as_str()).collect();
+            let files: Vec<&str> = entry
+                .uploads
+                .iter()
+                .map(|upload| upload.name.as_str())
+                .collect();
             format!("{}: {}", entry.name, files.join(" "))
         };
         roster.iter().map(describe).collect()

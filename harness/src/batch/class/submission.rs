@@ -51,38 +51,18 @@ impl Layout {
         request: &GradeRequest,
     ) -> Self {
         let is_enough = |program: Option<Program>, dir: Option<PathBuf>| {
-            let mut target = target.clone();
-            (target.program, target.dir) = (program, dir);
-            source.request(suite, &target).is_ok()
-        };
-        let mut paths = Vec::new();
-        for request in request.with_nested() {
-            let scenarios = request
-                .suite
-                .items
-                .iter()
-                .filter_map(Item::network_scenario);
-            let layouts = scenarios.filter_map(|it| it.layout(&it.options).ok());
-            paths.extend(layouts.flat_map(|it| it.processes).filter_map(|it| it.dir));
-            paths.extend(
-                request
-                    .suite
-                    .items
-                    .iter()
-                    .filter_map(|item| item.program.clone()),
-            );
-        }
-        let first = |path: &String| {
-            Some(
-                path.trim_start_matches("./")
-                    .split('/')
-                    .next()
-                    .filter(|it| *it != ".")?
-                    .to_owned(),
-            )
+            let partial_target = GradeTarget {
+                program,
+                dir,
+                ..target.clone()
+            };
+            source.request(suite, &partial_target).is_ok()
         };
         Self {
-            expected: paths.iter().filter_map(first).collect(),
+            expected: named_paths(request)
+                .iter()
+                .filter_map(|path| top_level_name(path))
+                .collect(),
             has_challenges: request.has_challenges(),
             requires_program: !is_enough(None, Some(".".into())),
             accepts_program: suite.items.iter().all(|item| item.program.is_none())
@@ -100,8 +80,34 @@ impl Layout {
     /// Returns whether an entry point must be found in the submission at `root`.
     pub(super) fn needs_program(&self, root: &Path) -> bool {
         let has_expected = self.expected.iter().any(|name| root.join(name).exists());
-        self.requires_program || self.accepts_program && !has_expected
+        self.requires_program || (self.accepts_program && !has_expected)
     }
+}
+
+/// Returns the paths in a submission that scenarios and items name, also in nested suites.
+fn named_paths(request: &GradeRequest) -> Vec<String> {
+    let mut paths = Vec::new();
+    for request in request.with_nested() {
+        let items = &request.suite.items;
+        for scenario in items.iter().filter_map(Item::network_scenario) {
+            if let Ok(layout) = scenario.layout(&scenario.options) {
+                paths.extend(
+                    layout
+                        .processes
+                        .into_iter()
+                        .filter_map(|process| process.dir),
+                );
+            }
+        }
+        paths.extend(items.iter().filter_map(|item| item.program.clone()));
+    }
+    paths
+}
+
+/// Returns the first component of a relative path, unless it is `.`.
+fn top_level_name(path: &str) -> Option<String> {
+    let name = path.trim_start_matches("./").split('/').next()?;
+    (name != ".").then(|| name.to_owned())
 }
 
 impl Subject for ClassSubmission {
@@ -109,8 +115,10 @@ impl Subject for ClassSubmission {
 
     fn clear(&self, dir: &Path, kept_steps: &[&PathBuf]) -> io::Result<()> {
         if kept_steps.is_empty() {
-            return remove_tree(dir).and_then(|()| std::fs::create_dir(dir));
+            remove_tree(dir)?;
+            return std::fs::create_dir(dir);
         }
+
         for entry in dir.read_dir()? {
             let path = entry?.path();
             if !kept_steps.iter().any(|step| step.starts_with(&path)) {
@@ -148,7 +156,10 @@ impl Subject for ClassSubmission {
                 .prepare_from(&workspace, None, options, limits)
                 .await?;
         }
-        Ok((request, Some(workspace)))
+        Ok(Prepared {
+            request,
+            workspace: Some(workspace),
+        })
     }
 
     fn on_item_finish(&self, dir: &Path) {
@@ -162,7 +173,9 @@ impl Subject for ClassSubmission {
         mut grade: GradeDocument,
         prepared: Option<Prepared>,
     ) -> GradeDocument {
-        if let Some((request, Some(workspace))) = prepared {
+        if let Some(Prepared { request, workspace }) = prepared
+            && let Some(workspace) = workspace
+        {
             if self.entry.options.build.is_none() {
                 workspace.remove_build_output();
             }
@@ -182,6 +195,7 @@ impl Subject for ClassSubmission {
         trim_to_size(dir, &[], fair_share(dir));
         // Best effort: the score does not depend on the saved reports.
         let _ = save_grade_reports(dir, &grade);
+
         let reports = [REPORT_FILE, STAFF_REPORT_FILE];
         let report_bytes = reports.iter().map(|name| disk_usage(&dir.join(name))).sum();
         let remaining = MAX_KEPT_BYTES.saturating_sub(report_bytes);
@@ -193,12 +207,15 @@ impl Subject for ClassSubmission {
 /// Returns a quarter of the disk space that would be free without `dir`, in bytes. A submission
 /// that keeps no more than this leaves room for the others.
 fn fair_share(dir: &Path) -> u64 {
-    let disk = nix::sys::statvfs::statvfs(dir).ok();
+    let Ok(disk) = nix::sys::statvfs::statvfs(dir) else {
+        return u64::MAX;
+    };
     // Some file systems report no sizes.
-    let disk = disk.filter(|disk| disk.blocks() > 0);
-    let free = disk.map(|it| u128::from(it.blocks_available()) * u128::from(it.fragment_size()));
-    let share = free.map(|free| (free + u128::from(disk_usage(dir))) / 4);
-    share
-        .and_then(|share| share.try_into().ok())
-        .unwrap_or(u64::MAX)
+    if disk.blocks() == 0 {
+        return u64::MAX;
+    }
+
+    let free_bytes = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
+    let share = (free_bytes + u128::from(disk_usage(dir))) / 4;
+    share.try_into().unwrap_or(u64::MAX)
 }

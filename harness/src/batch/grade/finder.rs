@@ -21,7 +21,14 @@ const MAX_PROBED: usize = 30;
 const BASE_PROBE_TIME: Duration = Duration::from_secs(120);
 
 /// The result of probing a program, and the subcommand that it needed.
-type Probed = (ProbeResult, Option<String>);
+#[derive(Clone)]
+struct ProbeOutcome {
+    result: ProbeResult,
+    subcommand: Option<String>,
+}
+
+/// The programs that are attempts at one workload, by entry point.
+type Attempts = BTreeMap<PathBuf, ProbeOutcome>;
 
 /// The programs of one project, and all that has been learned about them.
 pub(crate) struct Finder<'a> {
@@ -33,7 +40,7 @@ pub(crate) struct Finder<'a> {
     /// The builds, by entry point.
     built: BTreeMap<PathBuf, Result<Program, PrepareError>>,
     /// The probes, by entry point and workload.
-    probed: BTreeMap<(PathBuf, String), Probed>,
+    probed: BTreeMap<(PathBuf, String), ProbeOutcome>,
     /// The real time that probes and their builds have taken.
     probe_time: Duration,
 }
@@ -63,60 +70,61 @@ impl<'a> Finder<'a> {
     ) -> Result<Option<Recipe>, PrepareError> {
         let workload = suite.workload_name(item);
         if let Some(pattern) = self.find_pattern(suite, item)? {
-            let filled = item
-                .labels()
-                .map(|label| fill_placeholders(pattern, label, workload));
-            for glob in &filled {
-                match self.workspace.detect_matching(glob) {
-                    Err(it)
-                        if it.kind == PrepareErrorKind::NoProgram && has_placeholder(pattern) => {}
-                    found => return found.map(Some),
-                }
-            }
-            return Err(PrepareError::not_attempted(&format!(
-                "no file matches {}",
-                filled[0]
-            )));
+            return self.find_by_pattern(pattern, item, workload).map(Some);
         }
-        if suite.challenges.ids().all(|it| it != item.id) {
+
+        let is_challenge = suite.challenges.ids().any(|id| id == item.id);
+        if !is_challenge {
             return self.workspace.detect(&suite.name, self.options).map(Some);
         }
-        let named = self.paths(suite, workload, PathMatch::Named);
-        match select_stage(suite, item, &named)[..] {
-            [only] => self.candidates.choose(&[only]).map(Some),
+
+        let named_paths = self.paths(suite, workload, PathMatch::Named);
+        match select_stage(suite, item, &named_paths)[..] {
+            [only_path] => self.candidates.choose(&[only_path]).map(Some),
             _ => Ok(None),
         }
+    }
+
+    /// Chooses the program that matches `pattern` with one of the item's labels filled in.
+    fn find_by_pattern(
+        &self,
+        pattern: &str,
+        item: &Item,
+        workload: &str,
+    ) -> Result<Recipe, PrepareError> {
+        let globs = item
+            .labels()
+            .map(|label| fill_placeholders(pattern, label, workload));
+        for glob in &globs {
+            let result = self.workspace.detect_matching(glob);
+            let is_missing = result
+                .as_ref()
+                .is_err_and(|error| error.kind == PrepareErrorKind::NoProgram);
+            if is_missing && has_placeholder(pattern) {
+                continue;
+            }
+            return result;
+        }
+
+        let reason = format!("no file matches {}", globs[0]);
+        Err(PrepareError::not_attempted(&reason))
     }
 
     /// Returns the glob from `--program`, or else from the project's own file.
     fn find_pattern(&self, suite: &Suite, item: &Item) -> Result<Option<&'a String>, PrepareError> {
         let table = &self.workspace.file.program;
-        let mut known: Vec<&str> = Vec::<&'static str>::from_iter(
-            workload_names().chain(BUILT_IN.iter().map(|it| it.name)),
-        );
-        known.extend(
-            suite
-                .items
-                .iter()
-                .flat_map(|it| [&it.id, suite.workload_name(it), &suite.name]),
-        );
-        known.extend(suite.challenges.ids());
-        if let Some(key) = table.keys().find(|it| !known.contains(&it.as_str())) {
-            return Err(ProjectFile::error(&unknown_name_message(
-                "item",
-                key,
-                known.into_iter(),
-            )));
+        let known_keys = program_keys(suite);
+        if let Some(key) = table.keys().find(|key| !known_keys.contains(&key.as_str())) {
+            let message = unknown_name_message("item", key, known_keys.into_iter());
+            return Err(ProjectFile::error(&message));
         }
-        let mut keys = item
-            .labels()
-            .into_iter()
-            .chain([suite.workload_name(item), &suite.name]);
-        Ok(self
-            .options
-            .pattern
-            .as_ref()
-            .or(keys.find_map(|key| table.get(key))))
+
+        if let Some(pattern) = &self.options.pattern {
+            return Ok(Some(pattern));
+        }
+        let [id, short_id] = item.labels();
+        let keys = [id, short_id, suite.workload_name(item), &suite.name];
+        Ok(keys.into_iter().find_map(|key| table.get(key)))
     }
 
     fn paths(&self, suite: &Suite, workload: &str, relation: PathMatch) -> Vec<PathBuf> {
@@ -134,7 +142,7 @@ impl<'a> Finder<'a> {
             && self
                 .candidates
                 .paths()
-                .any(|it| suite.challenges.is_named(it))
+                .any(|path| suite.challenges.is_named(path))
     }
 
     /// Chooses the program of `item`, and the subcommand that it needs. Probes if necessary.
@@ -148,46 +156,29 @@ impl<'a> Finder<'a> {
         if let Some(recipe) = self.find_by_name(suite, item)? {
             return Ok((recipe, None));
         }
+
         let ItemKind::Run(run) = &item.kind else {
             unreachable!("challenges are runs")
         };
         let workload = resolve_workload(&run.options).expect("the suite has loaded the workload");
-        let (words, is_alone) = (keywords(workload), self.candidates.paths().count() == 1);
+        let words = keywords(workload);
+
         let mut is_truncated = false;
         for relation in [Named, Numbered, Unnamed, Other] {
-            let mut attempts = BTreeMap::new();
-            let paths = self.paths(suite, &run.options.workload, relation);
+            let mut paths = self.paths(suite, &run.options.workload, relation);
             is_truncated |= paths.len() > MAX_PROBED;
-            for path in paths.into_iter().take(MAX_PROBED) {
-                let is_mentioned = self.candidates.mentions(&path, &words);
-                if relation != Other || is_mentioned {
-                    let probed = self.probe(&path, workload, prober).await?;
-                    let is_doubtful = relation != Named && probed.0 != ProbeResult::Passed;
-                    if is_attempt(relation, probed.0, is_mentioned, is_alone)
-                        && !(is_doubtful && self.solves_other(&path, workload, prober).await?)
-                    {
-                        attempts.insert(path, probed);
-                    }
-                }
-            }
-            let mut fitting = select_stage(suite, item, attempts.keys());
-            if let Some(best) = fitting.iter().map(|it| attempts[*it].0).max() {
-                fitting.retain(|it| attempts[*it].0 == best);
-                let recipe = match best {
-                    // The error of any of the builds says more than their number.
-                    ProbeResult::NotBuilt => self.candidates.choose(&fitting[..1])?,
-                    // These are alternative solutions. `counter-v2` sorts after `counter`.
-                    ProbeResult::Passed if relation == Named => (self.candidates.choose(&fitting))
-                        .or_else(|_| {
-                            let last = fitting.iter().max_by_key(|it| it.with_extension(""));
-                            self.candidates.choose(last.copied().as_slice())
-                        })?,
-                    _ => self.candidates.choose(&fitting)?,
-                };
-                let subcommand = attempts[&recipe.entry].1.clone();
+            paths.truncate(MAX_PROBED);
+
+            let attempts = self
+                .find_attempts(paths, relation, workload, &words, prober)
+                .await?;
+            let stage_paths = select_stage(suite, item, attempts.keys());
+            if let Some(recipe) = self.choose_best(stage_paths, &attempts, relation)? {
+                let subcommand = attempts[&recipe.entry].subcommand.clone();
                 return Ok((recipe, subcommand));
             }
         }
+
         if is_truncated {
             let reason = format!(
                 "none of the first {MAX_PROBED} programs fits. Name one in splitbrain.toml."
@@ -197,11 +188,71 @@ impl<'a> Finder<'a> {
                 reason,
             ));
         }
+        if let Some(error) = self.candidates.find_gap() {
+            return Err(error);
+        }
         let reason = "found no program for this item. You can name one in splitbrain.toml.";
-        Err(self
-            .candidates
-            .find_gap()
-            .unwrap_or_else(|| PrepareError::not_attempted(reason)))
+        Err(PrepareError::not_attempted(reason))
+    }
+
+    /// Probes the programs at `paths`, and returns those that are attempts at `workload`. `words`
+    /// are its [`keywords`].
+    async fn find_attempts(
+        &mut self,
+        paths: Vec<PathBuf>,
+        relation: PathMatch,
+        workload: &Workload,
+        words: &[String],
+        prober: Prober,
+    ) -> Result<Attempts, PrepareError> {
+        let is_alone = self.candidates.paths().count() == 1;
+        let mut attempts = Attempts::new();
+        for path in paths {
+            let is_mentioned = self.candidates.mentions(&path, words);
+            if relation == PathMatch::Other && !is_mentioned {
+                continue;
+            }
+
+            let outcome = self.probe(&path, workload, prober).await?;
+            if !is_attempt(relation, outcome.result, is_mentioned, is_alone) {
+                continue;
+            }
+
+            let is_doubtful = relation != PathMatch::Named && outcome.result != ProbeResult::Passed;
+            if is_doubtful && self.solves_other(&path, workload, prober).await? {
+                continue;
+            }
+            attempts.insert(path, outcome);
+        }
+        Ok(attempts)
+    }
+
+    /// Chooses among the `paths` whose probes got furthest. Returns `None` if there are no paths.
+    fn choose_best(
+        &self,
+        mut paths: Vec<&Path>,
+        attempts: &Attempts,
+        relation: PathMatch,
+    ) -> Result<Option<Recipe>, PrepareError> {
+        let Some(best) = paths.iter().map(|path| attempts[*path].result).max() else {
+            return Ok(None);
+        };
+        paths.retain(|path| attempts[*path].result == best);
+        if best == ProbeResult::NotBuilt {
+            // The error of any of the builds says more than their number.
+            paths.truncate(1);
+        }
+
+        let choice = self.candidates.choose(&paths);
+        let are_alternative_solutions = best == ProbeResult::Passed && relation == PathMatch::Named;
+        // `counter-v2` sorts after `counter`.
+        if choice.is_err()
+            && are_alternative_solutions
+            && let Some(&latest) = paths.iter().max_by_key(|path| path.with_extension(""))
+        {
+            return self.candidates.choose(&[latest]).map(Some);
+        }
+        choice.map(Some)
     }
 
     /// Returns whether a program passes another of Maelstrom's workloads that has the same request
@@ -219,7 +270,8 @@ impl<'a> Finder<'a> {
             if !is_similar {
                 continue;
             }
-            if self.probe(path, other, prober).await?.0 == ProbeResult::Passed {
+            let outcome = self.probe(path, other, prober).await?;
+            if outcome.result == ProbeResult::Passed {
                 return Ok(true);
             }
         }
@@ -232,7 +284,7 @@ impl<'a> Finder<'a> {
         path: &Path,
         workload: &Workload,
         prober: Prober,
-    ) -> Result<Probed, PrepareError> {
+    ) -> Result<ProbeOutcome, PrepareError> {
         let key = (path.to_owned(), workload.name.clone());
         if let Some(known) = self.probed.get(&key) {
             return Ok(known.clone());
@@ -247,9 +299,12 @@ impl<'a> Finder<'a> {
 
         #[expect(clippy::disallowed_methods, reason = "the limit is on real time")]
         let start = Instant::now();
-        let probed = self.build_and_probe(path, workload, prober).await;
+        let outcome = self.build_and_probe(path, workload, prober).await;
         self.probe_time += start.elapsed();
-        Ok(self.probed.entry(key).or_insert(probed?).clone())
+
+        let outcome = outcome?;
+        self.probed.insert(key, outcome.clone());
+        Ok(outcome)
     }
 
     async fn build_and_probe(
@@ -257,24 +312,32 @@ impl<'a> Finder<'a> {
         path: &Path,
         workload: &Workload,
         prober: Prober,
-    ) -> Result<Probed, PrepareError> {
-        let Ok(built) = self.build(&self.candidates.choose(&[path])?).await else {
-            return Ok((ProbeResult::NotBuilt, None));
+    ) -> Result<ProbeOutcome, PrepareError> {
+        let recipe = self.candidates.choose(&[path])?;
+        let Ok(built_program) = self.build(&recipe).await else {
+            return Ok(ProbeOutcome {
+                result: ProbeResult::NotBuilt,
+                subcommand: None,
+            });
         };
-        let mut probed = (ProbeResult::NotStarted, None);
-        for subcommand in [None]
-            .into_iter()
-            .chain(subcommands(workload).into_iter().map(Some))
-        {
-            let mut program = built.for_item("", &workload.name);
-            program.args.extend(subcommand.clone());
+
+        // Try the program without a subcommand first.
+        let mut choices = vec![None];
+        choices.extend(subcommands(workload).into_iter().map(Some));
+        for subcommand in choices {
+            let mut program = built_program.for_item("", &workload.name);
+            if let Some(subcommand) = &subcommand {
+                program.args.push(subcommand.clone());
+            }
             let result = prober.probe(&program, workload).await?;
-            if result > probed.0 {
-                probed = (result, subcommand);
-                break;
+            if result > ProbeResult::NotStarted {
+                return Ok(ProbeOutcome { result, subcommand });
             }
         }
-        Ok(probed)
+        Ok(ProbeOutcome {
+            result: ProbeResult::NotStarted,
+            subcommand: None,
+        })
     }
 
     /// Builds a program, or returns the result of its earlier build.
@@ -289,6 +352,20 @@ impl<'a> Finder<'a> {
     }
 }
 
+/// Returns the keys under which a project's own file may name a program.
+fn program_keys(suite: &Suite) -> Vec<&str> {
+    let mut keys: Vec<&str> = Vec::new();
+    for name in workload_names() {
+        keys.push(name);
+    }
+    keys.extend(BUILT_IN.iter().map(|built_in| built_in.name));
+    for item in &suite.items {
+        keys.extend([&item.id, suite.workload_name(item), &suite.name]);
+    }
+    keys.extend(suite.challenges.ids());
+    keys
+}
+
 /// Returns whether a program is an attempt at a workload, given whether its sources mention the
 /// workload's requests and whether it is the only program.
 ///
@@ -300,13 +377,16 @@ fn is_attempt(
     is_mentioned: bool,
     is_alone: bool,
 ) -> bool {
-    match (relation, result) {
-        (PathMatch::Named, _) | (_, ProbeResult::Passed) => true,
-        (PathMatch::Other, _) => is_alone,
-        (_, ProbeResult::Responded) => is_mentioned || is_alone,
-        (PathMatch::Numbered, _) | (_, ProbeResult::NotBuilt) if is_mentioned => true,
-        (_, ProbeResult::Started) => is_mentioned && is_alone,
-        (_, ProbeResult::NotBuilt | ProbeResult::NotStarted) => is_alone,
+    if relation == PathMatch::Named {
+        return true;
+    }
+    match result {
+        ProbeResult::Passed => true,
+        _ if relation == PathMatch::Other => is_alone,
+        _ if relation == PathMatch::Numbered && is_mentioned => true,
+        ProbeResult::Responded | ProbeResult::NotBuilt => is_mentioned || is_alone,
+        ProbeResult::Started => is_mentioned && is_alone,
+        ProbeResult::NotStarted => is_alone,
     }
 }
 
@@ -315,6 +395,6 @@ fn select_stage<'a>(
     item: &Item,
     paths: impl IntoIterator<Item = &'a PathBuf>,
 ) -> Vec<&'a Path> {
-    let paths = Vec::from_iter(paths.into_iter().map(PathBuf::as_path));
+    let paths: Vec<&Path> = paths.into_iter().map(PathBuf::as_path).collect();
     suite.challenges.select_stage(&item.id, &paths)
 }

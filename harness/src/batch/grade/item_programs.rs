@@ -34,24 +34,26 @@ impl From<PrepareError> for ItemProgram {
 impl GradeRequest {
     /// Returns whether a project may have a separate program for each item of the suite.
     pub(crate) fn has_challenges(&self) -> bool {
-        let is_nested = |item: &Item| {
-            item.program.is_none()
-                && self
-                    .sub_suites
-                    .get(&item.id)
-                    .is_some_and(Self::has_challenges)
-        };
-        !self.suite.challenges.is_empty() || self.suite.items.iter().any(is_nested)
+        if !self.suite.challenges.is_empty() {
+            return true;
+        }
+        self.suite
+            .items
+            .iter()
+            .filter(|item| item.program.is_none())
+            .filter_map(|item| self.sub_suites.get(&item.id))
+            .any(Self::has_challenges)
     }
 
     /// Returns whether the program that the user named stands for a different one in each item.
     pub(crate) fn needs_item_programs(&self, options: &BuildOptions) -> bool {
-        self.program.as_ref().is_some_and(|given| {
-            let has_choices = self.has_challenges()
-                || options.has_placeholder()
-                || given.bin.join(PROJECT_FILE).exists();
-            has_placeholder(&given.bin.to_string_lossy()) || is_project(given) && has_choices
-        })
+        let Some(given) = &self.program else {
+            return false;
+        };
+        let has_choices = self.has_challenges()
+            || options.has_placeholder()
+            || given.bin.join(PROJECT_FILE).exists();
+        has_placeholder(&given.bin.to_string_lossy()) || (is_project(given) && has_choices)
     }
 
     /// Prepares the program of each item from the one that the user named.
@@ -70,21 +72,11 @@ impl GradeRequest {
             let source = options.build.is_none().then_some(&*given.bin);
             return self.prepare_from(&workspace, source, options, limits).await;
         }
-        self.assign(false, async |suite, item| {
-            let workload = suite.workload_name(item);
-            let filled = item.labels().map(|label| given.for_item(label, workload));
-            let exists =
-                |it: &&Program| split_entry(&it.to_absolute(Path::new(".")).bin).0.exists();
-            let Some(own) = filled.iter().find(exists) else {
-                let reason = format!("{} does not exist", filled[0].bin.display());
-                return PrepareError::not_attempted(&reason).into();
-            };
-            ItemProgram {
-                name: own.bin.display().to_string(),
-                program: prepare_program(own.clone(), workload, options).await,
-            }
-        })
-        .await
+
+        let prepare = async |suite: &Suite, item: &Item| {
+            prepare_with_placeholders(&given, item, suite.workload_name(item), options).await
+        };
+        self.assign(false, prepare).await
     }
 
     /// Finds and builds the program of each item in `workspace`. If the user has the project at
@@ -96,31 +88,36 @@ impl GradeRequest {
         options: &BuildOptions,
         limits: RunLimits,
     ) -> Result<(), PrepareError> {
-        let args = self
-            .program
-            .as_ref()
-            .map_or(Vec::new(), |it| it.args.clone());
+        let args = match &self.program {
+            Some(program) => program.args.clone(),
+            None => Vec::new(),
+        };
         let mut finder = Finder::new(workspace, options, &args);
         let prober = Prober {
             clock: self.clock,
             limits,
         };
+
         let is_recognized = finder.has_named_program(&self.suite);
         self.assign(is_recognized, async |suite, item| {
             let (recipe, subcommand) = match finder.find(suite, item, prober).await {
                 Ok(found) => found,
                 Err(error) => return error.into(),
             };
-            let program = finder.build(&recipe).await.map(|mut program| {
+
+            let mut program = finder.build(&recipe).await;
+            if let Ok(program) = &mut program {
                 if let Some(project) = source {
                     let entry = join_entry(project, &recipe.entry);
                     program.source = Some(Box::new(Program::new(entry, &args)));
                 }
                 program.push_args(subcommand.as_slice());
-                program
-            });
-            let mut name = recipe.entry.display().to_string();
-            name.extend(subcommand.map(|it| format!(" {it}")));
+            }
+
+            let name = match subcommand {
+                Some(subcommand) => format!("{} {subcommand}", recipe.entry.display()),
+                None => recipe.entry.display().to_string(),
+            };
             ItemProgram { name, program }
         })
         .await
@@ -135,15 +132,19 @@ impl GradeRequest {
         mut is_recognized: bool,
         mut prepare: impl AsyncFnMut(&Suite, &Item) -> ItemProgram,
     ) -> Result<(), PrepareError> {
-        let (mut pending, mut first_missing) = (vec![self], None);
+        let mut pending = vec![self];
+        let mut first_missing = None;
         while let Some(request) = pending.pop() {
             let suite = &request.suite;
-            for item in suite.items.iter().filter(|it| !it.is_sub_suite()) {
+            for item in suite.items.iter().filter(|item| !item.is_sub_suite()) {
                 if !request.replaces_cluster_programs
-                    && item.network_scenario().is_some_and(|it| !it.needs_bin())
+                    && item
+                        .network_scenario()
+                        .is_some_and(|scenario| !scenario.needs_bin())
                 {
                     continue;
                 }
+
                 let prepared = prepare(suite, item).await;
                 match &prepared.program {
                     Err(error) if error.kind == PrepareErrorKind::NotAttempted => {
@@ -153,21 +154,47 @@ impl GradeRequest {
                 }
                 request.item_programs.insert(item.id.clone(), prepared);
             }
-            let has_own = |id: &str| {
-                suite
+
+            for (id, sub_suite) in &mut request.sub_suites {
+                let has_own_program = suite
                     .items
                     .iter()
-                    .any(|it| it.id == id && it.program.is_some())
-            };
-            let parts = request.sub_suites.iter_mut().filter(|(id, _)| !has_own(id));
-            pending.extend(parts.map(|(_, part)| part));
+                    .any(|item| item.id == *id && item.program.is_some());
+                if !has_own_program {
+                    pending.push(sub_suite);
+                }
+            }
         }
-        match first_missing.filter(|_| !is_recognized) {
-            Some(error) => Err(PrepareError {
+
+        if !is_recognized && let Some(error) = first_missing {
+            return Err(PrepareError {
                 kind: PrepareErrorKind::NoProgram,
                 ..error
-            }),
-            None => Ok(()),
+            });
+        }
+        Ok(())
+    }
+}
+
+/// Prepares the first existing program that `given` names with one of the item's labels filled in.
+async fn prepare_with_placeholders(
+    given: &Program,
+    item: &Item,
+    workload: &str,
+    options: &BuildOptions,
+) -> ItemProgram {
+    let candidates = item.labels().map(|label| given.for_item(label, workload));
+    for candidate in &candidates {
+        let bin = candidate.to_absolute(Path::new(".")).bin;
+        let (path, _) = split_entry(&bin);
+        if path.exists() {
+            return ItemProgram {
+                name: candidate.bin.display().to_string(),
+                program: prepare_program(candidate.clone(), workload, options).await,
+            };
         }
     }
+
+    let reason = format!("{} does not exist", candidates[0].bin.display());
+    PrepareError::not_attempted(&reason).into()
 }

@@ -79,36 +79,54 @@ pub struct GradeRequest {
 impl GradeRequest {
     /// Returns this request and those of all nested suites.
     pub(crate) fn with_nested(&self) -> Vec<&Self> {
-        let nested = self.sub_suites.values().flat_map(Self::with_nested);
-        [self].into_iter().chain(nested).collect()
+        let mut requests = vec![self];
+        for sub_suite in self.sub_suites.values() {
+            requests.extend(sub_suite.with_nested());
+        }
+        requests
     }
 
     /// Returns the programs of an item, or `None` if it needs `program` and there is none.
     fn program_for(&self, item: &Item) -> Option<Program> {
-        let own = match self.item_programs.get(&item.id) {
+        let template = match self.item_programs.get(&item.id) {
             Some(prepared) => prepared.program.as_ref().ok(),
             None => self.program.as_ref(),
         };
-        let own = own.map(|it| it.for_item(&item.id, self.suite.workload_name(item)));
-        match item.network_scenario() {
-            Some(scenario) if !scenario.needs_bin() => {
-                let replacement = own.filter(|_| self.replaces_cluster_programs);
-                Some(
-                    replacement
-                        .unwrap_or_default()
-                        .with_cluster_dir(self.programs_dir.clone()),
-                )
-            }
-            _ => own,
+        let program =
+            template.map(|template| template.for_item(&item.id, self.suite.workload_name(item)));
+        let needs_bin = item
+            .network_scenario()
+            .is_none_or(|scenario| scenario.needs_bin());
+        if needs_bin {
+            return program;
+        }
+
+        let replacement = match program {
+            Some(program) if self.replaces_cluster_programs => program,
+            _ => Program::default(),
+        };
+        Some(replacement.with_cluster_dir(self.programs_dir.clone()))
+    }
+
+    /// Returns the command line of the program, or else the directory of the programs.
+    fn bin_for_document(&self) -> Vec<String> {
+        if let Some(program) = &self.program {
+            program_argv(program.as_given())
+        } else if let Some(dir) = &self.programs_dir {
+            vec![dir.to_string_lossy().into_owned()]
+        } else {
+            Vec::new()
         }
     }
 
     /// Returns the result of an item for which [`Self::program_for`] has no program.
     fn result_without_program(&self, item: &Item) -> ItemResult {
-        match self.item_programs.get(&item.id).map(|it| &it.program) {
-            Some(Err(error)) => points::unprepared_result(item, error),
-            _ => points::unknown_result(item, "no program given (use --bin)".to_owned()),
+        if let Some(prepared) = self.item_programs.get(&item.id)
+            && let Err(error) = &prepared.program
+        {
+            return points::unprepared_result(item, error);
         }
+        points::unknown_result(item, "no program given (use --bin)".to_owned())
     }
 }
 
@@ -121,42 +139,43 @@ pub async fn grade(
 ) -> GradeDocument {
     let suite = &request.suite;
     let mut grader = Grader::new(request, observer, stop);
-    let start = grader.check_start().await;
-    if start.is_none() && !grader.interrupted {
+    let failed_start = grader.check_start().await;
+    if failed_start.is_none() && !grader.interrupted {
         grader.grade_transcripts().await;
         grader.grade_remaining_items().await;
     }
-    let interrupted = grader.interrupted;
-    let results = suite.items.iter().zip(grader.results);
-    let items = results.map(|(item, result)| match (result, &start) {
-        (Some(result), _) => result,
-        (None, Some(start)) => points::start_failure_result(item, start),
-        (None, None) => points::unknown_result(item, "not run".to_owned()),
-    });
-    let items: Vec<ItemResult> = items.collect();
-    let mut runs = items
-        .iter()
-        .flat_map(ItemResult::leaves)
-        .flat_map(|item| &item.runs);
-    let has_network = runs.any(|run| run.stats.links.is_some() && run.time_mode == TimeMode::Real);
-    let dir = request
-        .programs_dir
-        .as_ref()
-        .map(|dir| dir.to_string_lossy().into_owned());
-    let argv = request
-        .program
-        .as_ref()
-        .map(|it| program_argv(it.as_given()));
-    let bin = argv.unwrap_or_else(|| dir.into_iter().collect());
+
+    let mut items = Vec::new();
+    for (item, result) in suite.items.iter().zip(grader.results) {
+        items.push(match (result, &failed_start) {
+            (Some(result), _) => result,
+            (None, Some(start)) => points::start_failure_result(item, start),
+            (None, None) => points::unknown_result(item, "not run".to_owned()),
+        });
+    }
+
+    let has_network = items.iter().any(has_used_real_network);
+    let have_all_failed = items.iter().all(|item| item.verdict == Verdict::Invalid);
+    let bin = request.bin_for_document();
     GradeDocument {
         replay: request.replay.clone(),
         confinement: crate::sandbox_policy::current_sandbox_info(has_network),
-        interrupted,
-        start: start
-            .filter(|_| items.iter().all(|it| it.verdict == Verdict::Invalid))
-            .map(Box::new),
+        interrupted: grader.interrupted,
+        start: if have_all_failed {
+            failed_start.map(Box::new)
+        } else {
+            None
+        },
         ..GradeDocument::new(&suite.name, &suite.title, &bin, items)
     }
+}
+
+/// Returns whether an item, or one nested in it, ran a cluster in real time.
+fn has_used_real_network(item: &ItemResult) -> bool {
+    item.leaves()
+        .into_iter()
+        .flat_map(|leaf| &leaf.runs)
+        .any(|run| run.stats.links.is_some() && run.time_mode == TimeMode::Real)
 }
 
 /// Returns the exit code for a grade, or `Exit::NothingToRun` if the suite has no items.
@@ -173,12 +192,12 @@ pub fn exit_code(document: &GradeDocument) -> Exit {
 /// else the last run.
 #[must_use]
 pub fn most_relevant_run(document: &GradeDocument) -> Option<&VerdictDocument> {
+    if let Some(start) = &document.start {
+        return Some(start);
+    }
     let runs = || document.items.iter().flat_map(|item| &item.runs);
-    let failed = runs().find(|run| run.verdict != Verdict::Valid);
-    document
-        .start
-        .as_deref()
-        .or(failed)
+    runs()
+        .find(|run| run.verdict != Verdict::Valid)
         .or_else(|| runs().last())
 }
 
@@ -218,12 +237,11 @@ impl<'a> Grader<'a> {
         item: &Item,
         run: impl AsyncFnOnce(&mut Self) -> ItemResult,
     ) -> ItemResult {
-        if let Some(outcome) = self
-            .observer
-            .on_step_start(&self.request.dir.join(&item.id))
-        {
+        let dir = self.request.dir.join(&item.id);
+        if let Some(outcome) = self.observer.on_step_start(&dir) {
             return outcome.into_result(item);
         }
+
         self.observer.on_item_start(item);
         let result = run(self).await;
         let result = points::excuse_missing_library(item, &result, &result.runs).unwrap_or(result);
@@ -233,29 +251,28 @@ impl<'a> Grader<'a> {
 
     /// Runs all transcripts.
     async fn grade_transcripts(&mut self) {
-        for (i, item) in self.request.suite.items.iter().enumerate() {
+        for (index, item) in self.request.suite.items.iter().enumerate() {
             if let ItemKind::Transcript(case) = &item.kind
                 && !item.is_sub_suite()
             {
-                let result = self
-                    .grade_step(item, async |grader| {
-                        grader.grade_transcript(item, case).await
-                    })
-                    .await;
+                let step = async |grader: &mut Self| grader.grade_transcript(item, case).await;
+                let result = self.grade_step(item, step).await;
                 if self.interrupted {
                     return;
                 }
-                self.record_result(i, result);
+                self.record_result(index, result);
             }
         }
     }
 
     /// Runs a transcript in the item's own directory and scores it.
     async fn grade_transcript(&mut self, item: &Item, case: &Case) -> ItemResult {
-        let (request, dir) = (self.request, self.request.dir.join(&item.id));
+        let request = self.request;
+        let dir = request.dir.join(&item.id);
         let Some(program) = request.program_for(item) else {
             return request.result_without_program(item);
         };
+
         let result = run_transcript(case, &program, &dir, request.clock, self.stop).await;
         match result.as_ref().map(|run| &run.termination) {
             Ok(Termination::Cancelled(cause)) if cause.suspects_machine() => {
@@ -274,7 +291,7 @@ impl<'a> Grader<'a> {
 
     /// Runs all items except plain transcripts, one at a time.
     async fn grade_remaining_items(&mut self) {
-        for (i, item) in self.request.suite.items.iter().enumerate() {
+        for (index, item) in self.request.suite.items.iter().enumerate() {
             if self.interrupted {
                 return;
             }
@@ -282,29 +299,35 @@ impl<'a> Grader<'a> {
                 _ if item.is_sub_suite() => self.grade_sub_suite(item).await,
                 ItemKind::Transcript(_) | ItemKind::Suite(_) => continue,
                 ItemKind::Run(run_item) => {
-                    self.grade_step(item, async |grader| grader.grade_runs(item, run_item).await)
-                        .await
+                    let step = async |grader: &mut Self| grader.grade_runs(item, run_item).await;
+                    self.grade_step(item, step).await
                 }
             };
-            self.record_result(i, result);
+            self.record_result(index, result);
         }
     }
 
     /// Grades an item that is a nested suite or has its own program.
     async fn grade_sub_suite(&mut self, item: &Item) -> ItemResult {
-        let Some(mut part) = self.request.sub_suites.get(&item.id).cloned() else {
+        let Some(mut request) = self.request.sub_suites.get(&item.id).cloned() else {
             return points::unknown_result(item, "the suite was not loaded".to_owned());
         };
-        part.dir = self.request.dir.join(&item.id);
-        if let Some(given) = part.program.take_if(|_| item.program.is_some()) {
+        request.dir = self.request.dir.join(&item.id);
+
+        if item.program.is_some()
+            && let Some(given) = request.program
+        {
             match prepare_program(given, &item.id, &self.request.build).await {
-                Ok(program) => part.program = Some(program),
+                Ok(program) => request.program = Some(program),
                 Err(error) => {
-                    return points::score_sub_suite(item, &unprepared_grade(&part.suite, &error));
+                    let document = unprepared_grade(&request.suite, &error);
+                    return points::score_sub_suite(item, &document);
                 }
             }
         }
-        let document = Box::pin(grade(&part, &mut NestedObserver(self.observer), self.stop)).await;
+
+        let mut observer = NestedObserver(self.observer);
+        let document = Box::pin(grade(&request, &mut observer, self.stop)).await;
         self.interrupted = document.interrupted;
         points::score_sub_suite(item, &document)
     }
@@ -318,20 +341,20 @@ impl<'a> Grader<'a> {
             return self.request.result_without_program(item);
         };
         let dir = self.request.dir.join(&item.id);
+
         if self.request.suite.calibrate && self.timing.is_none() {
-            let timing =
+            let measurement =
                 calibrate(&program, &run_item.options, self.request.clock, self.stop).await;
-            let timing = match timing {
+            let timing = match measurement {
                 Ok(timing) => timing.unwrap_or_default(),
                 Err(error) => return points::suspected_machine_failure(item, error.to_string()),
             };
             self.observer.on_calibration(timing);
             self.timing = Some(timing);
         }
-        let options = self
-            .timing
-            .unwrap_or_default()
-            .apply(&run_item.options, |_| false);
+        let timing = self.timing.unwrap_or_default();
+        let options = timing.apply(&run_item.options, |_| false);
+
         let mut runs = Vec::new();
         for seed in &seeds {
             let run_dir = match seeds.len() {
@@ -346,26 +369,31 @@ impl<'a> Grader<'a> {
                 verify: self.request.verify,
                 clock: self.request.clock,
             };
+
             let observer = &mut *self.observer;
             self.stop.limits.has_looped = self.looping_programs.contains(&request.program);
             let result = run(&request, &mut |event| observer.on_event(event), self.stop).await;
             self.stop.limits.has_looped = false;
+
             // A submission can put a link or a file in the way of the scenario's own files.
             if let Err(error @ RunError::Copy { source, .. }) = &result
                 && source.kind() != ErrorKind::StorageFull
             {
                 return points::suspected_machine_failure(item, error.to_string());
             }
+
             let has_looped = result.as_ref().is_ok_and(has_infinite_loop);
             self.interrupted = result.as_ref().is_ok_and(|document| document.interrupted);
             runs.push(result.map_err(|error| error.to_string()));
-            self.looping_programs
-                .extend(has_looped.then_some(request.program));
+            if has_looped {
+                self.looping_programs.push(request.program);
+            }
             // After an infinite loop the item has failed, and each further seed costs seconds.
             if self.interrupted || has_looped {
                 break;
             }
         }
+
         ItemResult {
             time_s: start_time.elapsed().as_secs_f64(),
             ..points::score_runs(item, run_item.expect, runs)
@@ -384,6 +412,8 @@ impl<'a> Grader<'a> {
 }
 
 fn has_infinite_loop(run: &VerdictDocument) -> bool {
-    let mut anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
-    anomalies.any(|anomaly| anomaly.kind == AnomalyKind::EndlessLoop)
+    run.checks
+        .iter()
+        .flat_map(|check| &check.anomalies)
+        .any(|anomaly| anomaly.kind == AnomalyKind::EndlessLoop)
 }

@@ -23,6 +23,8 @@ pub async fn grade_item(
     let mut grader = Grader::new(request, observer, stop);
     grader.grade_transcripts().await;
     grader.grade_remaining_items().await;
-    let result = grader.results.pop().flatten();
-    result.filter(|_| !grader.interrupted)
+    if grader.interrupted {
+        return None;
+    }
+    grader.results.pop().flatten()
 }

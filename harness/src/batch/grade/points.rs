@@ -1,5 +1,7 @@
 //! Converts results to rows of the grade table: verdict, points and a note.
 
+use std::cmp::Reverse;
+
 use checker::Verdict;
 use checker::report::{AnomalyKind, CheckCategory, Score};
 use results::VerdictDocument;
@@ -16,6 +18,8 @@ use crate::run::transcript::{Termination, TranscriptRun};
 
 /// Width of the side-by-side diff, in terminal columns.
 const DIFF_COLUMNS: usize = 80;
+/// Maximum length of a line of stderr that a note quotes.
+const MAX_QUOTED_CHARS: usize = 200;
 
 /// Scores a transcript item from its run, or from the error that prevented the run.
 pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, String>) -> ItemResult {
@@ -31,47 +35,57 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
             ..base_result(item, Verdict::Invalid)
         };
     }
-    let failed = run.result.verdict != Verdict::Valid;
-    let crashed = matches!(run.termination, Termination::Exited(status) if status.is_failure());
-    let location = crash_location(&run.stderr_tail).filter(|_| crashed);
+
     let result = run.result;
+    let has_crashed = matches!(run.termination, Termination::Exited(status) if status.is_failure());
+    let mut row = base_result(item, result.verdict);
+    if result.verdict != Verdict::Valid {
+        row.cause = match crash_location(&run.stderr_tail) {
+            Some(location) if has_crashed => location,
+            _ => first_difference(&result),
+        };
+        row.kind = match run.anomaly {
+            Some(kind) => kind.to_string(),
+            None => transcript_failure_kind(&result, has_crashed),
+        };
+        row.stderr_tail = run.stderr_tail;
+    }
+
+    // After a crash, a diff of only missing lines is not informative.
+    if !has_crashed || result.missing.iter().any(|line| line.nearest.is_some()) {
+        row.details = render_side_by_side(&result, DIFF_COLUMNS);
+    }
+
     ItemResult {
-        cause: match (failed, location) {
-            (false, _) => String::new(),
-            (true, Some(location)) => location,
-            (true, None) => first_difference(&result),
-        },
-        kind: match (failed, run.anomaly) {
-            (false, _) => String::new(),
-            (true, Some(kind)) => kind.to_string(),
-            (true, None) => transcript_failure_kind(&result, crashed),
-        },
         weak: result.weak,
         time_s: run.elapsed.as_secs_f64(),
         mismatches: result.missing.iter().map(convert_mismatch).collect(),
-        details: match crashed && !result.missing.iter().any(|m| m.nearest.is_some()) {
-            // After a crash, a diff of only missing lines is not informative.
-            true => Vec::new(),
-            false => render_side_by_side(&result, DIFF_COLUMNS),
-        },
-        stderr_tail: if failed { run.stderr_tail } else { Vec::new() },
         requests: result.requests,
         note: result.note,
-        ..base_result(item, result.verdict)
+        ..row
     }
 }
 
 /// Classifies a failed transcript, so that the same mistake has the same label in every item.
 fn transcript_failure_kind(result: &TranscriptResult, has_crashed: bool) -> String {
-    let first = result.missing.first();
-    match first.map(|line| line.differences.first()) {
-        _ if has_crashed => AnomalyKind::Exited.to_string(),
-        Some(Some(difference)) if !difference.path.is_empty() => match difference.got {
-            Some(_) => format!("wrong {}", difference.path),
-            None => format!("missing {}", difference.path),
-        },
-        Some(None) => AnomalyKind::NoAnswer.to_string(),
-        Some(Some(_)) | None => "unexpected-output".to_owned(),
+    const UNEXPECTED_OUTPUT: &str = "unexpected-output";
+
+    if has_crashed {
+        return AnomalyKind::Exited.to_string();
+    }
+    let Some(line) = result.missing.first() else {
+        return UNEXPECTED_OUTPUT.to_owned();
+    };
+    let Some(difference) = line.differences.first() else {
+        return AnomalyKind::NoAnswer.to_string();
+    };
+
+    if difference.path.is_empty() {
+        UNEXPECTED_OUTPUT.to_owned()
+    } else if difference.got.is_some() {
+        format!("wrong {}", difference.path)
+    } else {
+        format!("missing {}", difference.path)
     }
 }
 
@@ -82,8 +96,12 @@ fn crash_location(stderr_tail: &[String]) -> Option<String> {
 
 /// Describes the first difference from the expected output, without its line number.
 fn first_difference(result: &TranscriptResult) -> String {
-    let first = result.missing.iter().flat_map(|m| &m.differences).next();
-    first.map_or_else(|| result.note.clone(), ToString::to_string)
+    for line in &result.missing {
+        if let Some(difference) = line.differences.first() {
+            return difference.to_string();
+        }
+    }
+    result.note.clone()
 }
 
 /// Returns the cause of a failed run: the source location of a crash, or the kind of anomaly.
@@ -94,14 +112,15 @@ fn failure_cause(run: &VerdictDocument) -> String {
     let Some(anomaly) = check.anomalies.first() else {
         return check.name.clone();
     };
-    let is_named = |node: &&NodeReport| anomaly.nodes.contains(&node.id) && node.exit.is_some();
-    let crashed = run
-        .nodes
-        .iter()
-        .find(is_named)
-        .filter(|_| check.category == CheckCategory::Crash);
-    let location = crashed.and_then(|node| crash_location(&node.stderr_tail));
-    location.unwrap_or_else(|| format!("{}: {}", run.workload, anomaly.kind))
+
+    let has_crashed = |node: &&NodeReport| anomaly.nodes.contains(&node.id) && node.exit.is_some();
+    if check.category == CheckCategory::Crash
+        && let Some(node) = run.nodes.iter().find(has_crashed)
+        && let Some(location) = crash_location(&node.stderr_tail)
+    {
+        return location;
+    }
+    format!("{}: {}", run.workload, anomaly.kind)
 }
 
 fn convert_mismatch(missing: &transcript::MissingLine) -> Mismatch {
@@ -117,6 +136,13 @@ fn convert_mismatch(missing: &transcript::MissingLine) -> Mismatch {
     }
 }
 
+/// The verdict and the note that one run gives its item.
+struct RunScore<'a> {
+    verdict: Verdict,
+    note: String,
+    run: Option<&'a VerdictDocument>,
+}
+
 /// Scores a run item. It passes only if every run has the expected verdict. Otherwise it earns the
 /// partial credit of its worst run.
 pub(super) fn score_runs(
@@ -124,44 +150,59 @@ pub(super) fn score_runs(
     expect: Verdict,
     runs: Vec<Result<VerdictDocument, String>>,
 ) -> ItemResult {
-    let outcomes: Vec<(Verdict, String)> = runs
-        .iter()
-        .map(|run| check_expectation(run, expect))
-        .collect();
-    let worst = outcomes.iter().max_by_key(|(verdict, _)| *verdict);
-    let Some((verdict, _)) = worst else {
+    let Some(worst) = worst_run(&runs, expect) else {
         return unknown_result(item, "no runs were executed".to_owned());
     };
-    let worst_runs = outcomes
-        .iter()
-        .zip(&runs)
-        .filter(|((v, _), _)| v == verdict);
-    let first = worst_runs.min_by_key(|((_, note), _)| note.is_empty());
-    let note = first.map_or("", |((_, note), _)| note).to_owned();
-    let run = first.and_then(|(_, run)| run.as_ref().ok());
-    let has_machine_failure = *verdict == Verdict::Unknown
-        && (runs.iter()).any(|run| !run.as_ref().is_ok_and(|run| !run.machine_failed));
-    let run = run.filter(|_| expect != Verdict::Invalid);
-    let is_machine_suspected =
-        *verdict == Verdict::Unknown && runs.iter().flatten().any(|run| run.machine_suspected);
-    let cause = if has_machine_failure {
-        MACHINE_FAILED.to_owned()
-    } else if is_machine_suspected {
-        MACHINE_OR_PROGRAM.to_owned()
+    let mut row = base_result(item, worst.verdict);
+    row.note = worst.note;
+
+    if worst.verdict == Verdict::Unknown
+        && let Some(cause) = machine_cause(&runs)
+    {
+        row.cause = cause.to_owned();
+    } else if expect != Verdict::Invalid
+        && let Some(run) = worst.run
+    {
+        row.cause = failure_cause(run);
+    }
+
+    if expect == Verdict::Valid {
+        let credits = runs.iter().map(|run| match run {
+            Ok(run) => partial_credit(item, run),
+            Err(_) => 0,
+        });
+        row.points = credits.min().unwrap_or(0);
+    }
+    row.runs = runs.into_iter().filter_map(Result::ok).collect();
+    row
+}
+
+/// Returns the first run with the worst verdict for its item. Prefers one that has a note.
+fn worst_run(runs: &[Result<VerdictDocument, String>], expect: Verdict) -> Option<RunScore<'_>> {
+    runs.iter()
+        .map(|run| {
+            let (verdict, note) = check_expectation(run, expect);
+            RunScore {
+                verdict,
+                note,
+                run: run.as_ref().ok(),
+            }
+        })
+        .min_by_key(|score| (Reverse(score.verdict), score.note.is_empty()))
+}
+
+/// Returns the cause for an item if the machine has spoiled any of its runs, or may have.
+fn machine_cause(runs: &[Result<VerdictDocument, String>]) -> Option<&'static str> {
+    let has_machine_failed = runs.iter().any(|run| match run {
+        Ok(run) => run.machine_failed,
+        Err(_) => true,
+    });
+    if has_machine_failed {
+        Some(MACHINE_FAILED)
+    } else if runs.iter().flatten().any(|run| run.machine_suspected) {
+        Some(MACHINE_OR_PROGRAM)
     } else {
-        run.map_or(String::new(), failure_cause)
-    };
-    let credit = |run: &Result<_, _>| run.as_ref().map_or(0, |run| partial_credit(item, run));
-    let base = base_result(item, *verdict);
-    ItemResult {
-        points: match expect {
-            Verdict::Valid => runs.iter().map(credit).min().unwrap_or(0),
-            _ => base.points,
-        },
-        cause,
-        note,
-        runs: runs.into_iter().filter_map(Result::ok).collect(),
-        ..base
+        None
     }
 }
 
@@ -177,6 +218,7 @@ fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> 
             other => (other, run.summary.clone()),
         };
     }
+
     let failed_workload_check = run
         .checks
         .iter()
@@ -201,11 +243,13 @@ fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> 
 /// Returns the note of a valid run. It joins the summaries of the measurements and of any check
 /// that warns about a result which Maelstrom would accept.
 fn valid_run_note(run: &VerdictDocument) -> String {
-    let checks = run.checks.iter().filter(|check| {
-        ["limits", "bandwidth"].contains(&&*check.name)
-            || check.stats.contains_key(workloads::MAELSTROM_PASSES)
-    });
-    let summaries: Vec<&str> = checks.map(|check| &*check.summary).collect();
+    let mut summaries = Vec::new();
+    for check in &run.checks {
+        let is_measurement = matches!(check.name.as_str(), "limits" | "bandwidth");
+        if is_measurement || check.stats.contains_key(workloads::MAELSTROM_PASSES) {
+            summaries.push(check.summary.as_str());
+        }
+    }
     summaries.join(" ")
 }
 
@@ -226,11 +270,12 @@ pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult 
     let share =
         u64::from(item.points) * u64::from(grade.points) / u64::from(grade.max_points.max(1));
     let mut result = base_result(item, grade.verdict);
-    if let Some(failed) = grade
+
+    let first_failure = grade
         .items
         .iter()
-        .find(|inner| inner.verdict != Verdict::Valid)
-    {
+        .find(|inner| inner.verdict != Verdict::Valid);
+    if let Some(failed) = first_failure {
         let note = match (&grade.start, grade.items.len()) {
             (Some(start), _) => start.summary.clone(),
             (None, 1) => failed.note.clone(),
@@ -247,6 +292,7 @@ pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult 
             ..result
         };
     }
+
     ItemResult {
         weak: grade.items.iter().all(|inner| inner.weak),
         time_s: grade.items.iter().map(|inner| inner.time_s).sum(),
@@ -272,21 +318,24 @@ pub(super) fn excuse_missing_library(
     result: &ItemResult,
     runs: &[VerdictDocument],
 ) -> Option<ItemResult> {
-    let idle = runs.iter().filter(|run| run.stats.ops.ok == 0);
-    let crashed = idle
-        .flat_map(|run| &run.nodes)
-        .filter(|node| node.exit.is_some());
-    let line = find_missing_library(
-        crashed
-            .flat_map(|it| &it.stderr_tail)
-            .chain(&result.stderr_tail),
-    )?;
+    if result.verdict != Verdict::Invalid || item.is_sub_suite() {
+        return None;
+    }
+
+    let mut stderr_lines = Vec::new();
+    for run in runs.iter().filter(|run| run.stats.ops.ok == 0) {
+        for node in run.nodes.iter().filter(|node| node.exit.is_some()) {
+            stderr_lines.extend(&node.stderr_tail);
+        }
+    }
+    stderr_lines.extend(&result.stderr_tail);
+
+    let line = find_missing_library(stderr_lines)?;
     let note = format!(
         "a library is missing: {}. Install it, or list it in the project's dependencies.",
-        escape_and_truncate_end(line, 200)
+        escape_and_truncate_end(line, MAX_QUOTED_CHARS)
     );
-    (result.verdict == Verdict::Invalid && !item.is_sub_suite())
-        .then(|| suspected_machine_failure(item, note))
+    Some(suspected_machine_failure(item, note))
 }
 
 /// Returns an `unknown` result for an item that could not be run or checked.

@@ -38,8 +38,9 @@ impl Prober {
         program: &Program,
         workload: &Workload,
     ) -> Result<ProbeResult, PrepareError> {
-        let failed = |error: String| PrepareError::new(PrepareErrorKind::MachineFailed, error);
-        let dir = tempfile::tempdir().map_err(|it| failed(it.to_string()))?;
+        let machine_error =
+            |message: String| PrepareError::new(PrepareErrorKind::MachineFailed, message);
+        let dir = tempfile::tempdir().map_err(|error| machine_error(error.to_string()))?;
         let request = RunRequest {
             program: program.clone(),
             seed: Seed(1),
@@ -59,62 +60,68 @@ impl Prober {
             verify: false,
             clock: self.clock,
         };
+
         // Like a build, a probe is interrupted by dropping it.
-        let stop = &mut Cancellation::new(tokio::sync::mpsc::channel(1).1, self.limits);
+        let (_, stop_requests) = tokio::sync::mpsc::channel(1);
+        let mut stop = Cancellation::new(stop_requests, self.limits);
         let mut is_ready = false;
         let mut on_event = |event: &Event| {
-            is_ready |= matches!(
-                event,
-                Event::Node(NodeEvent {
-                    kind: NodeEventKind::Ready,
-                    ..
-                })
-            );
-        };
-        let run = run(&request, &mut on_event, stop)
-            .await
-            .map_err(|it| failed(it.to_string()))?;
-        let counts = &run.stats.by_f;
-        Ok(match run.verdict {
-            _ if run.machine_failed => return Err(failed(run.summary)),
-            _ if run.is_worth_retrying() => {
-                return Err(PrepareError::new(
-                    PrepareErrorKind::MachineOrProgram,
-                    run.summary,
-                ));
+            if let Event::Node(NodeEvent { kind, .. }) = event {
+                is_ready |= matches!(kind, NodeEventKind::Ready);
             }
-            _ if !is_ready => ProbeResult::NotStarted,
-            _ if counts.is_empty() || counts.values().any(|it| it.ok == 0) => ProbeResult::Started,
-            Verdict::Valid => ProbeResult::Passed,
-            _ => ProbeResult::Responded,
-        })
+        };
+        let document = run(&request, &mut on_event, &mut stop)
+            .await
+            .map_err(|error| machine_error(error.to_string()))?;
+
+        if document.machine_failed {
+            return Err(machine_error(document.summary));
+        }
+        if document.is_worth_retrying() {
+            return Err(PrepareError::new(
+                PrepareErrorKind::MachineOrProgram,
+                document.summary,
+            ));
+        }
+
+        let op_counts = &document.stats.by_f;
+        if !is_ready {
+            Ok(ProbeResult::NotStarted)
+        } else if op_counts.is_empty() || op_counts.values().any(|counts| counts.ok == 0) {
+            Ok(ProbeResult::Started)
+        } else if document.verdict == Verdict::Valid {
+            Ok(ProbeResult::Passed)
+        } else {
+            Ok(ProbeResult::Responded)
+        }
     }
 }
 
 /// Returns text that the sources of any attempt at `workload` contain: the type of a request in
 /// quotes, or that of its response. Too many workloads have a `read`.
 pub(super) fn keywords(workload: &Workload) -> Vec<String> {
-    let kinds = workload.rpcs().into_iter().filter_map(|rpc| {
-        let body: Value = serde_json::from_str(&rpc.request).ok()?;
-        body["type"].as_str().map(str::to_owned)
-    });
-    let kinds = kinds.filter(|it| it != "read" && it != "init");
-    kinds
-        .flat_map(|it| [format!("\"{it}\""), format!("{it}_ok")])
-        .collect()
+    let mut keywords = Vec::new();
+    for rpc in workload.rpcs() {
+        if let Ok(body) = serde_json::from_slice::<Value>(rpc.request.as_bytes())
+            && let Some(kind) = body["type"].as_str()
+            && !matches!(kind, "read" | "init")
+        {
+            keywords.push(format!("\"{kind}\""));
+            keywords.push(format!("{kind}_ok"));
+        }
+    }
+    keywords
 }
 
 /// Returns the subcommands with which a single program may select `workload`.
 pub(super) fn subcommands(workload: &Workload) -> Vec<String> {
     let name = workload.name.as_str();
-    let words = name.split('-').filter(|it| it.len() > 2);
-    let mut all = Vec::from_iter(
-        [name, name.trim_end_matches('s')]
-            .into_iter()
-            .chain(words)
-            .map(str::to_owned),
-    );
-    all.push(name.replace('-', "_"));
-    all.dedup();
-    all
+    let singular = name.trim_end_matches('s');
+    let long_words = name.split('-').filter(|word| word.len() > 2);
+
+    let mut subcommands = vec![name.to_owned(), singular.to_owned()];
+    subcommands.extend(long_words.map(str::to_owned));
+    subcommands.push(name.replace('-', "_"));
+    subcommands.dedup();
+    subcommands
 }

@@ -59,42 +59,30 @@ fn item() -> Item {
 #[test]
 fn all_runs_must_have_expected_verdict() {
     use Verdict::{Invalid, Unknown, Valid};
+    // The verdict that the item expects, the check, the verdicts of the runs, and the item's
+    // resulting verdict and points.
     let table = [
-        (
-            Valid,
-            vec![("counter", Valid), ("counter", Valid)],
-            Valid,
-            7,
-        ),
-        (
-            Valid,
-            vec![("counter", Valid), ("counter", Invalid)],
-            Invalid,
-            0,
-        ),
-        (
-            Valid,
-            vec![("counter", Valid), ("counter", Unknown)],
-            Unknown,
-            0,
-        ),
-        (Invalid, vec![("counter", Invalid)], Valid, 7),
-        (Invalid, vec![("counter", Valid)], Invalid, 0),
-        (Invalid, vec![("counter", Unknown)], Unknown, 0),
+        (Valid, "counter", vec![Valid, Valid], Valid, 7),
+        (Valid, "counter", vec![Valid, Invalid], Invalid, 0),
+        (Valid, "counter", vec![Valid, Unknown], Unknown, 0),
+        (Invalid, "counter", vec![Invalid], Valid, 7),
+        (Invalid, "counter", vec![Valid], Invalid, 0),
+        (Invalid, "counter", vec![Unknown], Unknown, 0),
         // A crash alone does not count as the expected failure.
-        (Invalid, vec![("crash", Invalid)], Invalid, 0),
-        (Valid, vec![], Unknown, 0),
+        (Invalid, "crash", vec![Invalid], Invalid, 0),
+        (Valid, "counter", vec![], Unknown, 0),
     ];
-    for (expect, runs, verdict, expected_points) in table {
-        let runs: Vec<_> = runs.into_iter().map(|(c, v)| Ok(document(c, v))).collect();
-        let count = runs.len();
+    for (expect, check, run_verdicts, item_verdict, item_points) in table {
+        let runs = run_verdicts
+            .iter()
+            .map(|verdict| Ok(document(check, *verdict)))
+            .collect();
         let row = points::score_runs(&item(), expect, runs);
-        assert_eq!(
-            (row.verdict, row.points),
-            (verdict, expected_points),
-            "{row:?}"
-        );
-        assert_eq!((row.max_points, row.runs.len()), (7, count));
+
+        assert_eq!(row.verdict, item_verdict, "{row:?}");
+        assert_eq!(row.points, item_points, "{row:?}");
+        assert_eq!(row.max_points, 7);
+        assert_eq!(row.runs.len(), run_verdicts.len());
     }
 }
 
@@ -111,6 +99,7 @@ fn untriggered_fault_scores_no_points() {
         run.checks.extend_from_slice(faults);
         points::score_runs(&item(), Valid, vec![Ok(run)]).points
     };
+
     assert_eq!(points(&[]), 7);
     let never = CheckResult::unknown("faults", "1 of 1 faults never began");
     assert_eq!(points(&[never]), 0);
@@ -141,7 +130,8 @@ time_limit = 0.2
 [[item]]
 id = "right"
 kind = "transcript"
-input = '{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}'
+input = """{"src":"c0","dest":"n1",\
+    "body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"""
 output = '{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}'
 
 [[item]]
@@ -208,6 +198,7 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
         replay: "again".to_owned(),
         verify: false,
     };
+
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -218,6 +209,7 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
     if stopped {
         stop.try_send("SIGINT".into()).unwrap();
     }
+
     let document = runtime.block_on(grade(&request, &mut observer, &mut cancellation));
     (document, observer)
 }
@@ -228,7 +220,7 @@ fn grades_suite_with_points_per_item() {
     let rows: Vec<(&str, Verdict, u32, u32)> = document
         .items
         .iter()
-        .map(|i| (i.id.as_str(), i.verdict, i.points, i.max_points))
+        .map(|item| (item.id.as_str(), item.verdict, item.points, item.max_points))
         .collect();
     assert_eq!(
         rows,
@@ -239,9 +231,11 @@ fn grades_suite_with_points_per_item() {
         ],
         "{document:#?}"
     );
-    assert_eq!((document.points, document.max_points), (4, 6));
+    assert_eq!(document.points, 4);
+    assert_eq!(document.max_points, 6);
     assert_eq!(exit_code(&document), Exit::Invalid);
     assert!(document.items[1].weak);
+
     let wrong = &document.items[2];
     insta::assert_snapshot!(wrong.note, @r#"expected line 1 of 1, echo: expected "ho", got "hi""#);
     assert_eq!(
@@ -249,6 +243,7 @@ fn grades_suite_with_points_per_item() {
         "echo: expected \"ho\", got \"hi\""
     );
     assert!(wrong.details[0].contains("expected line 1"));
+
     assert_eq!(observer.started, ["right", "wrong", "run"]);
     assert_eq!(observer.finished, observer.started);
     assert!(observer.events > 10);
@@ -260,6 +255,7 @@ fn stopped_grading_is_marked_interrupted() {
     assert!(document.interrupted);
     let is_unknown = |item: &ItemResult| item.verdict == Verdict::Unknown;
     assert!(document.items.iter().all(is_unknown), "{document:#?}");
-    assert_eq!((document.points, document.max_points), (0, 6));
+    assert_eq!(document.points, 0);
+    assert_eq!(document.max_points, 6);
     assert_eq!(exit_code(&document), Exit::Unknown);
 }

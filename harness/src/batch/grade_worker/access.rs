@@ -34,8 +34,9 @@ pub(crate) fn suite_access(
                     programs.extend(case.peers.values().map(|peer| Program::new(peer, &[])));
                 }
                 ItemKind::Run(run) => {
-                    let scenario = workloads::resolve_scenario(&run.options);
-                    programs.extend(scenario.into_iter().flat_map(named_programs));
+                    if let Ok(scenario) = workloads::resolve_scenario(&run.options) {
+                        programs.extend(named_programs(scenario));
+                    }
                 }
                 ItemKind::Suite(_) => {}
             }
@@ -65,16 +66,15 @@ pub(crate) fn given_access(
             refuse_outward_link(&dir, UntrustedPart::Unknown)?;
             access.readable.push(dir);
         }
-        if let Some(given) = request
-            .program
-            .as_ref()
-            .filter(|program| program.folder.is_none())
+        if let Some(given) = &request.program
+            && given.folder.is_none()
         {
             for program in for_each_item(request, given) {
                 add_given_program(&mut access, program)?;
             }
         }
     }
+
     access.readable.sort();
     access.readable.dedup();
     Ok(access)
@@ -82,17 +82,22 @@ pub(crate) fn given_access(
 
 fn add_given_program(access: &mut WorkerAccess, mut program: Program) -> Result<(), PrepareError> {
     for grant in program.all_grants() {
-        refuse_outward_link(split_entry(grant.path()).0, UntrustedPart::Unknown)?;
+        let (granted_path, _) = split_entry(grant.path());
+        refuse_outward_link(granted_path, UntrustedPart::Unknown)?;
     }
+
     let (path, _) = split_entry(&program.bin);
     if path.exists() {
         let sources = source_paths(path);
         refuse_module_with_suite(path, &sources)?;
         access.readable.extend(sources);
-    } else if !program.is_bare_name() {
+    } else if !program.is_bare_name()
+        && let Some(parent) = path.parent()
+    {
         // The error for a missing program suggests similar names.
-        access.listed.extend(path.parent().map(Path::to_owned));
+        access.listed.push(parent.to_owned());
     }
+
     // The files next to an archive are not part of it.
     if is_archive(path) {
         program.bin.clear();
@@ -104,14 +109,26 @@ fn add_given_program(access: &mut WorkerAccess, mut program: Program) -> Result<
 /// Fails if `file` would be built with a module above its own directory that contains the suite. A
 /// student can make a file part of the teacher's module by leaving out a manifest.
 fn refuse_module_with_suite(file: &Path, sources: &[PathBuf]) -> Result<(), PrepareError> {
-    let ([module], Ok(file)) = (sources, file.canonicalize()) else {
+    let [module] = sources else {
         return Ok(());
     };
+    let Ok(file) = file.canonicalize() else {
+        return Ok(());
+    };
+
+    // The first two ancestors are the file and its own directory.
     let is_above = file.ancestors().skip(2).any(|dir| dir == module);
-    let mut suite_files = inputs::read_files().into_iter().flat_map(fs::canonicalize);
-    if !is_above || !suite_files.any(|path| path.starts_with(module)) {
+    if !is_above {
         return Ok(());
     }
+    let contains_suite = inputs::read_files()
+        .iter()
+        .filter_map(|path| fs::canonicalize(path).ok())
+        .any(|path| path.starts_with(module));
+    if !contains_suite {
+        return Ok(());
+    }
+
     let message = format!(
         "{} is part of the project in {}, so it could read the suite. Name the directory that it \
          may read, as in --bin 'PROJECT#FILE'.",
@@ -133,6 +150,7 @@ fn for_each_item(request: &GradeRequest, program: &Program) -> Vec<Program> {
         }
     }
     programs.dedup();
+
     let cwd = std::env::current_dir().unwrap_or_default();
     programs
         .iter()

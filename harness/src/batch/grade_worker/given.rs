@@ -28,6 +28,9 @@ impl Subject for GivenProgram {
             target.program = Some(prepare_program(given, &suite.name, &target.build).await?);
             request = task.request(suite, &target)?;
         }
-        Ok((request, None))
+        Ok(Prepared {
+            request,
+            workspace: None,
+        })
     }
 }

@@ -34,9 +34,12 @@ pub(crate) use notices::GradeNotice;
 use notices::NoticeSender;
 pub(crate) use queue::{GradeListener, grade_all};
 
-/// The request for grading a subject, and the copy that its programs run from, if it is needed
-/// later.
-pub(crate) type Prepared = (GradeRequest, Option<Workspace>);
+/// A subject whose programs have been found and built.
+pub(crate) struct Prepared {
+    pub(crate) request: GradeRequest,
+    /// The copy that the programs run from, if it is needed later.
+    pub(crate) workspace: Option<Workspace>,
+}
 
 /// The origin of the programs to grade, which also decides what is kept of the results in `dir`.
 pub(crate) trait Subject: Clone + Serialize + DeserializeOwned {
@@ -127,7 +130,7 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         };
 
         let document = match &mut prepared {
-            Ok((request, _)) => {
+            Ok(Prepared { request, .. }) => {
                 request.dir.clone_from(&self.dir);
                 grade(request, &mut NoticeSender::new(self), stop).await
             }
@@ -144,7 +147,8 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         suite: &Suite,
         target: &GradeTarget,
     ) -> Result<GradeRequest, PrepareError> {
-        let request = self.suite.request(suite, target);
-        request.map_err(|error| PrepareError::new(PrepareErrorKind::NoProgram, error.message))
+        self.suite
+            .request(suite, target)
+            .map_err(|error| PrepareError::new(PrepareErrorKind::NoProgram, error.message))
     }
 }

@@ -15,6 +15,7 @@ use results::run_dir::remove_tree;
 use workloads::suite::Suite;
 
 use super::{GradeNotice, GradeTask, Subject};
+use crate::batch::MAX_SUMMARY_CHARS;
 use crate::batch::error::FatalError;
 use crate::batch::executor::{Batch, Executor, TaskResult, WorkerError, WorkerLimit};
 use crate::batch::grade::{StepOutcome, SuiteSource};
@@ -71,16 +72,17 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
         loop {
             if self.pending.is_empty() && is_idle {
                 self.is_retrying = true;
-                self.pending.extend(self.retries.pop_front());
+                if let Some(index) = self.retries.pop_front() {
+                    self.pending.push_back(index);
+                }
             }
             let Some(index) = self.pending.pop_front() else {
                 return Ok(None);
             };
+
             let task = &self.tasks[index];
-            match task
-                .subject
-                .clear(&task.dir, &Vec::from_iter(task.steps.keys()))
-            {
+            let kept_steps: Vec<&PathBuf> = task.steps.keys().collect();
+            match task.subject.clear(&task.dir, &kept_steps) {
                 Ok(()) => return Ok(Some((index, task.clone()))),
                 Err(error) => self.on_finish(index, Err(error.into()))?,
             }
@@ -91,10 +93,14 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
         match notice {
             GradeNotice::StepStart(dir) => self.current_steps[index] = Some(dir),
             GradeNotice::StepFinish(result) => {
-                let finished = self.current_steps[index]
-                    .take()
-                    .zip(result.map(StepOutcome::Finished));
-                self.tasks[index].steps.extend(finished);
+                let current_step = self.current_steps[index].take();
+                if let Some(step) = current_step
+                    && let Some(result) = result
+                {
+                    self.tasks[index]
+                        .steps
+                        .insert(step, StepOutcome::Finished(result));
+                }
             }
             other => self.listener.on_notice(other),
         }
@@ -106,7 +112,8 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
         result: TaskResult<Self::Task>,
     ) -> Result<(), FatalError> {
         let task = &mut self.tasks[index];
-        let grade = match (result, self.current_steps[index].take()) {
+        let current_step = self.current_steps[index].take();
+        let grade = match (result, current_step) {
             (Ok(grade), _) => grade,
             (Err(error), Some(step)) => {
                 // The files are incomplete, and may be what has reached the limit.
@@ -157,7 +164,7 @@ fn aborted_by(error: &WorkerError) -> StepOutcome {
     };
     StepOutcome::Aborted {
         cause: cause.to_owned(),
-        note: escape_and_truncate_end(&error.to_string(), 400),
+        note: escape_and_truncate_end(&error.to_string(), MAX_SUMMARY_CHARS),
     }
 }
 
