@@ -26,34 +26,43 @@ pub(super) fn derive(variant: Variant, target: &MutationTarget) -> Option<GradeR
         return None;
     };
     let layout = scenario.layout(&run.options).ok()?;
-    let (names, nodes) = (layout.endpoint_names(), layout.node_count);
+    let names = layout.endpoint_names();
     let delay_ms = target
         .delay_ms(variant.as_str())
         .unwrap_or(DEFAULT_DELAY_MS);
-    let is_affected = |(from, _): &(usize, usize)| match variant {
-        Variant::DropPeerMessages => from + 1 == nodes,
-        Variant::SlowPeerMessages => *from < nodes,
-        _ => *from >= nodes,
-    };
-    let fault = |(from, to): (usize, usize)| {
-        let effect = match variant {
-            Variant::DropPeerMessages => vec![("kind", Value::from("cut"))],
-            _ => vec![
-                ("kind", "delay".into()),
-                ("latency_ms", (delay_ms as f64).into()),
-            ],
+
+    let mut faults = Vec::new();
+    for (from, to) in layout.links() {
+        let is_affected = match variant {
+            Variant::DropPeerMessages => from + 1 == layout.node_count,
+            Variant::SlowPeerMessages => from < layout.node_count,
+            _ => from >= layout.node_count,
         };
-        let keys = effect
-            .into_iter()
-            .chain([("from", names[from].into()), ("to", names[to].into())]);
-        Table::from_iter(keys.map(|(key, value)| (key.to_owned(), value)))
-    };
-    let faults = Vec::from_iter(layout.links().into_iter().filter(is_affected).map(fault));
+        if is_affected {
+            faults.push(fault_table(variant, names[from], names[to], delay_ms));
+        }
+    }
     if faults.is_empty() {
         return None;
     }
-    let tables = Table::from_iter([("fault".to_owned(), faults.into())]);
+
+    let mut tables = Table::new();
+    tables.insert("fault".to_owned(), faults.into());
     let extended = extend_scenario(scenario, None, tables).ok()?;
     run.options.workload_text = extended.run_options().workload_text;
     Some(request)
+}
+
+/// Returns the `[[fault]]` table that cuts or delays one link.
+fn fault_table(variant: Variant, from: &str, to: &str, delay_ms: u64) -> Table {
+    let mut fault = Table::new();
+    if variant == Variant::DropPeerMessages {
+        fault.insert("kind".to_owned(), "cut".into());
+    } else {
+        fault.insert("kind".to_owned(), "delay".into());
+        fault.insert("latency_ms".to_owned(), Value::Float(delay_ms as f64));
+    }
+    fault.insert("from".to_owned(), from.into());
+    fault.insert("to".to_owned(), to.into());
+    fault
 }

@@ -28,7 +28,7 @@ pub fn derive_mutant(variant: Variant, baselines: &[Baseline]) -> io::Result<Opt
     let mut is_implemented = false;
     for baseline in baselines {
         let has_network = baseline.target.item().network_scenario().is_some();
-        requests.push(match baseline.target.item().kind {
+        let request = match baseline.target.item().kind {
             ItemKind::Run(_) if has_network && cluster::VARIANTS.contains(&variant) => {
                 let request = cluster::derive(variant, &baseline.target);
                 is_implemented |= request.is_some();
@@ -40,10 +40,15 @@ pub fn derive_mutant(variant: Variant, baselines: &[Baseline]) -> io::Result<Opt
                 is_implemented = true;
                 derive_stdio_request(variant, baseline)?
             }
-        });
+        };
+        requests.push(request);
     }
+    if !is_implemented {
+        return Ok(None);
+    }
+
     let is_untested = requests.iter().all(Option::is_none);
-    Ok(is_implemented.then(|| Mutant {
+    Ok(Some(Mutant {
         name: variant.as_str().to_owned(),
         is_correct: variant.is_correct(),
         untested: is_untested.then(|| untested_reason(variant, baselines)),
@@ -69,17 +74,21 @@ fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Opt
         | Variant::DuplicatePeerMessages => baseline.has_peer_messages,
         Variant::SlowResponses | Variant::SlowStart | Variant::ExtraFields => true,
     };
-    let Some(program) = target.request.program.as_ref().filter(|_| is_affected) else {
+    if !is_affected {
         return Ok(None);
+    }
+    let Some(program) = &target.request.program else {
+        return Ok(None);
+    };
+
+    let players = match &target.workload {
+        Some(workload) => workload.simulated_nodes().to_vec(),
+        None => Vec::new(),
     };
     let config = WrapperConfig {
         variant,
         requests,
-        players: target
-            .workload
-            .as_deref()
-            .map_or(&[][..], Workload::simulated_nodes)
-            .to_vec(),
+        players,
         delay_ms: delay_ms(variant, target),
     };
     Ok(target.request_with_program(config.wrap(program)?))
@@ -90,47 +99,48 @@ fn needs_retransmission(target: &MutationTarget) -> bool {
     target
         .workload
         .as_deref()
-        .is_some_and(|it| it.availability.under_faults)
+        .is_some_and(|workload| workload.availability.under_faults)
 }
 
 /// Explains why a variant affects no item. Returns `NotApplicable` only if the workload or the
 /// baselines show that no additional item could detect the variant.
 fn untested_reason(variant: Variant, baselines: &[Baseline]) -> UntestedReason {
+    use UntestedReason::{CoverageGap, NotApplicable};
+
     let targets = || baselines.iter().map(|baseline| &baseline.target);
-    let is_for_one_node = |workload: &Workload| workload.options.node_count == 1;
+    let writes_files = baselines.iter().any(|baseline| baseline.writes_files);
+    let has_runs = baselines
+        .iter()
+        .any(|baseline| !baseline.result.runs.is_empty());
+    let all_have_workloads = targets().all(|target| target.workload.is_some());
+    let is_for_one_node = |target: &MutationTarget| {
+        target
+            .workload
+            .as_ref()
+            .is_some_and(|workload| workload.options.node_count == 1)
+    };
+
     match variant {
-        Variant::ForgetOnRestart if baselines.iter().any(|baseline| baseline.writes_files) => {
-            UntestedReason::CoverageGap(
-                "The program writes files, but no suite item restarts the program.",
-            )
+        Variant::ForgetOnRestart if writes_files => {
+            CoverageGap("The program writes files, but no suite item restarts the program.")
         }
-        Variant::ForgetOnRestart
-            if baselines
-                .iter()
-                .all(|baseline| baseline.result.runs.is_empty()) =>
-        {
-            UntestedReason::CoverageGap("No item restarts the program.")
-        }
-        Variant::ForgetOnRestart => UntestedReason::NotApplicable("The program writes no files."),
-        Variant::DropUpdates | Variant::DropLastUpdate
-            if targets().all(|target| target.workload.is_some()) =>
-        {
-            UntestedReason::NotApplicable("All of the workload's requests are read-only.")
+        Variant::ForgetOnRestart if !has_runs => CoverageGap("No item restarts the program."),
+        Variant::ForgetOnRestart => NotApplicable("The program writes no files."),
+        Variant::DropUpdates | Variant::DropLastUpdate if all_have_workloads => {
+            NotApplicable("All of the workload's requests are read-only.")
         }
         Variant::RefuseRequests
         | Variant::DropUpdates
         | Variant::DropLastUpdate
-        | Variant::StaleReads => UntestedReason::CoverageGap("No item sends a request."),
+        | Variant::StaleReads => CoverageGap("No item sends a request."),
         Variant::NoResend if !targets().any(needs_retransmission) => {
-            UntestedReason::NotApplicable("Requests may fail if a message is lost.")
+            NotApplicable("Requests may fail if a message is lost.")
         }
         _ if targets().any(|target| target.node_count() > 1) => {
-            UntestedReason::NotApplicable("The program sends no messages to peers.")
+            NotApplicable("The program sends no messages to peers.")
         }
-        _ if targets().all(|target| target.workload.as_deref().is_some_and(is_for_one_node)) => {
-            UntestedReason::NotApplicable("The workload has a single node.")
-        }
-        _ => UntestedReason::CoverageGap("No item runs more than one node."),
+        _ if targets().all(is_for_one_node) => NotApplicable("The workload has a single node."),
+        _ => CoverageGap("No item runs more than one node."),
     }
 }
 
@@ -140,7 +150,9 @@ fn affected_request_types(variant: Variant, target: &MutationTarget) -> Vec<Stri
     let Some(workload) = &target.workload else {
         return transcript_request_types(target);
     };
-    let (reads, updates) = (workload.request_types(true), workload.request_types(false));
+
+    let reads = workload.request_types(true);
+    let updates = workload.request_types(false);
     let types = match variant {
         Variant::RefuseRequests if updates.is_empty() => reads,
         Variant::RefuseRequests => updates,
@@ -158,12 +170,20 @@ fn transcript_request_types(target: &MutationTarget) -> Vec<String> {
     let ItemKind::Transcript(case) = &target.item().kind else {
         return Vec::new();
     };
-    let types = case.input.iter().filter_map(|line| {
-        let message: Value = serde_json::from_str(line).ok()?;
-        let kind = message.get("body").unwrap_or(&message)["type"].as_str()?;
-        (kind != "init").then(|| kind.to_owned())
-    });
-    types.collect::<BTreeSet<_>>().into_iter().collect()
+
+    let mut types = BTreeSet::new();
+    for line in &case.input {
+        let Ok(message) = serde_json::from_slice::<Value>(line.as_bytes()) else {
+            continue;
+        };
+        let body = message.get("body").unwrap_or(&message);
+        if let Some(kind) = body["type"].as_str()
+            && kind != "init"
+        {
+            types.insert(kind.to_owned());
+        }
+    }
+    types.into_iter().collect()
 }
 
 fn delay_ms(variant: Variant, target: &MutationTarget) -> u64 {
@@ -181,18 +201,19 @@ fn delay_ms(variant: Variant, target: &MutationTarget) -> u64 {
         (Variant::SlowResponses, ItemKind::Run(run)) => {
             configured.unwrap_or(run.options.timeout / 10)
         }
-        (Variant::SlowPeerMessages | Variant::BatchPeerMessages, kind) => match kind {
-            ItemKind::Run(_)
-                if target
-                    .workload
-                    .as_deref()
-                    .is_some_and(Workload::converges_without_reads) =>
-            {
-                configured.unwrap_or(EVENTUAL_DELAY_MS)
-            }
-            ItemKind::Run(_) => configured.unwrap_or(SHORT_DELAY_MS),
-            _ => SHORT_DELAY_MS,
-        },
+        (Variant::SlowPeerMessages | Variant::BatchPeerMessages, ItemKind::Run(_)) => {
+            let is_eventual = target
+                .workload
+                .as_deref()
+                .is_some_and(Workload::converges_without_reads);
+            let default_ms = if is_eventual {
+                EVENTUAL_DELAY_MS
+            } else {
+                SHORT_DELAY_MS
+            };
+            configured.unwrap_or(default_ms)
+        }
+        (Variant::SlowPeerMessages | Variant::BatchPeerMessages, _) => SHORT_DELAY_MS,
         _ => 0,
     }
 }

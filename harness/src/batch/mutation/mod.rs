@@ -18,7 +18,7 @@ use std::path::Path;
 
 use checker::Verdict;
 use results::VerdictDocument;
-use results::document::{UnstableItem, VariantResult};
+use results::document::{ItemResult, UnstableItem, VariantResult};
 use workloads::random::Seed;
 
 use crate::batch::grade::{GradeObserver, GradeRequest};
@@ -66,51 +66,35 @@ impl Mutant {
         let mut deviations: Vec<Deviation<'_>> = Vec::new();
         let mut unstable = Vec::new();
         for (baseline, request) in baselines.iter().zip(&self.requests) {
-            let target = &baseline.target;
-            let exception = target.exception(&self.name);
-            // One failed item usually decides the outcome. But if the suite declares an exception
-            // for that failure, a correct variant must still be run on the items that have no
-            // exception.
-            let is_decided = deviations.iter().any(|earlier| {
-                let can_worsen = earlier.exception.is_some() && exception.is_none();
-                earlier.verdict == Verdict::Invalid && !(self.is_correct && can_worsen)
-            });
-            let Some(request) = request.as_ref().filter(|_| !(is_quick && is_decided)) else {
+            let Some(request) = request else {
                 continue;
             };
-            let mut results = target.grade(request, dir, seeds, observer, stop).await?;
-            let points = Vec::from_iter(results.iter().map(|it| it.points));
-            if points.iter().any(|it| *it != points[0]) {
+            let target = &baseline.target;
+            let exception = target.exception(&self.name);
+            if is_quick && self.is_decided(&deviations, exception) {
+                continue;
+            }
+
+            let results = target.grade(request, dir, seeds, observer, stop).await?;
+            let points: Vec<_> = results.iter().map(|result| result.points).collect();
+            if points.iter().any(|score| *score != points[0]) {
                 unstable.push(UnstableItem {
                     id: target.id.clone(),
                     points,
                 });
             }
-            // An item must pass a correct mutant, and catch a broken one, with every seed.
-            results.sort_by_key(|it| it.verdict);
-            let result = results.swap_remove(if self.is_correct {
-                results.len() - 1
-            } else {
-                0
-            });
+
+            let result = self.decisive_result(results);
             if result.verdict > baseline.result.verdict {
-                // An `unknown` verdict from complete runs costs points, so it counts as caught.
-                let is_complete = |run: &VerdictDocument| run.is_complete() && run.error.is_none();
-                let is_caught = !self.is_correct
-                    && !result.runs.is_empty()
-                    && result.runs.iter().all(is_complete);
                 deviations.push(Deviation {
                     item: &target.id,
-                    verdict: if is_caught {
-                        Verdict::Invalid
-                    } else {
-                        result.verdict
-                    },
+                    verdict: self.deviation_verdict(&result),
                     note: result.note,
                     exception,
                 });
             }
         }
+
         let is_graded = self.requests.iter().any(Option::is_some);
         Some(VariantResult {
             unstable,
@@ -119,12 +103,51 @@ impl Mutant {
         })
     }
 
+    /// Returns whether an item with the given `exception` can no longer change the outcome.
+    ///
+    /// One failed item usually decides the outcome. But if the suite declares an exception for that
+    /// failure, a correct variant must still be run on the items that have no exception.
+    fn is_decided(&self, deviations: &[Deviation<'_>], exception: Option<&str>) -> bool {
+        deviations.iter().any(|earlier| {
+            let can_worsen = self.is_correct && earlier.exception.is_some() && exception.is_none();
+            earlier.verdict == Verdict::Invalid && !can_worsen
+        })
+    }
+
+    /// Chooses among the results of one item. The item must pass a correct mutant, and catch a
+    /// broken one, with every seed.
+    fn decisive_result(&self, results: Vec<ItemResult>) -> ItemResult {
+        let result = if self.is_correct {
+            results.into_iter().max_by_key(|result| result.verdict)
+        } else {
+            results.into_iter().min_by_key(|result| result.verdict)
+        };
+        result.expect("there is at least one seed")
+    }
+
+    /// Returns the verdict for a result that is worse than that of the correct program.
+    fn deviation_verdict(&self, result: &ItemResult) -> Verdict {
+        // An `unknown` verdict from complete runs costs points, so it counts as caught.
+        let is_complete = |run: &VerdictDocument| run.is_complete() && run.error.is_none();
+        let is_caught =
+            !self.is_correct && !result.runs.is_empty() && result.runs.iter().all(is_complete);
+        if is_caught {
+            Verdict::Invalid
+        } else {
+            result.verdict
+        }
+    }
+
     /// Returns the reason for the exception if the suite or workload declares one for this mutant
     /// in every item that it affects. If it affects no item, every item must declare one.
     fn common_exception<'a>(&self, baselines: &'a [Baseline]) -> Option<&'a str> {
-        let affected = baselines.iter().zip(&self.requests);
-        let affected = affected.filter(|(_, request)| request.is_some() || self.untested.is_some());
-        let all = affected.map(|(baseline, _)| baseline.target.exception(&self.name));
-        all.collect::<Option<Vec<_>>>()?.first().copied()
+        let mut first_reason = None;
+        for (baseline, request) in baselines.iter().zip(&self.requests) {
+            if request.is_some() || self.untested.is_some() {
+                let reason = baseline.target.exception(&self.name)?;
+                first_reason.get_or_insert(reason);
+            }
+        }
+        first_reason
     }
 }

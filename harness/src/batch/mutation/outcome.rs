@@ -4,6 +4,7 @@ use checker::Verdict;
 use results::document::{VariantOutcome, VariantResult};
 
 use super::Mutant;
+use UntestedReason::{CoverageGap, NotApplicable};
 
 /// An item in which the mutant has a worse verdict than the correct program.
 pub(super) struct Deviation<'a> {
@@ -34,39 +35,75 @@ pub(super) fn classify(
     let (failed, undecided): (Vec<_>, Vec<_>) = deviations
         .iter()
         .partition(|deviation| deviation.verdict == Verdict::Invalid);
-    let (excused, unexcused): (Vec<_>, Vec<_>) = failed
+    if mutant.is_correct {
+        classify_correct(mutant, &failed, &undecided)
+    } else {
+        classify_broken(mutant, &failed, &undecided, exception)
+    }
+}
+
+/// Classifies a mutant that the suite must pass.
+fn classify_correct(
+    mutant: &Mutant,
+    failed: &[&Deviation<'_>],
+    undecided: &[&Deviation<'_>],
+) -> VariantResult {
+    if let Some(NotApplicable(reason) | CoverageGap(reason)) = mutant.untested {
+        return row(mutant, VariantOutcome::NotApplicable, &[], reason);
+    }
+
+    let (excused, unexcused): (Vec<&Deviation<'_>>, Vec<_>) = failed
         .iter()
         .partition(|deviation| deviation.exception.is_some());
-    let row = |outcome, items: &[&Deviation<'_>], reason: Option<&str>| VariantResult {
+    if let Some(first) = unexcused.first() {
+        row(mutant, VariantOutcome::Failed, &unexcused, &first.note)
+    } else if let Some(reason) = excused.first().and_then(|first| first.exception) {
+        row(mutant, VariantOutcome::Forbidden, &excused, reason)
+    } else if let Some(first) = undecided.first() {
+        row(mutant, VariantOutcome::Unknown, undecided, &first.note)
+    } else {
+        row(mutant, VariantOutcome::Passed, &[], "")
+    }
+}
+
+/// Classifies a mutant that the suite must catch.
+fn classify_broken(
+    mutant: &Mutant,
+    failed: &[&Deviation<'_>],
+    undecided: &[&Deviation<'_>],
+    exception: Option<&str>,
+) -> VariantResult {
+    if let Some(NotApplicable(reason)) = mutant.untested {
+        row(mutant, VariantOutcome::NotApplicable, &[], reason)
+    } else if let Some(first) = failed.first() {
+        row(mutant, VariantOutcome::Caught, failed, &first.note)
+    } else if let Some(reason) = exception {
+        row(mutant, VariantOutcome::Allowed, &[], reason)
+    } else if let Some(first) = undecided.first() {
+        row(mutant, VariantOutcome::Unknown, undecided, &first.note)
+    } else if let Some(CoverageGap(reason)) = mutant.untested {
+        row(mutant, VariantOutcome::Survived, &[], reason)
+    } else {
+        row(mutant, VariantOutcome::Survived, &[], "")
+    }
+}
+
+/// Builds the result of a mutant, which lists the items of `deviations`.
+fn row(
+    mutant: &Mutant,
+    outcome: VariantOutcome,
+    deviations: &[&Deviation<'_>],
+    reason: &str,
+) -> VariantResult {
+    VariantResult {
         name: mutant.name.clone(),
         outcome,
-        items: items
+        items: deviations
             .iter()
             .map(|deviation| deviation.item.to_owned())
             .collect(),
-        reason: reason
-            .or(items.first().map(|deviation| deviation.note.as_str()))
-            .unwrap_or_default()
-            .to_owned(),
+        reason: reason.to_owned(),
         record: None,
         unstable: Vec::new(),
-    };
-    match (mutant.is_correct, mutant.untested) {
-        (_, Some(UntestedReason::NotApplicable(reason)))
-        | (true, Some(UntestedReason::CoverageGap(reason))) => {
-            row(VariantOutcome::NotApplicable, &[], Some(reason))
-        }
-        (false, _) if !failed.is_empty() => row(VariantOutcome::Caught, &failed, None),
-        (false, _) if exception.is_some() => row(VariantOutcome::Allowed, &[], exception),
-        (true, _) if !unexcused.is_empty() => row(VariantOutcome::Failed, &unexcused, None),
-        (true, _) if !excused.is_empty() => {
-            row(VariantOutcome::Forbidden, &excused, excused[0].exception)
-        }
-        _ if !undecided.is_empty() => row(VariantOutcome::Unknown, &undecided, None),
-        (false, Some(UntestedReason::CoverageGap(reason))) => {
-            row(VariantOutcome::Survived, &[], Some(reason))
-        }
-        (false, None) => row(VariantOutcome::Survived, &[], None),
-        (true, None) => row(VariantOutcome::Passed, &[], None),
     }
 }

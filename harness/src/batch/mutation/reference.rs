@@ -12,13 +12,11 @@ pub(crate) const ACK_ONLY_NODE: &str = "yes-man";
 
 /// Returns the program that runs the named reference node, optionally with an injected bug.
 pub(crate) fn reference_program(name: &str, bug: Option<&str>) -> io::Result<Program> {
-    let args = ["node", name]
-        .into_iter()
-        .chain(bug.into_iter().flat_map(|bug| ["--bug", bug]));
-    Ok(Program::new(
-        std::env::current_exe()?,
-        &args.map(String::from).collect::<Vec<_>>(),
-    ))
+    let mut args = vec!["node".to_owned(), name.to_owned()];
+    if let Some(bug) = bug {
+        args.extend(["--bug".to_owned(), bug.to_owned()]);
+    }
+    Ok(Program::new(std::env::current_exe()?, &args))
 }
 
 /// Returns whether `bug` belongs to a built-in reference node rather than a user-supplied program.

@@ -37,65 +37,85 @@ impl SuiteCheck<'_> {
         progress: &mut dyn GradeObserver,
         cancellation: &mut Cancellation,
     ) -> Result<Option<SuiteCheckDocument>, FatalError> {
-        let broken = self.broken.iter().map(|(name, request)| (*name, request));
-        for (name, request) in [("the correct program", &self.correct)]
-            .into_iter()
-            .chain(broken)
-        {
-            let mut request = request.clone();
-            request.dir.clone_from(&self.dir);
-            if let Some(start) = check_start(&request, cancellation).await {
-                let message = format!(
-                    "cannot check the suite, because {name} failed at startup: {}",
-                    start.summary
-                );
-                return Err(FatalError::usage(message));
-            }
+        self.require_start("the correct program", &self.correct, cancellation)
+            .await?;
+        for (name, request) in &self.broken {
+            self.require_start(name, request, cancellation).await?;
         }
+
+        let baseline_dir = self.dir.join("0");
         let mut baselines = Vec::new();
         for target in MutationTarget::split_request(&self.correct) {
-            match target
-                .run_baseline(&self.dir.join("0"), &self.seeds, progress, cancellation)
-                .await
-            {
+            let baseline = target
+                .run_baseline(&baseline_dir, &self.seeds, progress, cancellation)
+                .await;
+            match baseline {
                 Some(baseline) => baselines.push(baseline),
                 None => return Ok(None),
             }
         }
+
         let mut variants = Vec::new();
         for (number, mutant) in (1..).zip(self.collect_mutants(&baselines)?) {
             let dir = self.dir.join(number.to_string());
-            let checked = mutant.check(
-                &baselines,
-                &dir,
-                &self.seeds,
-                self.fail_fast,
-                progress,
-                cancellation,
-            );
-            match checked.await {
+            let variant = mutant
+                .check(
+                    &baselines,
+                    &dir,
+                    &self.seeds,
+                    self.fail_fast,
+                    progress,
+                    cancellation,
+                )
+                .await;
+            match variant {
                 Some(variant) => variants.push(variant),
                 None => return Ok(None),
             }
         }
+
         let items = baselines.iter().map(Baseline::to_row).collect();
         let suite = &self.correct.suite.name;
         Ok(Some(SuiteCheckDocument::new(suite, items, variants)))
     }
 
+    /// Fails if the program of `request` does not pass the startup check.
+    async fn require_start(
+        &self,
+        name: &str,
+        request: &GradeRequest,
+        cancellation: &mut Cancellation,
+    ) -> Result<(), FatalError> {
+        let mut request = request.clone();
+        request.dir.clone_from(&self.dir);
+        if let Some(start) = check_start(&request, cancellation).await {
+            let message = format!(
+                "cannot check the suite, because {name} failed at startup: {}",
+                start.summary
+            );
+            return Err(FatalError::usage(message));
+        }
+        Ok(())
+    }
+
     fn collect_mutants(&self, baselines: &[Baseline]) -> Result<Vec<Mutant>, FatalError> {
         let mut mutants = Vec::new();
         for variant in &self.variants {
-            mutants.extend(derive_mutant(*variant, baselines)?);
+            if let Some(mutant) = derive_mutant(*variant, baselines)? {
+                mutants.push(mutant);
+            }
         }
         for (name, request) in &self.broken {
-            let targets = MutationTarget::split_request(request).into_iter();
-            let requests = targets.map(|target| Some(target.request));
-            mutants.push(Mutant::new_broken(name, requests.collect()));
+            let requests = MutationTarget::split_request(request)
+                .into_iter()
+                .map(|target| Some(target.request))
+                .collect();
+            mutants.push(Mutant::new_broken(name, requests));
         }
         if self.includes_bugs {
             mutants.extend(bug_mutants(&MutationTarget::split_request(&self.correct))?);
         }
+
         if mutants.is_empty() {
             return Err(FatalError::usage(
                 "missing --broken DIR: specify a directory of broken programs, laid out like --dir",
@@ -108,35 +128,51 @@ impl SuiteCheck<'_> {
 /// Returns a mutant for each bug listed in the workload files. If there are none, falls back to
 /// `ACK_ONLY_NODE`, a node that only acknowledges requests.
 fn bug_mutants(targets: &[MutationTarget]) -> Result<Vec<Mutant>, FatalError> {
-    let bugs = targets.iter().flat_map(MutationTarget::bugs);
-    let names = bugs.filter(|bug| !bug.rare).map(|bug| bug.name.as_str());
+    let mut names = BTreeSet::new();
+    for target in targets {
+        for bug in target.bugs().iter().filter(|bug| !bug.rare) {
+            names.insert(bug.name.as_str());
+        }
+    }
+
     let mut mutants = Vec::new();
-    for name in names.collect::<BTreeSet<_>>() {
+    for name in names {
         let mut requests = Vec::new();
         for target in targets {
-            let program = match target.bugs().iter().find(|bug| bug.name == name) {
-                Some(bug) if is_reference_bug(bug) => {
-                    Some(reference_program(&bug.node, Some(name))?)
-                }
-                Some(_) => target.request.program.clone().map(|mut program| {
-                    program.args.extend(["--bug", name].map(String::from));
-                    program
-                }),
-                None => None,
-            };
-            requests.push(program.and_then(|program| target.request_with_program(program)));
+            requests.push(request_with_bug(target, name)?);
         }
         mutants.push(Mutant::new_broken(name, requests));
     }
+
     if mutants.is_empty() {
         let program = reference_program(ACK_ONLY_NODE, None)?;
-        let requests = targets
+        let requests: Vec<_> = targets
             .iter()
-            .map(|target| target.request_with_program(program.clone()));
-        let requests: Vec<_> = requests.collect();
+            .map(|target| target.request_with_program(program.clone()))
+            .collect();
         if requests.iter().any(Option::is_some) {
             mutants.push(Mutant::new_broken(ACK_ONLY_NODE, requests));
         }
     }
     Ok(mutants)
+}
+
+/// Returns the request that grades a program with the bug `name`, if that applies to `target`.
+fn request_with_bug(
+    target: &MutationTarget,
+    name: &str,
+) -> Result<Option<GradeRequest>, FatalError> {
+    let Some(bug) = target.bugs().iter().find(|bug| bug.name == name) else {
+        return Ok(None);
+    };
+    if is_reference_bug(bug) {
+        let program = reference_program(&bug.node, Some(name))?;
+        return Ok(target.request_with_program(program));
+    }
+
+    let Some(mut program) = target.request.program.clone() else {
+        return Ok(None);
+    };
+    program.args.extend(["--bug".to_owned(), name.to_owned()]);
+    Ok(target.request_with_program(program))
 }

@@ -41,38 +41,40 @@ impl MutationTarget {
         let mut targets = Vec::new();
         for item in items {
             let mut tables = applicable_tables(&request.suite.variants, item);
-            if let Some(part) = request.sub_suites.get(&item.id) {
-                targets.extend(Self::split_request(part).into_iter().map(|inner| Self {
-                    id: match item.kind {
-                        ItemKind::Suite(_) => format!("{}/{}", item.id, inner.id),
-                        _ => inner.id,
-                    },
-                    request: GradeRequest {
-                        dir: Path::new(&item.id).join(&inner.request.dir),
-                        ..inner.request
-                    },
-                    tables: [tables.clone(), inner.tables].concat(),
-                    workload: inner.workload,
-                }));
+            if let Some(sub_suite) = request.sub_suites.get(&item.id) {
+                for inner in Self::split_request(sub_suite) {
+                    targets.push(inner.nested_in(item, &tables));
+                }
                 continue;
             }
-            let workload = [item].into_iter().chain(items).find_map(item_workload);
-            tables.extend(
-                workload
-                    .iter()
-                    .flat_map(|w| applicable_tables(&w.variants, item)),
-            );
-            let mut request = request.clone();
-            request.suite.items = vec![item.clone()];
-            (request.sub_suites, request.dir) = (BTreeMap::new(), PathBuf::new());
+
+            let workload = item_workload(item).or_else(|| items.iter().find_map(item_workload));
+            if let Some(workload) = &workload {
+                tables.extend(applicable_tables(&workload.variants, item));
+            }
+
+            let mut item_request = request.clone();
+            item_request.suite.items = vec![item.clone()];
+            item_request.sub_suites = BTreeMap::new();
+            item_request.dir = PathBuf::new();
             targets.push(Self {
                 id: item.id.clone(),
-                request,
+                request: item_request,
                 workload,
                 tables,
             });
         }
         targets
+    }
+
+    /// Converts a target of the sub-suite `outer` to a target of the enclosing suite.
+    fn nested_in(mut self, outer: &Item, outer_tables: &[(String, VariantTable)]) -> Self {
+        if matches!(outer.kind, ItemKind::Suite(_)) {
+            self.id = format!("{}/{}", outer.id, self.id);
+        }
+        self.request.dir = Path::new(&outer.id).join(&self.request.dir);
+        self.tables = [outer_tables, &self.tables].concat();
+        self
     }
 
     /// Grades the correct program on this item and writes the results under `dir`. Returns `None`
@@ -92,13 +94,18 @@ impl MutationTarget {
         let results = self
             .grade(&self.request, dir, seeds, &mut observer, stop)
             .await?;
-        let result = results.into_iter().min_by_key(|it| Reverse(it.verdict))?;
+        // Unlike `max_by_key`, this takes the first of the worst results.
+        let result = results
+            .into_iter()
+            .min_by_key(|result| Reverse(result.verdict))?;
+
         let writes_files = result.runs.iter().any(|run| {
             let nodes = Path::new(&run.run_dir).join(NODES_DIR);
             run.nodes
                 .iter()
                 .any(|node| contains_file(&nodes.join(&node.id)))
         });
+
         // Transcripts have no events, so their nodes are assumed to communicate.
         let may_communicate = result.runs.is_empty() && self.node_count() > 1;
         Some(Baseline {
@@ -155,17 +162,20 @@ impl MutationTarget {
         observer: &mut dyn GradeObserver,
         stop: &mut Cancellation,
     ) -> Option<Vec<ItemResult>> {
-        let uses_seed =
-            matches!(&self.item().kind, ItemKind::Run(run) if matches!(run.seeds, Seeds::Count(_)));
+        let uses_seed = match &self.item().kind {
+            ItemKind::Run(run) => matches!(run.seeds, Seeds::Count(_)),
+            _ => false,
+        };
+        let seed_count = if uses_seed { seeds.len() } else { 1 };
+
         let mut results = Vec::new();
-        for &seed in seeds.iter().take(if uses_seed { usize::MAX } else { 1 }) {
-            let mut dir = dir.to_owned();
-            dir.extend(
-                (seed != seeds[0]).then(|| format!("seed-{}", results::seed::display(&seed))),
-            );
-            dir.push(&self.request.dir);
+        for &seed in seeds.iter().take(seed_count) {
+            let mut seed_dir = dir.to_owned();
+            if seed != seeds[0] {
+                seed_dir.push(format!("seed-{}", results::seed::display(&seed)));
+            }
             let request = GradeRequest {
-                dir,
+                dir: seed_dir.join(&self.request.dir),
                 seed,
                 ..request.clone()
             };
@@ -186,14 +196,18 @@ impl MutationTarget {
     }
 
     fn variant_tables(&self, name: &str) -> impl Iterator<Item = &VariantTable> {
-        let named = self.tables.iter().filter(move |(other, _)| other == name);
-        named.map(|(_, table)| table)
+        self.tables
+            .iter()
+            .filter(move |(variant, _)| variant == name)
+            .map(|(_, table)| table)
     }
 }
 
 fn applicable_tables(tables: &VariantTables, item: &Item) -> Vec<(String, VariantTable)> {
-    let all = tables.clone().into_iter();
-    all.filter(|(_, table)| table.applies_to(&item.id))
+    tables
+        .iter()
+        .filter(|(_, table)| table.applies_to(&item.id))
+        .map(|(name, table)| (name.clone(), table.clone()))
         .collect()
 }
 
@@ -206,10 +220,13 @@ fn item_workload(item: &Item) -> Option<Arc<Workload>> {
 
 /// Returns true if there is a regular file below `dir`. Does not follow symbolic links.
 fn contains_file(dir: &Path) -> bool {
-    let mut entries = dir.read_dir().into_iter().flatten().flatten();
-    entries.any(|entry| {
-        let kind = entry.file_type();
-        kind.is_ok_and(|kind| kind.is_file() || kind.is_dir() && contains_file(&entry.path()))
+    let Ok(entries) = dir.read_dir() else {
+        return false;
+    };
+    entries.flatten().any(|entry| match entry.file_type() {
+        Ok(kind) if kind.is_dir() => contains_file(&entry.path()),
+        Ok(kind) => kind.is_file(),
+        Err(_) => false,
     })
 }
 

@@ -12,19 +12,29 @@ use super::node::{Behavior, Node};
 const WARM_UP_REQUESTS: u64 = 2;
 
 /// Counts the requests of the types that a variant changes.
-pub(super) struct RequestCounter(BTreeMap<String, u64>);
+pub(super) struct RequestCounter {
+    counts: BTreeMap<String, u64>,
+}
 
 impl RequestCounter {
     /// Creates a counter for the given request types.
     pub(super) fn new(types: &[String]) -> Self {
-        Self(types.iter().map(|kind| (kind.clone(), 0)).collect())
+        let mut counts = BTreeMap::new();
+        for kind in types {
+            counts.insert(kind.clone(), 0);
+        }
+        Self { counts }
     }
 
     /// Counts a request and returns its sequence number: 0 during the warm-up, then 1, 2, and so
     /// on. Returns `None` if the message is not a client request of a selected type.
     fn record(&mut self, node: &Node, request: &Message) -> Option<u64> {
         let is_request = !node.is_peer(request.src()) && request.body().get("msg_id").is_some();
-        let count = self.0.get_mut(request.kind()).filter(|_| is_request)?;
+        if !is_request {
+            return None;
+        }
+
+        let count = self.counts.get_mut(request.kind())?;
         *count += 1;
         Some(count.saturating_sub(WARM_UP_REQUESTS))
     }
@@ -57,8 +67,12 @@ impl ResponseCache {
 
 /// Returns the fields of a request other than `type` and `msg_id`.
 fn arguments(request: &Message) -> impl Iterator<Item = (&String, &Value)> {
-    let fields = request.body().as_object().into_iter().flatten();
-    fields.filter(|(name, _)| !matches!(name.as_str(), "type" | "msg_id"))
+    request
+        .body()
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(name, _)| !matches!(name.as_str(), "type" | "msg_id"))
 }
 
 /// A variant that rejects three out of four requests with error 11 (temporarily unavailable).
@@ -104,18 +118,24 @@ impl DropUpdates {
 impl Behavior for DropUpdates {
     fn on_input(&mut self, node: &mut Node, message: Message) {
         let Some(number) = self.counter.record(node, &message) else {
-            return node.deliver(&message);
+            node.deliver(&message);
+            return;
         };
-        let last = self.cache.bodies.get(message.kind());
+
         let is_withheld = if self.drops_only_last {
             number > 0
         } else {
             number % 3 == 1
         };
-        let Some(mut body) = last.filter(|_| is_withheld).cloned() else {
-            self.cache.on_request(&message, message.kind().to_owned());
-            return node.deliver(&message);
+        let mut body = match self.cache.bodies.get(message.kind()) {
+            Some(last_response) if is_withheld => last_response.clone(),
+            _ => {
+                self.cache.on_request(&message, message.kind().to_owned());
+                node.deliver(&message);
+                return;
+            }
         };
+
         // Fields that the response echoes must have the values of this request.
         for (name, value) in arguments(&message) {
             if let Some(field) = body.get_mut(name) {
@@ -123,28 +143,27 @@ impl Behavior for DropUpdates {
             }
         }
         node.send(&message.to_response(body));
-        if self.drops_only_last
-            && let Some(previous) = self.withheld.replace(message)
-        {
-            self.acknowledged
-                .push((previous.src().to_owned(), previous.body()["msg_id"].clone()));
-            node.deliver(&previous);
+
+        if self.drops_only_last {
+            let previous = self.withheld.replace(message);
+            if let Some(previous) = previous {
+                let client = previous.src().to_owned();
+                let msg_id = previous.body()["msg_id"].clone();
+                self.acknowledged.push((client, msg_id));
+                node.deliver(&previous);
+            }
         }
     }
 
     fn on_output(&mut self, node: &mut Node, message: Message) {
-        let request = (
-            message.dest().to_owned(),
-            message.body()["in_reply_to"].clone(),
-        );
-        if self
-            .acknowledged
-            .extract_if(.., |it| *it == request)
-            .next()
-            .is_some()
-        {
+        let acknowledged_index = self.acknowledged.iter().position(|(client, msg_id)| {
+            client == message.dest() && *msg_id == message.body()["in_reply_to"]
+        });
+        if let Some(index) = acknowledged_index {
+            self.acknowledged.remove(index);
             return;
         }
+
         self.cache.on_response(&message);
         node.send(&message);
     }
@@ -168,12 +187,19 @@ impl StaleReads {
 impl Behavior for StaleReads {
     fn on_input(&mut self, node: &mut Node, message: Message) {
         let Some(number) = self.counter.record(node, &message) else {
-            return node.deliver(&message);
+            node.deliver(&message);
+            return;
         };
-        let key = json!([message.kind(), arguments(&message).collect::<Vec<_>>()]).to_string();
-        if let Some(body) = self.cache.bodies.get(&key).filter(|_| number > 0) {
-            return node.send(&message.to_response(body.clone()));
+
+        let fields: Vec<_> = arguments(&message).collect();
+        let key = json!([message.kind(), fields]).to_string();
+        if number > 0
+            && let Some(body) = self.cache.bodies.get(&key)
+        {
+            node.send(&message.to_response(body.clone()));
+            return;
         }
+
         self.cache.on_request(&message, key);
         node.deliver(&message);
     }

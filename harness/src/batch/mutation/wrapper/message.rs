@@ -38,13 +38,29 @@ impl Message {
         }
     }
 
-    /// Applies `edit` to the body and returns the modified message.
-    pub(super) fn map_body(mut self, edit: impl FnOnce(&mut Map<String, Value>)) -> Self {
-        let pointer = self.value.get("body").map_or("", |_| "/body");
-        if let Some(Value::Object(body)) = self.value.pointer_mut(pointer) {
-            edit(body);
+    /// Returns the message with a field of its body set to `value`.
+    pub(super) fn with_field(mut self, name: &str, value: Value) -> Self {
+        if let Some(fields) = self.fields_mut() {
+            fields.insert(name.to_owned(), value);
         }
         Self::from_value(self.value)
+    }
+
+    /// Returns the message without a field of its body.
+    pub(super) fn without_field(mut self, name: &str) -> Self {
+        if let Some(fields) = self.fields_mut() {
+            fields.remove(name);
+        }
+        Self::from_value(self.value)
+    }
+
+    /// Returns the fields of the body.
+    fn fields_mut(&mut self) -> Option<&mut Map<String, Value>> {
+        if self.value.get("body").is_some() {
+            self.value["body"].as_object_mut()
+        } else {
+            self.value.as_object_mut()
+        }
     }
 
     /// Returns the serialized message, without a trailing newline.

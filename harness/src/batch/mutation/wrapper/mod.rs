@@ -52,10 +52,12 @@ impl WrapperConfig {
         args.extend(self.requests.iter().map(|kind| format!("--request={kind}")));
         args.extend(self.players.iter().map(|name| format!("--player={name}")));
         args.push("--".to_owned());
-        args.extend(program_argv(&Program {
+        let without_args = Program {
             args: Vec::new(),
             ..program.clone()
-        }));
+        };
+        args.extend(program_argv(&without_args));
+
         Ok(Program {
             bin: env::current_exe()?,
             derived_args: args.into(),
@@ -68,13 +70,14 @@ impl WrapperConfig {
     fn build_behavior(&self) -> Option<Box<dyn Behavior>> {
         use clients::{DropUpdates, RefuseRequests, RequestCounter, StaleReads};
         use traffic::DelayMessages;
+
         let counter = RequestCounter::new(&self.requests);
         Some(match self.variant {
             Variant::RefuseRequests => Box::new(RefuseRequests(counter)),
-            Variant::DropUpdates | Variant::DropLastUpdate => Box::new(DropUpdates::new(
-                counter,
-                self.variant == Variant::DropLastUpdate,
-            )),
+            Variant::DropUpdates | Variant::DropLastUpdate => {
+                let drops_only_last = self.variant == Variant::DropLastUpdate;
+                Box::new(DropUpdates::new(counter, drops_only_last))
+            }
             Variant::NoResend => Box::new(traffic::NoResend::default()),
             Variant::StaleReads => Box::new(StaleReads::new(counter)),
             Variant::DropPeerMessages => Box::new(traffic::DropPeerMessages),

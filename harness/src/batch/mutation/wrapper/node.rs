@@ -1,6 +1,7 @@
 //! The interface of a variant's state machine, and the node that it acts on.
 
 use protocol::Service;
+use serde_json::Value;
 
 use super::message::Message;
 
@@ -42,12 +43,14 @@ impl Node {
     /// Handles a line from the network. A line that is not a message passes unchanged.
     pub(super) fn on_input(&mut self, behavior: &mut dyn Behavior, line: &[u8]) {
         let Some(message) = Message::parse(line) else {
-            return push_line(&mut self.to_program, line);
+            push_line(&mut self.to_program, line);
+            return;
         };
+
         if message.kind() == "init" {
             let body = message.body();
             self.id = body["node_id"].as_str().unwrap_or_default().to_owned();
-            self.ids = serde_json::from_value(body["node_ids"].clone()).unwrap_or_default();
+            self.ids = to_strings(&body["node_ids"]).unwrap_or_default();
             self.ids.retain(|id| !self.simulated_nodes.contains(id));
         }
         behavior.on_input(self, message);
@@ -83,6 +86,15 @@ impl Node {
             && Service::from_address(address).is_none()
             && self.ids.iter().all(|id| id != address)
     }
+}
+
+/// Converts an array of strings. Returns `None` for any other value.
+fn to_strings(value: &Value) -> Option<Vec<String>> {
+    let mut strings = Vec::new();
+    for element in value.as_array()? {
+        strings.push(element.as_str()?.to_owned());
+    }
+    Some(strings)
 }
 
 fn push_line(buffer: &mut Vec<u8>, line: &[u8]) {

@@ -28,14 +28,16 @@ fn is_for_primary(node: &Node, message: &Message) -> bool {
 /// Delivers a message to the program. An `init` message is rewritten to list only this node.
 fn deliver_without_peers(node: &mut Node, mut message: Message) {
     if message.kind() == "init" {
-        message = message.map_body(|body| _ = body.insert("node_ids".into(), json!([node.id])));
+        message = message.with_field("node_ids", json!([node.id]));
     }
     node.deliver(&message);
 }
 
 /// The primary's record of the last request that was forwarded for each client.
 #[derive(Default)]
-struct Sessions(BTreeMap<String, Session>);
+struct Sessions {
+    by_client: BTreeMap<String, Session>,
+}
 
 struct Session {
     /// The node that the client is connected to.
@@ -47,9 +49,14 @@ impl Sessions {
     /// Delivers a forwarded request, unless it is a duplicate or outdated.
     fn execute(&mut self, node: &mut Node, origin: &str, client: &str, body: &Value) {
         let msg_id = body["msg_id"].as_u64();
-        if self.0.get(client).is_none_or(|last| last.msg_id < msg_id) {
+        let is_new = self
+            .by_client
+            .get(client)
+            .is_none_or(|last| last.msg_id < msg_id);
+        if is_new {
             let origin = origin.to_owned();
-            self.0.insert(client.to_owned(), Session { origin, msg_id });
+            self.by_client
+                .insert(client.to_owned(), Session { origin, msg_id });
             node.deliver(&Message::new(client, &node.id, body));
         }
     }
@@ -58,13 +65,17 @@ impl Sessions {
     /// that forwarded it. Any other message is sent directly, or dropped if it is addressed to a
     /// peer.
     fn route(&self, node: &mut Node, message: &Message) -> Option<&str> {
-        let session = self.0.get(message.dest());
         let reply_to = message.body()["in_reply_to"].as_u64();
-        let session = session.filter(|session| session.msg_id >= reply_to);
-        if session.is_none() && !node.is_peer(message.dest()) {
+        if let Some(session) = self.by_client.get(message.dest())
+            && session.msg_id >= reply_to
+        {
+            return Some(&session.origin);
+        }
+
+        if !node.is_peer(message.dest()) {
             node.send(message);
         }
-        session.map(|session| session.origin.as_str())
+        None
     }
 }
 
@@ -79,16 +90,22 @@ pub(super) struct SingleNode {
 
 impl Behavior for SingleNode {
     fn on_input(&mut self, node: &mut Node, message: Message) {
-        let (src, body) = (message.src(), message.body());
+        let src = message.src();
+        let body = message.body();
         if is_for_primary(node, &message) {
             self.pending.insert(src.to_owned(), body["msg_id"].clone());
             let forward = json!({"type": "forward", "client": src, "body": body});
-            return node.send(&Message::new(&node.id, primary(node), &forward));
+            node.send(&Message::new(&node.id, primary(node), &forward));
+            return;
         }
         if !node.is_peer(src) {
-            return deliver_without_peers(node, message);
+            deliver_without_peers(node, message);
+            return;
         }
-        let (client, inner) = (body["client"].as_str().unwrap_or_default(), &body["body"]);
+
+        // A peer has forwarded a request to the primary, or the primary has returned a response.
+        let client = body["client"].as_str().unwrap_or_default();
+        let inner = &body["body"];
         if primary(node) == node.id {
             self.sessions.execute(node, src, client, inner);
         } else if self.pending.get(client) == Some(&inner["in_reply_to"]) {
@@ -145,7 +162,11 @@ impl LinKvRelay {
 
     fn on_poll_response(&mut self, node: &mut Node, value: &Value) {
         let writer = value["writer"].as_str().unwrap_or_default();
-        for (client, body) in value["bodies"].as_object().into_iter().flatten() {
+        let Some(bodies) = value["bodies"].as_object() else {
+            return;
+        };
+
+        for (client, body) in bodies {
             let is_answered = |request: &Value| request["msg_id"] == body["in_reply_to"];
             if primary(node) == node.id {
                 self.sessions.execute(node, writer, client, body);
@@ -188,9 +209,13 @@ impl Behavior for LinKvRelay {
         for reader in std::mem::take(&mut self.changed) {
             self.publish(node, &reader);
         }
+
         let is_primary = primary(node) == node.id;
         for peer in node.ids.clone() {
-            let is_waiting = self.outboxes.get(&peer).is_some_and(|all| !all.is_empty());
+            let is_waiting = self
+                .outboxes
+                .get(&peer)
+                .is_some_and(|outbox| !outbox.is_empty());
             if node.is_peer(&peer) && (is_primary || is_waiting) {
                 let key = format!("{peer}>{}", node.id);
                 Self::call_service(node, json!({"type": "read", "key": key}));

@@ -39,19 +39,22 @@ pub fn run(config: &WrapperConfig, bin: &Path, args: &[String]) -> io::Result<i3
         }
         return Err(command.exec());
     };
+
     let mut child = command
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()?;
-    if let (Some(stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) {
-        // A blocking write would deadlock with a program that is blocked on its own output.
-        fcntl(&stdin, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
-        match relay(behavior.as_mut(), &config.players, stdin, stdout) {
-            // The harness has closed stdout, so the run is over.
-            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(0),
-            result => result?,
-        }
+    let stdin = child.stdin.take().expect("stdin is piped");
+    let stdout = child.stdout.take().expect("stdout is piped");
+    // A blocking write would deadlock with a program that is blocked on its own output.
+    fcntl(&stdin, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
+
+    match relay(behavior.as_mut(), &config.players, stdin, stdout) {
+        // The harness has closed stdout, so the run is over.
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(0),
+        result => result?,
     }
+
     let status = child.wait()?;
     Ok(status.code().unwrap_or(128 + status.signal().unwrap_or(0)))
 }
@@ -62,8 +65,10 @@ fn use_empty_directory(command: &mut Command) -> io::Result<()> {
     let here = env::current_dir()?;
     let dir = here.join(format!("start-{}", here.read_dir()?.count()));
     fs::create_dir(&dir)?;
-    command.envs(["HOME", "TMPDIR"].map(|name| (name, &dir)));
-    command.current_dir(dir);
+    command
+        .env("HOME", &dir)
+        .env("TMPDIR", &dir)
+        .current_dir(dir);
     Ok(())
 }
 
@@ -74,39 +79,46 @@ fn relay(
     program_input: impl Write + AsFd,
     program_output: impl Read + AsFd,
 ) -> io::Result<()> {
-    let (started, mut node) = (Instant::now(), Node::default());
-    node.simulated_nodes = simulated_nodes.to_vec();
-    let (mut network, mut program) = (
-        LineReader::new(io::stdin()),
-        LineReader::new(program_output),
-    );
+    let started_at = Instant::now();
+    let mut node = Node {
+        simulated_nodes: simulated_nodes.to_vec(),
+        ..Node::default()
+    };
+    let mut network = LineReader::new(io::stdin());
+    let mut program = LineReader::new(program_output);
     let mut program_input = Some(program_input);
+
     while program.is_open {
-        let blocked = program_input
-            .as_ref()
-            .filter(|_| !node.to_program.is_empty());
+        let blocked_input = match &program_input {
+            Some(pipe) if !node.to_program.is_empty() => Some(pipe.as_fd()),
+            _ => None,
+        };
         let timeout_ms = behavior
             .deadline_ms()
-            .map(|ms| ms.saturating_sub(node.now_ms));
-        let fds = [network.fd(), program.fd(), blocked.map(AsFd::as_fd)];
-        let [has_input, has_output, _] = poll_fds(fds, timeout_ms)?;
-        node.now_ms = started.elapsed().as_millis() as u64;
-        if has_input {
+            .map(|deadline_ms| deadline_ms.saturating_sub(node.now_ms));
+        let readable = poll_pipes(network.fd(), program.fd(), blocked_input, timeout_ms)?;
+        node.now_ms = started_at.elapsed().as_millis() as u64;
+
+        if readable.network {
             network.read(|line| node.on_input(behavior, line))?;
         }
-        if has_output {
+        if readable.program {
             program.read(|line| node.on_output(behavior, line))?;
         }
-        if behavior.deadline_ms().is_some_and(|ms| ms <= node.now_ms) {
+        if let Some(deadline_ms) = behavior.deadline_ms()
+            && deadline_ms <= node.now_ms
+        {
             behavior.on_timer(&mut node);
         }
+
         write_to_network(&mut node)?;
-        if let Some(pipe) = program_input
-            .as_mut()
-            .filter(|_| !node.to_program.is_empty())
+        if let Some(pipe) = &mut program_input
+            && !node.to_program.is_empty()
         {
             match pipe.write(&node.to_program) {
-                Ok(count) => _ = node.to_program.drain(..count),
+                Ok(count) => {
+                    node.to_program.drain(..count);
+                }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 // The program has closed its input. Its exit code is the result.
                 Err(_) => program_input = None,
@@ -116,6 +128,7 @@ fn relay(
             program_input = None;
         }
     }
+
     // Advance the clock past every deadline to flush the delayed messages.
     node.now_ms = u64::MAX / 2;
     behavior.on_timer(&mut node);
@@ -128,21 +141,51 @@ fn write_to_network(node: &mut Node) -> io::Result<()> {
     stdout.flush()
 }
 
-/// Waits until one of the first two descriptors is readable, the third one is writable, or the
-/// timeout expires. Returns whether each descriptor is ready.
-fn poll_fds(fds: [Option<BorrowedFd<'_>>; 3], timeout_ms: Option<u64>) -> io::Result<[bool; 3]> {
-    let flags = [PollFlags::POLLIN, PollFlags::POLLIN, PollFlags::POLLOUT];
-    let polled = fds.iter().zip(flags);
-    let mut polled: Vec<_> = polled
-        .filter_map(|(fd, flags)| Some(PollFd::new((*fd)?, flags)))
-        .collect();
-    let timeout = timeout_ms.map_or(Ok(PollTimeout::NONE), PollTimeout::try_from);
-    match poll(&mut polled, timeout.unwrap_or(PollTimeout::MAX)) {
-        Err(Errno::EINTR) => return Ok([false; 3]),
-        result => result?,
+/// The pipes that can be read without blocking.
+#[derive(Default)]
+struct ReadablePipes {
+    network: bool,
+    program: bool,
+}
+
+/// Waits until `network` or `program_output` is readable, `program_input` is writable, or the
+/// timeout expires.
+fn poll_pipes(
+    network: Option<BorrowedFd<'_>>,
+    program_output: Option<BorrowedFd<'_>>,
+    program_input: Option<BorrowedFd<'_>>,
+    timeout_ms: Option<u64>,
+) -> io::Result<ReadablePipes> {
+    let mut fds = Vec::new();
+    let mut network_index = None;
+    let mut program_index = None;
+    if let Some(fd) = network {
+        network_index = Some(fds.len());
+        fds.push(PollFd::new(fd, PollFlags::POLLIN));
+    }
+    if let Some(fd) = program_output {
+        program_index = Some(fds.len());
+        fds.push(PollFd::new(fd, PollFlags::POLLIN));
+    }
+    if let Some(fd) = program_input {
+        fds.push(PollFd::new(fd, PollFlags::POLLOUT));
+    }
+
+    let timeout = match timeout_ms {
+        Some(timeout_ms) => PollTimeout::try_from(timeout_ms).unwrap_or(PollTimeout::MAX),
+        None => PollTimeout::NONE,
     };
-    let mut ready = polled.iter().map(|fd| fd.any().unwrap_or(true));
-    Ok(fds.map(|fd| fd.is_some() && ready.next() == Some(true)))
+    match poll(&mut fds, timeout) {
+        Ok(_) => {}
+        Err(Errno::EINTR) => return Ok(ReadablePipes::default()),
+        Err(error) => return Err(error.into()),
+    }
+
+    let is_ready = |index: usize| fds[index].any().unwrap_or(true);
+    Ok(ReadablePipes {
+        network: network_index.is_some_and(is_ready),
+        program: program_index.is_some_and(is_ready),
+    })
 }
 
 /// A pipe that is read line by line.
@@ -173,6 +216,7 @@ impl<R: Read + AsFd> LineReader<R> {
     fn read(&mut self, mut on_line: impl FnMut(&[u8])) -> io::Result<()> {
         let count = self.pipe.read(&mut self.buffer)?;
         self.is_open = count > 0;
+
         for piece in self.buffer[..count].split_inclusive(|byte| *byte == b'\n') {
             self.partial.extend_from_slice(piece);
             if let Some(line) = self.partial.strip_suffix(b"\n") {

@@ -14,8 +14,10 @@ struct Wrapper {
 
 fn drain_messages(buffer: &mut Vec<u8>) -> Vec<Value> {
     let bytes = std::mem::take(buffer);
-    let values = serde_json::Deserializer::from_slice(&bytes).into_iter();
-    values.map(Result::unwrap).collect()
+    bytes
+        .split_inclusive(|byte| *byte == b'\n')
+        .map(|line| serde_json::from_slice(line).unwrap())
+        .collect()
 }
 
 impl Wrapper {
@@ -57,20 +59,23 @@ impl Wrapper {
 
 /// Sends requests 1 to 7 to a program that counts them, and returns a field of each response.
 fn response_fields(variant: Variant, key: impl Fn(u64) -> u64, field: &str) -> Value {
-    let (mut wrapper, mut count) = (Wrapper::new(variant, "n0"), 0);
-    let mut all = Vec::new();
+    let mut wrapper = Wrapper::new(variant, "n0");
+    let mut count = 0;
+    let mut fields = Vec::new();
     for id in 1..=7 {
         let request = json!({"type": "op", "msg_id": id, "key": key(id)});
-        if !wrapper.input("c1", &request).is_empty() {
+        let deliveries = wrapper.input("c1", &request);
+        if !deliveries.is_empty() {
             count += 1;
             let body = json!({"type": "op_ok", "in_reply_to": id, "key": key(id), "n": count});
             wrapper.output("c1", &body);
         }
+
         let [response] = wrapper.advance_to(0).try_into().unwrap();
         assert_eq!(response["body"]["in_reply_to"], id);
-        all.push(response["body"][field].clone());
+        fields.push(response["body"][field].clone());
     }
-    all.into()
+    fields.into()
 }
 
 #[test]
@@ -105,18 +110,26 @@ fn traffic_variants_change_only_their_destinations() {
         for dest in ["n0", "c1", "lin-kv"] {
             wrapper.output(dest, &json!({}));
         }
-        let actual = [60, 100, 160].map(|now_ms| {
-            let sent = wrapper.advance_to(now_ms);
-            let dests = sent.iter().map(|one| one["dest"].as_str().unwrap());
-            dests.collect::<Vec<_>>().join(" ")
-        });
-        assert_eq!(actual, expected, "{variant:?}");
+
+        for (now_ms, expected_dests) in [60, 100, 160].into_iter().zip(expected) {
+            let messages = wrapper.advance_to(now_ms);
+            let dests: Vec<&str> = messages
+                .iter()
+                .map(|message| message["dest"].as_str().unwrap())
+                .collect();
+            assert_eq!(
+                dests.join(" "),
+                expected_dests,
+                "{variant:?} at {now_ms} ms"
+            );
+        }
     }
 }
 
 #[test]
 fn extra_field_is_stripped_before_delivery() {
-    let (mut wrapper, body) = (Wrapper::new(Variant::ExtraFields, "n0"), json!({"a": 1}));
+    let mut wrapper = Wrapper::new(Variant::ExtraFields, "n0");
+    let body = json!({"a": 1});
     wrapper.output("n1", &body);
     let sent = wrapper.advance_to(0)[0]["body"].clone();
     assert_ne!(sent, body);
@@ -125,7 +138,9 @@ fn extra_field_is_stripped_before_delivery() {
 
 #[test]
 fn duplicate_forward_is_handled_once() {
-    let [mut primary, mut other] = ["n0", "n1"].map(|id| Wrapper::new(Variant::SingleNode, id));
+    let mut primary = Wrapper::new(Variant::SingleNode, "n0");
+    let mut other = Wrapper::new(Variant::SingleNode, "n1");
+
     let request = json!({"type": "op", "msg_id": 5});
     assert!(other.input("c2", &request).is_empty());
     let forward = other.advance_to(0)[0]["body"].clone();

@@ -17,7 +17,8 @@ pub(super) struct DropPeerMessages;
 
 impl Behavior for DropPeerMessages {
     fn on_output(&mut self, node: &mut Node, message: Message) {
-        if !(node.is_peer(message.dest()) && node.ids.last() == Some(&node.id)) {
+        let is_dropped = node.is_peer(message.dest()) && node.ids.last() == Some(&node.id);
+        if !is_dropped {
             node.send(&message);
         }
     }
@@ -25,12 +26,21 @@ impl Behavior for DropPeerMessages {
 
 /// A variant that drops a message to a peer if it differs from an earlier one only in its `msg_id`.
 #[derive(Default)]
-pub(super) struct NoResend(BTreeSet<[u8; 32]>);
+pub(super) struct NoResend {
+    sent_hashes: BTreeSet<[u8; 32]>,
+}
 
 impl Behavior for NoResend {
     fn on_output(&mut self, node: &mut Node, message: Message) {
-        let contents = message.clone().map_body(|body| _ = body.remove("msg_id"));
-        if !node.is_peer(message.dest()) || self.0.insert(blake3::hash(contents.line()).into()) {
+        if !node.is_peer(message.dest()) {
+            node.send(&message);
+            return;
+        }
+
+        let contents = message.clone().without_field("msg_id");
+        let hash = blake3::hash(contents.line());
+        let is_new = self.sent_hashes.insert(hash.into());
+        if is_new {
             node.send(&message);
         }
     }
@@ -55,14 +65,14 @@ pub(super) struct ExtraFields;
 impl Behavior for ExtraFields {
     fn on_input(&mut self, node: &mut Node, mut message: Message) {
         if message.body().get(EXTRA_FIELD).is_some() {
-            message = message.map_body(|body| _ = body.remove(EXTRA_FIELD));
+            message = message.without_field(EXTRA_FIELD);
         }
         node.deliver(&message);
     }
 
     fn on_output(&mut self, node: &mut Node, mut message: Message) {
         if Service::from_address(message.dest()).is_none() {
-            message = message.map_body(|body| _ = body.insert(EXTRA_FIELD.into(), "extra".into()));
+            message = message.with_field(EXTRA_FIELD, "extra".into());
         }
         node.send(&message);
     }
@@ -95,8 +105,10 @@ impl Behavior for DelayMessages {
             _ => node.is_peer(message.dest()),
         };
         if !is_delayed {
-            return node.send(&message);
+            node.send(&message);
+            return;
         }
+
         let deadline_ms = match (self.variant, self.deadline_ms()) {
             (Variant::BatchPeerMessages, Some(batch_ms)) => batch_ms,
             _ => node.now_ms.saturating_add(self.delay_ms),
@@ -109,8 +121,10 @@ impl Behavior for DelayMessages {
     }
 
     fn on_timer(&mut self, node: &mut Node) {
-        let due = self.queue.partition_point(|(ms, _)| *ms <= node.now_ms);
-        for (_, message) in self.queue.drain(..due) {
+        let due_count = self
+            .queue
+            .partition_point(|(deadline_ms, _)| *deadline_ms <= node.now_ms);
+        for (_, message) in self.queue.drain(..due_count) {
             node.send(&message);
         }
     }
