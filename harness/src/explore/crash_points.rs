@@ -14,8 +14,15 @@ pub struct CrashPointSweep {
     sync_count: u64,
     point_count: u64,
     started: u64,
-    /// The verdict and summary of each finished run, by sync.
-    results: BTreeMap<u64, (Verdict, String)>,
+    /// The result of each finished run, by sync.
+    results: BTreeMap<u64, RunResult>,
+}
+
+/// The result of losing power at one sync.
+#[derive(Debug)]
+struct RunResult {
+    verdict: Verdict,
+    summary: String,
 }
 
 impl CrashPointSweep {
@@ -38,16 +45,19 @@ impl CrashPointSweep {
 
     /// Takes the next sync to test. Returns `None` after the last one, or once a run is invalid.
     pub fn start_next(&mut self) -> Option<u64> {
-        let has_failed = self.results.values().any(|it| it.0 == Verdict::Invalid);
-        (self.started < self.point_count && !has_failed).then(|| {
-            self.started += 1;
-            1 + (self.started - 1) * self.sync_count / self.point_count
-        })
+        let has_failed = self.first_with(Verdict::Invalid).is_some();
+        if has_failed || self.started >= self.point_count {
+            return None;
+        }
+
+        let sync = 1 + self.started * self.sync_count / self.point_count;
+        self.started += 1;
+        Some(sync)
     }
 
     /// Records the result of losing power during `sync`.
     pub fn record(&mut self, sync: u64, verdict: Verdict, summary: String) {
-        self.results.insert(sync, (verdict, summary));
+        self.results.insert(sync, RunResult { verdict, summary });
     }
 
     /// Returns the earliest sync whose run was invalid, or else the earliest with an unknown
@@ -55,17 +65,26 @@ impl CrashPointSweep {
     /// the number of parallel runs.
     #[must_use]
     pub fn first_failure(&self) -> Option<(u64, &str)> {
-        let first = |verdict| self.results.iter().find(|(_, it)| it.0 == verdict);
-        let (sync, (_, summary)) = first(Verdict::Invalid).or_else(|| first(Verdict::Unknown))?;
-        Some((*sync, summary))
+        self.first_with(Verdict::Invalid)
+            .or_else(|| self.first_with(Verdict::Unknown))
+    }
+
+    /// Returns the earliest sync whose run has this verdict, and the summary of that run.
+    fn first_with(&self, verdict: Verdict) -> Option<(u64, &str)> {
+        self.results
+            .iter()
+            .find(|(_, result)| result.verdict == verdict)
+            .map(|(sync, result)| (*sync, result.summary.as_str()))
     }
 
     /// Returns the check that summarizes the sweep. It passes only if there were crash points and
     /// all of them passed. It is never invalid, because the run that fails has its own checks.
     #[must_use]
     pub fn to_check(&self) -> CheckResult {
-        let (done, name) = (self.results.len(), CRASH_POINTS_CHECK_NAME);
+        let name = CRASH_POINTS_CHECK_NAME;
+        let done = self.results.len();
         let syncs = pluralize(self.sync_count, "sync");
+
         let check = match self.first_failure() {
             Some((sync, summary)) => CheckResult::unknown(
                 name,
@@ -123,9 +142,7 @@ mod tests {
         assert!(sweep.start_next().is_some());
         sweep.record(3, Verdict::Invalid, String::new());
         sweep.record(2, Verdict::Invalid, String::new());
-        assert_eq!(
-            (sweep.start_next(), sweep.first_failure()),
-            (None, Some((2, "")))
-        );
+        assert_eq!(sweep.start_next(), None);
+        assert_eq!(sweep.first_failure(), Some((2, "")));
     }
 }

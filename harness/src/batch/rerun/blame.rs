@@ -16,7 +16,7 @@ use super::{Rerun, SearchLimits};
 use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
 use crate::explore::blame::report::{Samples, to_document};
-use crate::explore::blame::{Baseline, NarrowingSearch, Outcome, Trial, TurningPointSearch};
+use crate::explore::blame::{Baseline, NarrowingSearch, Tally, Trial, TurningPointSearch};
 use crate::plan::Plan;
 use crate::program::Program;
 use crate::run::RunError;
@@ -37,7 +37,9 @@ pub(crate) fn blame(
         "Searching for the point at which it becomes likely that {}.",
         baseline.failure
     ));
-    let samples = sample(&baseline, program, horizon.is_none(), limits, executor)?;
+
+    let may_stop_early = horizon.is_none();
+    let samples = sample(&baseline, program, may_stop_early, limits, executor)?;
     // Do not replace an earlier result with an empty one.
     if samples.narrowing.search.tallies().is_empty() {
         executor.check_signal()?;
@@ -72,6 +74,7 @@ pub(crate) fn failed_verdict(recorded: &RecordedRun) -> Result<&VerdictDocument,
         Some(verdict) if verdict.is_complete() => return Ok(verdict),
         _ => "it was stopped by a signal or a limit, so it cannot be replayed exactly".to_owned(),
     };
+
     let run = recorded.directory.path().display();
     let message = format!("cannot blame {run}: {reason}.");
     Err(FatalError::new(Exit::BadData, message))
@@ -86,8 +89,11 @@ fn run_plans(
 ) -> Result<Vec<Trial>, FatalError> {
     let tasks = plans.into_iter().map(|plan| Rerun::new(plan, program));
     let results = executor.run_all(tempfile::tempdir()?.path(), tasks.collect())?;
-    let trials: Result<_, _> = results.into_iter().flatten().collect();
-    trials.map_err(|error| FatalError::new(Exit::Internal, error.to_string()))
+    results
+        .unwrap_or_default()
+        .into_iter()
+        .collect::<Result<_, _>>()
+        .map_err(|error| FatalError::new(Exit::Internal, error.to_string()))
 }
 
 /// Verifies that the run replays exactly, and replays it up to its first violation.
@@ -104,18 +110,24 @@ fn replay(
     plans.dedup();
     let mut trials = run_plans(plans, program, executor)?;
     executor.check_signal()?;
+
     let is_exact = trials[0].journal_hash == verdict.journal_hash;
-    let horizon_ns = horizon.map(|it| u64::try_from(it.as_nanos()).unwrap_or(u64::MAX));
-    let trial = trials.pop().filter(|it| is_exact && it.is_complete);
-    let baseline = trial.and_then(|trial| Baseline::new(plan, trial, horizon_ns));
-    baseline.ok_or_else(|| {
-        let run = shell_quote(&recorded.directory.path().to_string_lossy());
-        let message = format!(
-            "cannot blame {run}: a rerun did not reproduce it exactly. Run `splitbrain replay \
-             {run}` to see where it diverges and what has changed."
-        );
-        FatalError::new(Exit::BadData, message)
-    })
+    let horizon_ns = horizon.map(|horizon| u64::try_from(horizon.as_nanos()).unwrap_or(u64::MAX));
+    let stopped_trial = trials.pop();
+    if is_exact
+        && let Some(trial) = stopped_trial
+        && trial.is_complete
+        && let Some(baseline) = Baseline::new(plan, trial, horizon_ns)
+    {
+        return Ok(baseline);
+    }
+
+    let run = shell_quote(&recorded.directory.path().to_string_lossy());
+    let message = format!(
+        "cannot blame {run}: a rerun did not reproduce it exactly. Run `splitbrain replay {run}` \
+         to see where it diverges and what has changed."
+    );
+    Err(FatalError::new(Exit::BadData, message))
 }
 
 /// Runs the continuations that the search asks for, until it ends or a limit or a signal stops it.
@@ -127,41 +139,41 @@ fn sample(
     executor: &mut Executor,
 ) -> Result<Samples, FatalError> {
     let search = TurningPointSearch::new(baseline.violation_point(), baseline.end());
+    let has_violation_time = baseline.violation_ns().is_some();
+    let horizon_ns = has_violation_time.then_some(baseline.horizon_ns);
+    let mut narrowing = NarrowingSearch::new(search, horizon_ns);
+    if may_stop_early {
+        narrowing.start_tally = Some(Tally::default());
+    }
     let mut samples = Samples {
-        narrowing: NarrowingSearch::new(
-            search,
-            baseline.violation_ns().and(Some(baseline.horizon_ns)),
-        ),
+        narrowing,
         other_failures: 0,
         discarded: 0,
         is_complete: false,
     };
-    samples.narrowing.start_tally = may_stop_early.then(Default::default);
-    let (progress, mut runs) = (executor.reporter.progress("continuations"), 0);
+
+    let progress = executor.reporter.progress("continuations");
+    let mut runs = 0;
     while progress.elapsed() < limits.timeout {
         let batch = samples.narrowing.next_batch();
         let stop_ns = baseline.deadline_ns(samples.narrowing.tolerance_ns);
         samples.is_complete = batch.is_empty();
-        let numbered = batch.iter().zip(runs..limits.max_runs);
-        let plans = numbered.map(|(point, number)| baseline.continuation(*point, number, stop_ns));
-        let plans: Vec<_> = plans.collect::<Result<_, _>>().map_err(RunError::from)?;
+
+        let mut plans = Vec::new();
+        for (point, number) in batch.iter().zip(runs..limits.max_runs) {
+            let plan = baseline
+                .continuation(*point, number, stop_ns)
+                .map_err(RunError::from)?;
+            plans.push(plan);
+        }
         let trials = run_plans(plans, program, executor)?;
         if trials.is_empty() {
             break;
         }
+
         for (point, trial) in batch.iter().zip(&trials) {
             runs += 1;
-            let outcome = baseline.outcome(*point, trial);
-            samples.other_failures += u32::from(outcome == Outcome::OtherFailure);
-            match outcome {
-                Outcome::Discarded => samples.discarded += 1,
-                Outcome::SameFailure(distance_ns) => {
-                    samples.narrowing.record(*point, Some(distance_ns));
-                }
-                Outcome::OtherFailure | Outcome::NoFailure => {
-                    samples.narrowing.record(*point, None);
-                }
-            }
+            samples.record(*point, baseline.outcome(*point, trial));
         }
         progress.set_status(&format!("{runs} done, now at message {}", batch[0]));
     }

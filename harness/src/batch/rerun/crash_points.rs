@@ -10,6 +10,7 @@ use results::quote::escape_and_truncate_end;
 use results::{RunDir, VerdictDocument};
 
 use super::Rerun;
+use crate::batch::MAX_SUMMARY_CHARS;
 use crate::batch::error::FatalError;
 use crate::batch::executor::{Batch, Executor, ProgressLine, TaskResult};
 use crate::explore::crash_points::CrashPointSweep;
@@ -26,6 +27,7 @@ pub(crate) fn sweep(
     if baseline.verdict != Verdict::Valid {
         return Ok(baseline);
     }
+
     let sync_count = baseline.stats.syncs.unwrap_or(0);
     let mut sweep = CrashPointSweep::new(sync_count, max_points);
     let mut progress = executor.reporter.progress("crash points");
@@ -37,8 +39,11 @@ pub(crate) fn sweep(
     };
     executor.run_batch(tempfile::tempdir()?.path(), &mut batch)?;
     drop(batch);
+
     let mut verdict = baseline;
-    if let (Some((sync, _)), None) = (sweep.first_failure(), executor.signal_exit()) {
+    if let Some((sync, _)) = sweep.first_failure()
+        && executor.signal_exit().is_none()
+    {
         executor.reporter.info(&format!(
             "Losing power at sync {sync} of {sync_count} did not pass. Running it again with \
              --option power_at_sync={sync}."
@@ -49,6 +54,7 @@ pub(crate) fn sweep(
             return Ok(verdict);
         }
     }
+
     let verdict = run::with_check(verdict, sweep.to_check());
     RunDir::open(Path::new(&verdict.run_dir))?.write_verdict(&verdict)?;
     Ok(verdict)
@@ -75,7 +81,10 @@ impl Batch for SweepBatch<'_> {
 
     fn on_finish(&mut self, sync: u64, result: TaskResult<Rerun>) -> Result<(), FatalError> {
         let (verdict, summary) = match result {
-            Ok(trial) => (trial.verdict, escape_and_truncate_end(&trial.summary, 400)),
+            Ok(trial) => (
+                trial.verdict,
+                escape_and_truncate_end(&trial.summary, MAX_SUMMARY_CHARS),
+            ),
             Err(error) => (Verdict::Unknown, error.to_string()),
         };
         self.progress

@@ -1,5 +1,6 @@
 //! Finds the point at which `splitbrain debug` stops, and replays a run up to there.
 
+use checker::history::Invocation;
 use checker::report::Anomaly;
 use results::VerdictDocument;
 use results::timeline::{Entry, Timeline};
@@ -16,7 +17,21 @@ use crate::run::recorded_run::RecordedRun;
 use crate::run::{self, ClockMode, RunLocation};
 
 /// A point, and the process that it is about.
-pub(crate) type Place = (Point, Option<String>);
+#[derive(Clone)]
+pub(crate) struct Place {
+    pub(crate) point: Point,
+    pub(crate) process: Option<String>,
+}
+
+impl Place {
+    /// Returns the arrival of a message at its destination.
+    fn arrival_of(message: &MessageEvent) -> Self {
+        Self {
+            point: Point::Message(message.id),
+            process: Some(message.dest.to_string()),
+        }
+    }
+}
 
 /// The events of a recorded run.
 pub(crate) struct RunEvents<'a> {
@@ -26,32 +41,37 @@ pub(crate) struct RunEvents<'a> {
 
 /// Returns the error for an operation `number` that is not among the ascending `valid` ones.
 pub(crate) fn unknown_op(number: u64, valid: &[u64]) -> FatalError {
-    let at = valid.partition_point(|it| *it < number);
-    let near = Vec::from_iter(
-        valid
-            .iter()
-            .skip(at.saturating_sub(2))
-            .take(4)
-            .map(u64::to_string),
-    );
-    FatalError::usage(match valid.last() {
-        Some(last) => format!(
-            "the run has no op {number}. The last is op {last}, and the nearest are {}.",
-            near.join(", ")
-        ),
-        None => "the run has no operations".to_owned(),
-    })
+    const NEIGHBORS_PER_SIDE: usize = 2;
+
+    let Some(last) = valid.last() else {
+        return FatalError::usage("the run has no operations");
+    };
+    let position = valid.partition_point(|op| *op < number);
+    let nearest: Vec<String> = valid
+        .iter()
+        .skip(position.saturating_sub(NEIGHBORS_PER_SIDE))
+        .take(2 * NEIGHBORS_PER_SIDE)
+        .map(u64::to_string)
+        .collect();
+    FatalError::usage(format!(
+        "the run has no op {number}. The last is op {last}, and the nearest are {}.",
+        nearest.join(", ")
+    ))
 }
 
 /// Fails if `time_ns` is after the end of the run.
 pub(crate) fn check_time(time_ns: u64, end_ns: u64) -> Result<(), FatalError> {
-    let [time, end] = [time_ns, end_ns].map(|it| (it / 1000) as f64 / 1e6);
-    match time_ns <= end_ns {
-        true => Ok(()),
-        false => Err(FatalError::usage(format!(
-            "{time} s is after the end of the run, which lasts from 0 to {end} s"
-        ))),
+    if time_ns <= end_ns {
+        return Ok(());
     }
+
+    // Show whole microseconds.
+    let to_seconds = |ns: u64| (ns / 1000) as f64 / 1e6;
+    Err(FatalError::usage(format!(
+        "{} s is after the end of the run, which lasts from 0 to {} s",
+        to_seconds(time_ns),
+        to_seconds(end_ns)
+    )))
 }
 
 impl<'a> RunEvents<'a> {
@@ -64,154 +84,195 @@ impl<'a> RunEvents<'a> {
         self.entries.iter().filter_map(Entry::message)
     }
 
+    /// Returns the invocations of all operations, in order.
+    fn invocations(&self) -> impl Iterator<Item = &Invocation> {
+        self.entries.iter().filter_map(|entry| match entry {
+            Entry::Event(Event::Invoke(op)) => Some(op.as_ref()),
+            _ => None,
+        })
+    }
+
     pub(crate) fn at_time(&self, time_ns: u64) -> Result<Place, FatalError> {
-        check_time(time_ns, self.entries.last().map_or(0, Entry::time_ns))
-            .map(|()| (Point::Time(time_ns), None))
+        let end_ns = self.entries.last().map_or(0, Entry::time_ns);
+        check_time(time_ns, end_ns)?;
+        Ok(Place {
+            point: Point::Time(time_ns),
+            process: None,
+        })
     }
 
     /// Returns the arrival of a message at a process, or else the input that preceded its sending.
     pub(crate) fn at_message(&self, id: u64) -> Result<Place, FatalError> {
-        let Some(sent) = self.messages().find(|it| it.id == id) else {
-            let last = self.messages().map(|it| it.id).max();
-            let valid = last.map_or("none".to_owned(), |it| format!("messages 0 to {it}"));
+        let Some(sent) = self.messages().find(|message| message.id == id) else {
+            let valid = match self.messages().map(|message| message.id).max() {
+                Some(last_id) => format!("messages 0 to {last_id}"),
+                None => "none".to_owned(),
+            };
             return Err(FatalError::usage(format!(
                 "the run has no message {id}. It has {valid}."
             )));
         };
-        let is_process = self
-            .recorded
-            .plan
-            .layout
-            .ids
-            .iter()
-            .any(|it| **it == *sent.dest);
+
+        let processes = &self.recorded.plan.layout.ids;
+        let is_for_process = processes.iter().any(|process| **process == *sent.dest);
         let arrival = self
             .messages()
-            .find(|it| is_process && it.id == id && it.kind == MessageEventKind::Deliver);
-        Ok(arrival.map_or_else(|| self.before_sending(sent), arrival_of))
+            .find(|message| message.id == id && message.kind == MessageEventKind::Deliver);
+        match arrival {
+            Some(arrival) if is_for_process => Ok(Place::arrival_of(arrival)),
+            _ => Ok(self.before_sending(sent)),
+        }
     }
 
     /// A message that follows no input closely was sent by a timer.
     fn before_sending(&self, sent: &MessageEvent) -> Place {
         const HANDLING_NS: u64 = 1_000_000;
-        let (sender, start_ns) = (
-            sent.actual_sender(),
-            sent.time_ns.saturating_sub(HANDLING_NS),
-        );
-        let earlier = self.messages().take_while(|it| it.id != sent.id);
-        let inputs = earlier.filter(|it| {
-            it.kind == MessageEventKind::Deliver && *it.dest == *sender && it.time_ns >= start_ns
-        });
-        inputs
-            .last()
-            .map_or((Point::Time(start_ns), Some(sender.to_owned())), arrival_of)
+
+        let sender = sent.actual_sender();
+        let start_ns = sent.time_ns.saturating_sub(HANDLING_NS);
+        let last_input = self
+            .messages()
+            .take_while(|message| message.id != sent.id)
+            .filter(|message| is_delivery_to(message, sender) && message.time_ns >= start_ns)
+            .last();
+        match last_input {
+            Some(input) => Place::arrival_of(input),
+            None => Place {
+                point: Point::Time(start_ns),
+                process: Some(sender.to_owned()),
+            },
+        }
     }
 
     /// Returns the arrival of an operation's request. With an adapter, this is the first data that
     /// the adapter sends for it.
     pub(crate) fn at_op(&self, number: u64) -> Result<Place, FatalError> {
-        let mut ops = self.entries.iter().filter_map(|it| match it {
-            Entry::Event(Event::Invoke(op)) => Some(op),
-            _ => None,
-        });
-        let numbers = Vec::from_iter(ops.clone().map(|it| it.index + 1));
-        let op = ops
-            .find(|it| it.index + 1 == number)
-            .ok_or_else(|| unknown_op(number, &numbers))?;
-        let request = self.messages().find(|it| Some(it.id) == op.message);
-        let is_end = |it: &Entry| match it {
+        let Some(op) = self.invocations().find(|op| op.index + 1 == number) else {
+            let numbers: Vec<u64> = self.invocations().map(|op| op.index + 1).collect();
+            return Err(unknown_op(number, &numbers));
+        };
+        match self.find_request_arrival(op) {
+            Some(arrival) => Ok(Place::arrival_of(arrival)),
+            None => Ok(Place {
+                point: Point::Time(op.time_ns),
+                process: Some(op.node.clone()),
+            }),
+        }
+    }
+
+    /// Returns the delivery of an operation's request, unless the operation completes first.
+    fn find_request_arrival(&self, op: &Invocation) -> Option<&MessageEvent> {
+        let request_id = op.message?;
+        let request = self.messages().find(|message| message.id == request_id)?;
+
+        let is_completion = |entry: &Entry| match entry {
             Entry::Event(Event::Complete(end)) => end.invocation.index == op.index,
             _ => false,
         };
-        let is_request = |it: &&MessageEvent| {
-            it.kind == MessageEventKind::Deliver
-                && match self.recorded.plan.layout.has_adapters() {
-                    true => request.is_some_and(|first| {
-                        it.id > first.id && it.src == first.src && it.note.is_none()
-                    }),
-                    false => Some(it.id) == op.message,
-                }
-        };
-        let arrival = self
+        let mut deliveries = self
             .entries
             .iter()
-            .take_while(|it| !is_end(it))
+            .take_while(|entry| !is_completion(entry))
             .filter_map(Entry::message)
-            .find(is_request);
-        Ok(arrival.map_or((Point::Time(op.time_ns), Some(op.node.clone())), arrival_of))
+            .filter(|message| message.kind == MessageEventKind::Deliver);
+
+        if self.recorded.plan.layout.has_adapters() {
+            deliveries.find(|message| {
+                message.id > request_id && message.src == request.src && message.note.is_none()
+            })
+        } else {
+            deliveries.find(|message| message.id == request_id)
+        }
     }
 
     /// Returns the request of the first anomaly. If `wants_result`, a crash or a hang is shown
     /// after it has happened instead.
     pub(crate) fn at_anomaly(&self, wants_result: bool) -> Place {
-        let checks = self
-            .recorded
-            .verdict
-            .as_ref()
-            .map_or(&[][..], |it| &it.checks);
-        let anomaly = VerdictDocument::primary_failure(checks).and_then(|it| it.anomalies.first());
-        let Some(
-            anomaly @ Anomaly {
-                nodes,
-                ops,
-                messages,
-                kind,
-                ..
-            },
-        ) = anomaly
-        else {
-            return (Point::End, None);
+        let checks = match &self.recorded.verdict {
+            Some(verdict) => verdict.checks.as_slice(),
+            None => &[],
         };
-        let (node, is_hang) = (nodes.first(), find_hang(checks) == Some(anomaly));
-        let op = node
-            .filter(|_| is_hang && !ops.is_empty())
-            .and_then(|it| self.first_unanswered(it))
-            .or(ops.iter().max().copied());
-        let message = self
-            .messages()
-            .find(|it| Some(&it.id) == messages.iter().max());
-        let place = match (op, message) {
-            _ if wants_result && (is_hang || kind.as_str().starts_with("exited")) => None,
-            (Some(index), _) => self.at_op(index + 1).ok(),
-            (_, Some(sent)) if nodes.iter().any(|it| it == sent.actual_sender()) => {
+        let failed_check = VerdictDocument::primary_failure(checks);
+        let Some(anomaly) = failed_check.and_then(|check| check.anomalies.first()) else {
+            return Place {
+                point: Point::End,
+                process: None,
+            };
+        };
+
+        let end = Place {
+            point: Point::End,
+            process: anomaly.nodes.first().cloned(),
+        };
+        let is_hang = find_hang(checks) == Some(anomaly);
+        let is_crash = anomaly.kind.as_str().starts_with("exited");
+        if wants_result && (is_hang || is_crash) {
+            return end;
+        }
+        self.before_anomaly(anomaly, is_hang).unwrap_or(end)
+    }
+
+    /// Locates an anomaly by its operations, or else by its messages, or else by its node.
+    fn before_anomaly(&self, anomaly: &Anomaly, is_hang: bool) -> Option<Place> {
+        let node = anomaly.nodes.first();
+        if let Some(&last_op) = anomaly.ops.iter().max() {
+            let index = match node {
+                Some(node) if is_hang => self.first_unanswered(node).unwrap_or(last_op),
+                _ => last_op,
+            };
+            return self.at_op(index + 1).ok();
+        }
+
+        if let Some(&last_id) = anomaly.messages.iter().max()
+            && let Some(sent) = self.messages().find(|message| message.id == last_id)
+        {
+            let blames_sender = anomaly
+                .nodes
+                .iter()
+                .any(|name| name == sent.actual_sender());
+            return if blames_sender {
                 Some(self.before_sending(sent))
-            }
-            (_, Some(sent)) => self.at_message(sent.id).ok(),
-            (None, None) => node.and_then(|it| self.before_problem(it)),
-        };
-        place.unwrap_or((Point::End, node.cloned()))
+            } else {
+                self.at_message(sent.id).ok()
+            };
+        }
+
+        self.before_problem(node?)
     }
 
     /// Returns the last input of a node before its first problem.
     fn before_problem(&self, node: &str) -> Option<Place> {
-        let is_problem = |it: &Entry| match it {
-            Entry::Event(Event::Node(it)) => {
-                *it.node == *node && matches!(it.kind, NodeEventKind::Problem(_))
+        let problem_index = self.entries.iter().position(|entry| match entry {
+            Entry::Event(Event::Node(event)) => {
+                *event.node == *node && matches!(event.kind, NodeEventKind::Problem(_))
             }
             _ => false,
-        };
-        let earlier = self.entries[..self.entries.iter().position(is_problem)?].iter();
-        earlier
+        })?;
+        self.entries[..problem_index]
+            .iter()
             .filter_map(Entry::message)
-            .rfind(|it| it.kind == MessageEventKind::Deliver && *it.dest == *node)
-            .map(arrival_of)
+            .rfind(|message| is_delivery_to(message, node))
+            .map(Place::arrival_of)
     }
 
     /// Returns the first operation that ended after the node's last response. A node that hangs
     /// never reads the later requests.
     fn first_unanswered(&self, node: &str) -> Option<u64> {
-        let ends = self.entries.iter().rev().filter_map(|it| match it {
+        let completed_ops = self.entries.iter().filter_map(|entry| match entry {
             Entry::Event(Event::Complete(op)) if op.invocation.node == node => Some(op),
             _ => None,
         });
-        ends.take_while(|it| it.completion.message.is_none())
-            .map(|it| it.invocation.index)
+        completed_ops
+            .rev()
+            .take_while(|op| op.completion.message.is_none())
+            .map(|op| op.invocation.index)
             .min()
     }
 }
 
-fn arrival_of(message: &MessageEvent) -> Place {
-    (Point::Message(message.id), Some(message.dest.to_string()))
+/// Returns whether the event is the arrival of a message at `process`.
+fn is_delivery_to(message: &MessageEvent, process: &str) -> bool {
+    message.kind == MessageEventKind::Deliver && *message.dest == *process
 }
 
 /// Replays a run under the user's control, and keeps no files. Returns when the tool has exited.
@@ -227,6 +288,7 @@ pub(crate) fn debug(
         debugger: Some((request, Session::default())),
         ..Probes::default()
     };
+
     // The driver cannot poll for signals while a tool waits for its user.
     os::restore_termination_signals();
     let result = executor.block_on(async |stop| {
@@ -241,9 +303,11 @@ pub(crate) fn debug(
         )
         .await
     });
+
     let (_, mut session) = probes.debugger.expect("the run keeps its probes");
     if let Some(gdb) = session.gdb.take() {
         gdb.wait()?;
     }
-    Ok((session, result?.0))
+    let (verdict, _) = result?;
+    Ok((session, verdict))
 }

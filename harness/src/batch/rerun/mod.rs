@@ -68,17 +68,16 @@ impl Rerun {
             plan.dir.clone_from(&program.cluster_dir);
             plan.bin = program_argv(program.as_given());
         }
+
         let mut progress = executor.reporter.progress(label);
         let mut on_event = |event: &Event| {
             on_event(event);
             progress.on_event(event);
         };
-        Ok(executor
-            .block_on(async |stop| {
-                run::run_with_probes(plan, program, location, clock, &mut on_event, stop, probes)
-                    .await
-            })?
-            .0)
+        let (verdict, _) = executor.block_on(async |stop| {
+            run::run_with_probes(plan, program, location, clock, &mut on_event, stop, probes).await
+        })?;
+        Ok(verdict)
     }
 }
 
@@ -88,7 +87,8 @@ impl Task for Rerun {
     type Output = Trial;
 
     fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Trial, FatalError> {
-        let (mut send_times_ns, mut end_ns) = (Vec::new(), 0);
+        let mut send_times_ns = Vec::new();
+        let mut end_ns = 0;
         let mut on_event = |event: &Event| {
             end_ns = event.time_ns();
             // The first event of a message is its sending.
@@ -98,8 +98,10 @@ impl Task for Rerun {
                 send_times_ns.resize(message.id as usize + 1, end_ns);
             }
         };
+
         let dir = dir.join(std::process::id().to_string());
-        let (location, clock) = (RunLocation::Exact(dir.clone()), ClockMode::Virtual);
+        let location = RunLocation::Exact(dir.clone());
+        let clock = ClockMode::Virtual;
         let Self { plan, program } = &self;
         let result = executor.block_on(async |stop| {
             let probes = &mut Probes {
@@ -109,6 +111,7 @@ impl Task for Rerun {
             run::run_with_probes(plan, program, &location, clock, &mut on_event, stop, probes).await
         });
         remove_tree(&dir)?;
+
         let (verdict, milestones) = result?;
         Ok(Trial {
             is_complete: verdict.is_complete() && verdict.error.is_none(),

@@ -52,35 +52,39 @@ impl Replayer<'_> {
     /// are identical.
     pub(crate) fn replay_run(mut self, recorded: &RecordedRun) -> Result<Replay, FatalError> {
         recorded.verify_journal()?;
-        let dir = self.out.clone().unwrap_or_else(|| {
-            create_replay_dir(recorded.directory.path().parent(), &recorded.plan)
-        });
-        let mut verdict = self.record(recorded.plan.clone(), &dir, "replay")?;
-        let mut comparison = match incomparable_reason(recorded, &verdict) {
-            Some(reason) => Err(reason),
-            None => Ok((
-                compare_journals(recorded.directory.path(), &dir)?,
-                replay_context(recorded, self.program, &RunDir::open(&dir)?, &verdict),
-            )),
+        let dir = match &self.out {
+            Some(out) => out.clone(),
+            None => create_replay_dir(recorded.directory.path().parent(), &recorded.plan),
         };
-        let mut is_needed = true;
-        if let Ok((journals, context)) = &mut comparison {
-            is_needed = !is_reproduced(journals, context);
-            let has_failed = recorded
-                .verdict
-                .as_ref()
-                .is_some_and(|it| it.verdict == Verdict::Invalid);
-            if has_failed && is_needed {
-                context.nearby = self.try_nearby(&recorded.plan, &dir, &mut verdict)?;
-            }
-            context.retest = (context.is_program_changed || has_failed && is_needed)
-                .then(|| RetestOutcome::from_verdicts(recorded.verdict.as_ref(), &verdict));
+        let mut verdict = self.record(recorded.plan.clone(), &dir, "replay")?;
+        if let Some(reason) = incomparable_reason(recorded, &verdict) {
+            let is_kept = self.finish(&verdict, true)?;
+            return Ok(Replay {
+                verdict,
+                is_kept,
+                comparison: Err(reason),
+            });
         }
-        let is_kept = self.finish(&verdict, is_needed)?;
+
+        let comparison = compare_journals(recorded.directory.path(), &dir)?;
+        let mut context = replay_context(recorded, self.program, &RunDir::open(&dir)?, &verdict);
+        let has_diverged = !is_reproduced(&comparison, &context);
+
+        let original = recorded.verdict.as_ref();
+        let has_failure_diverged =
+            has_diverged && original.is_some_and(|run| run.verdict == Verdict::Invalid);
+        if has_failure_diverged {
+            context.nearby = self.try_nearby(&recorded.plan, &dir, &mut verdict)?;
+        }
+        if has_failure_diverged || context.is_program_changed {
+            context.retest = Some(RetestOutcome::from_verdicts(original, &verdict));
+        }
+
+        let is_kept = self.finish(&verdict, has_diverged)?;
         Ok(Replay {
             verdict,
             is_kept,
-            comparison,
+            comparison: Ok((comparison, context)),
         })
     }
 
@@ -121,8 +125,12 @@ impl Replayer<'_> {
             self.executor,
             &mut probes,
         )?;
-        probes.capture.map(Capture::finish).transpose()?;
-        self.executor.check_signal().map(|()| verdict)
+
+        if let Some(capture) = probes.capture {
+            capture.finish()?;
+        }
+        self.executor.check_signal()?;
+        Ok(verdict)
     }
 
     /// If the run in `dir` has passed, tries nearby schedules. The first that fails replaces it.
@@ -139,19 +147,15 @@ impl Replayer<'_> {
         {
             nearby.tried += 1;
             let scratch = tempfile::tempdir_in(dir.join(".."))?;
-            let (trial_dir, label) = (
-                scratch.path().to_owned(),
-                format!("nearby schedule {}", nearby.tried),
-            );
-            match self
-                .record(plan.nearby(nearby.tried), &trial_dir, &label)?
-                .verdict
-            {
+            let label = format!("nearby schedule {}", nearby.tried);
+            let trial = self.record(plan.nearby(nearby.tried), scratch.path(), &label)?;
+
+            match trial.verdict {
                 Verdict::Valid => {}
                 Verdict::Unknown => nearby.undecided += 1,
                 Verdict::Invalid => {
-                    (*verdict, nearby.has_failed) =
-                        (move_run(&trial_dir.canonicalize()?, dir)?, true);
+                    *verdict = move_run(&scratch.path().canonicalize()?, dir)?;
+                    nearby.has_failed = true;
                 }
             }
         }
@@ -161,9 +165,10 @@ impl Replayer<'_> {
     /// Writes the HTML report of a replay that is kept, or else deletes it. Returns which.
     fn finish(&self, verdict: &VerdictDocument, is_needed: bool) -> Result<bool, FatalError> {
         let is_kept = is_needed || self.out.is_some();
-        match is_kept {
-            true => save_html(&CommandOutcome::from_run(verdict))?,
-            false => remove_tree(verdict.run_dir.as_ref())?,
+        if is_kept {
+            save_html(&CommandOutcome::from_run(verdict))?;
+        } else {
+            remove_tree(verdict.run_dir.as_ref())?;
         }
         Ok(is_kept)
     }
@@ -172,20 +177,18 @@ impl Replayer<'_> {
 /// Returns a message if the runs cannot be compared because one of them used real time.
 fn incomparable_reason(recorded: &RecordedRun, replayed: &VerdictDocument) -> Option<String> {
     let run = recorded.directory.path().display();
-    let (was_real, is_real) = (
-        recorded.is_real_time(),
-        replayed.time_mode == TimeMode::Real,
-    );
-    match (was_real, is_real) {
-        (false, false) => None,
-        (true, false) => Some(format!(
-            "{run} was recorded in real time, so it cannot be reproduced exactly. This is the \
-             result of the same test in virtual time:"
-        )),
-        (_, true) => Some(format!(
+    if replayed.time_mode == TimeMode::Real {
+        Some(format!(
             "Runs in real time are not deterministic. This is the result of a new run with the \
              same settings as {run}:"
-        )),
+        ))
+    } else if recorded.is_real_time() {
+        Some(format!(
+            "{run} was recorded in real time, so it cannot be reproduced exactly. This is the \
+             result of the same test in virtual time:"
+        ))
+    } else {
+        None
     }
 }
 
@@ -194,22 +197,27 @@ fn incomparable_reason(recorded: &RecordedRun, replayed: &VerdictDocument) -> Op
 /// that writes to the returned path reports that.
 fn create_replay_dir(parent: Option<&Path>, plan: &Plan) -> PathBuf {
     let store = Path::new(DEFAULT_STORE_DIR).join("replay");
-    let parent = parent
-        .filter(|it| access(&it.join("."), AccessFlags::W_OK).is_ok())
-        .unwrap_or(&store);
+    let parent = match parent {
+        Some(dir) if access(&dir.join("."), AccessFlags::W_OK).is_ok() => dir,
+        _ => &store,
+    };
     let name = format!(
         "{}-{}",
         now().strftime("%Y%m%dT%H%M%S"),
         results::seed::display(&plan.seed)
     );
-    let names = std::iter::once(name.clone()).chain((2..).map(|n| format!("{name}-{n}")));
-    // Creating the directory reserves it against a concurrent replay.
-    let is_taken = |path: &Path| {
-        std::fs::create_dir(path)
-            .is_err_and(|error| error.kind() == std::io::ErrorKind::AlreadyExists)
-    };
-    let mut free = names.map(|n| parent.join(n)).filter(|path| !is_taken(path));
-    free.next().unwrap_or_else(|| parent.join(name))
+
+    let mut dir = parent.join(&name);
+    for suffix in 2.. {
+        // Creating the directory reserves it against a concurrent replay.
+        match std::fs::create_dir(&dir) {
+            Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {
+                dir = parent.join(format!("{name}-{suffix}"));
+            }
+            _ => break,
+        }
+    }
+    dir
 }
 
 /// Replaces the run at `to` with that at `from`, and returns its updated verdict.
@@ -225,8 +233,9 @@ pub(super) fn move_run(from: &Path, to: &Path) -> Result<VerdictDocument, FatalE
 
 /// Compares the journals of two run directories.
 pub(super) fn compare_journals(first: &Path, second: &Path) -> Result<Comparison, RunDirError> {
-    let read = |dir| RunDir::open(dir)?.read_journal();
-    crate::run::compare_journals(&mut read(first)?, &mut read(second)?)
+    let mut first_journal = RunDir::open(first)?.read_journal()?;
+    let mut second_journal = RunDir::open(second)?.read_journal()?;
+    crate::run::compare_journals(&mut first_journal, &mut second_journal)
 }
 
 fn replay_context(
@@ -235,39 +244,41 @@ fn replay_context(
     replayed: &RunDir,
     verdict: &VerdictDocument,
 ) -> ReplayContext {
-    let now = replayed.read_environment().ok();
-    let both = now.as_ref().map(|now| (&recorded.environment, now));
-    // Paths differ between checkouts, and their files have been compared.
-    let words = |argv: &[String]| {
-        Vec::from_iter(
-            argv.iter()
-                .skip(1)
-                .filter(|it| !it.starts_with('/'))
-                .cloned(),
-        )
-    };
-    let [old_args, new_args] = [
-        &recorded.program(),
-        &program.as_given().to_absolute(".".as_ref()),
-    ]
-    .map(|it| words(&program_argv(it)));
-    let new_args = (old_args != new_args)
-        .then(|| format!("the arguments changed from {old_args:?} to {new_args:?}"));
-    let is_changed =
-        new_args.is_some() || both.is_some_and(|(then, now)| then.has_program_changed(now));
-    ReplayContext {
-        is_program_changed: is_changed,
-        retest: None,
-        nearby: NearbySchedules::default(),
-        changes: both.map(|(then, now)| new_args.into_iter().chain(then.diff(now)).collect()),
-        warnings: collect_warnings(recorded.verdict.as_ref(), verdict),
-        // An interrupted run was checked on a partial history, so its verdict is not comparable.
-        verdicts: recorded
-            .verdict
-            .as_ref()
-            .filter(|v| !v.interrupted)
-            .map(|v| (summarize_verdict(v), summarize_verdict(verdict))),
+    let mut context = ReplayContext::default();
+    let mut changes = Vec::new();
+
+    let old_args = comparable_args(&recorded.program());
+    let new_args = comparable_args(&program.as_given().to_absolute(Path::new(".")));
+    if old_args != new_args {
+        context.is_program_changed = true;
+        changes.push(format!(
+            "the arguments changed from {old_args:?} to {new_args:?}"
+        ));
     }
+    if let Ok(environment) = replayed.read_environment() {
+        context.is_program_changed |= recorded.environment.has_program_changed(&environment);
+        changes.extend(recorded.environment.diff(&environment));
+        context.changes = Some(changes);
+    }
+
+    context.warnings = collect_warnings(recorded.verdict.as_ref(), verdict);
+    // An interrupted run was checked on a partial history, so its verdict is not comparable.
+    if let Some(original) = &recorded.verdict
+        && !original.interrupted
+    {
+        context.verdicts = Some((summarize_verdict(original), summarize_verdict(verdict)));
+    }
+    context
+}
+
+/// Returns the arguments of a program, except for absolute paths. Paths differ between checkouts,
+/// and their files are compared instead.
+fn comparable_args(program: &Program) -> Vec<String> {
+    program_argv(program)
+        .into_iter()
+        .skip(1)
+        .filter(|arg| !arg.starts_with('/'))
+        .collect()
 }
 
 /// Summarizes a verdict by its checks and anomaly types, excluding those about other runs.
@@ -276,21 +287,26 @@ fn summarize_verdict(verdict: &VerdictDocument) -> String {
     let checks = verdict
         .checks
         .iter()
-        .filter(|c| !is_independent_of_events(c));
+        .filter(|check| !is_independent_of_events(check));
     let merged = Verdict::merge(checks.clone().map(|check| check.verdict));
-    let describe = |check: &CheckResult| {
-        let kinds: BTreeSet<&str> = check
-            .anomalies
-            .iter()
-            .map(|found| found.kind.as_str())
-            .collect();
-        match kinds.is_empty() {
-            true => format!(", {} (undecided)", check.name),
-            false => format!(", {} ({})", check.name, Vec::from_iter(kinds).join(", ")),
-        }
-    };
-    let not_passed = checks.filter(|check| check.verdict != Verdict::Valid);
-    merged.label().to_owned() + &not_passed.map(describe).collect::<String>()
+
+    let mut summary = merged.label().to_owned();
+    for check in checks.filter(|check| check.verdict != Verdict::Valid) {
+        summary += &format!(", {} ({})", check.name, describe_anomaly_kinds(check));
+    }
+    summary
+}
+
+/// Lists the distinct kinds of anomaly of a check that did not pass.
+fn describe_anomaly_kinds(check: &CheckResult) -> String {
+    if check.anomalies.is_empty() {
+        return "undecided".to_owned();
+    }
+    let mut kinds = BTreeSet::new();
+    for anomaly in &check.anomalies {
+        kinds.insert(anomaly.kind.as_str());
+    }
+    Vec::from_iter(kinds).join(", ")
 }
 
 /// Collects the nondeterminism warnings of both runs, without duplicates.
@@ -303,6 +319,7 @@ fn collect_warnings(recorded: Option<&VerdictDocument>, replayed: &VerdictDocume
             }
         }
     }
+
     if vtime::probe().is_ok_and(|host| !host.can_hide_hardware_rng) {
         let warning = "RDRAND cannot be disabled on this CPU, so programs that use it diverge";
         warnings.push(warning.to_owned());

@@ -44,7 +44,10 @@ pub(crate) fn shrink(
     executor: &mut Executor,
 ) -> Result<ShrunkRun, FatalError> {
     let target = shrink_target(recorded)?;
-    (executor.reporter).info(&format!("Searching for a smaller run in which {target}."));
+    executor
+        .reporter
+        .info(&format!("Searching for a smaller run in which {target}."));
+
     let out = match out {
         Some(out) => out,
         None => claim_sibling(recorded.directory.path(), "-shrunk")?,
@@ -55,17 +58,21 @@ pub(crate) fn shrink(
         dirs: OutputDirs::new(out)?,
         target,
     };
-    let TrialOutcome::Reproduced(operations) =
-        runner.try_candidate(&recorded.plan, "original run", usize::MAX)?
-    else {
+
+    let outcome = runner.try_candidate(&recorded.plan, "original run", usize::MAX)?;
+    let TrialOutcome::Reproduced(operations) = outcome else {
         runner.executor.check_signal()?;
         return Err(not_reproduced_error(recorded, &runner.target));
     };
+
     let mut shrinker = Shrinker::new(recorded.plan.clone(), operations).for_failure(&runner.target);
     let is_complete = runner.search(&mut shrinker, limits)?;
     let verdict = runner.dirs.finalize(&shrinker)?;
-    let hint = format!("The smallest run so far is in {}", verdict.run_dir);
-    (runner.executor.check_signal()).map_err(|error| error.with_hint(&hint))?;
+    if let Err(error) = runner.executor.check_signal() {
+        let hint = format!("The smallest run so far is in {}", verdict.run_dir);
+        return Err(error.with_hint(&hint));
+    }
+
     runner.run(shrinker.best(), "verifying", &mut |_| {})?;
     let comparison = compare_journals(&runner.dirs.best, &runner.dirs.candidate)?;
     // Best effort: the run is usable without its HTML report.
@@ -134,9 +141,8 @@ impl CandidateRunner<'_> {
         label: &str,
         on_event: EventCallback<'_>,
     ) -> Result<VerdictDocument, FatalError> {
-        let (rerun, dir) = (Rerun::new(plan.clone(), self.program), &self.dirs.candidate);
-        rerun.record(
-            &RunLocation::Exact(dir.clone()),
+        Rerun::new(plan.clone(), self.program).record(
+            &RunLocation::Exact(self.dirs.candidate.clone()),
             ClockMode::Auto,
             label,
             on_event,
@@ -157,6 +163,7 @@ impl CandidateRunner<'_> {
         if verdict.interrupted || !self.target.matches(&verdict.checks) {
             return Ok(TrialOutcome::NotReproduced);
         }
+
         let operations = issued.into_operations();
         if operations.len() <= max_operations {
             move_run(&self.dirs.candidate, &self.dirs.best)?;
@@ -173,21 +180,31 @@ impl CandidateRunner<'_> {
         limits: SearchLimits,
     ) -> Result<bool, FatalError> {
         let started_at = Instant::now();
-        let mut failure = Ok(());
+        let mut fatal_error = None;
         let is_complete = shrinker.shrink(|candidate, state| {
             if state.run_count() >= limits.max_runs || started_at.elapsed() >= limits.timeout {
                 return None;
             }
+
             let (_, size) = state.sizes();
             let label = format!(
                 "attempt {} (smallest so far: {size})",
                 state.run_count() + 1
             );
-            let trial = self.try_candidate(candidate, &label, state.max_operations());
-            let trial = trial.map_err(|error| failure = Err(error)).ok()?;
-            self.executor.signal_exit().is_none().then_some(trial)
+            match self.try_candidate(candidate, &label, state.max_operations()) {
+                Ok(_) if self.executor.signal_exit().is_some() => None,
+                Ok(outcome) => Some(outcome),
+                Err(error) => {
+                    fatal_error = Some(error);
+                    None
+                }
+            }
         });
-        failure.map(|()| is_complete)
+
+        match fatal_error {
+            Some(error) => Err(error),
+            None => Ok(is_complete),
+        }
     }
 }
 
@@ -220,10 +237,7 @@ impl Drop for OutputDirs {
     fn drop(&mut self) {
         // Ignore errors: the candidate directory may not exist.
         let _ = remove_tree(&self.candidate);
-        if !Path::new(&self.best)
-            .join(results::run_dir::VERDICT_FILE)
-            .exists()
-        {
+        if !self.best.join(results::run_dir::VERDICT_FILE).exists() {
             let _ = fs::remove_dir(&self.best);
         }
     }

@@ -58,7 +58,7 @@ impl DebugArgs {
     fn to_request(&self, recorded: &RecordedRun) -> Result<Request, FatalError> {
         let (events, ids) = (RunEvents::read(recorded)?, &recorded.plan.layout.ids);
         let first = events.at_anomaly(matches!(self.with, Some(Tool::Stacks | Tool::Shell)));
-        let (point, process) = match (self.op, self.message, self.at) {
+        let place = match (self.op, self.message, self.at) {
             (Some(number), ..) => events.at_op(number)?,
             (_, Some(id), _) => events.at_message(id)?,
             (.., Some(ns)) => events.at_time(ns)?,
@@ -66,14 +66,14 @@ impl DebugArgs {
         };
         let node = match &self.node {
             Some(name) => find_name(name, ids)?,
-            None => [process, first.1]
+            None => [place.process, first.process]
                 .iter()
                 .flatten()
                 .find_map(|it| find_name(it, ids).ok())
                 .unwrap_or(0),
         };
         Ok(Request {
-            point,
+            point: place.point,
             node,
             tool: self.with,
             is_node_chosen: self.node.is_some(),

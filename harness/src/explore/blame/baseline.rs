@@ -107,7 +107,7 @@ impl Baseline {
     pub fn violation_point(&self) -> u64 {
         let violation_ns = self.violation_ns().unwrap_or(u64::MAX);
         let times_ns = &self.trial.send_times_ns;
-        times_ns.partition_point(|ns| *ns < violation_ns) as u64
+        times_ns.partition_point(|sent_ns| *sent_ns < violation_ns) as u64
     }
 
     /// Returns the time of a point since the start of the run.
@@ -135,13 +135,15 @@ impl Baseline {
             seed: Seed(random.next_u64()),
             stop_ns,
         };
+
         let start_ns = self.trial.milestones.main_phase_ns.unwrap_or(u64::MAX);
-        let at_ns = self.time_ns(point).saturating_sub(start_ns);
+        let fork_ns = self.time_ns(point);
+        let at_ns = fork_ns.saturating_sub(start_ns);
         let triggered_ns = &self.trial.milestones.triggered_ns;
         let was_triggered = |index| {
             triggered_ns
                 .get(&index)
-                .is_some_and(|ns| *ns <= self.time_ns(point))
+                .is_some_and(|time_ns| *time_ns <= fork_ns)
         };
         self.plan.continuation(fork, at_ns, was_triggered)
     }
@@ -171,9 +173,13 @@ mod tests {
     use crate::plan::echo_options;
 
     fn trial(send_times_ns: &[u64], anomaly: Option<AnomalyKind>) -> Trial {
-        let check = |kind| CheckResult::invalid("counter", "", vec![Anomaly::new(kind, "")]);
+        let mut checks = Vec::new();
+        if let Some(kind) = anomaly {
+            let anomalies = vec![Anomaly::new(kind, "")];
+            checks.push(CheckResult::invalid("counter", "", anomalies));
+        }
         Trial {
-            checks: anomaly.map(check).into_iter().collect(),
+            checks,
             is_complete: true,
             send_times_ns: send_times_ns.to_vec(),
             ..Trial::default()
@@ -183,10 +189,12 @@ mod tests {
     #[test]
     fn counts_only_the_same_failure_after_the_same_prefix() {
         let plan = Plan::generate(Vec::new(), Seed(1), echo_options()).expect("a plan");
-        let (lost, phantom) = (Some(AnomalyKind::LostAdd), Some(AnomalyKind::PhantomAdd));
+        let lost = Some(AnomalyKind::LostAdd);
+        let phantom = Some(AnomalyKind::PhantomAdd);
         let baseline = Baseline::new(plan, trial(&[1, 2, 3], lost), None).expect("a failure");
         let mut stopped = trial(&[1, 2, 3], None);
         stopped.is_complete = false;
+
         for (trial, expected) in [
             (trial(&[1, 2, 9], lost), Outcome::SameFailure(0)),
             (trial(&[1, 2, 9], phantom), Outcome::OtherFailure),

@@ -4,7 +4,7 @@
 //! failure at hand still has a cause. To find it, the search is repeated, and counts only the
 //! failures that occur close to the original one. Each repetition reuses all earlier samples.
 
-use super::search::{Finding, Tally, TurningPointSearch};
+use super::search::{BATCH_SAMPLES, Finding, Tally, TurningPointSearch};
 
 /// The divisors of the horizon that give the tolerances, in the order in which they are tried.
 const TOLERANCE_DIVISORS: [u64; 2] = [5, 25];
@@ -16,8 +16,18 @@ const MIN_STEEPNESS_SAMPLES: usize = 32;
 /// takes about 200 samples, and often fails.
 const MIN_RISE: f64 = 0.4;
 
-/// The failure is likely from the start if at most one of this many continuations passes.
+/// The number of continuations that test whether the failure is likely from the start.
 const START_SAMPLES: u32 = 8;
+/// The failure is likely from the start if at most this many of the `START_SAMPLES` pass.
+const MAX_START_PASSES: u32 = 1;
+
+/// The outcome of one continuation.
+#[derive(Debug)]
+struct Sample {
+    point: u64,
+    /// The time between its failure and the original one, if it failed in the same way.
+    distance_ns: Option<u64>,
+}
 
 /// A search for the turning point, with a shrinking tolerance for the time of the failure.
 #[derive(Debug)]
@@ -35,7 +45,7 @@ pub struct NarrowingSearch {
     /// The remaining tolerances.
     tolerances_ns: std::vec::IntoIter<u64>,
     /// The arguments of each call to [`Self::record`].
-    samples: Vec<(u64, Option<u64>)>,
+    samples: Vec<Sample>,
     /// The number of samples when the tolerance was last narrowed.
     narrowed_at: Option<usize>,
 }
@@ -45,13 +55,18 @@ impl NarrowingSearch {
     #[must_use]
     pub fn new(search: TurningPointSearch, horizon_ns: Option<u64>) -> Self {
         debug_assert!(search.tallies().is_empty());
-        let tolerances = horizon_ns.map(|ns| TOLERANCE_DIVISORS.map(|divisor| ns / divisor));
+        let tolerances_ns = match horizon_ns {
+            Some(horizon_ns) => TOLERANCE_DIVISORS
+                .map(|divisor| horizon_ns / divisor)
+                .to_vec(),
+            None => Vec::new(),
+        };
         Self {
             search,
             tolerance_ns: None,
             initial_tally: None,
             start_tally: None,
-            tolerances_ns: tolerances.map_or_else(Vec::new, Vec::from).into_iter(),
+            tolerances_ns: tolerances_ns.into_iter(),
             samples: Vec::new(),
             narrowed_at: None,
         }
@@ -61,22 +76,23 @@ impl NarrowingSearch {
     /// the time between the two failures.
     pub fn record(&mut self, point: u64, distance_ns: Option<u64>) {
         if let Some(tally) = &mut self.start_tally {
-            (tally.runs, tally.failures) = (
-                tally.runs + 1,
-                tally.failures + u32::from(distance_ns.is_some()),
-            );
-            return self.search.record(point, distance_ns.is_some());
+            let has_failed = distance_ns.is_some();
+            tally.record(has_failed);
+            self.search.record(point, has_failed);
+            return;
         }
-        self.samples.push((point, distance_ns));
-        let counts = distance_ns.is_some_and(|ns| self.tolerance_ns.is_none_or(|max| ns <= max));
-        self.search.record(point, counts);
+
+        self.samples.push(Sample { point, distance_ns });
+        let tolerance_ns = self.tolerance_ns.unwrap_or(u64::MAX);
+        let counts_as_failure = distance_ns.is_some_and(|distance_ns| distance_ns <= tolerance_ns);
+        self.search.record(point, counts_as_failure);
     }
 
     /// Returns the finding that the samples so far support.
     #[must_use]
     pub fn finding(&self) -> Finding {
         match self.start_tally {
-            Some(it) if it.runs >= START_SAMPLES && it.runs - it.failures <= 1 => {
+            Some(tally) if tally.runs >= START_SAMPLES && tally.passes() <= MAX_START_PASSES => {
                 Finding::LikelyFromStart
             }
             _ => self.search.finding(),
@@ -85,56 +101,76 @@ impl NarrowingSearch {
 
     /// Narrows the tolerance if necessary, and returns [`TurningPointSearch::next_batch`].
     pub fn next_batch(&mut self) -> Vec<u64> {
-        if self
-            .start_tally
-            .take_if(|it| it.runs - it.failures > 1)
-            .is_some()
-        {
-            self.search.clear();
-        }
         if let Some(tally) = self.start_tally {
-            return vec![0; START_SAMPLES.saturating_sub(tally.runs).min(2) as usize];
-        }
-        while (self.search.lacks_turning_point()
-            || self.can_skip_tolerance()
-            || self.is_rise_shallow())
-            && let Some(tolerance_ns) = self.tolerances_ns.next()
-        {
-            let samples = std::mem::take(&mut self.samples);
-            self.initial_tally.get_or_insert(Tally {
-                runs: samples.len() as u32,
-                failures: samples.iter().filter(|it| it.1.is_some()).count() as u32,
-            });
-            self.tolerance_ns = Some(tolerance_ns);
-            self.narrowed_at = Some(samples.len());
-            self.search.clear();
-            for (point, distance_ns) in samples {
-                self.record(point, distance_ns);
+            if tally.passes() <= MAX_START_PASSES {
+                let missing_samples = START_SAMPLES.saturating_sub(tally.runs) as usize;
+                return vec![0; missing_samples.min(BATCH_SAMPLES)];
             }
+            self.start_tally = None;
+            self.search.clear();
+        }
+
+        while self.search.lacks_turning_point()
+            || self.can_skip_tolerance()
+            || self.is_rise_shallow()
+        {
+            let Some(tolerance_ns) = self.tolerances_ns.next() else {
+                break;
+            };
+            self.narrow_to(tolerance_ns);
         }
         self.search.next_batch()
     }
 
+    /// Restarts the search with a new tolerance, and counts all samples again.
+    fn narrow_to(&mut self, tolerance_ns: u64) {
+        let samples = std::mem::take(&mut self.samples);
+        if self.initial_tally.is_none() {
+            let mut tally = Tally::default();
+            for sample in &samples {
+                tally.record(sample.distance_ns.is_some());
+            }
+            self.initial_tally = Some(tally);
+        }
+
+        self.tolerance_ns = Some(tolerance_ns);
+        self.narrowed_at = Some(samples.len());
+        self.search.clear();
+        for sample in samples {
+            self.record(sample.point, sample.distance_ns);
+        }
+    }
+
     /// Returns whether the failure rate at a narrowed tolerance rises only gradually.
     fn is_rise_shallow(&self) -> bool {
-        let has_samples = |start| self.samples.len() - start >= MIN_STEEPNESS_SAMPLES;
-        self.narrowed_at.is_some_and(has_samples)
+        let Some(old_samples) = self.narrowed_at else {
+            return false;
+        };
+        let new_samples = self.samples.len() - old_samples;
+        new_samples >= MIN_STEEPNESS_SAMPLES
             && self.search.local_rise().is_some_and(|rise| rise < MIN_RISE)
     }
 
     /// Returns whether the next tolerance still counts nearly all failures after the rise. It then
     /// lowers only the rate before the rise, and a steeper rise needs fewer samples.
     fn can_skip_tolerance(&self) -> bool {
-        let (Some(current_ns), Some(&next_ns), Some(low)) = (
-            self.tolerance_ns,
-            self.tolerances_ns.as_slice().first(),
-            self.search.last_unlikely_point(),
-        ) else {
+        let Some(current_ns) = self.tolerance_ns else {
             return false;
         };
-        let later = self.samples.iter().filter(|(point, _)| *point > low);
-        let distances_ns = later.filter_map(|(_, distance_ns)| *distance_ns);
-        let discounted = distances_ns.filter(|ns| next_ns < *ns && *ns <= current_ns);
-        discounted.count() <= MAX_DISCOUNTED_FAILURES
+        let Some(&next_ns) = self.tolerances_ns.as_slice().first() else {
+            return false;
+        };
+        let Some(rise_start) = self.search.last_unlikely_point() else {
+            return false;
+        };
+
+        let discounted_failures = self
+            .samples
+            .iter()
+            .filter(|sample| sample.point > rise_start)
+            .filter_map(|sample| sample.distance_ns)
+            .filter(|&distance_ns| next_ns < distance_ns && distance_ns <= current_ns)
+            .count();
+        discounted_failures <= MAX_DISCOUNTED_FAILURES
     }
 }

@@ -11,7 +11,7 @@ use results::render::{Style, render_list, wrap_to_terminal};
 use results::run_dir::{JournalLine, RunDirError};
 use workloads::Event;
 
-use super::{Baseline, Finding, NarrowingSearch, Tally};
+use super::{Baseline, Finding, NarrowingSearch, Outcome, Tally};
 
 /// Number of journal lines that are shown before and after a turning point.
 const CONTEXT_LINES: usize = 5;
@@ -27,6 +27,21 @@ pub(crate) struct Samples {
     pub(crate) discarded: u32,
     /// Whether the search finished, without being stopped by a limit or a signal.
     pub(crate) is_complete: bool,
+}
+
+impl Samples {
+    /// Counts one continuation from `point`.
+    pub(crate) fn record(&mut self, point: u64, outcome: Outcome) {
+        match outcome {
+            Outcome::SameFailure(distance_ns) => self.narrowing.record(point, Some(distance_ns)),
+            Outcome::OtherFailure => {
+                self.other_failures += 1;
+                self.narrowing.record(point, None);
+            }
+            Outcome::NoFailure => self.narrowing.record(point, None),
+            Outcome::Discarded => self.discarded += 1,
+        }
+    }
 }
 
 /// Builds the result document for the run in `dir`.
@@ -50,6 +65,7 @@ pub(crate) fn to_document(baseline: &Baseline, samples: &Samples, dir: &Path) ->
         Finding::LikelyFromStart => (BlameFinding::LikelyFromStart, None),
         Finding::Inconclusive => (BlameFinding::Inconclusive, None),
     };
+
     let mut document = BlameDocument {
         schema: BlameDocument::SCHEMA.to_owned(),
         finding,
@@ -68,11 +84,14 @@ pub(crate) fn to_document(baseline: &Baseline, samples: &Samples, dir: &Path) ->
         complete: samples.is_complete,
         run_dir: dir.to_string_lossy().into_owned(),
     };
-    if let (Some(Tally { runs, failures }), Some(ns)) = (initial_tally, tolerance_ns) {
+
+    if let Some(Tally { runs, failures }) = initial_tally
+        && let Some(tolerance_ns) = tolerance_ns
+    {
         document.summary = format!(
             "Counting every failure shows no turning point ({failures} of {runs} continuations \
              fail), so only failures within {} of the original one are counted. ",
-            format_seconds(*ns)
+            format_seconds(*tolerance_ns)
         );
     }
     document.summary += &summarize(&document);
@@ -80,50 +99,75 @@ pub(crate) fn to_document(baseline: &Baseline, samples: &Samples, dir: &Path) ->
 }
 
 fn summarize(blame: &BlameDocument) -> String {
-    let share = |point: &BlamePoint| {
-        let BlamePoint { failures, runs, .. } = point;
-        format!(
-            "{failures} of {runs} continuations fail ({:.0}%)",
-            point.percent()
-        )
-    };
-    let place = |point: &BlamePoint| match (point.message, format_seconds(point.time_ns)) {
-        (Some(id), time) => format!("message {id} ({time})"),
-        (None, time) => format!("the end of the run ({time})"),
-    };
-    match (blame.finding, &blame.rise, blame.points.first()) {
-        (BlameFinding::TurningPoint, Some(BlameRise { before, after }), _) => {
-            let violation = match blame.violation_ns {
-                Some(ns) if ns <= after.time_ns => {
-                    " The violation is detected at this same point.".to_owned()
-                }
-                Some(ns) => format!(" The violation is detected at {}.", format_seconds(ns)),
-                None => String::new(),
-            };
-            format!(
-                "The turning point is between {} and {}. Before it, {}. After it, {}.{violation}",
-                place(before),
-                place(after),
-                share(before),
-                share(after)
-            )
-        }
-        (_, Some(BlameRise { before, after }), _) => format!(
-            "No clear turning point: the failure rate rises over a long part of the run. From {}, \
-             {}. From {}, {}.",
-            place(before),
-            share(before),
-            place(after),
-            share(after)
-        ),
-        (BlameFinding::LikelyFromStart, _, Some(first)) => format!(
-            "No turning point: the failure is likely from the start. From {}, {}.",
-            place(first),
-            share(first)
-        ),
-        _ if blame.complete => "No clear turning point: no two points differ clearly.".to_owned(),
-        _ => "No clear turning point was found before the search stopped.".to_owned(),
+    if let Some(rise) = &blame.rise {
+        return match blame.finding {
+            BlameFinding::TurningPoint => describe_turning_point(rise, blame.violation_ns),
+            _ => describe_gradual_rise(rise),
+        };
     }
+
+    if blame.finding == BlameFinding::LikelyFromStart
+        && let Some(first) = blame.points.first()
+    {
+        format!(
+            "No turning point: the failure is likely from the start. From {}, {}.",
+            describe_point(first),
+            describe_failure_rate(first)
+        )
+    } else if blame.complete {
+        "No clear turning point: no two points differ clearly.".to_owned()
+    } else {
+        "No clear turning point was found before the search stopped.".to_owned()
+    }
+}
+
+/// Summarizes a sudden rise of the failure rate.
+fn describe_turning_point(rise: &BlameRise, violation_ns: Option<u64>) -> String {
+    let violation = match violation_ns {
+        Some(time_ns) if time_ns <= rise.after.time_ns => {
+            " The violation is detected at this same point.".to_owned()
+        }
+        Some(time_ns) => format!(" The violation is detected at {}.", format_seconds(time_ns)),
+        None => String::new(),
+    };
+    format!(
+        "The turning point is between {} and {}. Before it, {}. After it, {}.{violation}",
+        describe_point(&rise.before),
+        describe_point(&rise.after),
+        describe_failure_rate(&rise.before),
+        describe_failure_rate(&rise.after)
+    )
+}
+
+/// Summarizes a rise of the failure rate that is too slow for a turning point.
+fn describe_gradual_rise(rise: &BlameRise) -> String {
+    format!(
+        "No clear turning point: the failure rate rises over a long part of the run. From {}, {}. \
+         From {}, {}.",
+        describe_point(&rise.before),
+        describe_failure_rate(&rise.before),
+        describe_point(&rise.after),
+        describe_failure_rate(&rise.after)
+    )
+}
+
+/// Names the message and the time of a point.
+fn describe_point(point: &BlamePoint) -> String {
+    let time = format_seconds(point.time_ns);
+    match point.message {
+        Some(id) => format!("message {id} ({time})"),
+        None => format!("the end of the run ({time})"),
+    }
+}
+
+/// Describes the share of the continuations from a point that fail.
+fn describe_failure_rate(point: &BlamePoint) -> String {
+    format!(
+        "{} of {} continuations fail ({:.0}%)",
+        point.failures,
+        point.runs,
+        point.percent()
+    )
 }
 
 /// Formats the finding, the journal around a turning point, and the basis of the numbers.
@@ -141,29 +185,35 @@ pub(crate) fn format(
                  splitbrain debug {run}\n  splitbrain shrink {run}\n"
             )
         }
-        _ => {
-            let row = |point: &BlamePoint| {
-                vec![
-                    point.message.map_or("end".to_owned(), |id| id.to_string()),
-                    format_seconds(point.time_ns),
-                    format!("{} of {}", point.failures, point.runs),
-                ]
-            };
-            let rows: Vec<_> = blame.points.iter().map(row).collect();
-            render_list(&["message", "time", "failed"], &rows, style)
-        }
+        _ => format_points(&blame.points, style),
     };
+
     let summary = wrap_to_terminal(&blame.summary, style);
     let basis = wrap_to_terminal(&format_basis(blame), style);
     Ok(format!("{summary}\n{details}\n{basis}"))
 }
 
+/// Formats a table of the outcomes at each point.
+fn format_points(points: &[BlamePoint], style: Style) -> String {
+    let mut rows = Vec::new();
+    for point in points {
+        rows.push(vec![
+            point.message.map_or("end".to_owned(), |id| id.to_string()),
+            format_seconds(point.time_ns),
+            format!("{} of {}", point.failures, point.runs),
+        ]);
+    }
+    render_list(&["message", "time", "failed"], &rows, style)
+}
+
 fn format_basis(blame: &BlameDocument) -> String {
-    let runs: u32 = blame.points.iter().map(|point| point.runs).sum();
-    let end = blame.deadline_ns.map_or("the end".to_owned(), |ns| {
-        format!("{} (--horizon)", format_seconds(ns))
-    });
-    let runs = pluralize(runs, "continuation");
+    let run_count: u32 = blame.points.iter().map(|point| point.runs).sum();
+    let runs = pluralize(run_count, "continuation");
+    let end = match blame.deadline_ns {
+        Some(deadline_ns) => format!("{} (--horizon)", format_seconds(deadline_ns)),
+        None => "the end".to_owned(),
+    };
+
     let mut text = format!("Ran {runs}, and counted failures until {end}.");
     if blame.other_failures > 0 {
         let count = blame.other_failures;
@@ -189,31 +239,42 @@ struct Excerpt {
     /// The faults that are active when the turning point starts.
     faults: Vec<String>,
     before: VecDeque<String>,
-    /// The lines within the turning point, and whether each is about a fault or a node.
-    within: Vec<(String, bool)>,
+    within: Vec<TurningPointLine>,
     after: Vec<String>,
+}
+
+/// A line of the journal within the turning point.
+struct TurningPointLine {
+    text: String,
+    /// Whether the line is about a message, and not a fault or a node.
+    is_message: bool,
 }
 
 impl Excerpt {
     fn read(dir: &RunDir, rise: BlameRise) -> Result<Self, RunDirError> {
-        let (mut excerpt, mut journal) = (Self::default(), dir.read_journal()?);
-        let (mut has_started, mut has_ended) = (false, false);
-        while excerpt.after.len() < CONTEXT_LINES
-            && let Some(JournalLine { event, .. }) = journal.next_parsed()?
-        {
-            let id = match &event {
-                Event::Message(message) => Some(message.id),
-                _ => None,
+        let mut journal = dir.read_journal()?;
+        let mut excerpt = Self::default();
+        let mut has_started = false;
+        let mut has_ended = false;
+
+        while excerpt.after.len() < CONTEXT_LINES {
+            let Some(JournalLine { event, .. }) = journal.next_parsed()? else {
+                break;
             };
-            let sends = |point: BlamePoint| id.is_some() && id == point.message;
-            has_started |= sends(rise.before);
-            let text = escape_and_truncate_end(&event.to_string(), MAX_LINE_CHARS);
-            let text = format!("{}  {text}", format_seconds(event.time_ns()));
+            let description = escape_and_truncate_end(&event.to_string(), MAX_LINE_CHARS);
+            let text = format!("{}  {description}", format_seconds(event.time_ns()));
+            let is_at = |point: BlamePoint| match &event {
+                Event::Message(message) => point.message == Some(message.id),
+                _ => false,
+            };
+
+            has_started |= is_at(rise.before);
             if has_ended || event.time_ns() > rise.after.time_ns {
                 excerpt.after.push(text);
             } else if has_started {
-                excerpt.within.push((text, id.is_none()));
-                has_ended = sends(rise.after);
+                let is_message = matches!(event, Event::Message(_));
+                excerpt.within.push(TurningPointLine { text, is_message });
+                has_ended = is_at(rise.after);
             } else {
                 excerpt.track_fault(&event);
                 excerpt.before.push_back(text);
@@ -229,23 +290,38 @@ impl Excerpt {
         if let Event::Fault(fault) = event {
             let text = escape_and_truncate_end(&fault.spec.to_string(), MAX_LINE_CHARS);
             self.faults.retain(|active| *active != text);
-            self.faults.extend(fault.is_start.then_some(text));
+            if fault.is_start {
+                self.faults.push(text);
+            }
         }
     }
 
     /// Formats the lines, and marks those within the turning point. In the middle of a long turning
     /// point, only faults and node events are shown.
     fn format(&self) -> String {
-        let fault = |text| format!("Active fault: {text}");
-        let mut lines: Vec<String> = self.faults.iter().map(fault).collect();
-        lines.extend(self.before.iter().map(|text| format!("  {text}")));
-        let middle = EDGE_LINES..self.within.len().saturating_sub(EDGE_LINES);
-        for (index, (text, is_event)) in self.within.iter().enumerate() {
-            let is_shown = *is_event || !middle.contains(&index);
-            lines.push(format!("> {}", if is_shown { text } else { "..." }));
+        const ELLIPSIS: &str = "> ...";
+
+        let mut lines = Vec::new();
+        for fault in &self.faults {
+            lines.push(format!("Active fault: {fault}"));
         }
-        lines.extend(self.after.iter().map(|text| format!("  {text}")));
-        lines.dedup_by(|line, previous| line == previous && line == "> ...");
+        for text in &self.before {
+            lines.push(format!("  {text}"));
+        }
+
+        let middle = EDGE_LINES..self.within.len().saturating_sub(EDGE_LINES);
+        for (index, line) in self.within.iter().enumerate() {
+            if line.is_message && middle.contains(&index) {
+                lines.push(ELLIPSIS.to_owned());
+            } else {
+                lines.push(format!("> {}", line.text));
+            }
+        }
+        lines.dedup_by(|line, previous| line == ELLIPSIS && previous == ELLIPSIS);
+
+        for text in &self.after {
+            lines.push(format!("  {text}"));
+        }
         lines.join("\n") + "\n"
     }
 }

@@ -29,6 +29,8 @@ const LEVELS: [f64; 2] = [0.65, 0.3];
 const DECISIVE_EXCESS: f64 = 1.5;
 /// Number of samples for a new point.
 const INITIAL_SAMPLES: u32 = 2;
+/// Number of samples that one batch adds to a point that is not settled yet.
+pub(super) const BATCH_SAMPLES: usize = 2;
 /// A point is classified after this many samples in any case.
 const MAX_CLASSIFICATION_SAMPLES: u32 = 10;
 /// After this many samples, the search confirms the best rise so far instead of refining it.
@@ -57,6 +59,19 @@ pub struct Tally {
 }
 
 impl Tally {
+    /// Counts one continuation.
+    pub(super) fn record(&mut self, has_failed: bool) {
+        self.runs += 1;
+        if has_failed {
+            self.failures += 1;
+        }
+    }
+
+    /// Returns the number of continuations that did not fail like the original run.
+    pub(super) fn passes(self) -> u32 {
+        self.runs - self.failures
+    }
+
     fn rate(self) -> f64 {
         f64::from(self.failures) / f64::from(self.runs)
     }
@@ -69,7 +84,7 @@ impl Tally {
     /// Returns whether all outcomes agree. A few passing runs do not count for a low `level`,
     /// because they are also common when the failure rate is above it.
     fn is_unanimous(self, level: f64) -> bool {
-        self.failures == self.runs || self.failures == 0 && level > 0.5
+        self.failures == self.runs || (self.failures == 0 && level > 0.5)
     }
 
     /// Returns whether the rate of `later` is clearly higher, by a two-proportion z-test.
@@ -92,6 +107,20 @@ enum Evidence {
     Projected,
     /// Uses only the samples that were taken.
     Sampled,
+}
+
+/// Two points between which the failure rate rises.
+#[derive(Clone, Copy, PartialEq)]
+struct Rise {
+    first: u64,
+    last: u64,
+}
+
+impl Rise {
+    /// Returns the distance between the points, in messages.
+    fn width(self) -> u64 {
+        self.last - self.first
+    }
 }
 
 /// The result of a search. The fields are points.
@@ -119,19 +148,16 @@ impl TurningPointSearch {
     /// Creates a search in a run whose violation is detected at the point `violation`.
     #[must_use]
     pub fn new(violation: u64, end: u64) -> Self {
-        let tallies = BTreeMap::new();
         Self {
             violation,
             end,
-            tallies,
+            tallies: BTreeMap::new(),
         }
     }
 
     /// Records the outcome of one continuation from `point`.
     pub fn record(&mut self, point: u64, has_failed: bool) {
-        let tally = self.tallies.entry(point).or_default();
-        tally.runs += 1;
-        tally.failures += u32::from(has_failed);
+        self.tallies.entry(point).or_default().record(has_failed);
     }
 
     /// Forgets all outcomes.
@@ -152,18 +178,34 @@ impl TurningPointSearch {
         if let Some(batch) = self.locate_rise() {
             return batch;
         }
-        let (first, last) = self.best_rise(Evidence::Projected).unwrap_or((0, 0));
+
+        // Without a rise, test whether the failure is likely from the start.
+        let rise = self
+            .best_rise(Evidence::Projected)
+            .unwrap_or(Rise { first: 0, last: 0 });
         // Small batches, so that no samples are wasted on a rise that turns out to be noise.
-        let confirm = |point| self.top_up(point, CONFIRMATION_SAMPLES).take(2);
-        let batch: Vec<u64> = confirm(first).chain(confirm(last)).collect();
-        if !batch.is_empty() && self.best_rise(Evidence::Sampled) != Some((first, last)) {
+        let mut batch = Vec::new();
+        for point in [rise.first, rise.last] {
+            batch.extend(self.top_up(point, CONFIRMATION_SAMPLES).take(BATCH_SAMPLES));
+        }
+        if !batch.is_empty() && self.best_rise(Evidence::Sampled) != Some(rise) {
             return batch;
         }
-        let earlier = (0..PLOT_POINTS).map(|n| self.end * n / PLOT_POINTS);
-        let mut earlier: Vec<u64> = earlier.filter(|point| *point < first).collect();
-        earlier.dedup();
-        let sample = |point| self.top_up(point, PLOT_SAMPLES);
-        earlier.into_iter().flat_map(sample).collect()
+
+        self.plot_batch(rise.first)
+    }
+
+    /// Returns the samples that the plot still lacks before `rise_start`.
+    fn plot_batch(&self, rise_start: u64) -> Vec<u64> {
+        let mut batch = Vec::new();
+        for index in 0..PLOT_POINTS {
+            let point = self.end * index / PLOT_POINTS;
+            // In a very short run, several of the points coincide.
+            if point < rise_start && !batch.contains(&point) {
+                batch.extend(self.top_up(point, PLOT_SAMPLES));
+            }
+        }
+        batch
     }
 
     /// Returns whether the search has run out of candidates for a turning point. Further samples
@@ -180,28 +222,33 @@ impl TurningPointSearch {
     /// Returns the difference between the pooled failure rates just after and just before
     /// [`Self::last_unlikely_point`], or `None` if one side has no samples.
     pub(super) fn local_rise(&self) -> Option<f64> {
-        let (low, width) = (self.last_unlikely_point()?, self.max_sudden_messages());
-        let pooled_rate = |points: RangeInclusive<u64>| {
-            let tallies = self.tallies.range(points).map(|(_, tally)| *tally);
-            let sum = tallies.reduce(|a, b| Tally {
-                runs: a.runs + b.runs,
-                failures: a.failures + b.failures,
-            });
-            sum.map(Tally::rate)
-        };
-        Some(pooled_rate(low + 1..=low + width)? - pooled_rate(low.saturating_sub(width)..=low)?)
+        let low = self.last_unlikely_point()?;
+        let width = self.max_sudden_messages();
+        let rate_after = self.pooled_rate(low + 1..=low + width)?;
+        let rate_before = self.pooled_rate(low.saturating_sub(width)..=low)?;
+        Some(rate_after - rate_before)
+    }
+
+    /// Returns the failure rate of all samples at `points`, or `None` if there are none.
+    fn pooled_rate(&self, points: RangeInclusive<u64>) -> Option<f64> {
+        let mut sum = Tally::default();
+        for (_, tally) in self.tallies.range(points) {
+            sum.runs += tally.runs;
+            sum.failures += tally.failures;
+        }
+        (sum.runs > 0).then(|| sum.rate())
     }
 
     /// Returns the finding that the samples so far support.
     #[must_use]
     pub fn finding(&self) -> Finding {
         match self.best_rise(Evidence::Sampled) {
-            Some(rise) if !self.is_sudden(rise) => Finding::Gradual(rise.0, rise.1),
+            Some(rise) if !self.is_sudden(rise) => Finding::Gradual(rise.first, rise.last),
             // The violation itself is the answer only after an earlier rise has been ruled out.
-            Some((_, last)) if last >= self.violation && !self.next_batch().is_empty() => {
+            Some(rise) if rise.last >= self.violation && !self.next_batch().is_empty() => {
                 Finding::Inconclusive
             }
-            Some((first, last)) => Finding::TurningPoint(first, last),
+            Some(rise) => Finding::TurningPoint(rise.first, rise.last),
             None if self.is_always_likely() && self.tally(0).runs >= CONFIRMATION_SAMPLES => {
                 Finding::LikelyFromStart
             }
@@ -219,8 +266,10 @@ impl TurningPointSearch {
     }
 
     fn last_below(&self, level: f64) -> Option<u64> {
-        let mut points = self.tallies.iter();
-        Some(*points.rfind(|(_, tally)| tally.rate() <= level)?.0)
+        self.tallies
+            .iter()
+            .rfind(|(_, tally)| tally.rate() <= level)
+            .map(|(point, _)| *point)
     }
 
     fn is_always_likely(&self) -> bool {
@@ -231,13 +280,13 @@ impl TurningPointSearch {
         MAX_SUDDEN_MESSAGES.max(self.end / 10)
     }
 
-    fn is_sudden(&self, (first, last): (u64, u64)) -> bool {
-        last - first <= self.max_sudden_messages()
+    fn is_sudden(&self, rise: Rise) -> bool {
+        rise.width() <= self.max_sudden_messages()
     }
 
     fn has_sudden_rise(&self) -> bool {
-        let rise = self.best_rise(Evidence::Projected);
-        rise.is_some_and(|rise| self.is_sudden(rise))
+        self.best_rise(Evidence::Projected)
+            .is_some_and(|rise| self.is_sudden(rise))
     }
 
     /// Returns the next batch of the search for a rise through any of the `LEVELS`.
@@ -246,11 +295,15 @@ impl TurningPointSearch {
         if samples >= MAX_LOCATING_SAMPLES && self.has_sudden_rise() {
             return None;
         }
+
         for level in LEVELS {
             if let Some(batch) = self.locate_crossing(level) {
                 return Some(batch);
             }
-            if (self.early_turning_point(level, Evidence::Projected)).is_some() {
+            if self
+                .early_turning_point(level, Evidence::Projected)
+                .is_some()
+            {
                 break;
             }
         }
@@ -259,65 +312,80 @@ impl TurningPointSearch {
 
     /// Returns the next batch of the exponential search or of the bisection, unless both are done.
     fn locate_crossing(&self, level: f64) -> Option<Vec<u64>> {
-        let low = self.last_below(level);
         // The points on either side of the crossing, as far as they are known.
-        let bracket = self
+        let low = self.last_below(level);
+        let after_low = low.map_or(0, |low| low + 1);
+        let high = self
             .tallies
-            .range(low.unwrap_or(0)..)
-            .take(1 + usize::from(low.is_some()));
-        let bracket = Vec::from_iter(bracket);
-        let is_final = match bracket[..] {
-            [(low, _), (high, _)] => high - low == 1,
-            [(point, _)] => low.is_some() || *point == 0,
-            _ => false,
-        };
-        let is_settled =
-            |it: &Tally| it.is_classified(level) || !is_final && it.is_unanimous(level);
-        if let Some((point, _)) = bracket.into_iter().find(|(_, tally)| !is_settled(tally)) {
-            return Some(vec![*point; 2]);
+            .range(after_low..)
+            .next()
+            .map(|(point, _)| *point);
+
+        let new_point = self.next_point_between(low, high);
+        let is_final = new_point.is_none();
+        for side in [low, high] {
+            let Some(point) = side else {
+                continue;
+            };
+            let tally = self.tally(point);
+            let is_settled = tally.is_classified(level) || (!is_final && tally.is_unanimous(level));
+            if !is_settled {
+                return Some(vec![point; BATCH_SAMPLES]);
+            }
         }
-        let point = match (low, self.tallies.keys().next()) {
-            (Some(low), _) => {
-                let (high, _) = self.tallies.range(low + 1..).next()?;
-                (high - low > 1).then(|| low.midpoint(*high))?
+
+        new_point.map(|point| vec![point; INITIAL_SAMPLES as usize])
+    }
+
+    /// Returns the point that narrows down a crossing, or `None` if no point is left to try.
+    fn next_point_between(&self, low: Option<u64>, high: Option<u64>) -> Option<u64> {
+        match (low, high) {
+            (None, None) => Some(self.end),
+            // Exponential search.
+            (None, Some(high)) if high > 0 => {
+                let distance = ((self.end - high) * STRIDE_FACTOR).max(MIN_STRIDE);
+                Some(self.end.saturating_sub(distance))
             }
-            (None, Some(0)) => return None,
-            (None, Some(first)) => {
-                let distance = ((self.end - first) * STRIDE_FACTOR).max(MIN_STRIDE);
-                self.end.saturating_sub(distance)
-            }
-            (None, None) => self.end,
-        };
-        Some(vec![point; INITIAL_SAMPLES as usize])
+            // Bisection.
+            (Some(low), Some(high)) if high - low > 1 => Some(low.midpoint(high)),
+            _ => None,
+        }
     }
 
     /// Returns the rise to report.
-    fn best_rise(&self, evidence: Evidence) -> Option<(u64, u64)> {
-        let early = |level| self.early_turning_point(level, evidence);
-        LEVELS.into_iter().find_map(early).or_else(|| {
-            let mut levels = LEVELS
-                .into_iter()
-                .rev()
-                .filter(|_| !self.is_always_likely());
-            levels.find_map(|level| self.narrowest_rise(level, evidence))
-        })
+    fn best_rise(&self, evidence: Evidence) -> Option<Rise> {
+        for level in LEVELS {
+            if let Some(rise) = self.early_turning_point(level, evidence) {
+                return Some(rise);
+            }
+        }
+
+        if self.is_always_likely() {
+            return None;
+        }
+        LEVELS
+            .into_iter()
+            .rev()
+            .find_map(|level| self.narrowest_rise(level, evidence))
     }
 
     /// Returns the rise through `level` if it is sudden and precedes the violation.
-    fn early_turning_point(&self, level: f64, evidence: Evidence) -> Option<(u64, u64)> {
-        let rise = self.narrowest_rise(level, evidence)?;
-        (self.is_sudden(rise) && rise.1 < self.violation).then_some(rise)
+    fn early_turning_point(&self, level: f64, evidence: Evidence) -> Option<Rise> {
+        self.narrowest_rise(level, evidence)
+            .filter(|rise| self.is_sudden(*rise) && rise.last < self.violation)
     }
 
     /// Returns the closest pair of points around the last crossing of `level` whose failure rate
     /// rises clearly.
-    fn narrowest_rise(&self, level: f64, evidence: Evidence) -> Option<(u64, u64)> {
+    fn narrowest_rise(&self, level: f64, evidence: Evidence) -> Option<Rise> {
         let low = self.last_below(level)?;
-        let rises = self.tallies.range(..=low).filter_map(|(first, before)| {
-            let mut later = self.tallies.range(low + 1..);
-            let (last, _) = later.find(|(_, after)| before.rises_to(**after, evidence))?;
-            Some((*first, *last))
+        let rises = self.tallies.range(..=low).filter_map(|(&first, before)| {
+            let (&last, _) = self
+                .tallies
+                .range(low + 1..)
+                .find(|(_, after)| before.rises_to(**after, evidence))?;
+            Some(Rise { first, last })
         });
-        rises.min_by_key(|(first, last)| last - first)
+        rises.min_by_key(|rise| rise.width())
     }
 }

@@ -5,13 +5,12 @@ use workloads::random::Seed;
 use super::{DEFAULT_MAX_RUNS, Finding, NarrowingSearch, TurningPointSearch};
 
 const END: u64 = 10_000;
+const HORIZON_NS: u64 = 1000;
 
 /// Searches a curve with at most `max_runs` samples. Failure is certain at `END`.
 fn search(seed: u64, max_runs: u32, curve: impl Fn(u64) -> f64) -> Finding {
-    let (mut search, mut random) = (
-        TurningPointSearch::new(END, END),
-        Seed(seed).stream("outcomes"),
-    );
+    let mut search = TurningPointSearch::new(END, END);
+    let mut random = Seed(seed).stream("outcomes");
     let mut runs = 0;
     loop {
         let batch = search.next_batch();
@@ -20,7 +19,8 @@ fn search(seed: u64, max_runs: u32, curve: impl Fn(u64) -> f64) -> Finding {
             return search.finding();
         }
         for point in batch {
-            search.record(point, point == END || random.random_bool(curve(point)));
+            let has_failed = point == END || random.random_bool(curve(point));
+            search.record(point, has_failed);
         }
     }
 }
@@ -29,26 +29,46 @@ fn search(seed: u64, max_runs: u32, curve: impl Fn(u64) -> f64) -> Finding {
 #[track_caller]
 fn assert_finds(min: usize, curve: impl Fn(u64) -> f64, is_expected: impl Fn(Finding) -> bool) {
     let findings = (0..200).map(|seed| search(seed, DEFAULT_MAX_RUNS, &curve));
-    let (expected, others): (Vec<_>, Vec<_>) = findings.partition(|it| is_expected(*it));
+    let (expected, others): (Vec<_>, Vec<_>) = findings.partition(|finding| is_expected(*finding));
     assert!(expected.len() >= min, "{}: {others:?}", expected.len());
 }
 
-fn step(at: u64, before: f64, after: f64) -> impl Fn(u64) -> f64 {
-    move |point| if point < at { before } else { after }
+/// Returns a curve that jumps from `before` to `after` at the point `edge`.
+fn step(edge: u64, before: f64, after: f64) -> impl Fn(u64) -> f64 {
+    move |point| if point < edge { before } else { after }
 }
 
-fn is_exactly(at: u64) -> impl Fn(Finding) -> bool {
-    move |finding| finding == Finding::TurningPoint(at - 1, at)
+fn is_exactly(edge: u64) -> impl Fn(Finding) -> bool {
+    move |finding| finding == Finding::TurningPoint(edge - 1, edge)
 }
 
-fn contains(at: u64) -> impl Fn(Finding) -> bool {
-    move |finding| matches!(finding, Finding::TurningPoint(first, last) if first < at && at <= last)
+fn contains(edge: u64) -> impl Fn(Finding) -> bool {
+    move |finding| match finding {
+        Finding::TurningPoint(first, last) => first < edge && edge <= last,
+        _ => false,
+    }
+}
+
+/// Runs a search to its end, and returns the number of continuations. Each of them fails, at the
+/// distance from the original failure that `distance_ns` returns for its point.
+fn run_to_end(narrowing: &mut NarrowingSearch, mut distance_ns: impl FnMut(u64) -> u64) -> usize {
+    let mut runs = 0;
+    loop {
+        let batch = narrowing.next_batch();
+        if batch.is_empty() {
+            return runs;
+        }
+        runs += batch.len();
+        for point in batch {
+            narrowing.record(point, Some(distance_ns(point)));
+        }
+    }
 }
 
 #[test]
 fn finds_a_clean_step_anywhere() {
-    for at in [1, 1233, END - 1, END] {
-        assert_finds(200, step(at, 0.0, 1.0), is_exactly(at));
+    for edge in [1, 1233, END - 1, END] {
+        assert_finds(200, step(edge, 0.0, 1.0), is_exactly(edge));
     }
 }
 
@@ -79,7 +99,9 @@ fn reports_a_failure_that_is_always_likely() {
 #[test]
 fn finds_no_turning_point_on_a_slope() {
     let slope = |point| point as f64 / END as f64;
-    assert_finds(188, slope, |it| !matches!(it, Finding::TurningPoint(..)));
+    assert_finds(188, slope, |finding| {
+        !matches!(finding, Finding::TurningPoint(..))
+    });
 }
 
 #[test]
@@ -88,54 +110,62 @@ fn claims_nothing_without_confirmation() {
     assert_eq!(search(0, 30, |_| 1.0), Finding::Inconclusive);
 }
 
-/// Every continuation fails. From message 9,233, it does so close to the original failure.
+/// Searches a run in which every continuation fails. From message 9,233, it does so within
+/// `final_spread_ns` of the original failure.
+fn search_common_bug(seed: u64, horizon_ns: Option<u64>, final_spread_ns: u64) -> NarrowingSearch {
+    let mut narrowing = NarrowingSearch::new(TurningPointSearch::new(END, END), horizon_ns);
+    let mut random = Seed(seed).stream("outcomes");
+    run_to_end(&mut narrowing, |point| {
+        let spread_ns = if point < 9233 {
+            2 * HORIZON_NS
+        } else {
+            final_spread_ns
+        };
+        random.below(spread_ns)
+    });
+    narrowing
+}
+
 #[test]
 fn narrows_the_tolerance_for_a_common_bug() {
-    const HORIZON_NS: u64 = 1000;
-    let finding = |seed, horizon_ns, final_spread_ns| {
-        let mut narrowing = NarrowingSearch::new(TurningPointSearch::new(END, END), horizon_ns);
-        let mut random = Seed(seed).stream("outcomes");
-        while let batch @ [_, ..] = &narrowing.next_batch()[..] {
-            for &point in batch {
-                let spread_ns = if point < 9233 {
-                    2 * HORIZON_NS
-                } else {
-                    final_spread_ns
-                };
-                narrowing.record(point, Some(random.below(spread_ns)));
-            }
-        }
-        (narrowing.search.finding(), narrowing.tolerance_ns)
-    };
     // The search must use the narrowest tolerance that still counts the failures after the rise.
     for tolerance_ns in [HORIZON_NS / 5, HORIZON_NS / 25] {
-        let expected = (Finding::TurningPoint(9232, 9233), Some(tolerance_ns));
-        let is_found = |seed: &u64| finding(*seed, Some(HORIZON_NS), tolerance_ns) == expected;
-        let found = (0..100).filter(is_found).count();
+        let mut found = 0;
+        for seed in 0..100 {
+            let narrowing = search_common_bug(seed, Some(HORIZON_NS), tolerance_ns);
+            if narrowing.search.finding() == Finding::TurningPoint(9232, 9233)
+                && narrowing.tolerance_ns == Some(tolerance_ns)
+            {
+                found += 1;
+            }
+        }
         assert!(found >= 95, "{tolerance_ns} ns: {found} of 100");
     }
-    assert_eq!(finding(0, None, 100), (Finding::LikelyFromStart, None));
+
+    let without_horizon = search_common_bug(0, None, 100);
+    assert_eq!(without_horizon.search.finding(), Finding::LikelyFromStart);
+    assert_eq!(without_horizon.tolerance_ns, None);
 }
 
 /// The rate rises evenly at the first tolerance, and in one step at the second.
 #[test]
 fn narrows_the_tolerance_again_if_the_rise_is_gradual() {
-    let is_found = |seed: &u64| {
-        let mut narrowing = NarrowingSearch::new(TurningPointSearch::new(END, END), Some(1000));
-        let (mut random, mut runs) = (Seed(*seed).stream("outcomes"), 0);
-        while let batch @ [_, ..] = &narrowing.next_batch()[..] {
-            runs += batch.len();
-            for &point in batch {
-                let distance_ns = match point {
-                    9233.. => 0,
-                    _ if random.below(9233) < point => 100,
-                    _ => 500,
-                };
-                narrowing.record(point, Some(distance_ns));
+    let mut found = 0;
+    for seed in 0..200 {
+        let mut narrowing =
+            NarrowingSearch::new(TurningPointSearch::new(END, END), Some(HORIZON_NS));
+        let mut random = Seed(seed).stream("outcomes");
+        let runs = run_to_end(&mut narrowing, |point| {
+            if point >= 9233 {
+                return 0;
             }
+            let is_close = random.below(9233) < point;
+            if is_close { 100 } else { 500 }
+        });
+
+        if runs <= 180 && narrowing.search.finding() == Finding::TurningPoint(9232, 9233) {
+            found += 1;
         }
-        runs <= 180 && narrowing.search.finding() == Finding::TurningPoint(9232, 9233)
-    };
-    let found = (0..200).filter(is_found).count();
+    }
     assert!(found >= 160, "{found} of 200");
 }

@@ -26,7 +26,9 @@ pub struct ReplayContext {
 
 impl ReplayContext {
     fn is_same_verdict(&self) -> bool {
-        self.verdicts.as_ref().is_none_or(|(was, is)| was == is)
+        self.verdicts
+            .as_ref()
+            .is_none_or(|(recorded, replayed)| recorded == replayed)
     }
 }
 
@@ -39,29 +41,30 @@ pub fn is_reproduced(comparison: &Comparison, context: &ReplayContext) -> bool {
 /// Formats the outcome of a replay as a multi-line report.
 #[must_use]
 pub fn format_report(comparison: &Comparison, context: &ReplayContext) -> String {
-    let mut text = context
-        .retest
-        .map(|it| it.headline(context.is_program_changed, context.nearby))
-        .unwrap_or_default();
+    let mut text = String::new();
+    if let Some(retest) = context.retest {
+        text += &retest.headline(context.is_program_changed, context.nearby);
+    }
     text += &match comparison {
         Comparison::Identical {
             lines,
             hash,
-            truncated: cut_off,
-        } => format_identical(*lines, hash, *cut_off),
+            truncated,
+        } => format_identical(*lines, hash, *truncated),
         Comparison::Diverged(divergence) => format_divergence(divergence, context.retest.is_some()),
     };
-    let same_journal = matches!(comparison, Comparison::Identical { .. });
-    let same_verdict = context.is_same_verdict();
-    if !same_verdict && !context.nearby.has_failed {
-        let (was, is) = context.verdicts.clone().unwrap_or_default();
+
+    if let Some((recorded, replayed)) = &context.verdicts
+        && recorded != replayed
+        && !context.nearby.has_failed
+    {
         let _ = write!(
             text,
-            "\nThe verdict differs:\n  recorded  {was}\n  replayed  {is}\n"
+            "\nThe verdict differs:\n  recorded  {recorded}\n  replayed  {replayed}\n"
         );
     }
-    if !same_journal || !same_verdict || context.is_program_changed {
-        text.push_str(&format_possible_causes(context));
+    if !is_reproduced(comparison, context) || context.is_program_changed {
+        text += &format_possible_causes(context);
     }
     text
 }
@@ -78,14 +81,6 @@ fn format_identical(lines: u64, hash: &str, truncated: bool) -> String {
 }
 
 fn format_divergence(divergence: &Divergence, is_expected: bool) -> String {
-    let Divergence {
-        line,
-        time_ns,
-        first,
-        second,
-        endpoints: about,
-        context: before,
-    } = divergence;
     let prefix = if is_expected {
         ""
     } else {
@@ -93,29 +88,38 @@ fn format_divergence(divergence: &Divergence, is_expected: bool) -> String {
     };
     let mut text = format!(
         "{prefix}The first difference is in journal line {}, at {}:\n\n",
-        format_thousands(*line),
-        format_seconds(*time_ns)
+        format_thousands(divergence.line),
+        format_seconds(divergence.time_ns)
     );
-    let [first, second] = [first, second].map(|line| match line {
-        Some(line) => line.to_string(),
-        None => "(end of journal)".to_owned(),
-    });
-    let at = common_prefix_len(&first, &second);
-    let (first, column) = excerpt(&first, at);
-    let (second, _) = excerpt(&second, at);
-    let _ = writeln!(text, "  recorded  {first}\n  replayed  {second}");
+
+    let recorded_line = line_or_end(divergence.first.as_ref());
+    let replayed_line = line_or_end(divergence.second.as_ref());
+    let offset = common_prefix_len(&recorded_line, &replayed_line);
+    let (recorded, column) = excerpt(&recorded_line, offset);
+    let (replayed, _) = excerpt(&replayed_line, offset);
+    let _ = writeln!(text, "  recorded  {recorded}\n  replayed  {replayed}");
     let _ = writeln!(text, "            {}^", " ".repeat(column));
-    if !before.is_empty() {
+
+    if !divergence.context.is_empty() {
         let _ = writeln!(
             text,
             "\nPreceding events involving {} (identical in both runs):\n",
-            about.join(" and ")
+            divergence.endpoints.join(" and ")
         );
-        for line in before {
-            let _ = writeln!(text, "  {}", excerpt(line, 0).0);
+        for line in &divergence.context {
+            let (line_start, _) = excerpt(line, 0);
+            let _ = writeln!(text, "  {line_start}");
         }
     }
     text
+}
+
+/// Formats a journal line, or a placeholder if the journal has ended.
+fn line_or_end(line: Option<&impl ToString>) -> String {
+    match line {
+        Some(line) => line.to_string(),
+        None => "(end of journal)".to_owned(),
+    }
 }
 
 fn format_possible_causes(context: &ReplayContext) -> String {
@@ -136,6 +140,7 @@ fn format_possible_causes(context: &ReplayContext) -> String {
             }
         }
     }
+
     if !context.warnings.is_empty() {
         text.push_str("\nWarnings from the run:\n");
         for warning in &context.warnings {
@@ -146,6 +151,10 @@ fn format_possible_causes(context: &ReplayContext) -> String {
 }
 
 /// Returns the length of the common prefix of two strings, in characters.
-fn common_prefix_len(a: &str, b: &str) -> usize {
-    a.chars().zip(b.chars()).take_while(|(x, y)| x == y).count()
+fn common_prefix_len(first: &str, second: &str) -> usize {
+    first
+        .chars()
+        .zip(second.chars())
+        .take_while(|(left, right)| left == right)
+        .count()
 }

@@ -57,8 +57,10 @@ impl RetestOutcome {
         } else {
             "The replay diverged"
         };
-        let search = nearby.describe().map_or(String::new(), |it| it + "\n");
-        format!("{cause}, and {outcome}.\n{search}")
+        match nearby.describe() {
+            Some(search) => format!("{cause}, and {outcome}.\n{search}\n"),
+            None => format!("{cause}, and {outcome}.\n"),
+        }
     }
 }
 
@@ -77,30 +79,38 @@ impl NearbySchedules {
     /// Returns a sentence about the search, if there was one.
     #[must_use]
     pub fn describe(self) -> Option<String> {
-        let outcome = match self.undecided {
-            _ if self.has_failed => {
-                "the last one fails, although the recorded one passes".to_owned()
-            }
-            0 => "none fails".to_owned(),
-            count => format!("none fails, but {count} had the result UNKNOWN"),
+        if self.tried == 0 {
+            return None;
+        }
+
+        let outcome = if self.has_failed {
+            "the last one fails, although the recorded one passes".to_owned()
+        } else if self.undecided == 0 {
+            "none fails".to_owned()
+        } else {
+            format!("none fails, but {} had the result UNKNOWN", self.undecided)
         };
-        let tried = pluralize(self.tried, "nearby schedule");
-        (self.tried > 0).then(|| format!("Tried {tried} with the same faults: {outcome}."))
+        let schedules = pluralize(self.tried, "nearby schedule");
+        Some(format!(
+            "Tried {schedules} with the same faults: {outcome}."
+        ))
     }
 }
 
 /// Returns a (check name, anomaly type) pair for each failure. The type is `None` for a failed
 /// check that lists no anomalies.
 fn failures(run: &VerdictDocument) -> BTreeSet<(&str, Option<&str>)> {
-    let mut all = BTreeSet::new();
-    for check in run.checks.iter().filter(|c| c.verdict == Verdict::Invalid) {
-        all.extend(
-            check
-                .anomalies
-                .iter()
-                .map(|a| (&*check.name, Some(a.kind.as_str()))),
-        );
-        all.extend(check.anomalies.is_empty().then_some((&*check.name, None)));
+    let mut failures = BTreeSet::new();
+    for check in &run.checks {
+        if check.verdict != Verdict::Invalid {
+            continue;
+        }
+        for anomaly in &check.anomalies {
+            failures.insert((check.name.as_str(), Some(anomaly.kind.as_str())));
+        }
+        if check.anomalies.is_empty() {
+            failures.insert((check.name.as_str(), None));
+        }
     }
-    all
+    failures
 }

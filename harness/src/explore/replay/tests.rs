@@ -38,14 +38,17 @@ fn write_journal(last: &str, extra_lines: &[Event]) -> (tempfile::TempDir, RunDi
             ..sent
         }));
     }
-    extra_lines.iter().for_each(|event| writer.on_event(event));
+    for event in extra_lines {
+        writer.on_event(event);
+    }
+
     assert!(writer.finish().first_error.is_none());
     (temp_dir, dir)
 }
 
-fn compare_runs(a: &RunDir, b: &RunDir) -> Comparison {
-    let mut first = a.read_journal().expect("a journal");
-    let mut second = b.read_journal().expect("a journal");
+fn compare_runs(recorded: &RunDir, replayed: &RunDir) -> Comparison {
+    let mut first = recorded.read_journal().expect("a journal");
+    let mut second = replayed.read_journal().expect("a journal");
     compare_journals(&mut first, &mut second).expect("readable")
 }
 
@@ -61,10 +64,10 @@ fn node_killed_line() -> Event {
 
 #[test]
 fn identical_journals_report_file_hash() {
-    let (_a, a) = write_journal(GOSSIP, &[]);
-    let (_b, b) = write_journal(GOSSIP, &[]);
-    let comparison = compare_runs(&a, &b);
-    let file = a.path().join(results::run_dir::JOURNAL_FILE);
+    let (_recorded_dir, recorded) = write_journal(GOSSIP, &[]);
+    let (_replayed_dir, replayed) = write_journal(GOSSIP, &[]);
+    let comparison = compare_runs(&recorded, &replayed);
+    let file = recorded.path().join(results::run_dir::JOURNAL_FILE);
     let hash = results::run_dir::hash_journal(&file).expect("a hash");
     assert_eq!(
         comparison,
@@ -74,6 +77,7 @@ fn identical_journals_report_file_hash() {
             truncated: false
         }
     );
+
     let text = format_report(&comparison, &ReplayContext::default());
     assert!(
         text.starts_with("The replay is identical: 60 journal lines, hash blake3:"),
@@ -83,8 +87,8 @@ fn identical_journals_report_file_hash() {
 
 #[test]
 fn divergence_shows_context_and_changes() {
-    let (_a, a) = write_journal(GOSSIP, &[]);
-    let (_b, b) = write_journal(r#"{"type":"gossip","ids":[30,29]}"#, &[]);
+    let (_recorded_dir, recorded) = write_journal(GOSSIP, &[]);
+    let (_replayed_dir, replayed) = write_journal(r#"{"type":"gossip","ids":[30,29]}"#, &[]);
     let context = ReplayContext {
         changes: Some(vec![
             "the program changed: /home/ada/node.py was 1a1a1a1a1a1a (1234 bytes) and is now \
@@ -100,23 +104,25 @@ fn divergence_shows_context_and_changes() {
             "invalid: an add is lost".to_owned(),
         )),
     };
-    insta::assert_snapshot!(format_report(&compare_runs(&a, &b), &context));
+    insta::assert_snapshot!(format_report(&compare_runs(&recorded, &replayed), &context));
 }
 
 #[test]
 fn extra_line_in_either_journal_diverges() {
-    let (_a, short) = write_journal(GOSSIP, &[]);
-    let (_b, long) = write_journal(GOSSIP, &[node_killed_line()]);
+    let (_short_dir, short) = write_journal(GOSSIP, &[]);
+    let (_long_dir, long) = write_journal(GOSSIP, &[node_killed_line()]);
     let context = ReplayContext {
         changes: Some(vec![]),
         warnings: vec!["n1: it spins without system calls".to_owned()],
         ..ReplayContext::default()
     };
     insta::assert_snapshot!(format_report(&compare_runs(&short, &long), &context));
+
     let Comparison::Diverged(divergence) = compare_runs(&long, &short) else {
         panic!("journals of different lengths should diverge");
     };
-    assert_eq!((divergence.line, divergence.second), (61, None));
+    assert_eq!(divergence.line, 61);
+    assert_eq!(divergence.second, None);
 }
 
 #[test]
@@ -128,26 +134,24 @@ fn long_line_is_excerpted_around_difference() {
             "y".repeat(400)
         )
     };
-    let (_a, a) = write_journal(&body("1"), &[]);
-    let (_b, b) = write_journal(&body("2"), &[]);
+    let (_recorded_dir, recorded) = write_journal(&body("1"), &[]);
+    let (_replayed_dir, replayed) = write_journal(&body("2"), &[]);
     insta::assert_snapshot!(format_report(
-        &compare_runs(&a, &b),
+        &compare_runs(&recorded, &replayed),
         &ReplayContext::default()
     ));
 }
 
 #[test]
 fn truncated_journal_is_compared_as_prefix() {
-    let (_a, a) = write_journal(GOSSIP, &[]);
-    let (_b, b) = write_journal(GOSSIP, &[]);
-    let file = a.path().join(results::run_dir::JOURNAL_FILE);
+    let (_recorded_dir, recorded) = write_journal(GOSSIP, &[]);
+    let (_replayed_dir, replayed) = write_journal(GOSSIP, &[]);
+    let file = recorded.path().join(results::run_dir::JOURNAL_FILE);
     let bytes = std::fs::read(&file).expect("read");
     std::fs::write(&file, &bytes[..bytes.len() - 12]).expect("written");
-    let Comparison::Identical {
-        truncated: cut_off, ..
-    } = compare_runs(&a, &b)
-    else {
+
+    let Comparison::Identical { truncated, .. } = compare_runs(&recorded, &replayed) else {
         panic!("the truncated journal should match as a prefix");
     };
-    assert!(cut_off);
+    assert!(truncated);
 }

@@ -43,8 +43,10 @@ impl FailureSignature {
     /// Returns the signature of the worst finding, or `None` if no check failed.
     #[must_use]
     pub fn from_checks(checks: &[CheckResult]) -> Option<Self> {
-        let check =
-            VerdictDocument::primary_failure(checks).filter(|it| it.verdict == Verdict::Invalid)?;
+        let check = VerdictDocument::primary_failure(checks)?;
+        if check.verdict != Verdict::Invalid {
+            return None;
+        }
         Some(Self {
             check: check.name.clone(),
             anomaly: first_anomaly_kind(check),
@@ -55,7 +57,7 @@ impl FailureSignature {
     #[must_use]
     pub fn matches(&self, checks: &[CheckResult]) -> bool {
         let same_kind = |check: &CheckResult| match &self.anomaly {
-            Some(kind) => check.anomalies.iter().any(|a| a.kind == *kind),
+            Some(kind) => check.anomalies.iter().any(|anomaly| anomaly.kind == *kind),
             None => true,
         };
         checks.iter().any(|check| {
@@ -65,7 +67,7 @@ impl FailureSignature {
 }
 
 fn first_anomaly_kind(check: &CheckResult) -> Option<AnomalyKind> {
-    check.anomalies.first().map(|a| a.kind)
+    check.anomalies.first().map(|anomaly| anomaly.kind)
 }
 
 impl fmt::Display for FailureSignature {

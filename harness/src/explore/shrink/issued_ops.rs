@@ -31,6 +31,7 @@ impl<'a> OperationCollector<'a> {
         if op.is_final {
             return;
         }
+
         // A client's process id only ever increases by the number of clients, so the remainder
         // identifies the client.
         let client = (op.process % self.counts.len() as u64) as usize;

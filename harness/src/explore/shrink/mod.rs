@@ -57,8 +57,9 @@ pub struct StepSummary {
 /// A search for the smallest plan that reproduces a failure.
 #[derive(Debug)]
 pub struct Shrinker {
-    /// The original plan and the number of operations that its run issued.
-    original: (Plan, usize),
+    original: Plan,
+    /// The number of operations that the run of the original plan issued.
+    original_operation_count: usize,
     best: Plan,
     operations: Vec<OperationId>,
     /// Hashes of the plans that did not reproduce the failure.
@@ -75,7 +76,8 @@ impl Shrinker {
     #[must_use]
     pub fn new(plan: Plan, operations: Vec<OperationId>) -> Self {
         Self {
-            original: (plan.clone(), operations.len()),
+            original: plan.clone(),
+            original_operation_count: operations.len(),
             best: plan,
             operations,
             passed: BTreeSet::new(),
@@ -100,14 +102,19 @@ impl Shrinker {
     pub fn shrink(&mut self, mut run: impl FnMut(&Plan, &Self) -> Option<TrialOutcome>) -> bool {
         loop {
             let before = self.best.clone();
-            for (at, step) in ShrinkStep::VARIANTS.iter().copied().enumerate() {
-                let (best, operations) = (self.best.clone(), self.operations.clone());
+            for (step_index, step) in ShrinkStep::VARIANTS.iter().enumerate() {
+                let best = self.best.clone();
+                let operations = self.operations.clone();
                 step.reduce(&best, &operations, &mut |edit| {
-                    self.try_candidate(edit(&self.best), at, &mut run)
+                    self.try_candidate(edit(&self.best), step_index, &mut run)
                 });
             }
-            if self.is_cancelled || self.best == before {
-                return !self.is_cancelled;
+
+            if self.is_cancelled {
+                return false;
+            }
+            if self.best == before {
+                return true;
             }
         }
     }
@@ -116,42 +123,47 @@ impl Shrinker {
     fn try_candidate(
         &mut self,
         plan: Plan,
-        step: usize,
+        step_index: usize,
         run: &mut dyn FnMut(&Plan, &Self) -> Option<TrialOutcome>,
     ) -> bool {
-        if self.is_cancelled || plan == self.best || self.passed.contains(&plan_hash(&plan)) {
-            return plan == self.best;
+        if plan == self.best {
+            return true;
         }
-        if !self.premises.hold(&self.original.0, &plan) {
+        if self.is_cancelled
+            || self.passed.contains(&plan_hash(&plan))
+            || !self.premises.hold(&self.original, &plan)
+        {
             return false;
         }
-        let trial = run(&plan, self);
-        self.is_cancelled = trial.is_none();
-        self.runs[step] += u32::from(trial.is_some());
-        match trial {
+
+        let Some(outcome) = run(&plan, self) else {
+            self.is_cancelled = true;
+            return false;
+        };
+        self.runs[step_index] += 1;
+
+        match outcome {
             // With fewer faults, fewer requests time out, and the clients get further.
-            Some(TrialOutcome::Reproduced(operations))
-                if operations.len() > self.max_operations() =>
-            {
+            TrialOutcome::Reproduced(operations) if operations.len() > self.max_operations() => {
                 self.passed.insert(plan_hash(&plan));
-                self.try_candidate(plan.with_operations(&self.operations), step, run)
+                self.try_candidate(plan.with_operations(&self.operations), step_index, run)
             }
-            Some(TrialOutcome::Reproduced(operations)) => {
-                (self.best, self.operations) = (plan, operations);
+            TrialOutcome::Reproduced(operations) => {
+                self.best = plan;
+                self.operations = operations;
                 true
             }
-            Some(TrialOutcome::NotReproduced) => {
+            TrialOutcome::NotReproduced => {
                 self.passed.insert(plan_hash(&plan));
                 false
             }
-            None => false,
         }
     }
 
     /// Returns the number of operations above which a failing candidate is not an improvement.
     #[must_use]
     pub fn max_operations(&self) -> usize {
-        self.original.1
+        self.original_operation_count
     }
 
     /// Returns the smallest failing plan found so far.
@@ -169,23 +181,22 @@ impl Shrinker {
     /// Returns the sizes of the original plan and of the smallest plan found so far.
     #[must_use]
     pub fn sizes(&self) -> (PlanSize, PlanSize) {
-        let (plan, operations) = &self.original;
-        (
-            PlanSize::new(plan, *operations),
-            PlanSize::new(&self.best, self.operations.len()),
-        )
+        let original = PlanSize::new(&self.original, self.original_operation_count);
+        let smallest = PlanSize::new(&self.best, self.operations.len());
+        (original, smallest)
     }
 
     /// Returns a summary of each step that ran at least one plan.
     #[must_use]
     pub fn step_summaries(&self) -> Vec<StepSummary> {
-        let tried = ShrinkStep::VARIANTS.iter().copied().zip(self.runs);
-        let (first, operations) = &self.original;
-        tried
+        ShrinkStep::VARIANTS
+            .iter()
+            .copied()
+            .zip(self.runs)
             .filter(|(_, runs)| *runs > 0)
             .map(|(step, runs)| StepSummary {
                 step: step.into(),
-                from: step.format_size(first, *operations),
+                from: step.format_size(&self.original, self.original_operation_count),
                 to: step.format_size(&self.best, self.operations.len()),
                 runs,
             })

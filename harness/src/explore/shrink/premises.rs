@@ -24,28 +24,42 @@ pub(super) enum Premises {
 impl Premises {
     /// Returns the premises of the check with this name.
     pub(super) fn of_check(plan: &Plan, name: &str) -> Self {
-        let scenario = resolve_scenario(&plan.options).ok();
-        match scenario.and_then(|it| it.checks.iter().find(|check| check.name == name)) {
-            None => Self::None,
-            Some(check) if check.is_negated || matches!(check.target, CheckTarget::Traffic(_)) => {
-                Self::Scenario
-            }
-            Some(_) => Self::PermanentFaults,
+        let Ok(scenario) = resolve_scenario(&plan.options) else {
+            return Self::None;
+        };
+        let Some(check) = scenario.checks.iter().find(|check| check.name == name) else {
+            return Self::None;
+        };
+
+        if check.is_negated || matches!(check.target, CheckTarget::Traffic(_)) {
+            Self::Scenario
+        } else {
+            Self::PermanentFaults
         }
     }
 
     /// Returns whether `candidate` keeps the premises of `original`.
     pub(super) fn hold(self, original: &Plan, candidate: &Plan) -> bool {
-        let keeps = |is_premise: fn(&PlannedFault) -> bool| {
-            let mut premises = original.faults.iter().filter(|fault| is_premise(fault));
-            premises.all(|fault| candidate.faults.contains(fault))
-        };
+        if self == Self::None {
+            return true;
+        }
+
         let keeps_load = candidate.omitted_ops == original.omitted_ops
             && candidate.options.time_limit >= original.options.time_limit;
+        let keeps_faults = original
+            .faults
+            .iter()
+            .filter(|fault| self.include(fault))
+            .all(|fault| candidate.faults.contains(fault));
+        keeps_load && keeps_faults
+    }
+
+    /// Returns whether `fault` is one of the premises.
+    fn include(self, fault: &PlannedFault) -> bool {
         match self {
-            Self::None => true,
-            Self::PermanentFaults => keeps_load && keeps(|fault| fault.until == Until::RunEnds),
-            Self::Scenario => keeps_load && keeps(|fault| fault.is_scheduled),
+            Self::None => false,
+            Self::PermanentFaults => fault.until == Until::RunEnds,
+            Self::Scenario => fault.is_scheduled,
         }
     }
 }

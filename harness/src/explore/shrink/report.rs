@@ -25,44 +25,52 @@ pub fn format_report(shrinker: &Shrinker, complete: bool, style: Style) -> Strin
 
 /// Formats the faults of a plan, one per line. Returns an empty string if there are none.
 fn format_remaining_faults(plan: &Plan) -> String {
-    let seconds = |ns: u64| format!("{:.3} s", ns as f64 / 1e9);
-    let line = |f: &PlannedFault| {
-        let begin = match &f.trigger {
-            Trigger::After(it) => format!("after {}", pluralize(it.count, "response")),
-            Trigger::Sync { number, .. } if f.begin_ns == 0 => format!("sync {number}"),
-            Trigger::Sync { number, .. } => format!("sync {number} after {}", seconds(f.begin_ns)),
-            Trigger::Message(_) => format!("a rare message after {}", seconds(f.begin_ns)),
-            Trigger::Packet { number, .. } => format!("packet {number}"),
-            Trigger::Task(_) => "the start of a task".to_owned(),
-            Trigger::Recovery { .. } => "the final phase".to_owned(),
-            Trigger::Boot | Trigger::MainPhase => seconds(f.begin_ns),
-        };
-        let end = match &f.until {
-            Until::After(it) => format!("after {}", pluralize(it.count, "response")),
-            Until::TaskEnds => "its end".to_owned(),
-            Until::RunEnds => "the end".to_owned(),
-            Until::Elapsed if matches!(f.trigger, Trigger::After(_)) => {
-                format!("{} later", seconds(f.end_ns))
-            }
-            Until::Recovery
-                if matches!(
-                    f.trigger,
-                    Trigger::Sync { .. } | Trigger::Message(_) | Trigger::Packet { .. }
-                ) =>
-            {
-                format!("{} later", seconds(f.end_ns - f.begin_ns))
-            }
-            Until::Elapsed | Until::Recovery => seconds(f.end_ns),
-        };
-        format!("  {begin} to {end}  {}\n", plan.fault_spec(f))
-    };
-    let lines: String = plan.faults.iter().map(line).collect();
-    match lines.is_empty() {
-        true => lines,
-        false => format!(
-            "\nRemaining faults (times are relative to the start of the workload):\n{lines}"
-        ),
+    if plan.faults.is_empty() {
+        return String::new();
     }
+
+    let mut text =
+        "\nRemaining faults (times are relative to the start of the workload):\n".to_owned();
+    for fault in &plan.faults {
+        let start = describe_start(fault);
+        let end = describe_end(fault);
+        text += &format!("  {start} to {end}  {}\n", plan.fault_spec(fault));
+    }
+    text
+}
+
+/// Describes the time or the event at which a fault starts.
+fn describe_start(fault: &PlannedFault) -> String {
+    let time = format_time(fault.begin_ns);
+    match &fault.trigger {
+        Trigger::After(responses) => format!("after {}", pluralize(responses.count, "response")),
+        Trigger::Sync { number, .. } if fault.begin_ns == 0 => format!("sync {number}"),
+        Trigger::Sync { number, .. } => format!("sync {number} after {time}"),
+        Trigger::Message(_) => format!("a rare message after {time}"),
+        Trigger::Packet { number, .. } => format!("packet {number}"),
+        Trigger::Task(_) => "the start of a task".to_owned(),
+        Trigger::Recovery { .. } => "the final phase".to_owned(),
+        Trigger::Boot | Trigger::MainPhase => time,
+    }
+}
+
+/// Describes the time or the event at which a fault ends.
+fn describe_end(fault: &PlannedFault) -> String {
+    match (&fault.until, &fault.trigger) {
+        (Until::After(responses), _) => format!("after {}", pluralize(responses.count, "response")),
+        (Until::TaskEnds, _) => "its end".to_owned(),
+        (Until::RunEnds, _) => "the end".to_owned(),
+        (Until::Elapsed, Trigger::After(_)) => format!("{} later", format_time(fault.end_ns)),
+        (Until::Recovery, Trigger::Sync { .. } | Trigger::Message(_) | Trigger::Packet { .. }) => {
+            format!("{} later", format_time(fault.end_ns - fault.begin_ns))
+        }
+        (Until::Elapsed | Until::Recovery, _) => format_time(fault.end_ns),
+    }
+}
+
+/// Formats a time in seconds, with three decimals.
+fn format_time(time_ns: u64) -> String {
+    format!("{:.3} s", time_ns as f64 / 1e9)
 }
 
 fn format_summary(shrinker: &Shrinker, complete: bool) -> String {
@@ -82,22 +90,30 @@ fn format_summary(shrinker: &Shrinker, complete: bool) -> String {
 /// Builds the contents of `shrink.json`.
 #[must_use]
 pub fn to_json(shrinker: &Shrinker, verdict: &VerdictDocument) -> Value {
-    let size = |s: PlanSize| {
-        json!({
-            "operations": s.operations, "faults": s.faults, "nodes": s.nodes,
-            "time_limit_s": s.time_limit_s,
-        })
-    };
-    let row = |r: StepSummary| json!({"step": r.step, "from": r.from, "to": r.to, "runs": r.runs});
+    let steps: Vec<Value> = shrinker
+        .step_summaries()
+        .iter()
+        .map(|row| json!({"step": row.step, "from": row.from, "to": row.to, "runs": row.runs}))
+        .collect();
     let (from, to) = shrinker.sizes();
     json!({
         "schema": "splitbrain/shrink/1",
-        "from": size(from),
-        "to": size(to),
+        "from": size_to_json(from),
+        "to": size_to_json(to),
         "runs": shrinker.run_count(),
-        "tried": shrinker.step_summaries().into_iter().map(row).collect::<Vec<_>>(),
+        "tried": steps,
         "replay": verdict.replay,
         "run_dir": verdict.run_dir,
+    })
+}
+
+/// Converts a size to its form in `shrink.json`.
+fn size_to_json(size: PlanSize) -> Value {
+    json!({
+        "operations": size.operations,
+        "faults": size.faults,
+        "nodes": size.nodes,
+        "time_limit_s": size.time_limit_s,
     })
 }
 
@@ -120,8 +136,10 @@ mod tests {
         };
         let plan =
             Plan::generate(vec!["node".to_owned()], Seed(3), options).expect("valid options");
+
         let mut shrinker = Shrinker::new(plan, vec![(0, 0), (1, 0)]);
         insta::assert_snapshot!(format_summary(&shrinker, true));
+
         assert!(shrinker.shrink(|_, _| Some(TrialOutcome::NotReproduced)));
         let faults = format_remaining_faults(shrinker.best());
         assert!(faults.contains("Remaining faults"), "{faults}");
@@ -129,11 +147,12 @@ mod tests {
             format_remaining_faults(&shrinker.best().with_faults(Vec::new())),
             ""
         );
+
         let mut shrinker = Shrinker::new(shrinker.best().clone(), vec![(0, 0), (1, 0)]);
-        let once = |_: &Plan, state: &Shrinker| {
+        let cancel_after_one_run = |_: &Plan, state: &Shrinker| {
             (state.run_count() == 0).then(|| TrialOutcome::Reproduced(vec![(0, 0)]))
         };
-        assert!(!shrinker.shrink(once));
+        assert!(!shrinker.shrink(cancel_after_one_run));
         insta::assert_snapshot!(format_summary(&shrinker, false));
     }
 }

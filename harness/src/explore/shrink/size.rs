@@ -39,9 +39,9 @@ impl PlanSize {
 
 impl fmt::Display for PlanSize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let count = |n: usize, noun: &str| match n {
+        let count = |number: usize, noun: &str| match number {
             0 => format!("no {noun}s"),
-            _ => pluralize(n, noun),
+            _ => pluralize(number, noun),
         };
         write!(
             f,
@@ -80,6 +80,6 @@ pub(super) fn describe_network(plan: &Plan) -> String {
 }
 
 /// Formats seconds with at most three decimals.
-fn format_seconds(s: f64) -> String {
-    format!("{} s", (s * 1000.0).round() / 1000.0)
+fn format_seconds(seconds: f64) -> String {
+    format!("{} s", (seconds * 1000.0).round() / 1000.0)
 }

@@ -14,7 +14,7 @@ use crate::plan::Plan;
 /// Nodes come first, because almost any subset of nodes reproduces the failure while many faults
 /// and operations remain. The next steps make later runs cheaper. Operations come before fault
 /// durations because there are more of them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr, VariantArray)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, VariantArray)]
 #[strum(serialize_all = "lowercase")]
 pub(super) enum ShrinkStep {
     Nodes,
@@ -50,6 +50,10 @@ impl ShrinkStep {
 
 /// Minimum duration of the main phase. A shorter run would not be easier to understand.
 const MIN_TIME_LIMIT_MS: u64 = 10;
+/// The number of equal units by which the time limit is reduced.
+const TIME_LIMIT_PARTS: u64 = 16;
+/// The number of equal units by which the duration of a fault is reduced.
+const FAULT_DURATION_PARTS: u64 = 4;
 
 /// Simplifications of the network, starting with the most aggressive.
 const NETWORK_REDUCTIONS: &[fn(&Plan) -> Plan] = &[
@@ -70,16 +74,13 @@ impl ShrinkStep {
             Self::Faults => shrink_list(&plan.faults, |faults| {
                 fails(&|plan| plan.with_faults(faults.to_vec()))
             }),
-            // The tables of a scenario refer to its nodes.
-            Self::Nodes if !resolve_scenario(&plan.options).is_ok_and(|it| it.text.is_none()) => {}
-            // The nodes that stay broken must remain a minority.
-            Self::Nodes if plan.options.liveness == Some(Liveness::Majority) => {}
+            Self::Nodes if !can_remove_nodes(plan) => {}
             Self::Nodes => shrink_number(1, plan.layout.ids.len() as u64, u64::MAX, |count| {
                 fails(&|plan| plan.with_node_count(count as usize))
             }),
             Self::TimeLimit => {
                 let limit_ms = (plan.options.time_limit * 1000.0).ceil() as u64;
-                shrink_number(MIN_TIME_LIMIT_MS, limit_ms, 16, |limit_ms| {
+                shrink_number(MIN_TIME_LIMIT_MS, limit_ms, TIME_LIMIT_PARTS, |limit_ms| {
                     fails(&|plan| plan.with_time_limit_ms(limit_ms))
                 });
             }
@@ -88,15 +89,31 @@ impl ShrinkStep {
             }),
             Self::FaultDurations => {
                 for (index, fault) in plan.faults.iter().enumerate() {
-                    shrink_number(1, fault.duration_ms(), 4, |length_ms| {
+                    shrink_number(1, fault.duration_ms(), FAULT_DURATION_PARTS, |length_ms| {
                         fails(&|plan| plan.with_max_fault_duration_ms(index, length_ms))
                     });
                 }
             }
-            Self::Network => NETWORK_REDUCTIONS.iter().for_each(|edit| _ = fails(edit)),
-            Self::Schedule => _ = fails(&Plan::with_fair_schedule),
+            Self::Network => {
+                for edit in NETWORK_REDUCTIONS {
+                    fails(edit);
+                }
+            }
+            Self::Schedule => {
+                fails(&Plan::with_fair_schedule);
+            }
         }
     }
+}
+
+/// Returns whether the number of nodes in `plan` may be reduced.
+fn can_remove_nodes(plan: &Plan) -> bool {
+    // The tables of a scenario refer to its nodes.
+    let is_plain_workload =
+        resolve_scenario(&plan.options).is_ok_and(|scenario| scenario.text.is_none());
+    // The nodes that stay broken must remain a minority.
+    let needs_majority = plan.options.liveness == Some(Liveness::Majority);
+    is_plain_workload && !needs_majority
 }
 
 fn shrink_list<T: Clone>(items: &[T], fails: impl FnMut(&[T]) -> bool) {
@@ -108,7 +125,8 @@ fn shrink_list<T: Clone>(items: &[T], fails: impl FnMut(&[T]) -> bool) {
 fn shrink_number(floor: u64, number: u64, parts: u64, mut fails: impl FnMut(u64) -> bool) {
     let excess = number.saturating_sub(floor);
     let parts = parts.min(excess);
-    shrink_list(&vec![(); parts as usize], |kept| {
-        fails(floor + excess * kept.len() as u64 / parts)
+    let units = vec![(); parts as usize];
+    shrink_list(&units, |kept_units| {
+        fails(floor + excess * kept_units.len() as u64 / parts)
     });
 }

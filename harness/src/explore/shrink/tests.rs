@@ -28,24 +28,25 @@ fn issue_time_ms((client, number): OperationId) -> u64 {
 /// Returns the operations that a run of `plan` would issue.
 fn issued_operations(plan: &Plan) -> Vec<OperationId> {
     let limit_ms = (plan.options.time_limit * 1000.0).round() as u64;
-    let all = (0..plan.options.client_count()).flat_map(|client| {
-        (0..)
-            .map(move |n| (client, n))
-            .take_while(move |op| issue_time_ms(*op) < limit_ms)
-    });
-    all.filter(|&(client, number)| !plan.omitted_ops.contains(client, number))
-        .collect()
+    let mut operations = Vec::new();
+    for client in 0..plan.options.client_count() {
+        for number in 0.. {
+            if issue_time_ms((client, number)) >= limit_ms {
+                break;
+            }
+            if !plan.omitted_ops.contains(client, number) {
+                operations.push((client, number));
+            }
+        }
+    }
+    operations
 }
 
 impl FailureOracle {
     fn fails(&self, plan: &Plan) -> bool {
         let operations = issued_operations(plan);
-        let has = |(kind, begin): &(Fault, u64)| {
-            plan.faults
-                .iter()
-                .any(|f| f.fault == *kind && f.begin_ns == *begin)
-        };
-        self.faults.iter().all(has)
+        let faults: Vec<_> = plan.faults.iter().map(fault_key).collect();
+        self.faults.iter().all(|fault| faults.contains(fault))
             && self.operations.iter().all(|op| operations.contains(op))
             && plan.layout.ids.len() >= self.nodes
             && plan.options.time_limit * 1000.0 >= self.time_ms as f64
@@ -99,28 +100,35 @@ proptest! {
         latency in any::<bool>(),
     ) {
         let plan = plan(seed);
-        let names = picks.iter().map(|p| fault_key(p.get(&plan.faults)));
-        let mut faults: Vec<(Fault, u64)> = names.collect();
+        let mut faults: Vec<_> = picks
+            .iter()
+            .map(|pick| fault_key(pick.get(&plan.faults)))
+            .collect();
         faults.sort_unstable();
         faults.dedup();
         let operations = operations.into_iter().collect();
-        let planted = FailureOracle { faults, operations, nodes, time_ms, latency };
-        let shrinker = shrink(&plan, &planted);
+        let oracle = FailureOracle { faults, operations, nodes, time_ms, latency };
+
+        let shrinker = shrink(&plan, &oracle);
         let best = shrinker.best();
-        prop_assert!(planted.fails(best));
-        let mut left: Vec<(Fault, u64)> = best.faults.iter().map(fault_key).collect();
-        left.sort_unstable();
-        prop_assert_eq!(&left, &planted.faults);
-        prop_assert_eq!(&issued_operations(best), &planted.operations);
-        let clients = planted.operations.iter().map(|op| op.0 + 1).max().unwrap_or(1);
-        let hit = best.faults.iter().flat_map(|f| f.action.nodes());
-        let concerned = hit.max().map_or(1, |n| n + 1);
-        prop_assert!(best.layout.ids.len() >= nodes.max(clients));
-        prop_assert!(best.layout.ids.len() <= nodes.max(clients).max(concerned));
+        prop_assert!(oracle.fails(best));
+
+        let mut remaining_faults: Vec<_> = best.faults.iter().map(fault_key).collect();
+        remaining_faults.sort_unstable();
+        prop_assert_eq!(&remaining_faults, &oracle.faults);
+        prop_assert_eq!(&issued_operations(best), &oracle.operations);
+
+        let last_client = oracle.operations.iter().map(|(client, _)| *client).max();
+        let last_faulty_node = best.faults.iter().flat_map(|fault| fault.action.nodes()).max();
+        let min_nodes = nodes.max(last_client.map_or(1, |client| client + 1));
+        let max_nodes = min_nodes.max(last_faulty_node.map_or(1, |node| node + 1));
+        prop_assert!(best.layout.ids.len() >= min_nodes);
+        prop_assert!(best.layout.ids.len() <= max_nodes);
+
         prop_assert_eq!(best.options.loss, 0.0);
         prop_assert_eq!(best.options.latency.is_some(), latency);
         prop_assert_eq!(best.options.explore, None);
-        prop_assert!(best.faults.iter().all(|f| f.duration_ms() <= 1));
+        prop_assert!(best.faults.iter().all(|fault| fault.duration_ms() <= 1));
         prop_assert!(shrinker.run_count() < 300, "{} runs", shrinker.run_count());
     }
 }
@@ -130,22 +138,20 @@ proptest! {
 fn removing_faults_never_adds_operations() {
     let issued = |plan: &Plan| {
         let limit = 400 / (plan.faults.len() as u64 + 1);
-        Vec::from_iter(
-            issued_operations(plan)
-                .into_iter()
-                .filter(|it| it.1 < limit),
-        )
+        let mut operations = issued_operations(plan);
+        operations.retain(|(_, number)| *number < limit);
+        operations
     };
+
     let plan = plan(7);
     let mut shrinker = Shrinker::new(plan.clone(), issued(&plan));
     shrinker.shrink(|candidate, state| {
         assert!(issued(state.best()).len() <= issued(&plan).len());
-        Some(
-            match candidate.options.time_limit < 20.0 || candidate.layout.ids.len() < 5 {
-                true => TrialOutcome::NotReproduced,
-                false => TrialOutcome::Reproduced(issued(candidate)),
-            },
-        )
+        if candidate.options.time_limit < 20.0 || candidate.layout.ids.len() < 5 {
+            Some(TrialOutcome::NotReproduced)
+        } else {
+            Some(TrialOutcome::Reproduced(issued(candidate)))
+        }
     });
     assert_eq!(shrinker.best().faults.len(), 0);
 }
@@ -161,6 +167,7 @@ fn summaries_list_every_reduction() {
         latency: false,
     };
     let shrinker = shrink(&plan, &oracle);
+
     let (from, to) = shrinker.sizes();
     let mut text = format!("{from} to {to} in {} runs\n", shrinker.run_count());
     for row in shrinker.step_summaries() {
@@ -191,8 +198,9 @@ fn unconditional_failure_shrinks_in_few_runs() {
         latency: false,
     };
     let shrinker = shrink(&plan(1), &oracle);
+    let (_, smallest) = shrinker.sizes();
     insta::assert_snapshot!(
-        shrinker.sizes().1.to_string(),
+        smallest.to_string(),
         @"no operations, no faults, 1 node, 0.01 s"
     );
     assert_eq!(shrinker.run_count(), 6);
@@ -221,6 +229,7 @@ fn no_retry_bug_shrinks_to_one_fault_and_one_operation() {
         let checks = report.expect("a run").checks;
         (issued.into_operations(), checks)
     };
+
     let (operations, checks) = attempt(&plan);
     let target = FailureSignature::from_checks(&checks).expect("a lost element");
     let mut shrinker = Shrinker::new(plan, operations);
@@ -232,16 +241,19 @@ fn no_retry_bug_shrinks_to_one_fault_and_one_operation() {
             TrialOutcome::NotReproduced
         })
     });
+
     insta::assert_snapshot!(target.to_string(), @"the check `broadcast` fails with lost-element");
+
     let (from, to) = shrinker.sizes();
     insta::assert_snapshot!(
         format!("{from} to {to} in {} runs", shrinker.run_count()),
         @"415 operations, 16 faults, 5 nodes, 20 s to 1 operation, 1 fault, 2 nodes, 1.327 s in 52 \
           runs"
     );
-    let best = shrinker.best();
+
+    let (_, checks) = attempt(shrinker.best());
     assert!(
-        target.matches(&attempt(best).1),
+        target.matches(&checks),
         "the smallest plan should reproduce the failure"
     );
 }
