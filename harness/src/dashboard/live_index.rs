@@ -51,9 +51,11 @@ impl LiveIndex {
     }
 
     fn spawn_refresh(self: &Arc<Self>) {
-        if std::mem::replace(&mut self.state().is_running, true) {
+        let was_running = std::mem::replace(&mut self.state().is_running, true);
+        if was_running {
             return;
         }
+
         let live = Arc::clone(self);
         std::thread::spawn(move || {
             // If SQLite fails, so does the next query, which reports the error.
@@ -70,10 +72,10 @@ impl LiveIndex {
     /// is current.
     pub(super) fn refresh(self: &Arc<Self>) -> bool {
         self.spawn_refresh();
-        let waited = self
+        let (state, _) = self
             .finished
-            .wait_timeout_while(self.state(), MAX_WAIT, |it| it.is_running);
-        let (state, _) = waited.unwrap_or_else(PoisonError::into_inner);
+            .wait_timeout_while(self.state(), MAX_WAIT, |state| state.is_running)
+            .unwrap_or_else(PoisonError::into_inner);
         state
             .last_finished
             .is_some_and(|time| time.elapsed() < MAX_AGE)

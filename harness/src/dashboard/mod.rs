@@ -16,7 +16,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use results::render::{Dashboard, DashboardQuery, Navigation, notice_page};
-use results::store::IndexError;
+use results::store::{Index, IndexError};
 
 use live_index::LiveIndex;
 pub(crate) use token::Token;
@@ -25,8 +25,29 @@ pub(crate) use token::Token;
 const REFUSAL: &str =
     "The token is missing or wrong. Open the URL that `splitbrain serve` printed.\n";
 
-/// A status code, a complete page, and the navigation bar to add to it.
-type Page = (StatusCode, String, Navigation);
+/// The response to an authorized request.
+struct Page {
+    status: StatusCode,
+    /// The complete page, except for the navigation bar.
+    html: String,
+    navigation: Navigation,
+}
+
+impl Page {
+    /// Creates a page that only shows a message.
+    fn notice(status: StatusCode, title: &str, text: &str) -> Self {
+        Self {
+            status,
+            html: notice_page(title, text),
+            navigation: Navigation::default(),
+        }
+    }
+}
+
+/// Returns an entry of the navigation bar.
+fn link(label: &str, url: &str) -> (String, String) {
+    (label.to_owned(), url.to_owned())
+}
 
 /// Returns the routes of the dashboard for the store at the canonical path `root`.
 pub(crate) fn routes(root: PathBuf, token: Token) -> Result<Router, IndexError> {
@@ -43,10 +64,7 @@ async fn handle_request(
     headers: HeaderMap,
 ) -> Response {
     // Checking the `Host` header prevents DNS rebinding attacks.
-    let host = headers
-        .get(header::HOST)
-        .and_then(|host| host.to_str().ok()?.split(':').next());
-    if !matches!(host, Some("127.0.0.1" | "localhost")) {
+    if !matches!(host_name(&headers), Some("127.0.0.1" | "localhost")) {
         return StatusCode::FORBIDDEN.into_response();
     }
     let Some(path) = path.as_ref().and_then(|path| token.strip_from(path)) else {
@@ -55,57 +73,78 @@ async fn handle_request(
 
     let path = path.to_owned();
     let render = move || match path.as_str() {
-        "" => render_dashboard(&index, query),
+        "" => render_dashboard(&index, &query),
         path => reports::render(&index.root, path),
     };
-    let page = tokio::task::spawn_blocking(render).await;
-    let (status, page, mut navigation) = page.unwrap_or_else(|error| internal_error(&error));
-    let views = [
-        ("Runs", "/?view=runs"),
-        ("Campaigns and classes", "/?view=results"),
-    ];
-    if navigation.related.is_empty() {
-        navigation.related = views
-            .map(|(label, url)| (label.to_owned(), url.to_owned()))
-            .into();
+    let mut page = match tokio::task::spawn_blocking(render).await {
+        Ok(page) => page,
+        Err(error) => internal_error(&error),
+    };
+
+    if page.navigation.related.is_empty() {
+        page.navigation.related = vec![
+            link("Runs", "/?view=runs"),
+            link("Campaigns and classes", "/?view=results"),
+        ];
     }
-    let page = token.add_to_links(&navigation.add_to(&page));
-    (status, Html(page)).into_response()
+    let html = token.add_to_links(&page.navigation.add_to(&page.html));
+    (page.status, Html(html)).into_response()
+}
+
+/// Returns the `Host` header without its port.
+fn host_name(headers: &HeaderMap) -> Option<&str> {
+    let host = headers.get(header::HOST)?.to_str().ok()?;
+    host.split(':').next()
 }
 
 fn internal_error(error: &dyn std::fmt::Display) -> Page {
-    let page = notice_page("This page cannot be shown", &error.to_string());
-    (
+    Page::notice(
         StatusCode::INTERNAL_SERVER_ERROR,
-        page,
-        Navigation::default(),
+        "This page cannot be shown",
+        &error.to_string(),
     )
 }
 
-fn render_dashboard(live: &Arc<LiveIndex>, query: DashboardQuery) -> Page {
-    let (is_current, index) = (live.refresh(), &live.index);
+fn render_dashboard(live: &Arc<LiveIndex>, query: &DashboardQuery) -> Page {
+    let is_current = live.refresh();
+    let dashboard = match load_dashboard(&live.index, query, is_current) {
+        Ok(dashboard) => dashboard,
+        Err(error) => return internal_error(&error),
+    };
+
+    let has_running_batch = dashboard
+        .batches
+        .iter()
+        .any(|batch| batch.progress.is_some());
+    Page {
+        status: StatusCode::OK,
+        html: dashboard.render(),
+        navigation: Navigation {
+            is_live: !is_current || has_running_batch,
+            ..Navigation::default()
+        },
+    }
+}
+
+/// Queries the index. If that fails, rebuilds the index and tries once more.
+fn load_dashboard(
+    index: &Index,
+    query: &DashboardQuery,
+    is_current: bool,
+) -> Result<Dashboard, IndexError> {
     let load = || {
-        Ok((
-            index.runs(&query.to_filter())?,
-            index.batches()?,
-            index.names()?,
-        ))
+        Ok(Dashboard {
+            query: query.clone(),
+            runs: index.runs(&query.to_filter())?,
+            batches: index.batches()?,
+            names: index.names()?,
+            is_indexing: !is_current,
+        })
     };
-    let (runs, batches, names) =
-        match load().or_else(|_: IndexError| index.rebuild().and_then(|()| load())) {
-            Ok(loaded) => loaded,
-            Err(error) => return internal_error(&error),
-        };
-    let navigation = Navigation {
-        is_live: !is_current || batches.iter().any(|batch| batch.progress.is_some()),
-        ..Navigation::default()
-    };
-    let dashboard = Dashboard {
-        query,
-        runs,
-        batches,
-        names,
-        is_indexing: !is_current,
-    };
-    (StatusCode::OK, dashboard.render(), navigation)
+    if let Ok(dashboard) = load() {
+        return Ok(dashboard);
+    }
+
+    index.rebuild()?;
+    load()
 }
