@@ -34,7 +34,8 @@ impl Monitor for EchoMonitor {
             return;
         }
         self.response_count += 1;
-        let (sent, received) = (&op.invocation.value, &op.completion.value);
+        let sent = &op.invocation.value;
+let received = &op.completion.value;
         if !number::json_eq(sent, received) {
             self.mismatches.push_with(|| {
                 let node = &op.invocation.node;

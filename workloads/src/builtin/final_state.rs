@@ -31,16 +31,54 @@ pub(super) struct FinalState<V> {
 
 #[derive(Debug)]
 struct KeyState<V> {
-    /// The invocation index, node and version of each acknowledged update.
-    updates: Vec<(u64, String, V)>,
-    /// The last final read of each node, unless it failed.
-    reads: BTreeMap<String, (Operation, Vec<V>)>,
+    updates: Vec<Update<V>>,
+/// The last final read of each node, unless it failed.
+reads: BTreeMap<String, FinalRead<V>>,
+}
+
+/// An acknowledged update.
+#[derive(Debug)]
+struct Update<V> {
+/// The history index of the invocation.
+index: u64, node: String, version: V }
+
+/// A final read, and the versions that it returned.
+#[derive(Debug)]
+pub(super) struct FinalRead<V> { op: Operation, pub(super) versions: Vec<V> }
+
+impl<V: Version> FinalRead<V> {
+pub(super) fn node(&self) -> &str { &self.op.invocation.node }
+
+fn describe(&self) -> String {
+if self.versions.is_empty() { return format!("{} has no value", self.node()); }
+let versions: Vec<String> = self.versions.iter().map(V::to_string).collect();
+format!("{} has {}", self.node(), versions.join(", "))
+}
 }
 
 /// The operation of the run that an operation of the model's history stands for.
-enum Source<'a, V> {
-    Update(u64, &'a V),
-    Read(&'a Operation, &'a [V]),
+enum Source<'a, V> { Update { index: u64, version: &'a V }, Read(&'a FinalRead<V>) }
+
+/// The sequential history of one key, in the format of the model.
+struct ModelHistory<'a, V> { builder: HistoryBuilder,
+/// The source of each operation in `builder`.
+sources: Vec<Source<'a, V>> }
+
+impl<'a, V: Version> ModelHistory<'a, V> {
+/// Appends the invocation and the completion of an operation.
+fn push(&mut self, source: Source<'a, V>, node: &str, outcome: EventKind, value: &Value) {
+let (index, function) = match source {
+Source::Update { index, .. } if V::MODEL == ModelKind::GSet => (index, "add"),
+Source::Update { index, .. } => (index, "write"),
+Source::Read(read) => (read.op.invocation.index, "read"),
+};
+let event = Event { line: u32::try_from(index + 1).unwrap_or(u32::MAX), process: Val::NULL, kind: EventKind::Invoke, function, key: Val::NULL,
+value: self.builder.values_mut().intern(value), time_ns: None,
+origin: Origin { node: self.builder.values_mut().intern(&node.into()), is_final: true, ..Origin::default() } };
+
+for kind in [EventKind::Invoke, outcome] { self.builder.push(&Event { kind, ..event }).expect("the history is sequential"); }
+self.sources.push(source);
+}
 }
 
 /// The result of checking any number of keys.
@@ -69,127 +107,100 @@ impl<V: Version> FinalState<V> {
 
     /// Records that `op` acknowledged `version`.
     pub(super) fn push_update(&mut self, key: &str, op: &Operation, version: V) {
-        let update = (op.invocation.index, op.invocation.node.clone(), version);
+        let update = Update { index: op.invocation.index, node: op.invocation.node.clone(), version };
         self.key_mut(key).updates.push(update);
     }
 
     /// Replaces the final read of a node. `versions` is `None` if the read failed.
     pub(super) fn set_read(&mut self, key: &str, op: &Operation, versions: Option<Vec<V>>) {
-        let (reads, node) = (&mut self.key_mut(key).reads, &op.invocation.node);
-        match versions {
-            Some(versions) => reads.insert(node.clone(), (op.clone(), versions)),
-            None => reads.remove(node),
-        };
+        let reads = &mut self.key_mut(key).reads;
+let node = &op.invocation.node;
+if let Some(versions) = versions {
+let read = FinalRead { op: op.clone(), versions };
+reads.insert(node.clone(), read);
+} else { reads.remove(node); }
     }
 
     /// Sets whether the reads of `node` are left out, which makes a passing result unknown.
     pub(super) fn set_excluded(&mut self, node: &str, is_excluded: bool) {
-        match is_excluded {
-            true => self.excluded.insert(node.to_owned()),
-            false => self.excluded.remove(node),
-        };
+        if is_excluded { self.excluded.insert(node.to_owned()); } else { self.excluded.remove(node); }
     }
 
     /// Returns the final reads of `key` that can be checked, in node order.
-    pub(super) fn reads(&self, key: &str) -> impl Iterator<Item = &(Operation, Vec<V>)> {
-        let state = self.keys.get(key);
-        let nodes = self.nodes.iter().filter(|n| !self.excluded.contains(*n));
-        nodes.filter_map(move |node| state?.reads.get(node))
-    }
+pub(super) fn reads(&self, key: &str) -> impl Iterator<Item = &FinalRead<V>> {
+let state = self.keys.get(key);
+self.nodes.iter().filter(|node| !self.excluded.contains(*node)).filter_map(move |node| state?.reads.get(node))
+}
 
-    fn updates(&self, key: &str) -> &[(u64, String, V)] {
+    fn updates(&self, key: &str) -> &[Update<V>] {
         self.keys.get(key).map_or(&[], |state| &state.updates)
     }
 
     /// Returns the acknowledged versions of `key`, followed by those in its final reads.
     pub(super) fn versions(&self, key: &str) -> impl Iterator<Item = &V> {
-        let acknowledged = self.updates(key).iter().map(|(_, _, version)| version);
-        acknowledged.chain(self.reads(key).flat_map(|(_, versions)| versions))
+        let acknowledged = self.updates(key).iter().map(|update| &update.version);
+let returned = self.reads(key).flat_map(|read| &read.versions);
+acknowledged.chain(returned)
     }
 
     /// Checks one key and adds the result to `findings`. `encode` must return a version in the
     /// format of the model.
-    pub(super) fn check(&self, key: &str, encode: impl Fn(&V) -> Value, findings: &mut Findings) {
-        let has_read = |node: &String| self.reads(key).any(|(op, _)| op.invocation.node == *node);
-        let undecided = self.nodes.iter().filter(|node| !has_read(node));
-        findings.undecided.extend(undecided.cloned());
+pub(super) fn check(&self, key: &str, encode: impl Fn(&V) -> Value, findings: &mut Findings) {
+for node in &self.nodes {
+if !self.reads(key).any(|read| read.node() == node) { findings.undecided.insert(node.clone()); }
+}
 
-        let (history, sources) = self.translate(key, encode);
-        let guarantee = Guarantee {
-            model: V::MODEL,
-            level: Level::Eventual,
-        };
-        let report = guarantee.check(&Settings::default(), history.history(), &Budget::DEFAULT);
-        let mut violations = report.expect("versions are well-formed").violations;
-        if V::MODEL != ModelKind::GSet {
-            // Report a register once. Divergence comes first, unless every node lost a write.
-            let lost = violations
-                .iter()
-                .filter(|it| it.kind == AnomalyKind::LostWrite);
-            if V::MODEL == ModelKind::MvRegister || lost.count() < self.reads(key).count() {
-                violations.sort_by_key(|it| it.kind != AnomalyKind::Diverged);
-            }
-            violations.truncate(1);
-        }
-        violations.dedup_by_key(|violation| violation.kind);
-        let anomalies = violations.iter().map(|it| to_anomaly(key, it, &sources));
-        findings.anomalies.extend(anomalies);
-    }
+let ModelHistory { builder, sources } = self.translate(key, encode);
+let guarantee = Guarantee { model: V::MODEL, level: Level::Eventual };
+let report = guarantee.check(&Settings::default(), builder.history(), &Budget::DEFAULT);
+let mut violations = report.expect("versions are well-formed").violations;
 
-    /// Builds the sequential history of `key`, and returns the source of each of its operations.
-    fn translate(
-        &self,
-        key: &str,
-        encode: impl Fn(&V) -> Value,
-    ) -> (HistoryBuilder, Vec<Source<'_, V>>) {
-        let (mut history, mut sources) = (HistoryBuilder::default(), Vec::new());
-        let mut push = |source, node: &str, outcome, value: Value| {
-            let (index, function) = match source {
-                Source::Update(index, _) if V::MODEL == ModelKind::GSet => (index, "add"),
-                Source::Update(index, _) => (index, "write"),
-                Source::Read(op, _) => (op.invocation.index, "read"),
-            };
-            let event = Event {
-                line: u32::try_from(index + 1).unwrap_or(u32::MAX),
-                process: Val::NULL,
-                kind: EventKind::Invoke,
-                function,
-                key: Val::NULL,
-                value: history.values_mut().intern(&value),
-                time_ns: None,
-                origin: Origin {
-                    node: history.values_mut().intern(&node.into()),
-                    is_final: true,
-                    ..Origin::default()
-                },
-            };
-            for kind in [EventKind::Invoke, outcome] {
-                let result = history.push(&Event { kind, ..event });
-                result.expect("the history is sequential");
-            }
-            sources.push(source);
-        };
-        // The checker reports the first update that a read misses, so start with the latest.
-        for (index, node, version) in self.updates(key).iter().rev() {
-            let source = Source::Update(*index, version);
-            push(source, node, EventKind::Ok, encode(version));
-        }
-        for (op, versions) in self.reads(key) {
-            let node = &op.invocation.node;
-            // Other checks report versions that no client wrote. Here, any version that a node
-            // returns counts as an indeterminate update.
-            for version in versions {
-                let source = Source::Update(op.invocation.index, version);
-                push(source, node, EventKind::Info, encode(version));
-            }
-            let response = match V::MODEL {
-                ModelKind::LwwRegister => versions.first().map_or(Value::Null, &encode),
-                _ => versions.iter().map(&encode).collect(),
-            };
-            push(Source::Read(op, versions), node, EventKind::Ok, response);
-        }
-        (history, sources)
-    }
+if V::MODEL == ModelKind::GSet {
+violations.dedup_by_key(|violation| violation.kind);
+for violation in &violations { findings.anomalies.push(to_anomaly(key, violation, &sources)); }
+} else if let Some(violation) = self.main_violation(key, &violations) {
+findings.anomalies.push(to_anomaly(key, violation, &sources));
+}
+}
+
+/// Selects the one violation to report for a register. Divergence comes first, unless every
+/// node lost a write to an `lww-register`.
+fn main_violation<'a>(&self, key: &str, violations: &'a [Anomaly<u32>]) -> Option<&'a Anomaly<u32>> {
+let lost_count = violations.iter().filter(|violation| violation.kind == AnomalyKind::LostWrite).count();
+if V::MODEL == ModelKind::LwwRegister && lost_count >= self.reads(key).count() { return violations.first(); }
+
+let divergence = violations.iter().find(|violation| violation.kind == AnomalyKind::Diverged);
+divergence.or(violations.first())
+}
+
+/// Builds the sequential history of `key`.
+fn translate(&self, key: &str, encode: impl Fn(&V) -> Value) -> ModelHistory<'_, V> {
+let mut history = ModelHistory { builder: HistoryBuilder::default(), sources: Vec::new() };
+
+// The checker reports the first update that a read misses, so start with the latest.
+for update in self.updates(key).iter().rev() {
+let version = &update.version;
+let source = Source::Update { index: update.index, version };
+history.push(source, &update.node, EventKind::Ok, &encode(version));
+}
+
+for read in self.reads(key) {
+// Other checks report versions that no client wrote. Here, any version that a node
+// returns counts as an indeterminate update.
+let index = read.op.invocation.index;
+for version in &read.versions {
+let source = Source::Update { index, version };
+history.push(source, read.node(), EventKind::Info, &encode(version));
+}
+
+let response = match V::MODEL {
+ModelKind::LwwRegister => read.versions.first().map_or(Value::Null, &encode),
+_ => read.versions.iter().map(&encode).collect(),
+};
+history.push(Source::Read(read), read.node(), EventKind::Ok, &response);
+}
+history
+}
 }
 
 /// Converts a violation to an anomaly of the run. For registers, it replaces the checker's summary,
@@ -203,29 +214,26 @@ fn to_anomaly<V: Version>(key: &str, found: &Anomaly<u32>, sources: &[Source<'_,
         kind => (kind, kind.label()),
     };
     let mut anomaly = Anomaly::new(kind, "");
-    let (mut states, mut returned, mut expected) = (Vec::new(), Vec::new(), String::new());
-    // List the reads first. A lost update precedes them in `found.ops`.
-    let mut ops: Vec<_> = found.ops.iter().map(|op| &sources[*op as usize]).collect();
-    ops.sort_by_key(|source| matches!(source, Source::Update(..)));
-    for source in ops {
-        match *source {
-            Source::Read(op, versions) => {
-                anomaly = anomaly.with_op(op);
-                returned.extend(versions);
-                let all: Vec<String> = versions.iter().map(V::to_string).collect();
-                states.push(match all.is_empty() {
-                    true => format!("{} has no value", op.invocation.node),
-                    false => format!("{} has {}", op.invocation.node, all.join(", ")),
-                });
-            }
-            Source::Update(index, version) => {
-                anomaly.ops.push(index);
-                let line = index + 1;
-                expected = format!(", although op {line} acknowledged {version}");
-            }
-        }
-    }
-    let states = states.join(", but ");
+    //BLANK
+// List the reads first. A lost update precedes them in `found.ops`.
+let mut states = Vec::new();
+let mut returned = Vec::new();
+for &op in &found.ops {
+if let Source::Read(read) = sources[op as usize] {
+anomaly = anomaly.with_op(&read.op);
+returned.extend(&read.versions);
+states.push(read.describe());
+}}
+
+let mut expected = String::new();
+for &op in &found.ops {
+if let Source::Update { index, version } = sources[op as usize] {
+anomaly.ops.push(index);
+let line = index + 1;
+expected = format!(", although op {line} acknowledged {version}");
+}}
+
+let states = states.join(", but ");
     let description = match V::MODEL {
         ModelKind::GSet => found.summary.clone(),
         _ => format!("{label} on key {key:?}: in the final reads, {states}{expected}."),

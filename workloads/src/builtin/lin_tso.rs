@@ -4,6 +4,7 @@ use checker::history::{Invocation, Operation};
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use protocol::number;
 use rustc_hash::FxHashMap;
+use serde_json::Value;
 
 use crate::monitor::{Monitor, MonitorFactory};
 
@@ -23,10 +24,22 @@ struct MonotonicityCheck {
     anomalies: AnomalyCollector,
 }
 
-fn has_greater_timestamp(one: &Operation, other: &Operation) -> bool {
-    let [one, other] = [one, other].map(|op| op.completion.value.as_number());
-    one.zip(other)
-        .is_some_and(|(one, other)| number::compare(one, other).is_gt())
+fn has_greater_timestamp(op: &Operation, other: &Operation) -> bool {
+match (&op.completion.value, &other.completion.value) {
+(Value::Number(ts), Value::Number(other_ts)) => number::compare(ts, other_ts).is_gt(),
+_ => false,
+}}
+
+fn describe(op: &Operation) -> String {
+let node = &op.invocation.node;
+let line = op.invocation.index + 1;
+format!("op {line} on {node} returned {}", op.completion.value)
+}
+
+/// Builds the anomaly for an `op` whose timestamp is not greater than that of an `earlier` one.
+fn regress_anomaly(op: &Operation, earlier: &Operation) -> Anomaly {
+let summary = format!("Timestamp did not increase: {} after {}. The two operations did not overlap.", describe(op), describe(earlier));
+Anomaly::new(AnomalyKind::TimestampRegress, summary).with_op(earlier).with_op(op)
 }
 
 impl Monitor for MonotonicityCheck {
@@ -34,39 +47,22 @@ impl Monitor for MonotonicityCheck {
         "rising"
     }
 
-    fn on_invoke(&mut self, op: &Invocation) {
-        let floor = self.greatest.clone();
-        self.lower_bounds
-            .extend(floor.map(|floor| (op.index, floor)));
-    }
+fn on_invoke(&mut self, op: &Invocation) {
+if let Some(greatest) = &self.greatest { self.lower_bounds.insert(op.index, greatest.clone()); }
+}
 
-    fn on_complete(&mut self, op: &Operation) {
-        let floor = self.lower_bounds.remove(&op.invocation.index);
-        if !op.is_ok() {
-            return;
-        }
-        self.compared += u64::from(floor.is_some());
-        if let Some(floor) = floor.filter(|floor| !has_greater_timestamp(op, floor)) {
-            let [now, before] = [op, &floor].map(|op| {
-                let (node, line) = (&op.invocation.node, op.invocation.index + 1);
-                format!("op {line} on {node} returned {}", op.completion.value)
-            });
-            let summary = format!(
-                "Timestamp did not increase: {now} after {before}. The two operations did not \
-                 overlap."
-            );
-            let anomaly = Anomaly::new(AnomalyKind::TimestampRegress, summary);
-            self.anomalies
-                .push_with(|| anomaly.with_op(&floor).with_op(op));
-        }
-        if self
-            .greatest
-            .as_ref()
-            .is_none_or(|old| has_greater_timestamp(op, old))
-        {
-            self.greatest = Some(op.clone());
-        }
-    }
+fn on_complete(&mut self, op: &Operation) {
+let lower_bound = self.lower_bounds.remove(&op.invocation.index);
+if !op.is_ok() { return; }
+
+if let Some(earlier) = lower_bound {
+self.compared += 1;
+if !has_greater_timestamp(op, &earlier) { self.anomalies.push_with(|| regress_anomaly(op, &earlier)); }
+}
+
+let is_greatest = self.greatest.as_ref().is_none_or(|greatest| has_greater_timestamp(op, greatest));
+if is_greatest { self.greatest = Some(op.clone()); }
+}
 
     fn is_violated(&self) -> bool {
         !self.anomalies.is_empty()

@@ -8,6 +8,7 @@ mod final_state;
 pub(crate) mod kafka;
 pub(crate) mod lin_tso;
 pub(crate) mod lww_kv;
+mod op_fields;
 pub(crate) mod raft;
 mod restarts;
 #[cfg(test)]
@@ -31,3 +32,12 @@ pub(crate) const MONITORS: &[&[(&str, MonitorFactory)]] = &[
     cas::MONITORS,
     exercises::MONITORS,
 ];
+
+/// Formats an inclusive range of expected counts, such as `3` or `3 to 5`.
+fn format_range(min: u64, max: u64) -> String {
+    if min == max {
+        min.to_string()
+    } else {
+        format!("{min} to {max}")
+    }
+}

@@ -29,13 +29,17 @@ pub(super) struct BandwidthCheck {
     /// The first digest which showed that all nodes are complete, with no fault since.
     in_sync_since: Option<Operation>,
     first_digest_bytes: Option<u64>,
-    /// The number of elements of the largest set that had its digest taken, and that operation.
-    largest_set: Option<(u64, Operation)>,
+    /// The digest of the largest set.
+largest_set: Option<DigestSample>,
     /// The number and the total size of the messages between settled nodes.
     idle_messages: u64,
     idle_bytes: u64,
     needless_transfer: Option<Anomaly>,
 }
+
+/// A digest request, and the size of the set that it describes.
+#[derive(Debug)]
+struct DigestSample { op: Operation, count: u64 }
 
 impl BandwidthCheck {
     pub(super) fn new(node_count: usize) -> Self {
@@ -49,13 +53,9 @@ impl BandwidthCheck {
         let claimed = op.completion.value["count"].as_u64().unwrap_or_default();
         let count = claimed.min(bounds.possible.len()).max(bounds.certain.len());
         self.first_digest_bytes.get_or_insert(digest_bytes(op));
-        if self
-            .largest_set
-            .as_ref()
-            .is_none_or(|(most, _)| count > *most)
-        {
-            self.largest_set = Some((count, op.clone()));
-        }
+        let is_largest = self.largest_set.as_ref().is_none_or(|largest| count > largest.count);
+if is_largest { self.largest_set = Some(DigestSample { op: op.clone(), count }); }
+//BLANK
         if count == self.tracker.attempted.len() && self.active_faults.is_empty() {
             self.complete_nodes.insert(op.invocation.node.clone());
         }
@@ -65,16 +65,15 @@ impl BandwidthCheck {
     }
 
     fn on_peer_message(&mut self, message: &MessageEvent) {
-        let is_settled = |op: &&Operation| message.time_ns >= op.completion.time_ns + SETTLE_NS;
-        let Some(since) = self.in_sync_since.as_ref().filter(is_settled) else {
-            return;
-        };
-        let (body, total) = (message.body.get(), self.tracker.attempted.len());
-        self.idle_messages += 1;
-        self.idle_bytes += body.len() as u64;
-        let numbers = body.split(|c: char| !c.is_ascii_digit());
-        let elements = numbers.filter_map(|it| self.tracker.interner.get(it.parse().ok()?));
-        let carried = elements.collect::<BitSet>().len();
+        let Some(since) = &self.in_sync_since else { return; };
+if message.time_ns < since.completion.time_ns + SETTLE_NS { return; }
+
+let body = message.body.get();
+self.idle_messages += 1;
+self.idle_bytes += body.len() as u64;
+
+let carried = self.count_elements_in(body);
+let total = self.tracker.attempted.len();
         if 2 * carried >= total && self.needless_transfer.is_none() {
             let summary = format!(
                 "Unnecessary transfer: {} sent {carried} elements ({} bytes) to {} at {:.1} s, \
@@ -93,7 +92,16 @@ impl BandwidthCheck {
         }
     }
 
-    /// Estimates the size of a JSON list of `count` elements.
+    /// Counts the distinct elements that occur as decimal numbers anywhere in `text`.
+fn count_elements_in(&self, text: &str) -> u64 {
+let mut elements = BitSet::default();
+for digits in text.split(|character: char| !character.is_ascii_digit()) {
+if let Ok(number) = digits.parse() && let Some(id) = self.tracker.interner.get(number) { elements.insert(id); }
+}
+elements.len()
+}
+
+/// Estimates the size of a JSON list of `count` elements.
     fn list_bytes(&self, count: u64) -> u64 {
         let all = &self.tracker.attempted;
         self.tracker.interner.json_bytes(all) * count.min(all.len()) / all.len().max(1)
@@ -102,27 +110,27 @@ impl BandwidthCheck {
     /// Reports a digest that has grown to half the size of its set. A digest of a fixed size, such
     /// as a Bloom filter, may be larger.
     fn find_large_digest(&self, count: u64, op: &Operation) -> Option<Anomaly> {
-        let (bytes, list_bytes) = (digest_bytes(op), self.list_bytes(count));
-        let limit = SMALL_DIGEST_BYTES
-            .max(2 * self.first_digest_bytes?)
-            .max(list_bytes / 2);
-        (count >= MIN_ELEMENTS && bytes > limit).then(|| {
-            let summary = format!(
-                "Large digest: {} returned a digest of {bytes} bytes for {count} elements, which \
-                 take about {list_bytes} bytes as a list. Return a hash of a fixed size.",
-                op.invocation.node
-            );
-            Anomaly::new(AnomalyKind::WastedBandwidth, summary).with_op(op)
-        })
+        let bytes = digest_bytes(op);
+        let list_bytes = self.list_bytes(count);
+        let first_bytes = self.first_digest_bytes?;
+        let limit = SMALL_DIGEST_BYTES.max(2 * first_bytes).max(list_bytes / 2);
+        if count < MIN_ELEMENTS || bytes <= limit { return None; }
+
+        let summary = format!(
+            "Large digest: {} returned a digest of {bytes} bytes for {count} elements, which \
+             take about {list_bytes} bytes as a list. Return a hash of a fixed size.",
+            op.invocation.node
+        );
+        Some(Anomaly::new(AnomalyKind::WastedBandwidth, summary).with_op(op))
     }
 
     fn describe_savings(&self, count: u64, bytes: u64) -> String {
         let list_bytes = self.list_bytes(count);
-        let saved = |bytes| 100 * list_bytes.saturating_sub(bytes) / list_bytes.max(1);
+        let percent_saved = |sent| 100 * list_bytes.saturating_sub(sent) / list_bytes.max(1);
         let traffic = match self.idle_bytes.checked_div(self.idle_messages) {
             Some(mean) => format!(
                 " Messages between nodes in sync save {}% ({mean} bytes each).",
-                saved(mean)
+                percent_saved(mean)
             ),
             None if count < MIN_ELEMENTS => format!(
                 " No limit was checked, because that takes {MIN_ELEMENTS} elements (got {count})."
@@ -134,7 +142,7 @@ impl BandwidthCheck {
         };
         format!(
             "A digest saves {}% ({bytes} bytes instead of {list_bytes}).{traffic}",
-            saved(bytes)
+            percent_saved(bytes)
         )
     }
 }
@@ -149,35 +157,36 @@ impl Monitor for BandwidthCheck {
     }
 
     fn on_event(&mut self, event: &Event) {
-        let elements = self.tracker.attempted.len();
+        let count_before = self.tracker.attempted.len();
         let bounds = self.tracker.on_event(event).unwrap_or_default();
         match event {
             Event::Complete(op) if op.invocation.f == "digest" && op.is_ok() => {
                 self.on_digest(op, &bounds);
             }
-            Event::Message(it) if it.is_internal && it.kind == MessageEventKind::Send => {
-                self.on_peer_message(it);
-            }
-            Event::Fault(fault) if fault.is_start => _ = self.active_faults.insert(fault.id),
-            Event::Fault(fault) => _ = self.active_faults.remove(&fault.id),
-            _ => {}
-        }
-        if self.tracker.attempted.len() > elements || !self.active_faults.is_empty() {
+            Event::Message(message) if message.is_internal && message.kind == MessageEventKind::Send => { self.on_peer_message(message); }
+Event::Fault(fault) if fault.is_start => { self.active_faults.insert(fault.id); }
+Event::Fault(fault) => { self.active_faults.remove(&fault.id); }
+_ => {}
+}
+
+let has_new_element = self.tracker.attempted.len() > count_before;
+if has_new_element || !self.active_faults.is_empty() {
             self.complete_nodes.clear();
             self.in_sync_since = None;
         }
     }
 
     fn finish(&mut self) -> CheckResult {
-        let Some((count, op)) = self.largest_set.take() else {
+        let Some(DigestSample { op, count }) = self.largest_set.take() else {
             return CheckResult::valid(self.name(), "")
                 .require_coverage(0, "no digest was returned");
         };
-        let anomalies = self
+        //BLANK
+let anomaly = self
             .find_large_digest(count, &op)
             .or(self.needless_transfer.take());
         let summary = self.describe_savings(count, digest_bytes(&op));
-        CheckResult::from_anomalies(self.name(), Vec::from_iter(anomalies), &summary)
+        CheckResult::from_anomalies(self.name(), Vec::from_iter(anomaly), &summary)
             .with_stat("digest_bytes", digest_bytes(&op))
             .with_stat("set_bytes", self.list_bytes(count))
             .with_stat("idle_messages", self.idle_messages)

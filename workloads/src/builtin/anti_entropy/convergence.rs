@@ -47,55 +47,61 @@ impl ConvergenceCheck {
         }
     }
 
-    fn on_final_op(&mut self, op: &Operation) {
-        let node = &op.invocation.node;
-        match op.invocation.value["remote_messages"].as_array() {
-            _ if op.invocation.f == "digest" => _ = self.digests.insert(node.clone(), op.clone()),
-            Some(pushed) if pushed.is_empty() => {
-                // The `sync` check reports duplicates, and elements that no client sent.
-                let listed = op.completion.value.get("local_messages");
-                let elements = listed.filter(|_| op.is_ok()).map(|listed| {
-                    let elements = parse_elements(listed).flatten();
-                    let sent = elements.filter(|e| self.tracker.interner.get(*e).is_some());
-                    Vec::from_iter(BTreeSet::from_iter(sent))
-                });
-                self.state.set_read(KEY, op, elements);
-            }
-            Some(_) if op.is_ok() => _ = self.unmerged.remove(node),
-            Some(_) => _ = self.unmerged.insert(node.clone()),
-            None => {}
-        }
-        let has_digest = self.digests.get(node).is_some_and(Operation::is_ok);
-        let is_excluded = !has_digest || self.unmerged.contains(node);
-        self.state.set_excluded(node, is_excluded);
-    }
+fn on_final_op(&mut self, op: &Operation) {
+let node = &op.invocation.node;
+if op.invocation.f == "digest" {
+self.digests.insert(node.clone(), op.clone());
+} else if let Some(pushed) = op.invocation.value["remote_messages"].as_array() {
+if pushed.is_empty() {
+// A sync with an empty set serves as a read.
+self.state.set_read(KEY, op, self.listed_elements(op));
+} else if op.is_ok() { self.unmerged.remove(node); } else { self.unmerged.insert(node.clone()); }
+}
 
-    fn check(&self) -> Findings {
-        let mut findings = Findings::default();
-        self.state.check(KEY, |e| (*e).into(), &mut findings);
-        let mut reads = self.state.reads(KEY);
-        if let Some((first, set)) = reads.next().filter(|_| self.compares_digests) {
-            let equal = reads.filter(|(_, other)| other == set);
-            let mismatches = equal.filter_map(|(op, _)| self.find_digest_mismatch(first, op));
-            findings.anomalies.extend(mismatches);
-        }
-        findings
-    }
+let has_digest = self.digests.get(node).is_some_and(Operation::is_ok);
+let is_excluded = !has_digest || self.unmerged.contains(node);
+self.state.set_excluded(node, is_excluded);
+}
 
-    /// Compares the digests of two nodes, whose reads `a` and `b` returned the same set.
-    fn find_digest_mismatch(&self, a: &Operation, b: &Operation) -> Option<Anomaly> {
-        let (a_node, b_node) = (&a.invocation.node, &b.invocation.node);
-        let (a, b) = (self.digests.get(a_node)?, self.digests.get(b_node)?);
-        let [a_digest, b_digest] = [a, b].map(|op| canonical_json(&op.completion.value["digest"]));
-        (a_digest != b_digest).then(|| {
-            let summary = format!(
-                "Digest mismatch: {a_node} and {b_node} have the same final set, but returned \
-                 different digests: {a_digest} and {b_digest}."
-            );
-            Anomaly::new(AnomalyKind::DigestMismatch, summary)
-                .with_op(a)
-                .with_op(b)
-        })
+/// Returns the sorted elements that a sync listed, or `None` if it returned no list.
+fn listed_elements(&self, op: &Operation) -> Option<Vec<u64>> {
+if !op.is_ok() { return None; }
+let list = op.completion.value.get("local_messages")?;
+
+// The `sync` check reports duplicates, and elements that no client sent.
+let mut elements: Vec<u64> = parse_elements(list).filter(|&element| self.tracker.interner.get(element).is_some()).collect();
+elements.sort_unstable();
+elements.dedup();
+Some(elements)
+}
+
+fn check(&self) -> Findings {
+let mut findings = Findings::default();
+self.state.check(KEY, |&element| element.into(), &mut findings);
+
+let mut reads = self.state.reads(KEY);
+if self.compares_digests && let Some(first) = reads.next() {
+for other in reads {
+if other.versions == first.versions && let Some(anomaly) = self.find_digest_mismatch(first.node(), other.node()) { findings.anomalies.push(anomaly); }
+}
+}
+findings
+}
+
+    /// Compares the digests of two nodes whose final reads returned the same set.
+    fn find_digest_mismatch(&self, node: &str, other_node: &str) -> Option<Anomaly> {
+        let op = self.digests.get(node)?;
+        let other_op = self.digests.get(other_node)?;
+        let digest = canonical_json(&op.completion.value["digest"]);
+        let other_digest = canonical_json(&other_op.completion.value["digest"]);
+        if digest == other_digest { return None; }
+
+        let summary = format!(
+            "Digest mismatch: {node} and {other_node} have the same final set, but returned \
+             different digests: {digest} and {other_digest}."
+        );
+        let anomaly = Anomaly::new(AnomalyKind::DigestMismatch, summary);
+        Some(anomaly.with_op(op).with_op(other_op))
     }
 }
 

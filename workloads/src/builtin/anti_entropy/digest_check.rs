@@ -9,6 +9,7 @@ use protocol::number;
 
 use super::digests::{DigestIndex, ObservedDigest};
 use super::tracker::{SetBounds, SetTracker};
+use crate::builtin::format_range;
 use crate::event::Event;
 use crate::monitor::Monitor;
 
@@ -39,46 +40,45 @@ impl DigestCheck {
             digest: canonical_json(&op.completion.value["digest"]),
             bounds: bounds.with_count(count),
         };
-        self.exact_set_count += u64::from(observed.bounds.exact().is_some());
-        self.anomalies.extend(self.find_mismatch(op, &observed));
+        if observed.bounds.exact().is_some() { self.exact_set_count += 1; }
+if let Some(earlier) = self.find_contradiction(&observed) {
+let anomaly = self.mismatch_anomaly(op, &observed, earlier);
+self.anomalies.push(anomaly);
+}
         self.digests.insert(observed);
     }
 
-    fn find_mismatch(&self, op: &Operation, observed: &ObservedDigest) -> Option<Anomaly> {
-        let format_certain = |bounds: &SetBounds| self.tracker.interner.format_set(&bounds.certain);
-        let collision = self
-            .digests
-            .find_collision(&observed.digest, &observed.bounds);
-        let other = collision.or_else(|| {
-            let other = self.digests.get_by_set(observed.bounds.exact()?)?;
-            (other.digest != observed.digest).then_some(other)
-        })?;
-        let nodes = match other.node == observed.node {
-            true => observed.node.clone(),
-            false => format!("{} and {}", other.node, observed.node),
-        };
-        let summary = if other.digest == observed.digest {
-            let only_in = |a: &SetBounds, b: &SetBounds| {
-                self.tracker
-                    .interner
-                    .format_set(&a.certain.difference(&b.possible))
-            };
+    /// Finds an earlier observation of the same digest for a different set, or of a different
+/// digest for the same set.
+fn find_contradiction(&self, observed: &ObservedDigest) -> Option<&ObservedDigest> {
+let collision = self.digests.find_collision(&observed.digest, &observed.bounds);
+if collision.is_some() { return collision; }
+
+let set = observed.bounds.exact()?;
+self.digests.get_by_set(set).filter(|earlier| earlier.digest != observed.digest)
+}
+
+fn mismatch_anomaly(&self, op: &Operation, observed: &ObservedDigest, other: &ObservedDigest) -> Anomaly {
+let interner = &self.tracker.interner;
+let nodes = if other.node == observed.node { observed.node.clone() } else { format!("{} and {}", other.node, observed.node) };
+
+let summary = if other.digest == observed.digest {
+let only_earlier = other.bounds.certain.difference(&observed.bounds.possible);
+let only_later = observed.bounds.certain.difference(&other.bounds.possible);
             format!(
                 "Digest collision: {nodes} returned the digest {} for different sets. Only the set \
                  at op {} has {}, and only the set at op {} has {}. Hash the sorted elements with \
                  separators, and do not rely on their sum, xor or count.",
                 observed.digest,
                 other.op + 1,
-                only_in(&other.bounds, &observed.bounds),
-                observed.op + 1,
-                only_in(&observed.bounds, &other.bounds),
+                interner.format_set(&only_earlier), observed.op + 1, interner.format_set(&only_later),
             )
         } else {
             format!(
                 "Digest mismatch: {nodes} returned different digests for the same set {}: {} (op \
                  {}) and {} (op {}). Sort the elements before hashing them, and use a hash \
                  function that gives the same result in every process.",
-                format_certain(&observed.bounds),
+                interner.format_set(&observed.bounds.certain),
                 other.digest,
                 other.op + 1,
                 observed.digest,
@@ -90,19 +90,18 @@ impl DigestCheck {
         if other.node != observed.node {
             anomaly.nodes.push(other.node.clone());
         }
-        Some(anomaly)
+        anomaly
     }
 
     fn wrong_count_anomaly(&self, op: &Operation, count: u64, bounds: &SetBounds) -> Anomaly {
-        let (min, max) = (bounds.certain.len(), bounds.possible.len());
-        let expected = match min == max {
-            true => format!("{min}"),
-            false => format!("{min} to {max}"),
-        };
+        let min = bounds.certain.len();
+let expected = format_range(min, bounds.possible.len());
         let node = &op.invocation.node;
         let synced = self.tracker.synced_elements(node);
         let unsynced_count = bounds.certain.difference(&synced).len();
-        let (kind, hint) = if count < min && count >= unsynced_count && !synced.is_empty() {
+        let may_omit_synced = !synced.is_empty() && count >= unsynced_count;
+
+let (kind, hint) = if count < min && may_omit_synced {
             let hint = "The count omits elements received in a sync. After digest_sync, the node \
                         must hold the union of both sets.";
             (AnomalyKind::MissingUnion, hint)
@@ -130,7 +129,7 @@ impl Monitor for DigestCheck {
 
     fn on_event(&mut self, event: &Event) {
         let bounds = self.tracker.on_event(event);
-        if let (Event::Complete(op), Some(bounds)) = (event, bounds)
+        if let Event::Complete(op) = event && let Some(bounds) = bounds
             && op.invocation.f == "digest"
             && op.is_ok()
         {

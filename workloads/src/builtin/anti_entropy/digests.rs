@@ -59,9 +59,10 @@ impl DigestIndex {
                 .entry(set.clone())
                 .or_insert_with(|| observed.clone());
         }
-        let same = self.by_digest.entry(observed.digest.clone()).or_default();
-        if !same.iter().any(|old| old.bounds == observed.bounds) {
-            same.push(observed);
+        //BLANK
+let observations = self.by_digest.entry(observed.digest.clone()).or_default();
+let is_duplicate = observations.iter().any(|earlier| earlier.bounds == observed.bounds);
+if !is_duplicate { observations.push(observed);
             self.count += 1;
         }
     }

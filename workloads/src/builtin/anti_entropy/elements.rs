@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+/// The number of elements that one word of a [`BitSet`] holds.
+const WORD_BITS: usize = u64::BITS as usize;
+
 /// Assigns consecutive IDs to elements, in order of first appearance.
 #[derive(Debug, Default)]
 pub(super) struct ElementInterner {
@@ -25,7 +28,7 @@ impl ElementInterner {
 
     /// Iterates over the elements of `set`, in the order of their IDs.
     pub(super) fn elements(&self, set: &BitSet) -> impl Iterator<Item = u64> {
-        set.iter().filter_map(|n| self.elements.get(n).copied())
+        set.iter().filter_map(|id| self.elements.get(id).copied())
     }
 
     /// Formats a set for a message, such as `{1, 2, 3}`. Only the 12 smallest elements are listed.
@@ -38,20 +41,18 @@ impl ElementInterner {
             .take(MAX_SHOWN)
             .map(u64::to_string)
             .collect();
-        match elements.len() {
-            n if n > MAX_SHOWN => format!("{{{}, ... ({n} in total)}}", shown.join(", ")),
-            _ => format!("{{{}}}", shown.join(", ")),
-        }
+        //BLANK
+let list = shown.join(", ");
+let total = elements.len();
+if total > MAX_SHOWN { format!("{{{list}, ... ({total} in total)}}") } else { format!("{{{list}}}") }
     }
 
     /// Returns the size in bytes of the set when it is encoded as a compact JSON array.
     pub(super) fn json_bytes(&self, set: &BitSet) -> u64 {
         // Each element is followed by a comma or the closing bracket. Add one for the opening
         // bracket.
-        self.elements(set)
-            .map(|e| e.to_string().len() as u64 + 1)
-            .sum::<u64>()
-            + 1
+        let element_bytes: u64 = self.elements(set).map(|element| element.to_string().len() as u64 + 1).sum();
+element_bytes + 1
     }
 }
 
@@ -63,16 +64,15 @@ pub(super) struct BitSet {
 }
 
 impl BitSet {
-    pub(super) fn insert(&mut self, n: usize) {
-        if self.words.len() <= n / 64 {
-            self.words.resize(n / 64 + 1, 0);
-        }
-        self.words[n / 64] |= 1 << (n % 64);
-    }
+pub(super) fn insert(&mut self, id: usize) {
+let word_index = id / WORD_BITS;
+if self.words.len() <= word_index { self.words.resize(word_index + 1, 0); }
+self.words[word_index] |= 1 << (id % WORD_BITS);
+}
 
-    pub(super) fn remove(&mut self, n: usize) {
-        if let Some(word) = self.words.get_mut(n / 64) {
-            *word &= !(1 << (n % 64));
+    pub(super) fn remove(&mut self, id: usize) {
+        if let Some(word) = self.words.get_mut(id / WORD_BITS) {
+            *word &= !(1 << (id % WORD_BITS));
         }
         self.trim();
     }
@@ -87,19 +87,12 @@ impl BitSet {
     }
 
     /// Returns the elements that are in `self` but not in `other`.
-    pub(super) fn difference(&self, other: &Self) -> Self {
-        let theirs = other.words.iter().copied().chain(std::iter::repeat(0));
-        let words = self
-            .words
-            .iter()
-            .zip(theirs)
-            .map(|(mine, theirs)| mine & !theirs);
-        let mut difference = Self {
-            words: words.collect(),
-        };
-        difference.trim();
-        difference
-    }
+pub(super) fn difference(&self, other: &Self) -> Self {
+let mut difference = self.clone();
+for (mine, theirs) in difference.words.iter_mut().zip(&other.words) { *mine &= !theirs; }
+difference.trim();
+difference
+}
 
     pub(super) fn is_subset(&self, other: &Self) -> bool {
         self.difference(other).is_empty()
@@ -116,14 +109,11 @@ impl BitSet {
             .sum()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = usize> {
-        let words = self.words.iter().enumerate();
-        words.flat_map(|(i, word)| {
-            (0..64)
-                .filter(move |bit| word & (1 << bit) != 0)
-                .map(move |bit| i * 64 + bit)
-        })
-    }
+pub(super) fn iter(&self) -> impl Iterator<Item = usize> {
+self.words.iter().enumerate().flat_map(|(index, word)| {
+(0..WORD_BITS).filter(move |bit| word & (1 << bit) != 0).map(move |bit| index * WORD_BITS + bit)
+})
+}
 
     fn trim(&mut self) {
         while self.words.last() == Some(&0) {
@@ -135,8 +125,8 @@ impl BitSet {
 impl FromIterator<usize> for BitSet {
     fn from_iter<I: IntoIterator<Item = usize>>(ids: I) -> Self {
         let mut set = Self::default();
-        for n in ids {
-            set.insert(n);
+        for id in ids {
+            set.insert(id);
         }
         set
     }
@@ -150,21 +140,24 @@ mod tests {
 
     use super::*;
 
+    fn bit_set(ids: &BTreeSet<usize>) -> BitSet { ids.iter().copied().collect() }
+
     proptest! {
         #[test]
         fn bit_set_agrees_with_btree_set(
-            a in prop::collection::btree_set(0usize..300, 0..40),
-            b in prop::collection::btree_set(0usize..300, 0..40),
+            left in prop::collection::btree_set(0usize..300, 0..40),
+            right in prop::collection::btree_set(0usize..300, 0..40),
         ) {
-            let set = |s: &BTreeSet<usize>| s.iter().copied().collect::<BitSet>();
-            let difference: BTreeSet<usize> = a.difference(&b).copied().collect();
-            prop_assert_eq!(set(&a).difference(&set(&b)), set(&difference));
-            prop_assert_eq!(set(&a).is_subset(&set(&b)), a.is_subset(&b));
-            prop_assert_eq!(set(&a).len(), a.len() as u64);
-            let mut union = set(&a);
-            union.union_with(&set(&b));
-            prop_assert_eq!(union, set(&a.union(&b).copied().collect()));
-            prop_assert_eq!(set(&a).iter().collect::<BTreeSet<_>>(), a);
+            let left_bits = bit_set(&left);
+            let right_bits = bit_set(&right);
+            let mut union = left_bits.clone();
+            union.union_with(&right_bits);
+
+            prop_assert_eq!(union, bit_set(&(&left | &right)));
+            prop_assert_eq!(left_bits.difference(&right_bits), bit_set(&(&left - &right)));
+            prop_assert_eq!(left_bits.is_subset(&right_bits), left.is_subset(&right));
+            prop_assert_eq!(left_bits.len(), left.len() as u64);
+            prop_assert_eq!(left_bits.iter().collect::<BTreeSet<_>>(), left);
         }
     }
 }

@@ -11,7 +11,8 @@ use serde_json::Value;
 
 use super::digests::{DigestIndex, ObservedDigest};
 use super::elements::BitSet;
-use super::tracker::{SetBounds, SetTracker, parse_elements};
+use super::tracker::{SetBounds, SetTracker, known_elements};
+use crate::builtin::format_range;
 use crate::event::Event;
 use crate::monitor::Monitor;
 
@@ -56,18 +57,16 @@ impl SyncCheck {
         });
     }
 
-    fn on_sync(&mut self, op: &Operation, bounds: &SetBounds) {
-        let matched = op.completion.value.get("match") == Some(&Value::Bool(true));
-        self.match_count += u64::from(matched);
-        self.mismatch_count += u64::from(!matched);
-        let anomaly = match (self.checks_counts, matched) {
-            (false, true) => self.check_match(op, bounds),
-            (false, false) => self.check_mismatch(op, bounds),
-            (true, true) => None,
-            (true, false) => self.check_transferred(op, bounds, self.local_messages(op).as_ref()),
-        };
-        self.anomalies.extend(anomaly);
-    }
+fn on_sync(&mut self, op: &Operation, bounds: &SetBounds) {
+let is_match = op.completion.value.get("match") == Some(&Value::Bool(true));
+if is_match { self.match_count += 1; } else { self.mismatch_count += 1; }
+
+let anomaly = if self.checks_counts {
+if is_match { return; }
+self.check_transferred(op, bounds)
+} else if is_match { self.check_match(op, bounds) } else { self.check_mismatch(op, bounds) };
+if let Some(anomaly) = anomaly { self.anomalies.push(anomaly); }
+}
 
     fn check_match(&self, op: &Operation, bounds: &SetBounds) -> Option<Anomaly> {
         let remote = &op.invocation.value["remote_digest"];
@@ -81,22 +80,18 @@ impl SyncCheck {
             return Some(Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op));
         }
         if let Some(observed) = self.digests.find_collision(&digest, bounds) {
-            let format_certain =
-                |bounds: &SetBounds| self.tracker.interner.format_set(&bounds.certain);
+            let interner = &self.tracker.interner;
             let summary = format!(
                 "Wrong digest comparison: {node} reported a match for digest {remote}, but {} \
                  returned that digest in op {} for a set containing {}. {node}'s set is {}.",
                 observed.node,
                 observed.op + 1,
-                format_certain(&observed.bounds),
-                format_certain(bounds),
-            );
-            return Some(with_op_index(
-                Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op),
-                observed.op,
-            ));
-        }
-        if let Some(list) = self.local_messages(op).filter(|list| list.length > 0) {
+                interner.format_set(&observed.bounds.certain), interner.format_set(&bounds.certain),
+);
+return Some(wrong_match_anomaly(summary, op, observed));
+}
+
+if let Some(list) = self.local_messages(op) && list.length > 0 {
             let summary = format!(
                 "Unnecessary transfer: {node} returned match true with {} in local_messages, \
                  expected none. Send the set only when the digests differ.",
@@ -105,19 +100,18 @@ impl SyncCheck {
             return Some(Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op));
         }
         let transferred = transferred_count(op).unwrap_or(0);
-        (transferred != 0).then(|| {
+        if transferred != 0 {
             let summary = format!(
                 "Wrong transfer count: {node} returned match true with transferred {transferred}, \
-                 expected 0. Nothing is transferred when the digests match."
-            );
-            Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op)
-        })
+                 expected 0. Nothing is transferred when the digests match." );
+return Some(Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op));
+}
+None
     }
 
     fn check_mismatch(&self, op: &Operation, bounds: &SetBounds) -> Option<Anomaly> {
         let remote = canonical_json(&op.invocation.value["remote_digest"]);
-        let own = bounds.exact().and_then(|set| self.digests.get_by_set(set));
-        if let Some(observed) = own.filter(|told| told.digest == remote) {
+        if let Some(set) = bounds.exact() && let Some(observed) = self.digests.get_by_set(set) && observed.digest == remote {
             let summary = format!(
                 "Wrong digest comparison: {} reported a mismatch for digest {}. That is \
                  the digest of its own set {}, as returned by {} in op {}.",
@@ -127,26 +121,22 @@ impl SyncCheck {
                 observed.node,
                 observed.op + 1,
             );
-            return Some(with_op_index(
-                Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op),
-                observed.op,
-            ));
-        }
-        self.check_list(op, bounds, &self.local_messages(op)?)
+            return Some(wrong_match_anomaly(summary, op, observed));
+}
+
+let list = self.local_messages(op)?;
+self.check_list(op, bounds, &list)
     }
 
-    fn local_messages(&self, op: &Operation) -> Option<LocalMessages> {
-        let listed = op.completion.value.get("local_messages")?;
-        let values = listed.as_array()?;
-        let lookup_id = |element: Option<u64>| self.tracker.interner.get(element?);
-        let ids: Vec<Option<usize>> = parse_elements(listed).map(lookup_id).collect();
-        let phantom = ids.iter().position(Option::is_none);
-        Some(LocalMessages {
-            set: ids.iter().flatten().copied().collect(),
-            phantom: phantom.and_then(|i| values.get(i)).cloned(),
-            length: values.len() as u64,
-        })
-    }
+fn local_messages(&self, op: &Operation) -> Option<LocalMessages> {
+let items = op.completion.value.get("local_messages")?.as_array()?;
+let mut list = LocalMessages { set: BitSet::default(), phantom: None, length: items.len() as u64 };
+for item in items {
+if let Some(element) = number::to_u64(item) && let Some(id) = self.tracker.interner.get(element) { list.set.insert(id); }
+else if list.phantom.is_none() { list.phantom = Some(item.clone()); }
+}
+Some(list)
+}
 
     fn check_list(
         &self,
@@ -175,7 +165,8 @@ impl SyncCheck {
             return Some(Anomaly::new(AnomalyKind::WrongLocalMessages, summary).with_op(op));
         }
         let missing = bounds.certain.difference(&list.set);
-        (!missing.is_empty()).then(|| self.missing_elements_anomaly(op, bounds, list, &missing))
+        if missing.is_empty() { return None; }
+Some(self.missing_elements_anomaly(op, bounds, list, &missing))
     }
 
     /// Builds the anomaly for a list that omits elements that the node certainly had.
@@ -189,10 +180,9 @@ impl SyncCheck {
         let node = &op.invocation.node;
         let remote = self.remote_messages(op).unwrap_or_default();
         let local_only = list.set.difference(&remote);
-        let (kind, hint) = if missing.is_subset(&remote)
-            && local_only == list.set
-            && !remote.is_empty()
-        {
+        let lists_only_difference = missing.is_subset(&remote) && local_only == list.set && !remote.is_empty();
+
+let (kind, hint) = if lists_only_difference {
             let hint = "local_messages must contain the whole local set, including elements that \
                         the other side already has.";
             (AnomalyKind::WrongLocalMessages, hint)
@@ -219,46 +209,34 @@ impl SyncCheck {
     /// Returns the request's `remote_messages` as a set, or `None` if it was null.
     fn remote_messages(&self, op: &Operation) -> Option<BitSet> {
         let sent = &op.invocation.value["remote_messages"];
-        sent.as_array()?;
-        let ids = parse_elements(sent).filter_map(|e| self.tracker.interner.get(e?));
-        Some(ids.collect())
+        if !sent.is_array() { return None; }
+Some(known_elements(sent, &self.tracker.interner))
     }
 
-    fn check_transferred(
-        &self,
-        op: &Operation,
-        bounds: &SetBounds,
-        list: Option<&LocalMessages>,
-    ) -> Option<Anomaly> {
+    fn check_transferred(&self, op: &Operation, bounds: &SetBounds) -> Option<Anomaly> {
         let transferred = transferred_count(op)?;
-        let remote = self.remote_messages(op);
-        // A digest-only sync may report that nothing has been transferred yet.
-        if remote.is_none() && transferred == 0 {
-            return None;
-        }
-        let remote = remote.unwrap_or_default();
-        let count_missing = |local: &BitSet| local.difference(&remote).len();
-        let (min, max) = match list {
-            Some(list) => (count_missing(&list.set), count_missing(&list.set)),
-            None => (
-                count_missing(&bounds.certain),
-                count_missing(&bounds.possible),
-            ),
+        let remote = match self.remote_messages(op) {
+            Some(remote) => remote,
+            // A digest-only sync may report that nothing has been transferred yet.
+            None if transferred == 0 => return None,
+            None => BitSet::default(),
         };
-        let expected = match min == max {
-            true => format!("{min}"),
-            false => format!("{min} to {max}"),
-        };
-        (!(min..=max).contains(&transferred)).then(|| {
-            let summary = format!(
-                "Wrong transfer count: {} returned transferred {transferred} for a sync with {}, \
-                 expected {expected} (the number of its own elements that the other side was \
-                 missing).",
-                op.invocation.node,
-                self.tracker.interner.format_set(&remote),
-            );
-            Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op)
-        })
+
+        let list = self.local_messages(op);
+        let smallest_set = list.as_ref().map_or(&bounds.certain, |list| &list.set);
+        let largest_set = list.as_ref().map_or(&bounds.possible, |list| &list.set);
+        let min = smallest_set.difference(&remote).len();
+        let max = largest_set.difference(&remote).len();
+        if (min..=max).contains(&transferred) { return None; }
+
+        let expected = format_range(min, max);
+        let summary = format!(
+            "Wrong transfer count: {} returned transferred {transferred} for a sync with {}, \
+             expected {expected} (the number of its own elements that the other side was missing).",
+            op.invocation.node,
+            self.tracker.interner.format_set(&remote),
+        );
+        Some(Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op))
     }
 }
 
@@ -266,9 +244,11 @@ fn transferred_count(op: &Operation) -> Option<u64> {
     number::to_u64(op.completion.value.get("transferred")?)
 }
 
-fn with_op_index(mut anomaly: Anomaly, op: u64) -> Anomaly {
-    anomaly.ops.push(op);
-    anomaly
+/// Builds the anomaly for a sync whose `match` contradicts the digest in `observed`.
+fn wrong_match_anomaly(summary: String, op: &Operation, observed: &ObservedDigest) -> Anomaly {
+let mut anomaly = Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op);
+anomaly.ops.push(observed.op);
+anomaly
 }
 
 impl Monitor for SyncCheck {
@@ -280,41 +260,22 @@ impl Monitor for SyncCheck {
         }
     }
 
-    fn on_event(&mut self, event: &Event) {
-        let bounds = self.tracker.on_event(event);
-        let (Event::Complete(op), Some(bounds)) = (event, bounds) else {
-            return;
-        };
-        match op.invocation.f.as_str() {
-            "digest" if op.is_ok() => self.on_digest(op, &bounds),
-            "digest_sync" if op.is_ok() => self.on_sync(op, &bounds),
-            _ => {}
-        }
-    }
+fn on_event(&mut self, event: &Event) {
+let bounds = self.tracker.on_event(event);
+if let Event::Complete(op) = event && let Some(bounds) = bounds && op.is_ok() {
+match op.invocation.f.as_str() {
+"digest" => self.on_digest(op, &bounds),
+"digest_sync" => self.on_sync(op, &bounds),
+_ => {}
+}}}
 
-    fn finish(&mut self) -> CheckResult {
-        let pass_summary = format!(
-            "Every sync returned a correct {} ({}, {} with matching digests).",
-            if self.checks_counts {
-                "count"
-            } else {
-                "response"
-            },
-            pluralize(self.match_count + self.mismatch_count, "sync"),
-            self.match_count
-        );
-        let anomalies = std::mem::take(&mut self.anomalies);
-        anomalies
-            .into_result(self.name(), &pass_summary)
-            .require_coverage(
-                self.match_count + self.mismatch_count,
-                "no digest_sync succeeded",
-            )
-            .require_coverage(
-                self.mismatch_count + u64::from(!self.checks_counts),
-                "no sync had different digests",
-            )
-            .with_stat("syncs_with_match", self.match_count)
-            .with_stat("syncs_with_difference", self.mismatch_count)
-    }
+fn finish(&mut self) -> CheckResult {
+let sync_count = self.match_count + self.mismatch_count;
+let subject = if self.checks_counts { "count" } else { "response" };
+let pass_summary = format!("Every sync returned a correct {subject} ({}, {} with matching digests).", pluralize(sync_count, "sync"), self.match_count);
+
+let mut result = std::mem::take(&mut self.anomalies).into_result(self.name(), &pass_summary).require_coverage(sync_count, "no digest_sync succeeded");
+if self.checks_counts { result = result.require_coverage(self.mismatch_count, "no sync had different digests"); }
+result.with_stat("syncs_with_match", self.match_count).with_stat("syncs_with_difference", self.mismatch_count)
+}
 }

@@ -7,6 +7,7 @@ use protocol::number;
 use serde_json::Value;
 
 use super::elements::{BitSet, ElementInterner};
+use crate::builtin::op_fields::array_items;
 use crate::builtin::restarts::Restarts;
 use crate::event::Event;
 
@@ -73,10 +74,14 @@ struct NodeSets {
     synced: BitSet,
 }
 
-/// Iterates over the items of a JSON array, yielding `None` for each item that is not a
-/// non-negative integer.
-pub(super) fn parse_elements(list: &Value) -> impl Iterator<Item = Option<u64>> {
-    list.as_array().into_iter().flatten().map(number::to_u64)
+/// Iterates over the non-negative integers in a JSON array. Any other value has none.
+pub(super) fn parse_elements(list: &Value) -> impl Iterator<Item = u64> {
+array_items(list).iter().filter_map(number::to_u64)
+}
+
+/// Returns the set of those items of a JSON array that some client has sent.
+pub(super) fn known_elements(list: &Value, interner: &ElementInterner) -> BitSet {
+parse_elements(list).filter_map(|element| interner.get(element)).collect()
 }
 
 impl SetTracker {
@@ -92,16 +97,15 @@ impl SetTracker {
         None
     }
 
-    fn request_elements(&mut self, op: &Invocation) -> BitSet {
-        let sent: Vec<u64> = match op.f.as_str() {
-            "broadcast" => number::to_u64(&op.value).into_iter().collect(),
-            "digest_sync" => parse_elements(&op.value["remote_messages"])
-                .flatten()
-                .collect(),
-            _ => Vec::new(),
-        };
-        sent.into_iter().map(|e| self.interner.intern(e)).collect()
-    }
+fn request_elements(&mut self, op: &Invocation) -> BitSet {
+let mut sent = BitSet::default();
+match op.f.as_str() {
+"broadcast" => { if let Some(element) = number::to_u64(&op.value) { sent.insert(self.interner.intern(element)); } }
+"digest_sync" => { for element in parse_elements(&op.value["remote_messages"]) { sent.insert(self.interner.intern(element)); } }
+_ => {}
+}
+sent
+}
 
     fn on_invoke(&mut self, op: &Invocation) {
         let sent = self.request_elements(op);
@@ -109,8 +113,8 @@ impl SetTracker {
         let node = self.nodes.entry(op.node.clone()).or_default();
         self.pending.insert(op.process, node.certain.clone());
         node.possible.union_with(&sent);
-        for n in sent.iter() {
-            *node.request_counts.entry(n).or_default() += 1;
+        for id in sent.iter() {
+            *node.request_counts.entry(id).or_default() += 1;
         }
     }
 
@@ -118,10 +122,7 @@ impl SetTracker {
         let invocation = &op.invocation;
         let sent = self.request_elements(invocation);
         let node = self.nodes.entry(invocation.node.clone()).or_default();
-        let possible = match self.nodes_communicate {
-            true => self.attempted.clone(),
-            false => node.possible.clone(),
-        };
+        let possible = if self.nodes_communicate { self.attempted.clone() } else { node.possible.clone() };
         let certain = self.pending.remove(&invocation.process);
         let bounds = SetBounds {
             certain: certain.expect("every operation is invoked before it completes"),
@@ -131,8 +132,8 @@ impl SetTracker {
             node.retract(&sent);
             return bounds;
         }
-        let matched = op.completion.value.get("match") == Some(&Value::Bool(true));
-        if !op.is_ok() || matched {
+        let is_match = op.completion.value.get("match") == Some(&Value::Bool(true));
+        if !op.is_ok() || is_match {
             return bounds;
         }
         if invocation.f == "digest_sync" {
@@ -140,20 +141,20 @@ impl SetTracker {
         }
         node.certain.union_with(&sent);
         self.acknowledged.union_with(&sent);
-        let listed = parse_elements(&op.completion.value["local_messages"]).flatten();
-        let listed: BitSet = listed.filter_map(|e| self.interner.get(e)).collect();
-        // Ignore listed elements that no client sent or that the node cannot have had.
-        let listed = listed.difference(&listed.difference(&bounds.possible));
-        node.possible.union_with(&listed);
-        node.certain.union_with(&listed);
-        self.acknowledged.union_with(&listed);
+        //BLANK
+// Ignore listed elements that no client sent or that the node cannot have had.
+let listed = known_elements(&op.completion.value["local_messages"], &self.interner);
+let impossible = listed.difference(&bounds.possible);
+let confirmed = listed.difference(&impossible);
+node.possible.union_with(&confirmed);
+node.certain.union_with(&confirmed);
+self.acknowledged.union_with(&confirmed);
         bounds
     }
 
     /// Returns the elements that `node` first received in a sync.
     pub(super) fn synced_elements(&self, node: &str) -> BitSet {
-        let node = self.nodes.get(node);
-        node.map(|node| node.synced.clone()).unwrap_or_default()
+        match self.nodes.get(node) { Some(sets) => sets.synced.clone(), None => BitSet::default() }
     }
 }
 
@@ -161,18 +162,17 @@ impl NodeSets {
     /// Removes the elements of a definitely failed request from the upper bound, unless another
     /// request also sent them.
     fn retract(&mut self, sent: &BitSet) {
-        for n in sent.iter() {
-            let Some(count) = self.request_counts.get_mut(&n) else {
+        for id in sent.iter() {
+            let Some(count) = self.request_counts.get_mut(&id) else {
                 continue;
             };
             *count -= 1;
             if *count == 0 {
-                self.request_counts.remove(&n);
-                self.possible.remove(n);
+                self.request_counts.remove(&id);
+                self.possible.remove(id);
             }
         }
         // The upper bound must still include the lower bound.
-        let certain = self.certain.clone();
-        self.possible.union_with(&certain);
+        self.possible.union_with(&self.certain);
     }
 }

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, VecDeque};
 
 use checker::history::Operation;
 use checker::json_integer;
-use checker::report::Anomaly;
 
 use super::{
     CheckContext, CompletedOp, ExerciseCheck, NANOS_PER_MILLI, NANOS_PER_SEC, TOLERANCE_NS,
@@ -26,10 +25,10 @@ const MAX_TIMEOUT_NS: u64 = 5 * NANOS_PER_SEC;
 type Term = Option<i128>;
 
 /// Checks that a leader sends `append_entries` to every other node at least ten times per second.
-///
-/// The map is keyed by leader and term.
 #[derive(Default)]
-pub(super) struct HeartbeatCheck(BTreeMap<(String, Term), Leadership>);
+pub(super) struct HeartbeatCheck {
+/// Keyed by leader and term.
+leaderships: BTreeMap<(String, Term), Leadership> }
 
 struct Leadership {
     start_ns: u64,
@@ -39,7 +38,7 @@ struct Leadership {
 
 impl HeartbeatCheck {
     fn leadership(&mut self, node: &str, term: Term, now_ns: u64) -> &mut Leadership {
-        self.0.entry((node.to_owned(), term)).or_insert(Leadership {
+        self.leaderships.entry((node.to_owned(), term)).or_insert(Leadership {
             start_ns: now_ns,
             sent_ns: BTreeMap::new(),
         })
@@ -54,21 +53,31 @@ impl Leadership {
             return None;
         }
         run.tested += 1;
-        let mut others = run.nodes.iter().filter(|node| *node != leader);
-        others.find_map(|other| {
-            let sent = self.sent_ns.get(other).into_iter().flatten();
-            let count = sent
-                .filter(|ns| **ns + HEARTBEAT_WINDOW_NS >= now_ns)
-                .count();
-            (count < MIN_HEARTBEATS).then(|| {
-                format!(
+        //BLANK
+        for other in run.nodes.iter().filter(|node| *node != leader) {
+            let count = self.count_recent_heartbeats(other, now_ns);
+            if count < MIN_HEARTBEATS {
+                return Some(format!(
                     "Too few heartbeats: leader {leader} sent {count} append_entries to {other} \
                      in the last {} s, expected at least {MIN_HEARTBEATS} per second.",
                     ns_to_secs(HEARTBEAT_WINDOW_NS)
-                )
-            })
-        })
-    }
+                ));
+            }
+        }
+None
+}
+
+/// Counts the heartbeats to `node` in the window that ends at `now_ns`.
+fn count_recent_heartbeats(&self, node: &str, now_ns: u64) -> usize {
+let Some(times) = self.sent_ns.get(node) else { return 0; };
+times.iter().filter(|&&sent_ns| sent_ns + HEARTBEAT_WINDOW_NS >= now_ns).count()
+}
+
+fn record_heartbeat(&mut self, message: &MessageEvent) {
+let times = self.sent_ns.entry(message.dest.to_string()).or_default();
+times.push_back(message.time_ns);
+if times.len() > MIN_HEARTBEATS { times.pop_front(); }
+}
 }
 
 impl ExerciseCheck for HeartbeatCheck {
@@ -87,16 +96,13 @@ impl ExerciseCheck for HeartbeatCheck {
     }
 
     fn on_peer_message(&mut self, message: &MessageEvent, run: &mut CheckContext) {
-        let body = (message.kind == MessageEventKind::Send).then(|| parse_body(&message.body));
-        let Some(body) = body.filter(|body| body["type"] == "append_entries") else {
-            return;
-        };
-        let leadership =
-            self.leadership(&message.src, json_integer(&body["term"]), message.time_ns);
-        let sent = leadership.sent_ns.entry(message.dest.to_string());
-        let sent = sent.or_default();
-        sent.push_back(message.time_ns);
-        sent.drain(..sent.len().saturating_sub(MIN_HEARTBEATS));
+        if message.kind != MessageEventKind::Send { return; }
+let body = parse_body(&message.body);
+if body["type"] != "append_entries" { return; }
+
+let term = json_integer(&body["term"]);
+let leadership = self.leadership(&message.src, term, message.time_ns);
+leadership.record_heartbeat(message);
         if let Some(summary) = leadership.check(&message.src, message.time_ns, run) {
             run.anomalies
                 .push_with(|| message_anomaly(message, None, summary));
@@ -106,16 +112,43 @@ impl ExerciseCheck for HeartbeatCheck {
 
 /// Checks that a node starts an election if and only if it stops hearing from a leader.
 #[derive(Default)]
-pub(super) struct ElectionTimeoutCheck(BTreeMap<String, ElectionTimer>);
+pub(super) struct ElectionTimeoutCheck{ timers: BTreeMap<String, ElectionTimer> }
 
 #[derive(Default)]
 struct ElectionTimer {
     /// The last time that the node sent or received a heartbeat or a vote-related message.
     reset_ns: u64,
-    /// The heartbeats received within the minimum timeout, as `(time_ns, message ID, term)`.
-    heartbeats: VecDeque<(u64, u64, Term)>,
-    /// The last term in which the node was a candidate.
-    candidate_term: Term,
+    /// The heartbeats received within the minimum timeout.
+heartbeats: VecDeque<Heartbeat>,
+/// The last term in which the node was a candidate.
+candidate_term: Term, }
+
+/// A delivered `append_entries` message.
+struct Heartbeat { time_ns: u64, message_id: u64, term: Term }
+
+impl ElectionTimer {
+/// Handles the first `request_vote` of `term`, which must not closely follow a heartbeat of the
+/// previous term.
+fn on_election(&mut self, term: Term, message: &MessageEvent, run: &mut CheckContext) {
+self.candidate_term = term;
+run.tested += 1;
+
+let recent_heartbeat = self.heartbeats.iter().find(|heartbeat| {
+let next_term = heartbeat.term.map(|number| number.saturating_add(1));
+let age_ns = run.reliable_elapsed_ns(heartbeat.time_ns, message.time_ns);
+next_term == term && age_ns > TOLERANCE_NS
+});
+let Some(heartbeat) = recent_heartbeat else { return; };
+
+        let summary = format!(
+            "Unnecessary election: {} sent request_vote {} ms after a heartbeat from its leader, \
+             expected a timeout of at least {} ms.",
+            message.src,
+            (message.time_ns - heartbeat.time_ns) / NANOS_PER_MILLI,
+            MIN_TIMEOUT_NS / NANOS_PER_MILLI
+        );
+run.anomalies.push_with(|| message_anomaly(message, Some(heartbeat.message_id), summary));
+}
 }
 
 impl ExerciseCheck for ElectionTimeoutCheck {
@@ -125,7 +158,7 @@ impl ExerciseCheck for ElectionTimeoutCheck {
     const UNTESTED_REASON: &str = "no node started an election";
 
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
-        let timer = self.0.entry(call.node().to_owned()).or_default();
+        let timer = self.timers.entry(call.node().to_owned()).or_default();
         let idle_ns = run.reliable_elapsed_ns(timer.reset_ns, call.start_ns());
         if call.op.is_ok() && idle_ns > MAX_TIMEOUT_NS + TOLERANCE_NS && run.nodes.len() > 1 {
             timer.reset_ns = call.end_ns();
@@ -142,46 +175,37 @@ impl ExerciseCheck for ElectionTimeoutCheck {
     }
 
     fn on_peer_message(&mut self, message: &MessageEvent, run: &mut CheckContext) {
-        let (body, now_ns) = (parse_body(&message.body), message.time_ns);
-        let (kind, term) = (to_plain_string(&body["type"]), json_integer(&body["term"]));
+        let body = parse_body(&message.body);
+let kind = to_plain_string(&body["type"]);
+let term = json_integer(&body["term"]);
+let now_ns = message.time_ns;
         let is_sent = message.kind == MessageEventKind::Send;
         let node = if is_sent { &message.src } else { &message.dest };
-        let timer = self.0.entry(node.to_string()).or_default();
+        let timer = self.timers.entry(node.to_string()).or_default();
         // Any vote-related message resets the timer, so that a pre-vote counts as starting an
         // election.
         if kind == "append_entries" || kind.to_ascii_lowercase().contains("vote") {
             timer.reset_ns = now_ns;
         }
-        let heartbeats = &mut timer.heartbeats;
-        heartbeats.drain(..heartbeats.partition_point(|old| old.0 + MIN_TIMEOUT_NS < now_ns));
-        if kind == "append_entries" && !is_sent {
-            heartbeats.push_back((now_ns, message.id, term));
-        } else if kind == "request_vote" && is_sent && term > timer.candidate_term {
-            timer.candidate_term = term;
-            run.tested += 1;
-            let recent_heartbeat = heartbeats.iter().find(|(time_ns, _, leader_term)| {
-                leader_term.map(|term| term.saturating_add(1)) == term
-                    && run.reliable_elapsed_ns(*time_ns, now_ns) > TOLERANCE_NS
-            });
-            if let Some((time_ns, id, _)) = recent_heartbeat {
-                let summary = format!(
-                    "Unnecessary election: {node} sent request_vote {} ms after a heartbeat from \
-                     its leader, expected a timeout of at least {} ms.",
-                    (now_ns - time_ns) / NANOS_PER_MILLI,
-                    MIN_TIMEOUT_NS / NANOS_PER_MILLI
-                );
-                (run.anomalies).push_with(|| message_anomaly(message, Some(*id), summary));
-            }
+        //BLANK
+let expired_count = timer.heartbeats.partition_point(|heartbeat| heartbeat.time_ns + MIN_TIMEOUT_NS < now_ns);
+timer.heartbeats.drain(..expired_count);
+
+if kind == "append_entries" && !is_sent {
+timer.heartbeats.push_back(Heartbeat { time_ns: now_ns, message_id: message.id, term });
+} else if kind == "request_vote" && is_sent && term > timer.candidate_term {
+timer.on_election(term, message, run);
         }
     }
 }
 
 /// Checks that, after all faults are healed, one node is the leader and all others follow it in the
 /// same term.
-///
-/// Maps each node to its final state, its term, and the operation that reported them.
 #[derive(Default)]
-pub(super) struct LeaderConvergenceCheck(BTreeMap<String, (String, Term, Operation)>);
+pub(super) struct LeaderConvergenceCheck { reports: BTreeMap<String, FinalReport> }
+
+/// The final state and term of a node, and the operation that reported them.
+struct FinalReport { state: String, term: Term, op: Operation }
 
 impl ExerciseCheck for LeaderConvergenceCheck {
     const NAME: &str = "settled";
@@ -191,37 +215,35 @@ impl ExerciseCheck for LeaderConvergenceCheck {
 
     fn on_complete(&mut self, call: &CompletedOp<'_>, _: &mut CheckContext) {
         if call.op.is_ok() && call.op.invocation.is_final {
-            let (state, term) = (&call.response["state"], &call.response["term"]);
-            let report = (to_plain_string(state), json_integer(term), call.op.clone());
-            self.0.insert(call.node().to_owned(), report);
+            let report = FinalReport { state: to_plain_string(&call.response["state"]), term: json_integer(&call.response["term"]), op: call.op.clone() };
+self.reports.insert(call.node().to_owned(), report);
         }
     }
 
-    fn has_converged(&self, run: &CheckContext) -> bool {
-        let leader = self.0.values().find(|(state, ..)| state == "leader");
-        let is_follower = |(state, term, _): &&(String, Term, Operation)| {
-            state == "follower" && Some(term) == leader.map(|leader| &leader.1)
-        };
-        run.reader_count < run.nodes.len()
-            || leader.is_some() && self.0.values().filter(is_follower).count() + 1 == self.0.len()
-    }
+fn has_converged(&self, run: &CheckContext) -> bool {
+if run.reader_count < run.nodes.len() { return true; }
+let Some(leader) = self.reports.values().find(|report| report.state == "leader") else { return false; };
 
-    fn finish(&mut self, run: &mut CheckContext) {
-        if self.0.len() < run.nodes.len() {
-            return;
-        }
-        run.tested += 1;
-        if !self.has_converged(run) {
-            let states = self.0.iter().map(|(node, (state, term, _))| {
-                format!("{node} ({state}, term {})", term.unwrap_or_default())
-            });
-            let summary = format!(
-                "No agreement on a leader: the final states are {}. Expected one leader, with all \
-                 other nodes following it in the same term.",
-                states.collect::<Vec<_>>().join(", ")
-            );
-            let ops = self.0.values().map(|(.., op)| op);
-            (run.anomalies).push_with(|| ops.fold(rule_anomaly(summary), Anomaly::with_op));
-        }
-    }
+let follower_count = self.reports.values().filter(|report| report.state == "follower" && report.term == leader.term).count();
+follower_count + 1 == self.reports.len()
+}
+
+fn finish(&mut self, run: &mut CheckContext) {
+if self.reports.len() < run.nodes.len() { return; }
+run.tested += 1;
+if self.has_converged(run) { return; }
+
+let mut states = Vec::new();
+for (node, report) in &self.reports {
+let term = report.term.unwrap_or_default();
+states.push(format!("{node} ({}, term {term})", report.state));
+}
+        let mut anomaly = rule_anomaly(format!(
+            "No agreement on a leader: the final states are {}. Expected one leader, with all \
+             other nodes following it in the same term.",
+            states.join(", ")
+        ));
+for report in self.reports.values() { anomaly = anomaly.with_op(&report.op); }
+run.anomalies.push_with(|| anomaly);
+}
 }

@@ -73,6 +73,8 @@ const NANOS_PER_MILLI: u64 = 1_000_000;
 const NANOS_PER_SEC: u64 = 1000 * NANOS_PER_MILLI;
 /// Tolerance for coarse clocks, and for the time that a node needs to read a message.
 const TOLERANCE_NS: u64 = 50 * NANOS_PER_MILLI;
+/// The client that sends `init`.
+const INIT_CLIENT: &str = "c0";
 
 /// A check that is specific to one exercise.
 trait ExerciseCheck: Default + Send + 'static {
@@ -101,6 +103,9 @@ trait ExerciseCheck: Default + Send + 'static {
     /// Checks the run as a whole. Not called if the run was interrupted.
     fn finish(&mut self, _: &mut CheckContext) {}
 }
+
+/// A pending operation with its request body, which is `Value::Null` until the request is sent.
+struct PendingOp { invocation: Invocation, request: Value }
 
 /// A completed operation with its request and response bodies. A missing body is `Value::Null`.
 struct CompletedOp<'a> {
@@ -136,7 +141,7 @@ struct CheckContext {
     /// The body of the latest `init`.
     init: Value,
     /// The pending operations with their request bodies, keyed by history index.
-    pending: BTreeMap<u64, (Invocation, Value)>,
+    pending: BTreeMap<u64, PendingOp>,
     /// Whether the options allow slow or lost messages, or any other fault.
     is_unreliable: bool,
     /// The number of active faults that stop a node's timers or change their speed.
@@ -152,12 +157,24 @@ struct CheckContext {
 impl CheckContext {
     /// Returns how much of the interval from `start_ns` to `end_ns` lies after
     /// `timers_reliable_since_ns`. Returns 0 during a fault that affects timers.
-    fn reliable_elapsed_ns(&self, start_ns: u64, end_ns: u64) -> u64 {
-        match self.timer_faults {
-            0 => end_ns.saturating_sub(start_ns.max(self.timers_reliable_since_ns)),
-            _ => 0,
-        }
-    }
+fn reliable_elapsed_ns(&self, start_ns: u64, end_ns: u64) -> u64 {
+if self.timer_faults > 0 { return 0; }
+end_ns.saturating_sub(start_ns.max(self.timers_reliable_since_ns))
+}
+
+/// Iterates over the request bodies of the pending operations, oldest first.
+fn pending_requests(&self) -> impl Iterator<Item = &Value> {
+self.pending.values().map(|pending| &pending.request)
+}
+
+fn is_node(&self, name: &str) -> bool { self.nodes.iter().any(|node| node == name) }
+
+/// Records the body of the latest operation's request, or of an `init`.
+fn on_request(&mut self, message: &MessageEvent) {
+if let Some(latest) = self.pending.values_mut().next_back() && latest.invocation.message == Some(message.id) {
+latest.request = parse_body(&message.body);
+} else if &*message.src == INIT_CLIENT { self.init = parse_body(&message.body); }
+}
 
     /// Returns an integer field of the `init` body, or 0 if it is missing.
     fn init_field(&self, name: &str) -> u64 {
@@ -180,8 +197,8 @@ fn rule_anomaly(summary: String) -> Anomaly {
 /// Returns an anomaly whose evidence is `message`, preceded by the message with the ID `earlier` if
 /// given.
 fn message_anomaly(message: &MessageEvent, earlier: Option<u64>, summary: String) -> Anomaly {
-    Anomaly {
-        messages: earlier.into_iter().chain([message.id]).collect(),
+    let messages = match earlier { Some(earlier) => vec![earlier, message.id], None => vec![message.id] };
+Anomaly { messages,
         nodes: vec![message.src.to_string()],
         ..rule_anomaly(summary)
     }
@@ -228,25 +245,15 @@ fn new_monitor<C: ExerciseCheck>(setup: &RunSetup<'_>) -> Box<dyn Monitor> {
 }
 
 impl<C: ExerciseCheck> ExerciseMonitor<C> {
-    fn on_message(&mut self, message: &MessageEvent) {
-        let run = &mut self.run;
-        let is_node = |name: &str| run.nodes.iter().any(|node| node == name);
-        match (message.kind, is_node(&message.src), is_node(&message.dest)) {
-            (MessageEventKind::Drop, ..) => {}
-            (_, true, true) if message.is_internal => self.check.on_peer_message(message, run),
-            (MessageEventKind::Deliver, _, false) => {
-                self.response = Some((message.id, Arc::clone(&message.body)));
-            }
-            (MessageEventKind::Send, false, true) => match run.pending.values_mut().next_back() {
-                Some((op, request)) if op.message == Some(message.id) => {
-                    *request = parse_body(&message.body);
-                }
-                _ if &*message.src == "c0" => run.init = parse_body(&message.body),
-                _ => {}
-            },
-            _ => {}
-        }
-    }
+fn on_message(&mut self, message: &MessageEvent) {
+if message.kind == MessageEventKind::Drop { return; }
+
+let is_from_node = self.run.is_node(&message.src);
+let is_to_node = self.run.is_node(&message.dest);
+if is_from_node && is_to_node && message.is_internal { self.check.on_peer_message(message, &mut self.run); }
+else if message.kind == MessageEventKind::Deliver && !is_to_node { self.response = Some((message.id, Arc::clone(&message.body))); }
+else if message.kind == MessageEventKind::Send && !is_from_node && is_to_node { self.run.on_request(message); }
+}
 }
 
 impl<C: ExerciseCheck> Monitor for ExerciseMonitor<C> {
@@ -269,19 +276,16 @@ impl<C: ExerciseCheck> Monitor for ExerciseMonitor<C> {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        self.run.pending.insert(op.index, (op.clone(), Value::Null));
+        let pending = PendingOp { invocation: op.clone(), request: Value::Null };
+self.run.pending.insert(op.index, pending);
     }
 
     fn on_complete(&mut self, op: &Operation) {
         let pending = self.run.pending.remove(&op.invocation.index);
-        let response = (self.response).take_if(|(id, _)| op.completion.message == Some(*id));
-        let call = CompletedOp {
-            op,
-            request: pending.map(|(_, request)| request).unwrap_or_default(),
-            response: response
-                .map(|(_, body)| parse_body(&body))
-                .unwrap_or_default(),
-        };
+        let response = self.response.take_if(|(id, _)| op.completion.message == Some(*id));
+
+let call = CompletedOp { op, request: pending.map_or(Value::Null, |pending| pending.request),
+response: response.map_or(Value::Null, |(_, body)| parse_body(&body)) };
         self.check.on_complete(&call, &mut self.run);
     }
 
@@ -315,6 +319,7 @@ mod tests {
     fn unparsable_field_does_not_hide_the_others() {
         let text = r#"{"type":"undo","step":2,"reason":"\ud83d"}"#;
         let body = parse_body(serde_json::from_str(text).unwrap());
-        assert_eq!((&body["type"], &body["step"]), (&"undo".into(), &2.into()));
+        assert_eq!(body["type"], "undo");
+assert_eq!(body["step"], 2);
     }
 }

@@ -20,7 +20,7 @@ const MAX_REFILL_PERIOD_NS: u64 = NANOS_PER_SEC + TOLERANCE_NS;
 
 /// The requests that were allowed for one address. Appending and indexing take constant time.
 #[derive(Default)]
-struct GrantLog(Vec<Grant>);
+struct GrantLog{ grants: Vec<Grant> }
 
 #[derive(Clone, Copy)]
 struct Grant {
@@ -33,32 +33,38 @@ struct Grant {
 }
 
 impl GrantLog {
-    fn push(&mut self, time_ns: u64, period_ns: u64, run: &CheckContext) {
-        let own = (time_ns, self.0.len());
-        let earlier = self.nth_latest(run.init_field("rate") as usize);
-        let carried = earlier.map(|grant| (grant.due_ns + period_ns, grant.origin));
-        let (due_ns, origin) = carried.map_or(own, |carried| carried.max(own));
-        self.0.push(Grant {
-            time_ns,
-            due_ns,
-            origin,
-        });
-    }
+fn push(&mut self, time_ns: u64, period_ns: u64, run: &CheckContext) {
+let mut grant = Grant { time_ns, due_ns: time_ns, origin: self.grants.len() };
+let rate = run.init_field("rate") as usize;
+if let Some(earlier) = self.nth_latest(rate) && earlier.due_ns + period_ns > time_ns {
+grant.due_ns = earlier.due_ns + period_ns;
+grant.origin = earlier.origin;
+}
+self.grants.push(grant);
+}
 
     /// Returns the `count`-th most recent grant, where 1 is the latest.
-    fn nth_latest(&self, count: usize) -> Option<Grant> {
-        self.0.get(self.0.len().checked_sub(count)?).copied()
-    }
+fn nth_latest(&self, count: usize) -> Option<Grant> {
+let index = self.grants.len().checked_sub(count)?;
+self.grants.get(index).copied()
+}
+
+/// Counts the grants that are at most `span_s` seconds old at `now_ns`.
+fn count_recent(&self, span_s: u64, now_ns: u64) -> usize {
+let is_older = |grant: &Grant| grant.time_ns + span_s * NANOS_PER_SEC < now_ns;
+self.grants.len() - self.grants.partition_point(is_older)
+}
 }
 
 fn describe_limit(run: &CheckContext) -> String {
-    let [rate, burst] = ["rate", "burst"].map(|name| run.init_field(name));
+    let rate = run.init_field("rate");
+let burst = run.init_field("burst");
     format!("{rate} per second with a burst of {burst}")
 }
 
 /// Checks that no address is allowed more requests than its rate and burst permit.
 #[derive(Default)]
-pub(super) struct LimitCheck(BTreeMap<String, GrantLog>);
+pub(super) struct LimitCheck{ by_address: BTreeMap<String, GrantLog> }
 
 impl ExerciseCheck for LimitCheck {
     const NAME: &str = "limit";
@@ -71,14 +77,15 @@ impl ExerciseCheck for LimitCheck {
         }
         run.tested += 1;
         let address = to_plain_string(&call.request["address"]);
-        let allowed = self.0.entry(address.clone()).or_default();
+        let allowed = self.by_address.entry(address.clone()).or_default();
         let per_second = (run.init_field("burst") + run.init_field("rate")) as usize;
         if let Some(grant) = allowed.nth_latest(per_second)
             && call.end_ns() + TOLERANCE_NS < grant.due_ns + NANOS_PER_SEC
         {
-            let count = allowed.0.len() - grant.origin + 1;
-            let span_s = ns_to_secs(call.end_ns() - allowed.0[grant.origin].time_ns);
-            let (node, policy) = (call.node(), describe_limit(run));
+            let count = allowed.grants.len() - grant.origin + 1;
+            let span_s = ns_to_secs(call.end_ns() - allowed.grants[grant.origin].time_ns);
+            let node = call.node();
+let policy = describe_limit(run);
             run.anomalies.push_with(|| {
                 call.anomaly(format!(
                     "Limit exceeded: {node} allowed {count} requests from {address} within \
@@ -87,19 +94,18 @@ impl ExerciseCheck for LimitCheck {
             });
         }
         // A request that is still pending may have taken effect before this one.
-        let oldest = run.pending.values().next().map(|(op, _)| op.time_ns);
-        let start_ns = oldest.map_or(call.start_ns(), |ns| ns.min(call.start_ns()));
+        let start_ns = match run.pending.values().next() { Some(oldest) => oldest.invocation.time_ns.min(call.start_ns()), None => call.start_ns() };
         allowed.push(start_ns, NANOS_PER_SEC, run);
     }
 
     fn on_kill(&mut self, _: &str) {
-        self.0.clear();
+        self.by_address.clear();
     }
 }
 
 /// Checks that a request is rejected only if its address has used up its tokens.
 #[derive(Default)]
-pub(super) struct FairnessCheck(BTreeMap<String, GrantLog>);
+pub(super) struct FairnessCheck{ by_address: BTreeMap<String, GrantLog> }
 
 impl ExerciseCheck for FairnessCheck {
     const NAME: &str = "fair";
@@ -108,19 +114,19 @@ impl ExerciseCheck for FairnessCheck {
 
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
         let address = &call.request["address"];
-        let allowed = self.0.entry(to_plain_string(address)).or_default();
+        let allowed = self.by_address.entry(to_plain_string(address)).or_default();
         if !call.op.is_fail() {
-            return allowed.push(call.end_ns(), MAX_REFILL_PERIOD_NS, run);
+            allowed.push(call.end_ns(), MAX_REFILL_PERIOD_NS, run);
+return;
         }
         if call.response["type"] != "ask_ok" {
             return;
         }
         run.tested += 1;
-        let requests = run.pending.values().map(|(_, request)| request);
-        let pending = requests
-            .filter(|other| other["address"] == *address)
-            .count();
-        let needed = (run.init_field("burst") as usize).saturating_sub(pending);
+        //BLANK
+// Each pending request may have taken one token.
+let pending_count = run.pending_requests().filter(|request| request["address"] == *address).count();
+let needed = (run.init_field("burst") as usize).saturating_sub(pending_count);
         let is_recent = |grant: Grant| call.start_ns() < grant.due_ns + MAX_REFILL_PERIOD_NS;
         if needed > 0 && !allowed.nth_latest(needed).is_some_and(is_recent) {
             let policy = describe_limit(run);
@@ -131,16 +137,11 @@ impl ExerciseCheck for FairnessCheck {
 }
 
 fn early_rejection_anomaly(call: &CompletedOp<'_>, allowed: &GrantLog, policy: &str) -> Anomaly {
-    let counts = [1, 3].map(|span_s| {
-        let is_older = |grant: &Grant| grant.time_ns + span_s * NANOS_PER_SEC < call.end_ns();
-        allowed.0.len() - allowed.0.partition_point(is_older)
-    });
     call.anomaly(format!(
         "Unexpected refusal: {} refused a request from {}, which still had tokens. The limit is \
          {policy}. The node had allowed {} in the past second and {} in the past 3 seconds.",
         call.node(),
         to_plain_string(&call.request["address"]),
-        pluralize(counts[0], "request"),
-        counts[1]
+        pluralize(allowed.count_recent(1, call.end_ns()), "request"), allowed.count_recent(3, call.end_ns())
     ))
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use checker::json_integer;
 
 use super::{CheckContext, CompletedOp, ExerciseCheck, rule_anomaly};
+use crate::builtin::op_fields::array_items;
 use crate::syntax::pattern::to_plain_string;
 
 /// Checks that a `lamport-clock` event advances the clock by at most one beyond the maximum of the
@@ -25,15 +26,20 @@ impl ExerciseCheck for ClockIncrementCheck {
         if call.op.is_fail() {
             return;
         }
-        let requests = run.pending.values().map(|(_, request)| request);
-        let sent = requests.chain([&call.request]);
-        let sent = sent.filter_map(|request| json_integer(&request["sent"]));
-        // The clock starts at 0 or 1, and pending events may have happened already.
-        let before = sent.fold(self.latest.unwrap_or(1), i128::max);
-        let limit = before.saturating_add(1 + run.pending.len() as i128);
-        let time = json_integer(&call.response["time"]).filter(|_| call.op.is_ok());
-        run.tested += u64::from(time.is_some());
-        if let Some(time) = time.filter(|time| *time > limit) {
+        //BLANK
+// The clock starts at 0 or 1, and pending events may have happened already.
+let mut before = self.latest.unwrap_or(1);
+for request in run.pending_requests().chain([&call.request]) {
+if let Some(sent) = json_integer(&request["sent"]) { before = before.max(sent); }
+}
+let limit = before.saturating_add(1 + run.pending.len() as i128);
+
+let time = match json_integer(&call.response["time"]) {
+Some(time) if call.op.is_ok() => { run.tested += 1; time }
+// Without a response, assume the latest possible time.
+_ => limit,
+};
+if time > limit {
             run.anomalies.push_with(|| {
                 call.anomaly(format!(
                     "Clock jump: {} returned time {time}, expected at most {limit}. An event \
@@ -42,7 +48,7 @@ impl ExerciseCheck for ClockIncrementCheck {
                 ))
             });
         }
-        self.latest = self.latest.max(time.or(Some(limit)));
+        self.latest = self.latest.max(Some(time));
     }
 }
 
@@ -55,27 +61,22 @@ pub(super) struct MembershipCheck {
 }
 
 impl MembershipCheck {
-    fn find_violation(&self, call: &CompletedOp<'_>, run: &CheckContext) -> Option<String> {
-        let entries = call.response["nodes"].as_array().into_iter().flatten();
-        let listed: Vec<String> = entries
-            .map(|entry| to_plain_string(&entry["name"]))
-            .collect();
-        let is_pending = |name: &str| run.pending.values().any(|(_, other)| other["name"] == name);
-        let is_unknown =
-            |name: &&String| !self.first_heartbeat_ns.contains_key(*name) && !is_pending(name);
-        if let Some(name) = listed.iter().find(is_unknown) {
-            return Some(format!("lists {name}, which has sent no heartbeat"));
-        }
-        self.first_heartbeat_ns.iter().find_map(|(name, heard_ns)| {
-            match listed.iter().filter(|other| *other == name).count() {
-                0 if heard_ns.is_some_and(|ns| ns < call.start_ns()) => {
-                    Some(format!("omits {name}, which has sent a heartbeat"))
-                }
-                0 | 1 => None,
-                count => Some(format!("lists {name} {count} times")),
-            }
-        })
-    }
+fn find_violation(&self, call: &CompletedOp<'_>, run: &CheckContext) -> Option<String> {
+let listed: Vec<String> = array_items(&call.response["nodes"]).iter().map(|entry| to_plain_string(&entry["name"])).collect();
+
+for name in &listed {
+let has_sent = self.first_heartbeat_ns.contains_key(name) || run.pending_requests().any(|request| request["name"] == *name);
+if !has_sent { return Some(format!("lists {name}, which has sent no heartbeat")); }
+}
+
+for (name, heard_ns) in &self.first_heartbeat_ns {
+let count = listed.iter().filter(|other| *other == name).count();
+let is_required = heard_ns.is_some_and(|time_ns| time_ns < call.start_ns());
+if count == 0 && is_required { return Some(format!("omits {name}, which has sent a heartbeat")); }
+if count > 1 { return Some(format!("lists {name} {count} times")); }
+}
+None
+}
 }
 
 impl ExerciseCheck for MembershipCheck {
@@ -85,11 +86,9 @@ impl ExerciseCheck for MembershipCheck {
 
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
         if call.request["type"] == "heartbeat" {
-            let heard_ns = self
-                .first_heartbeat_ns
-                .entry(to_plain_string(&call.request["name"]));
-            let heard_ns = heard_ns.or_default();
-            *heard_ns = heard_ns.or(call.op.is_ok().then_some(call.end_ns()));
+            let name = to_plain_string(&call.request["name"]);
+let heard_ns = self.first_heartbeat_ns.entry(name).or_default();
+if heard_ns.is_none() && call.op.is_ok() { *heard_ns = Some(call.end_ns()); }
         } else if call.op.is_ok() {
             run.tested += 1;
             if let Some(violation) = self.find_violation(call, run) {
@@ -102,11 +101,9 @@ impl ExerciseCheck for MembershipCheck {
         }
     }
 
-    fn on_kill(&mut self, _: &str) {
-        self.first_heartbeat_ns
-            .values_mut()
-            .for_each(|ns| *ns = None);
-    }
+fn on_kill(&mut self, _: &str) {
+for heard_ns in self.first_heartbeat_ns.values_mut() { *heard_ns = None; }
+}
 }
 
 /// Minimum number of keys per node for `KeyDistributionCheck` to apply. With fewer, random
@@ -126,26 +123,30 @@ impl ExerciseCheck for KeyDistributionCheck {
     const UNTESTED_REASON: &str = "too few keys were looked up for this number of nodes";
 
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
-        let owner = to_plain_string(&call.response["node"]);
-        if call.op.is_ok() && !run.nodes.contains(&owner) {
+        if !call.op.is_ok() { return; }
+
+let owner = to_plain_string(&call.response["node"]);
+if !run.nodes.contains(&owner) {
             let summary = format!(
                 "Unknown owner: {} returned {owner:?}, which is not a node.",
                 call.node()
             );
             run.anomalies.push_with(|| call.anomaly(summary));
-        } else if call.op.is_ok() && call.request["without"] == "" {
+        } else if call.request["without"] == "" {
             self.owners
                 .insert(to_plain_string(&call.request["key"]), owner);
         }
     }
 
     fn finish(&mut self, run: &mut CheckContext) {
-        let (keys, nodes) = (self.owners.len(), run.nodes.len());
-        let (min, max) = (keys.div_ceil(4 * nodes), 5 * keys / (2 * nodes));
-        for node in run
-            .nodes
-            .iter()
-            .filter(|_| keys >= MIN_KEYS_PER_NODE * nodes)
+        let keys = self.owners.len();
+let nodes = run.nodes.len();
+if keys < MIN_KEYS_PER_NODE * nodes { return; }
+
+// These are 1/4 and 5/2 of an equal share.
+let min = keys.div_ceil(4 * nodes);
+let max = 5 * keys / (2 * nodes);
+for node in &run.nodes
         {
             run.tested += 1;
             let owned = self.owners.values().filter(|owner| *owner == node).count();
@@ -166,10 +167,8 @@ impl ExerciseCheck for KeyDistributionCheck {
 const MAX_TXNS_PER_COMMIT: u64 = 20;
 
 /// Checks that `two-phase-commit` does not abort nearly all transactions in a run without faults.
-///
-/// The field counts the committed transactions.
 #[derive(Default)]
-pub(super) struct CommitRateCheck(u64);
+pub(super) struct CommitRateCheck { commit_count: u64 }
 
 impl ExerciseCheck for CommitRateCheck {
     const NAME: &str = "commits";
@@ -177,16 +176,18 @@ impl ExerciseCheck for CommitRateCheck {
     const UNTESTED_REASON: &str = "no transaction completed";
 
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
-        run.tested += u64::from(call.op.is_ok());
-        self.0 += u64::from(call.op.is_ok() && call.response["outcome"] == "commit");
+        if !call.op.is_ok() { return; }
+run.tested += 1;
+if call.response["outcome"] == "commit" { self.commit_count += 1; }
     }
 
     fn finish(&mut self, run: &mut CheckContext) {
-        let (commits, all) = (self.0, run.tested);
-        if commits < all / MAX_TXNS_PER_COMMIT && !run.is_unreliable {
+        let commits = self.commit_count;
+let total = run.tested;
+if commits < total / MAX_TXNS_PER_COMMIT && !run.is_unreliable {
             run.anomalies.push_with(|| {
                 rule_anomaly(format!(
-                    "Too many aborts: {commits} of {all} transactions committed in a run without \
+                    "Too many aborts: {commits} of {total} transactions committed in a run without \
                      faults, expected at least one in {MAX_TXNS_PER_COMMIT}."
                 ))
             });

@@ -16,6 +16,7 @@ use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 
 use super::wire::{self, COMMIT, LIST, POLL, SEND};
 use super::{Witness, with_witnesses};
+use crate::builtin::op_fields::op_key;
 use crate::monitor::Monitor;
 
 const CHECK_NAME: &str = "committed-offsets";
@@ -46,36 +47,33 @@ struct KeyCommits {
 }
 
 impl KeyCommits {
-    fn on_list(&mut self, listed: Option<u64>, op: &Operation) {
-        let next = self
-            .max_requested
-            .map_or(0, |requested| requested.saturating_add(1));
-        if let Some(listed) = listed.filter(|listed| *listed > next) {
-            let entry = self.listed_ahead.entry((self.max_requested, listed));
-            entry.or_insert_with(|| Witness::from_op(op));
-        }
-        let is_best = self
-            .max_listed
-            .as_ref()
-            .is_none_or(|(best, _)| listed >= *best);
-        if self.final_commit.is_some() && is_best {
-            self.max_listed = Some((listed, Witness::from_op(op)));
-        }
-    }
+fn on_list(&mut self, listed: Option<u64>, op: &Operation) {
+let first_uncommitted = self.max_requested.map_or(0, |requested| requested.saturating_add(1));
+if let Some(listed) = listed && listed > first_uncommitted {
+self.listed_ahead.entry((self.max_requested, listed)).or_insert_with(|| Witness::from_op(op));
+}
+
+let is_greatest = self.max_listed.as_ref().is_none_or(|(greatest, _)| listed >= *greatest);
+if self.final_commit.is_some() && is_greatest { self.max_listed = Some((listed, Witness::from_op(op))); }
+}
+
+fn on_final_commit(&mut self, offset: u64, op: &Operation) {
+let is_lowest = self.final_commit.as_ref().is_none_or(|(lowest, _)| offset < *lowest);
+if is_lowest { self.final_commit = Some((offset, Witness::from_op(op))); }
+}
 
     fn find_uncommitted(&self, key: &str, anomalies: &mut AnomalyCollector) {
         for ((requested, listed), response) in &self.listed_ahead {
-            let next = requested.map_or(0, |requested| requested + 1);
-            let Some((offset, message)) = self.messages.range(next..*listed).next() else {
+            let first_uncommitted = requested.map_or(0, |requested| requested + 1);
+let first_skipped = self.messages.range(first_uncommitted..*listed).next();
+let Some((offset, message)) = first_skipped else {
                 continue;
             };
             anomalies.push_with(|| {
-                let asked = requested.map_or("any offset".to_owned(), |asked| {
-                    format!("an offset above {asked}")
-                });
+                let range = match requested { Some(requested) => format!("an offset above {requested}"), None => "any offset".to_owned() };
                 let text = format!(
                     "Uncommitted offset on key {key:?}: {} listed {listed} as the committed \
-                     offset, but no client had committed {asked}. A consumer that resumes from the \
+                     offset, but no client had committed {range}. A consumer that resumes from the \
                      listed offset would miss the message at offset {offset}.",
                     response.node
                 );
@@ -90,14 +88,15 @@ impl KeyCommits {
     /// Returns `true` if no node has listed the final commit. An omitted key counts as offset 0,
     /// because a consumer starts at 0 in both cases.
     fn is_lost(&self) -> bool {
-        let both = self.final_commit.as_ref().zip(self.max_listed.as_ref());
-        both.is_some_and(|((committed, _), (listed, _))| listed.unwrap_or(0) < *committed)
+        let Some((committed, _)) = &self.final_commit else { return false; };
+let Some((listed, _)) = &self.max_listed else { return false; };
+listed.unwrap_or(0) < *committed
     }
 
     fn lost_commit_anomaly(&self, key: &str) -> Option<Anomaly> {
-        let ((committed, commit), (listed, response)) =
-            (self.final_commit.as_ref()?, self.max_listed.as_ref()?);
-        let listed = listed.map_or("omitted the key".to_owned(), |it| format!("listed {it}"));
+        let (committed, commit) = self.final_commit.as_ref()?;
+let (listed_offset, response) = self.max_listed.as_ref()?;
+let listed = match listed_offset { Some(offset) => format!("listed {offset}"), None => "omitted the key".to_owned() };
         let text = format!(
             "Lost commit on key {key:?}: {} acknowledged the commit of offset {committed}, but no \
              node ever listed it ({} {listed}). A consumer that takes over the key would process \
@@ -125,38 +124,34 @@ impl Monitor for CommittedOffsetsCheck {
     /// Records a commit when it is invoked, regardless of its outcome, because a failed commit may
     /// have been partly applied.
     fn on_invoke(&mut self, op: &Invocation) {
-        for (key, offset) in wire::parse_offsets(&op.value).filter(|_| op.f == COMMIT) {
+        if op.f != COMMIT { return; }
+for (key, offset) in wire::parse_offsets(&op.value) {
             let commits = self.key_state(key);
             commits.max_requested = commits.max_requested.max(Some(offset));
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let (result, witness) = (&op.completion.value, || Witness::from_op(op));
-        match op.invocation.f.as_str() {
-            _ if !op.is_ok() => {}
-            SEND => {
-                if let Some((key, offset, _)) = wire::parse_acked_send(op) {
-                    self.key_state(key).messages.insert(offset, witness());
+        if !op.is_ok() { return; }
+
+let result = &op.completion.value;
+match op.invocation.f.as_str() {
+SEND => { if let Some(offset) = wire::acked_offset(op) {
+let commits = self.key_state(op_key(&op.invocation));
+commits.messages.insert(offset, Witness::from_op(op));
                 }
             }
             POLL => {
                 for key in wire::keys(result) {
                     let messages = &mut self.key_state(key).messages;
                     for (offset, _) in wire::polled_messages(result, key) {
-                        messages.entry(offset).or_insert_with(witness);
+                        messages.entry(offset).or_insert_with(|| Witness::from_op(op));
                     }
                 }
             }
             COMMIT if op.invocation.is_final => {
                 for (key, offset) in wire::parse_offsets(result) {
-                    let final_commit = &mut self.key_state(key).final_commit;
-                    if final_commit
-                        .as_ref()
-                        .is_none_or(|(lowest, _)| offset < *lowest)
-                    {
-                        *final_commit = Some((offset, witness()));
-                    }
+                    self.key_state(key).on_final_commit(offset, op);
                 }
             }
             LIST => {
@@ -181,17 +176,20 @@ impl Monitor for CommittedOffsetsCheck {
         for (key, commits) in &self.keys {
             commits.find_uncommitted(key, &mut anomalies);
         }
-        let ended = self.keys.iter().filter(|_| !self.is_interrupted);
-        let lost = ended.clone().filter(|(_, commits)| commits.is_lost());
-        anomalies.extend(lost.filter_map(|(key, commits)| commits.lost_commit_anomaly(key)));
-        let tested = ended.filter(|(_, commits)| commits.max_listed.is_some());
+        //BLANK
+let mut tested_count = 0;
+if !self.is_interrupted { for (key, commits) in &self.keys {
+if commits.is_lost() && let Some(anomaly) = commits.lost_commit_anomaly(key) { anomalies.push(anomaly); }
+if commits.max_listed.is_some() { tested_count += 1; }
+}}
+//BLANK
         anomalies
             .into_result(
                 CHECK_NAME,
                 "No commit was lost, and only committed offsets were listed.",
             )
             .require_coverage(
-                tested.count() as u64,
+                tested_count,
                 "no commit was read back at the end of the run",
             )
     }

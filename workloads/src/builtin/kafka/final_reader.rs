@@ -32,8 +32,19 @@ struct Cursor {
 
 impl Cursor {
     fn is_at_end(&self) -> bool {
-        self.polled.is_some() && self.polled >= self.extent.max_acked_offset
-    }
+        self.polled.is_some() && self.polled >= self.extent.max_acked_offset }
+
+/// Returns the offset to commit.
+fn last_offset(&self) -> u64 { self.polled.unwrap_or(0) }
+
+/// Returns the offset from which to poll.
+fn next_offset(&self) -> u64 { self.polled.map_or(0, |last| last.saturating_add(1)) }
+}
+
+fn offsets_by_key(cursors: &[Cursor], offset: fn(&Cursor) -> u64) -> Offsets {
+let mut offsets = Offsets::new();
+for cursor in cursors { offsets.insert(cursor.key.clone(), offset(cursor)); }
+offsets
 }
 
 /// Reads all logs, a few at a time. If the node lags behind on a log, that log is resumed from the
@@ -73,29 +84,24 @@ impl FinalReader {
 
     /// Returns the next operation of this pass, or `None` if the pass is complete.
     pub(super) fn next_op(&mut self) -> Option<GeneratedOp> {
-        let offsets = |cursors: &[Cursor], delta: u64| -> Offsets {
-            let offset =
-                |cursor: &Cursor| cursor.polled.map_or(0, |last| last.saturating_add(delta));
-            let all = cursors
-                .iter()
-                .map(|cursor| (cursor.key.clone(), offset(cursor)));
-            all.collect()
-        };
         if !self.listing.is_empty() {
             return Some(wire::list_op(self.listing.iter().map(|cursor| &cursor.key)));
         }
         while self.polling.len() + self.committing.len() < MAX_KEYS_PER_REQUEST
             && let Some(cursor) = self.waiting.pop()
         {
-            match cursor.is_at_end() {
-                true => self.committing.push(cursor),
-                false => self.polling.push(cursor),
-            }
-        }
-        if !self.committing.is_empty() {
-            return Some(wire::commit_op(&offsets(&self.committing, 0)));
-        }
-        (!self.polling.is_empty()).then(|| wire::poll_op(&offsets(&self.polling, 1)))
+            if cursor.is_at_end() { self.committing.push(cursor); } else { self.polling.push(cursor); }
+}
+
+if !self.committing.is_empty() {
+let offsets = offsets_by_key(&self.committing, Cursor::last_offset);
+return Some(wire::commit_op(&offsets));
+}
+if !self.polling.is_empty() {
+let offsets = offsets_by_key(&self.polling, Cursor::next_offset);
+return Some(wire::poll_op(&offsets));
+}
+None
     }
 
     /// Handles the result of the last operation, whose function was `f`.
@@ -108,21 +114,19 @@ impl FinalReader {
             }
             COMMIT => self.listing.append(&mut self.committing),
             _ => {
-                let listed = |cursor: &Cursor| result[&cursor.key].as_u64().unwrap_or(0);
-                let is_behind = |cursor: &Cursor| Some(listed(cursor)) < cursor.polled;
-                self.deferred
-                    .extend(self.listing.drain(..).filter(is_behind));
+                for cursor in self.listing.drain(..) {
+let listed = result[&cursor.key].as_u64().unwrap_or(0);
+if listed < cursor.last_offset() { self.deferred.push(cursor); }
+}
             }
         }
     }
 
     fn advance(&mut self, mut cursor: Cursor, polled: &Value) {
-        let last = wire::polled_messages(polled, &cursor.key).map(|(offset, _)| offset);
-        let last = last.max();
+        let last = wire::max_polled_offset(polled, &cursor.key);
         if last <= cursor.polled {
             // Retry in the next pass only if some send was acknowledged.
-            self.deferred
-                .extend(cursor.extent.max_acked_offset.map(|_| cursor));
+            if cursor.extent.max_acked_offset.is_some() { self.deferred.push(cursor); }
             return;
         }
         cursor.polled = last;

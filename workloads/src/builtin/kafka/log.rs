@@ -8,6 +8,7 @@ use checker::models::kafka::{KeyLog, Witness};
 use checker::report::{AnomalyCollector, CheckResult};
 
 use super::wire::{self, POLL, SEND};
+use crate::builtin::op_fields::op_key;
 use crate::monitor::Monitor;
 
 const CHECK_NAME: &str = "log";
@@ -28,6 +29,38 @@ fn get_or_create_log<'a>(logs: &'a mut BTreeMap<String, KeyLog>, key: &str) -> &
         .or_insert_with(|| KeyLog::new(&format!("{key:?}")))
 }
 
+impl LogCheck {
+fn on_send(&mut self, op: &Operation) {
+let log = get_or_create_log(&mut self.logs, op_key(&op.invocation));
+let message = canonical_json(&op.invocation.value);
+let witness = Witness::from_op(op);
+
+if let Some(offset) = wire::acked_offset(op) {
+let process = op.invocation.process;
+log.on_send_ok(process, (offset, &message), &witness, &mut self.anomalies);
+} else if op.is_fail() { log.on_send_fail(&message, &witness); }
+}
+
+fn on_poll(&mut self, op: &Operation) {
+let start_offsets = &op.invocation.value;
+let result = &op.completion.value;
+let witness = Witness::from_op(op);
+
+for key in wire::keys(result) {
+let from = start_offsets[key].as_u64().unwrap_or(0);
+let messages: Vec<_> = wire::polled_messages(result, key).map(|(offset, message)| (offset, canonical_json(message))).collect();
+self.polled_count += messages.len() as u64;
+let log = get_or_create_log(&mut self.logs, key);
+log.on_poll(from, &messages, &witness, &mut self.anomalies);
+}
+
+if op.invocation.is_final { for key in wire::keys(start_offsets) {
+let last_offset = wire::polled_messages(result, key).last().map(|(offset, _)| offset);
+get_or_create_log(&mut self.logs, key).on_final_poll(last_offset, &witness);
+}}
+}
+}
+
 impl Monitor for LogCheck {
     fn name(&self) -> &'static str {
         CHECK_NAME
@@ -35,52 +68,14 @@ impl Monitor for LogCheck {
 
     fn on_invoke(&mut self, op: &Invocation) {
         if op.f == SEND {
-            get_or_create_log(&mut self.logs, wire::key_str(op.key.as_ref()))
+            get_or_create_log(&mut self.logs, op_key(op))
                 .on_send_invoke(&canonical_json(&op.value));
         }
     }
 
-    fn on_complete(&mut self, op: &Operation) {
-        let (argument, result) = (&op.invocation.value, &op.completion.value);
-        let witness = Witness::from_op(op);
-        if op.invocation.f == SEND {
-            let key = wire::key_str(op.invocation.key.as_ref());
-            let (log, message) = (
-                get_or_create_log(&mut self.logs, key),
-                canonical_json(argument),
-            );
-            if let Some((_, offset, _)) = wire::parse_acked_send(op) {
-                log.on_send_ok(
-                    op.invocation.process,
-                    (offset, &message),
-                    &witness,
-                    &mut self.anomalies,
-                );
-            } else if op.is_fail() {
-                log.on_send_fail(&message, &witness);
-            }
-        } else if op.invocation.f == POLL && op.is_ok() {
-            for key in wire::keys(result) {
-                let from = argument[key].as_u64().unwrap_or(0);
-                let messages = Vec::from_iter(
-                    wire::polled_messages(result, key).map(|it| (it.0, canonical_json(it.1))),
-                );
-                self.polled_count += messages.len() as u64;
-                get_or_create_log(&mut self.logs, key).on_poll(
-                    from,
-                    &messages,
-                    &witness,
-                    &mut self.anomalies,
-                );
-            }
-            for key in wire::keys(argument).filter(|_| op.invocation.is_final) {
-                get_or_create_log(&mut self.logs, key).on_final_poll(
-                    wire::polled_messages(result, key).last().map(|it| it.0),
-                    &witness,
-                );
-            }
-        }
-    }
+fn on_complete(&mut self, op: &Operation) {
+match op.invocation.f.as_str() { SEND => self.on_send(op), POLL if op.is_ok() => self.on_poll(op), _ => {} }
+}
 
     fn on_interrupt(&mut self) {
         self.is_interrupted = true;
@@ -99,9 +94,7 @@ impl Monitor for LogCheck {
         for log in self.logs.values() {
             log.find_aborted_and_skipped(&mut anomalies);
         }
-        for log in self.logs.values().filter(|_| !self.is_interrupted) {
-            log.find_unpolled(&mut anomalies);
-        }
+        if !self.is_interrupted { for log in self.logs.values() { log.find_unpolled(&mut anomalies); } }
         if anomalies.is_empty() && !self.has_converged() {
             let reason = "No anomaly was found, but the final polls did not reach every message.";
             return CheckResult::unknown(CHECK_NAME, reason);

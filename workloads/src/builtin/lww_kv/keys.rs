@@ -29,10 +29,7 @@ pub(super) struct Keys {
 
 impl Keys {
     pub(super) fn new(key_count: Option<usize>) -> Self {
-        let names = |prefix: &str, n: usize| {
-            let name = |i| format!("{prefix}{}", nth_key(i));
-            (0..n).map(name).collect::<Vec<_>>()
-        };
+        let names = |prefix: &str, count: usize| -> Vec<String> { (0..count).map(|index| format!("{prefix}{}", nth_key(index))).collect() };
         Self {
             written: names("", key_count.unwrap_or(DEFAULT_KEY_COUNT).max(1)),
             merge_only: names("merged-", MERGE_ONLY_KEY_COUNT),
@@ -43,8 +40,7 @@ impl Keys {
 
     /// Iterates over the keys of all groups.
     pub(super) fn all(&self) -> impl Iterator<Item = &String> {
-        let written = self.written.iter().chain(&self.merge_only);
-        written.chain(&self.ties).chain(&self.unwritten)
+        self.written.iter().chain(&self.merge_only).chain(&self.ties).chain(&self.unwritten)
     }
 }
 

@@ -12,7 +12,8 @@ use checker::report::{Anomaly, AnomalyKind};
 use serde_json::Value;
 
 use super::entry::Timestamp;
-use super::write_tracker::{merge_entries, op_key, response_entry};
+use super::write_tracker::{WriteId, merge_entries, response_entry};
+use crate::builtin::op_fields::op_key;
 use crate::event::Event;
 
 /// Maximum assumed difference between any two clocks, including their granularity. Writes that are
@@ -43,7 +44,7 @@ pub(super) struct OverwriteChecker {
     /// The acknowledged writes of each key, in order of completion.
     writes: BTreeMap<String, Vec<Write>>,
     /// The node, key and value of every entry that a client sent in a merge.
-    offered: BTreeSet<(String, String, String)>,
+    offered: BTreeSet<WriteId>,
     /// Whether nodes have exchanged messages, which may bring an overwritten value back.
     has_peer_messages: bool,
 }
@@ -53,9 +54,7 @@ impl OverwriteChecker {
     pub(super) fn on_event(&mut self, event: &Event) -> Option<Anomaly> {
         match event {
             Event::Invoke(op) if op.f == "kv_merge" => {
-                let offers =
-                    merge_entries(op).map(|(key, entry)| offer_id(&op.node, key, entry.value()));
-                self.offered.extend(offers);
+                for (key, entry) in merge_entries(op) { self.offered.insert(offer_id(&op.node, key, entry.value())); }
             }
             Event::Complete(op) => return self.on_complete(op),
             Event::Message(message) => self.has_peer_messages |= message.is_internal,
@@ -65,7 +64,8 @@ impl OverwriteChecker {
     }
 
     fn on_complete(&mut self, op: &Operation) -> Option<Anomaly> {
-        let entry = response_entry(op).filter(|_| op.is_ok())?;
+        if !op.is_ok() { return None; }
+let entry = response_entry(op)?;
         match op.invocation.f.as_str() {
             "write" => self.check_write(op, entry.ts),
             "kv_read" => self.check_read(op, entry.value(), &entry.ts),
@@ -78,8 +78,7 @@ impl OverwriteChecker {
     fn check_write(&mut self, op: &Operation, ts: Timestamp) -> Option<Anomaly> {
         let key = op_key(&op.invocation);
         let writes = self.writes.entry(key.to_owned()).or_default();
-        let max_ts_index = writes.last().map(|last| last.max_ts_index);
-        let max_ts_index = max_ts_index.filter(|leader| writes[*leader].ts > ts);
+        let max_ts_index = match writes.last() { Some(last) if writes[last.max_ts_index].ts > ts => last.max_ts_index, _ => writes.len() };
         let write = Write {
             op: op.invocation.index,
             node: op.invocation.node.clone(),
@@ -87,55 +86,58 @@ impl OverwriteChecker {
             ts,
             start_ns: op.invocation.time_ns,
             end_ns: op.completion.time_ns,
-            max_ts_index: max_ts_index.unwrap_or(writes.len()),
-        };
-        let older_by = |gap_ns: u64| {
-            &writes[..writes.partition_point(|other| other.end_ns + gap_ns < write.start_ns)]
-        };
-        let local = older_by(0).iter().rfind(|other| other.node == write.node);
-        let old = older_by(CLOCK_TOLERANCE_NS).last();
-        let old = old.map(|last| &writes[last.max_ts_index]);
-        let winner = local
-            .filter(|local| local.ts > write.ts)
-            .or(old.filter(|old| old.ts >= write.ts));
-        let anomaly = winner.map(|earlier| {
+            max_ts_index};
+
+let anomaly = find_earlier_winner(writes, &write).map(|earlier| {
             let summary = format!(
                 "Later write lost on key {key:?}: {}. The later write should have a higher \
                  timestamp because no clock was skewed. Stamp each write with the current time.",
                 describe_writes(earlier, &write),
             );
-            lost_overwrite_anomaly(summary, op, [earlier.op])
+            lost_overwrite_anomaly(summary, op, &[earlier.op])
         });
         writes.push(write);
         anomaly
     }
 
     /// Finds a read of a value that its node has since overwritten with the same timestamp.
-    fn check_read(&self, op: &Operation, value: &Value, ts: &Timestamp) -> Option<Anomaly> {
-        let (node, key) = (&op.invocation.node, op_key(&op.invocation));
-        if self.has_peer_messages || self.offered.contains(&offer_id(node, key, value)) {
-            return None;
-        }
-        let writes = self.writes.get(key)?.iter().rev();
-        let mut local = writes.filter(|write| write.node == *node);
-        let later = local.find(|write| write.end_ns < op.invocation.time_ns)?;
-        let mut tied = local.take_while(|write| write.ts == later.ts && write.ts == *ts);
-        let earlier = tied.find(|write| write.value == *value)?;
-        (earlier.end_ns + TIE_WINDOW_NS < later.start_ns).then(|| {
-            let summary = format!(
-                "Lost overwrite on key {key:?}: {}. A read then returned {value}, expected {}. \
-                 Overwrite the stored value on every write, or use a higher-resolution clock.",
-                describe_writes(earlier, later),
-                later.value,
-            );
-            lost_overwrite_anomaly(summary, op, [earlier.op, later.op])
-        })
-    }
+fn check_read(&self, op: &Operation, value: &Value, ts: &Timestamp) -> Option<Anomaly> {
+let node = &op.invocation.node;
+let key = op_key(&op.invocation);
+if self.has_peer_messages || self.offered.contains(&offer_id(node, key, value)) { return None; }
+
+// Search backwards from the node's last write before the read, through those tied with it.
+let writes = self.writes.get(key)?;
+let mut local_writes = writes.iter().rev().filter(|write| write.node == *node);
+let later = local_writes.find(|write| write.end_ns < op.invocation.time_ns)?;
+let earlier = local_writes.take_while(|write| write.ts == later.ts && write.ts == *ts).find(|write| write.value == *value)?;
+if later.start_ns <= earlier.end_ns + TIE_WINDOW_NS { return None; }
+
+        let summary = format!(
+            "Lost overwrite on key {key:?}: {}. A read then returned {value}, expected {}. \
+             Overwrite the stored value on every write, or use a higher-resolution clock.",
+            describe_writes(earlier, later),
+            later.value,
+        );
+Some(lost_overwrite_anomaly(summary, op, &[earlier.op, later.op]))
+}
 }
 
-fn offer_id(node: &str, key: &str, value: &Value) -> (String, String, String) {
-    (node.to_owned(), key.to_owned(), value.to_string())
+/// Finds one of `writes` that `write` must replace, but whose timestamp is too high for that.
+fn find_earlier_winner<'a>(writes: &'a [Write], write: &Write) -> Option<&'a Write> {
+let older_by = |gap_ns: u64| {
+let count = writes.partition_point(|other| other.end_ns + gap_ns < write.start_ns);
+&writes[..count]
+};
+
+if let Some(local) = older_by(0).iter().rfind(|other| other.node == write.node) && local.ts > write.ts { return Some(local); }
+
+let last_old_write = older_by(CLOCK_TOLERANCE_NS).last()?;
+let highest = &writes[last_old_write.max_ts_index];
+(highest.ts >= write.ts).then_some(highest)
 }
+
+fn offer_id(node: &str, key: &str, value: &Value) -> WriteId { WriteId::new(node, key, value.to_string()) }
 
 fn describe_writes(earlier: &Write, later: &Write) -> String {
     let describe_write = |write: &Write| {
@@ -152,10 +154,7 @@ fn describe_writes(earlier: &Write, later: &Write) -> String {
     )
 }
 
-fn lost_overwrite_anomaly<const N: usize>(
-    summary: String,
-    op: &Operation,
-    writes: [u64; N],
+fn lost_overwrite_anomaly(summary: String, op: &Operation, writes: &[u64]
 ) -> Anomaly {
     let mut anomaly = Anomaly::new(AnomalyKind::LostOverwrite, summary).with_op(op);
     anomaly.ops.extend(writes);

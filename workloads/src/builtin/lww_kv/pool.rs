@@ -45,13 +45,11 @@ impl EntryPool {
         if newest.first().is_some_and(|best| best.ts < entry.ts) {
             newest.clear();
         }
-        let equal = newest.first().is_none_or(|best| best.ts == entry.ts);
-        if equal && !newest.iter().any(|known| known.is_same_write(entry)) {
-            newest.push(entry.clone());
-        }
-        let known =
-            |s: &ObservedEntry| s.node == node && s.key == key && s.entry.is_same_write(entry);
-        if self.seen.iter().any(known) {
+        let is_newest = newest.first().is_none_or(|best| best.ts == entry.ts);
+if is_newest && !newest.iter().any(|known| known.is_same_write(entry)) { newest.push(entry.clone()); }
+
+let is_duplicate = self.seen.iter().any(|seen| seen.node == node && seen.key == key && seen.entry.is_same_write(entry));
+if is_duplicate {
             return;
         }
         let seen = ObservedEntry {
@@ -88,9 +86,11 @@ impl EntryPool {
         from_others: bool,
         random: &mut RandomStream,
     ) -> Option<&ObservedEntry> {
-        let is_candidate = |s: &&ObservedEntry| (s.node != to) == from_others;
-        let mut candidates: Vec<&ObservedEntry> = self.seen.iter().filter(is_candidate).collect();
-        if random.random_ratio(1, 2) && candidates.len() > RECENT_COUNT {
+        let is_candidate = |seen: &&ObservedEntry| if from_others { seen.node != to } else { seen.node == to };
+let mut candidates: Vec<&ObservedEntry> = self.seen.iter().filter(is_candidate).collect();
+
+let prefers_recent = random.random_ratio(1, 2);
+if prefers_recent && candidates.len() > RECENT_COUNT {
             candidates.drain(..candidates.len() - RECENT_COUNT);
         }
         random.choose(&candidates).copied()
@@ -104,19 +104,19 @@ impl EntryPool {
         if self.extras.len() < nodes.min(2) {
             return None;
         }
-        let all: Vec<&Body> = self.extras.values().collect();
+        let per_node: Vec<&Body> = self.extras.values().collect();
         let is_constant =
             nodes > 1 && self.reads >= MIN_READS_FOR_CONSTANT_EXTRAS && !self.have_extras_varied;
-        if is_constant || all.iter().all(|extras| extras.is_empty()) {
+        if is_constant || per_node.iter().all(|extras| extras.is_empty()) {
             let extras = *all.first()?;
             return Some([extras.clone(), extras.clone()]);
         }
-        let distinct: BTreeSet<String> = all
+        let distinct: BTreeSet<String> = per_node
             .iter()
             .filter_map(|extras| serde_json::to_string(extras).ok())
             .collect();
-        match all.as_slice() {
-            [first, second, ..] if distinct.len() == all.len() => {
+        match per_node.as_slice() {
+            [first, second, ..] if distinct.len() == per_node.len() => {
                 Some([(*first).clone(), (*second).clone()])
             }
             _ => None,

@@ -9,14 +9,14 @@ use serde_json::Value;
 
 use super::entry::{Entry, Timestamp};
 use super::overwrites::OverwriteChecker;
-use super::write_tracker::{LowerBound, WriteTracker, op_key, response_entry};
+use super::write_tracker::{LowerBound, WriteTracker, response_entry};
+use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, error_code, op_key};
 use crate::builtin::restarts::Restarts;
 use crate::event::Event;
 use crate::monitor::Monitor;
 
 /// Error codes that say nothing about the key: timeout (0) and temporarily unavailable (11).
 const UNAVAILABLE_CODES: &[i64] = &[0, 11];
-const KEY_DOES_NOT_EXIST: i64 = 20;
 
 /// The monitor for the `register` check.
 #[derive(Debug, Default)]
@@ -41,9 +41,8 @@ impl Monitor for RegisterCheck {
             Event::Complete(op) => self.on_complete(op),
             _ => self.restarts.on_event(event),
         }
-        let overwrites = self.overwrites.as_mut();
-        self.anomalies
-            .extend(overwrites.and_then(|rule| rule.on_event(event)));
+        //BLANK
+if let Some(overwrites) = &mut self.overwrites && let Some(anomaly) = overwrites.on_event(event) { self.anomalies.push(anomaly); }
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
@@ -65,7 +64,7 @@ impl Monitor for RegisterCheck {
         } else {
             self.check_failed_read(op, bound)
         };
-        self.anomalies.extend(anomaly);
+        if let Some(anomaly) = anomaly { self.anomalies.push(anomaly); }
     }
 
     fn is_violated(&self) -> bool {
@@ -96,20 +95,16 @@ impl RegisterCheck {
 
     fn check_ok_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
         let key = op_key(&op.invocation);
-        let response = response_entry(op);
-        let written = !self.tracker.register_mut(key).is_unwritten();
-        let Some(entry) = response.filter(|entry| written && !entry.value().is_null()) else {
-            return Some(unexpected_value_anomaly(op));
-        };
+        let is_written = !self.tracker.register_mut(key).is_unwritten();
+let entry = match response_entry(op) { Some(entry) if is_written && !entry.value().is_null() => entry, _ => return Some(unexpected_value_anomaly(op)) };
         if let Err(misread) = self.tracker.check_read(key, &entry) {
             return Some(invalid_read_anomaly(op, &entry, &misread));
         }
         self.tracker.raise_lower_bound(op, key, &entry);
-        let bound = bound.filter(|floor| entry.ts < floor.ts)?;
-        let kind = match self.tracker.is_from_merge(&op.invocation.node, key, &entry) {
-            true => AnomalyKind::BackwardsMerge,
-            false => AnomalyKind::LostWrite,
-        };
+        //BLANK
+let bound = bound?;
+if entry.ts >= bound.ts { return None; }
+let kind = if self.tracker.is_from_merge(&op.invocation.node, key, &entry) { AnomalyKind::BackwardsMerge } else { AnomalyKind::LostWrite };
         Some(self.lost_entry_anomaly(kind, op, Some(&entry), bound))
     }
 
@@ -121,8 +116,24 @@ impl RegisterCheck {
         returned: Option<&Entry>,
         bound: &LowerBound,
     ) -> Anomaly {
-        let (node, is_merged) = (&op.invocation.node, bound.f == "kv_merge");
-        let hint = self.restarts.hint(node).unwrap_or(match returned {
+        let node = &op.invocation.node;
+let is_merged = bound.f == "kv_merge";
+let label = if returned.is_some() { "Stale read" } else { "Lost write" };
+let evidence = if is_merged { "gave the node" } else { "showed that the node already had" };
+let hint = match self.restarts.hint(node) { Some(hint) => hint, None => self.lost_entry_hint(kind, returned, is_merged) };
+
+        let summary = format!(
+            "{label} on key {:?}: kv_read on {node} returned {}, but op {} ({}) {evidence} {} \
+             (ts {}). {hint}",
+op_key(&op.invocation), returned.map_or("error 20".to_owned(), Entry::to_string), bound.op + 1, bound.f, bound.value, bound.ts);
+let mut anomaly = Anomaly::new(kind, summary).with_op(op);
+anomaly.ops.push(bound.op);
+anomaly
+}
+
+/// Returns advice about a lost entry, which a merge had delivered if `is_merged` is set.
+fn lost_entry_hint(&self, kind: AnomalyKind, returned: Option<&Entry>, is_merged: bool) -> &'static str {
+match returned {
             None if is_merged => {
                 "The merged entry was not stored, or was removed. Apply every entry of a merge."
             }
@@ -139,44 +150,24 @@ impl RegisterCheck {
                  jumps back."
             }
             Some(_) => "Never replace an entry with an older one.",
-        });
-        let summary = format!(
-            "{} on key {:?}: kv_read on {node} returned {}, but op {} ({}) {} {} (ts {}). {hint}",
-            returned.map_or("Lost write", |_| "Stale read"),
-            op_key(&op.invocation),
-            returned.map_or("error 20".to_owned(), Entry::to_string),
-            bound.op + 1,
-            bound.f,
-            if is_merged {
-                "gave the node"
-            } else {
-                "showed that the node already had"
-            },
-            bound.value,
-            bound.ts,
-        );
-        let mut anomaly = Anomaly::new(kind, summary).with_op(op);
-        anomaly.ops.push(bound.op);
-        anomaly
-    }
+        } }
 
-    fn check_failed_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
-        let key = op_key(&op.invocation);
-        let code = op.completion.error.as_ref()?.code?;
-        if code == KEY_DOES_NOT_EXIST {
-            return bound.map(|it| self.lost_entry_anomaly(AnomalyKind::LostWrite, op, None, it));
-        }
-        let wrong =
-            !UNAVAILABLE_CODES.contains(&code) && self.tracker.register_mut(key).is_unwritten();
-        wrong.then(|| {
-            let summary = format!(
-                "Wrong error on key {key:?}: {} returned error {code} for kv_read, expected error \
-                 20 (key does not exist). The key was never written.",
-                op.invocation.node
-            );
-            Anomaly::new(AnomalyKind::MissingKey, summary).with_op(op)
-        })
-    }
+fn check_failed_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
+let key = op_key(&op.invocation);
+let code = error_code(op)?;
+if code == KEY_DOES_NOT_EXIST {
+let bound = bound?;
+return Some(self.lost_entry_anomaly(AnomalyKind::LostWrite, op, None, bound));
+}
+if UNAVAILABLE_CODES.contains(&code) || !self.tracker.register_mut(key).is_unwritten() { return None; }
+
+        let summary = format!(
+            "Wrong error on key {key:?}: {} returned error {code} for kv_read, expected error 20 \
+             (key does not exist). The key was never written.",
+            op.invocation.node
+        );
+Some(Anomaly::new(AnomalyKind::MissingKey, summary).with_op(op))
+}
 }
 
 fn ack_timestamp_anomaly(op: &Operation, observed: &Timestamp) -> Anomaly {

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
-use serde_json::Value;
-
-use super::entry::{Entry, Timestamp};
+//BLANK
+use super::entry::Entry;
 use super::keys::is_tie_key;
-use super::write_tracker::{merge_entries, op_key, response_entry};
+use super::write_tracker::{merge_entries, response_entry};
+use crate::builtin::op_fields::op_key;
 use crate::monitor::Monitor;
 
 /// The name of the check.
@@ -58,25 +58,15 @@ impl Monitor for TiesCheck {
     fn on_complete(&mut self, op: &Operation) {
         match op.invocation.f.as_str() {
             "kv_merge" => self.on_merge(op),
-            "kv_read" if is_tie_key(op_key(&op.invocation)) => {
-                let should_check = self.pending.remove(&op.invocation.process) == Some(true);
-                if should_check && op.is_ok() {
-                    self.check_read(op);
-                }
-                if op.invocation.is_final {
-                    let key = op_key(&op.invocation).to_owned();
-                    self.final_reads
-                        .insert((op.invocation.node.clone(), key), op.clone());
-                }
-            }
-            _ => {}
+            "kv_read" if is_tie_key(op_key(&op.invocation)) => self.on_read(op),
+_ => {}
         }
     }
 
     fn finish(&mut self) -> CheckResult {
         for ((_, key), op) in std::mem::take(&mut self.final_reads) {
-            let merged = !self.unmerged.contains(&op.invocation.node);
-            if op.is_ok() && merged && self.tied.contains(&key) {
+            let has_merged = !self.unmerged.contains(&op.invocation.node);
+            if op.is_ok() && has_merged && self.tied.contains(&key) {
                 self.check_read(&op);
             }
         }
@@ -112,7 +102,22 @@ impl TiesCheck {
         }
     }
 
-    fn on_merge(&mut self, op: &Operation) {
+    fn on_read(&mut self, op: &Operation) {
+let should_check = self.pending.remove(&op.invocation.process) == Some(true);
+if should_check && op.is_ok() { self.check_read(op); }
+
+if op.invocation.is_final {
+let node = op.invocation.node.clone();
+let key = op_key(&op.invocation).to_owned();
+self.final_reads.insert((node, key), op.clone());
+}}
+
+/// Returns whether any node has acknowledged a value other than `value` for `key`.
+fn has_other_value(&self, key: &str, value: &str) -> bool {
+self.acknowledged.iter().any(|((_, other_key), values)| other_key == key && values.iter().any(|other| other != value))
+}
+
+fn on_merge(&mut self, op: &Operation) {
         self.unmerged.remove(&op.invocation.node);
         if !op.is_ok() {
             self.unmerged.insert(op.invocation.node.clone());
@@ -124,10 +129,7 @@ impl TiesCheck {
             }
             let node_key = (op.invocation.node.clone(), key.to_owned());
             let value = entry.value().to_string();
-            let has_other_value =
-                |known: &BTreeSet<String>| known.iter().any(|other| *other != value);
-            let same_key = self.acknowledged.iter().filter(|((_, k), _)| k == key);
-            if same_key.map(|(_, known)| known).any(has_other_value) {
+            if self.has_other_value(key, &value) {
                 self.tied.insert(key.to_owned());
             }
             self.acknowledged.entry(node_key).or_default().insert(value);
@@ -140,8 +142,7 @@ impl TiesCheck {
             return;
         };
         let Some((winner, first)) = self.winners.get(key) else {
-            let won = (entry, op.clone());
-            self.winners.insert(key.to_owned(), won);
+            self.winners.insert(key.to_owned(), (entry, op.clone()));
             return;
         };
         // The `register` check reports entries that are stale or were never written.
@@ -150,8 +151,7 @@ impl TiesCheck {
                 op,
                 &entry,
                 first,
-                winner.value(),
-                &winner.ts,
+                winner
             ));
         }
     }
@@ -161,10 +161,10 @@ fn tie_break_anomaly(
     op: &Operation,
     entry: &Entry,
     first: &Operation,
-    winner: &Value,
-    ts: &Timestamp,
-) -> Anomaly {
-    let same = op.invocation.node == first.invocation.node;
+    first_entry: &Entry) -> Anomaly {
+let winner = first_entry.value();
+let ts = &first_entry.ts;
+let is_same_node = op.invocation.node == first.invocation.node;
     let summary = format!(
         "Inconsistent tie-break on key {:?}: of two entries with ts {ts}, {} kept {winner} (op \
          {}), but {}{} kept {} (op {}). Break ties based only on the entries' contents, for \
@@ -172,7 +172,7 @@ fn tie_break_anomaly(
         op_key(&op.invocation),
         first.invocation.node,
         first.invocation.index + 1,
-        if same { "later " } else { "" },
+        if is_same_node { "later " } else { "" },
         op.invocation.node,
         entry.value(),
         op.invocation.index + 1,

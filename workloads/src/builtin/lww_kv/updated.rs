@@ -1,13 +1,19 @@
 //! The `updated` check: a merge must count exactly the entries that changed the store.
 
+use std::cmp::Ordering;
+
 use checker::formatting::{pluralize, truncate};
 use checker::history::{Invocation, Operation};
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use protocol::number;
 
-use super::entry::Entry;
-use super::write_tracker::{LowerBound, WriteTracker, merge_entries};
+use super::write_tracker::{LowerBound, LowerBounds, WriteTracker, merge_entries, response_entry};
+use crate::builtin::format_range;
+use crate::builtin::op_fields::op_key;
 use crate::monitor::Monitor;
+
+/// The length at which the entries of a merge are cut off in a message.
+const MAX_MERGE_CHARS: usize = 200;
 
 /// The monitor for the `updated` check.
 ///
@@ -28,6 +34,20 @@ pub(super) struct UpdatedCheck {
     entries_updated: u64,
 }
 
+/// The entries of one merge, classified by their effect on the store.
+#[derive(Default)]
+struct MergeEffect<'a> { entry_count: u64,
+/// The keys of the entries that are definitely new.
+new: Vec<&'a str>,
+/// The keys of the entries that are definitely old, each with the entry that the node had.
+old: Vec<(&'a str, &'a LowerBound)> }
+
+impl MergeEffect<'_> {
+fn min_updated(&self) -> u64 { self.new.len() as u64 }
+
+fn max_updated(&self) -> u64 { self.entry_count - self.old.len() as u64 }
+}
+
 impl Monitor for UpdatedCheck {
     fn name(&self) -> &'static str {
         "updated"
@@ -44,8 +64,8 @@ impl Monitor for UpdatedCheck {
         }
         match op.invocation.f.as_str() {
             "kv_read" => {
-                if let Some(entry) = super::write_tracker::response_entry(op) {
-                    let key = super::write_tracker::op_key(&op.invocation);
+                if let Some(entry) = response_entry(op) {
+                    let key = op_key(&op.invocation);
                     self.tracker.raise_lower_bound(op, key, &entry);
                     // A read can reveal the timestamp of a write that was not acknowledged.
                     _ = self.tracker.check_read(key, &entry);
@@ -84,61 +104,54 @@ impl UpdatedCheck {
         }
     }
 
-    fn check_merge(&mut self, op: &Operation, bounds: &super::write_tracker::LowerBounds) {
-        let Some(reported) = op.completion.value.get("updated").and_then(number::to_u64) else {
-            return;
-        };
-        let entries: Vec<(&str, Entry)> = merge_entries(&op.invocation).collect();
-        let (mut old, mut new) = (Vec::new(), Vec::new());
-        for (key, entry) in &entries {
-            let register = self.tracker.register_mut(key);
-            if register.is_newest(&entry.ts, op.invocation.index) {
-                new.push(*key);
-            } else if let Some(bound) = bounds.get(*key)
-                && (entry.ts < bound.ts
-                    || self.checks_ties
-                        && entry.ts == bound.ts
-                        && !register.may_have_tie(&entry.ts))
-            {
-                old.push((*key, bound));
-            }
-        }
-        let max = (entries.len() - old.len()) as u64;
-        let min = new.len() as u64;
-        self.merges += 1;
-        self.exact_merges += u64::from(min == max);
-        self.entries_merged += entries.len() as u64;
-        self.entries_updated += reported;
-        if !(min..=max).contains(&reported) {
-            let anomaly = wrong_count_anomaly(op, reported, (min, max), &new, &old);
-            self.anomalies.push(anomaly);
-        }
-    }
+fn check_merge(&mut self, op: &Operation, bounds: &LowerBounds) {
+let Some(reported) = op.completion.value.get("updated").and_then(number::to_u64) else { return; };
+let effect = self.classify_entries(&op.invocation, bounds);
+let min = effect.min_updated();
+let max = effect.max_updated();
+
+self.merges += 1;
+if min == max { self.exact_merges += 1; }
+self.entries_merged += effect.entry_count;
+self.entries_updated += reported;
+
+if !(min..=max).contains(&reported) { self.anomalies.push(wrong_count_anomaly(op, reported, &effect)); }
+}
+
+fn classify_entries<'a>(&mut self, merge: &'a Invocation, bounds: &'a LowerBounds) -> MergeEffect<'a> {
+let mut effect = MergeEffect::default();
+for (key, entry) in merge_entries(merge) {
+effect.entry_count += 1;
+let register = self.tracker.register_mut(key);
+if register.is_newest(&entry.ts, merge.index) { effect.new.push(key); }
+else if let Some(bound) = bounds.get(key) {
+let is_old = match entry.ts.cmp(&bound.ts) {
+Ordering::Less => true,
+Ordering::Equal => self.checks_ties && !register.may_have_tie(&entry.ts),
+Ordering::Greater => false,
+};
+if is_old { effect.old.push((key, bound)); }
+}}
+effect
+}
 }
 
 fn wrong_count_anomaly(
     op: &Operation,
     reported: u64,
-    (min, max): (u64, u64),
-    new: &[&str],
-    old: &[(&str, &LowerBound)],
-) -> Anomaly {
-    let expected = if min == max {
-        format!("{min}")
-    } else {
-        format!("{min} to {max}")
-    };
-    let reason = if reported > max {
-        old.first().map(|(key, floor)| {
+    effect: &MergeEffect<'_>) -> Anomaly {
+let expected = format_range(effect.min_updated(), effect.max_updated());
+let is_too_high = reported > effect.max_updated();
+let reason = if is_too_high { effect.old.first().map(|(key, bound)| {
             format!(
                 "The node already had {key:?} = {} (ts {}, op {}), so that entry changes nothing.",
-                floor.value,
-                floor.ts,
-                floor.op + 1
+                bound.value,
+                bound.ts,
+                bound.op + 1
             )
         })
     } else {
-        new.first()
+        effect.new.first()
             .map(|key| format!("The entry for {key:?} is newer than all earlier writes."))
     };
     let summary = format!(
@@ -146,12 +159,11 @@ fn wrong_count_anomaly(
          {expected}. {} Count an entry only if its key is new or its timestamp is higher than the \
          stored one.",
         op.invocation.node,
-        truncate(&op.invocation.value.to_string(), 200),
+        truncate(&op.invocation.value.to_string(), MAX_MERGE_CHARS),
         reason.unwrap_or_default(),
     );
     let mut anomaly = Anomaly::new(AnomalyKind::WrongUpdated, summary).with_op(op);
-    if reported > max {
-        anomaly.ops.extend(old.iter().map(|(_, floor)| floor.op));
+    if is_too_high { anomaly.ops.extend(effect.old.iter().map(|(_, bound)| bound.op));
     }
     anomaly
 }

@@ -3,10 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::{Invocation, Operation};
-use checker::models::LwwRegister;
+use checker::models::{LwwReadError, LwwRegister};
 use serde_json::Value;
 
 use super::entry::{Entry, Timestamp};
+use crate::builtin::op_fields::op_key;
+
+/// A value that a client sent to a node, in a write or a merge.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct WriteId { node: String, key: String, value: String }
+
+impl WriteId {
+pub(super) fn new(node: &str, key: &str, value: String) -> Self { Self { node: node.to_owned(), key: key.to_owned(), value } }
+}
 
 /// An entry that a node is known to have had. Later reads of the key on that node must not return
 /// an older entry.
@@ -32,25 +41,25 @@ pub(super) struct WriteTracker {
     /// The lower bounds at the time that each pending operation was invoked, by process.
     pending: BTreeMap<u64, LowerBounds>,
     /// Node, key and value of every write.
-    written: BTreeSet<(String, String, String)>,
+    written: BTreeSet<WriteId>,
     /// Node, key and value of every merged entry.
-    merged: BTreeSet<(String, String, String)>,
+    merged: BTreeSet<WriteId>,
 }
 
-/// Returns the key of a single-key operation, or an empty string if it has none.
-pub(super) fn op_key(op: &Invocation) -> &str {
-    op.key.as_ref().and_then(Value::as_str).unwrap_or_default()
-}
+
 
 /// Returns the keys and entries of a `kv_merge` request.
 pub(super) fn merge_entries(op: &Invocation) -> impl Iterator<Item = (&str, Entry)> {
     let entries = op.value.as_object().into_iter().flatten();
-    entries.filter_map(|(key, entry)| Some((key.as_str(), Entry::from_fields(entry.as_object()?)?)))
+    entries.filter_map(|(key, json)| {
+let entry = Entry::from_json(json)?;
+Some((key.as_str(), entry))
+})
 }
 
 /// Returns the entry in the response to a write or read. A write's response has no value.
 pub(super) fn response_entry(op: &Operation) -> Option<Entry> {
-    Entry::from_fields(op.completion.value.as_object()?)
+    Entry::from_json(&op.completion.value)
 }
 
 fn value_to_string(value: &Value) -> String {
@@ -63,39 +72,32 @@ fn value_to_string(value: &Value) -> String {
 
 impl WriteTracker {
     /// Records the attempted writes of `op` and takes a snapshot of the lower bounds of its keys.
-    pub(super) fn on_invoke(&mut self, op: &Invocation) {
-        let touched: Vec<String> = match op.f.as_str() {
-            "kv_merge" => merge_entries(op).map(|(key, _)| key.to_owned()).collect(),
-            _ => vec![op_key(op).to_owned()],
-        };
-        if let Some(bounds) = self.lower_bounds.get(&op.node) {
-            let known = |key: String| Some((key.clone(), bounds.get(&key)?.clone()));
-            let snapshot = touched.into_iter().filter_map(known).collect();
-            self.pending.insert(op.process, snapshot);
-        }
-        match op.f.as_str() {
-            "write" => {
-                let value = value_to_string(&op.value);
-                let write_id = (op.node.clone(), op_key(op).to_owned(), value.clone());
-                self.written.insert(write_id);
-                self.register_mut(op_key(op))
-                    .on_write_invoke(op.index, &value, None);
-            }
-            "kv_merge" => {
-                for (key, entry) in merge_entries(op) {
-                    let value = value_to_string(entry.value());
-                    let write_id = (op.node.clone(), key.to_owned(), value.clone());
-                    self.merged.insert(write_id);
-                    self.register_mut(key).on_write_invoke(
-                        op.index,
-                        &value,
-                        Some(entry.ts.clone()),
-                    );
-                }
-            }
-            _ => {}
-        }
-    }
+pub(super) fn on_invoke(&mut self, op: &Invocation) {
+self.snapshot_lower_bounds(op);
+
+match op.f.as_str() {
+"write" => {
+let key = op_key(op);
+let value = value_to_string(&op.value);
+self.register_mut(key).on_write_invoke(op.index, &value, None);
+self.written.insert(WriteId::new(&op.node, key, value));
+}
+"kv_merge" => { for (key, entry) in merge_entries(op) {
+let value = value_to_string(entry.value());
+self.register_mut(key).on_write_invoke(op.index, &value, Some(entry.ts));
+self.merged.insert(WriteId::new(&op.node, key, value));
+}}
+_ => {}
+}}
+
+fn snapshot_lower_bounds(&mut self, op: &Invocation) {
+let Some(bounds) = self.lower_bounds.get(&op.node) else { return; };
+let keys: Vec<&str> = match op.f.as_str() { "kv_merge" => merge_entries(op).map(|(key, _)| key).collect(), _ => vec![op_key(op)] };
+
+let mut snapshot = LowerBounds::new();
+for key in keys { if let Some(bound) = bounds.get(key) { snapshot.insert(key.to_owned(), bound.clone()); } }
+self.pending.insert(op.process, snapshot);
+}
 
     /// Records the completion of `op` and returns the lower bounds that held when it was invoked.
     ///
@@ -154,7 +156,7 @@ impl WriteTracker {
             .lower_bounds
             .entry(op.invocation.node.clone())
             .or_default();
-        if bounds.get(key).is_some_and(|floor| floor.ts >= entry.ts) {
+        if bounds.get(key).is_some_and(|bound| bound.ts >= entry.ts) {
             return;
         }
         let bound = LowerBound {
@@ -168,11 +170,7 @@ impl WriteTracker {
 
     /// Returns whether `entry` may have reached `node` through a merge rather than a local write.
     pub(super) fn is_from_merge(&self, node: &str, key: &str, entry: &Entry) -> bool {
-        let write_id = (
-            node.to_owned(),
-            key.to_owned(),
-            value_to_string(entry.value()),
-        );
+        let write_id = WriteId::new(node, key, value_to_string(entry.value()));
         self.merged.contains(&write_id) || !self.written.contains(&write_id)
     }
 
@@ -186,7 +184,7 @@ impl WriteTracker {
         &mut self,
         key: &str,
         entry: &Entry,
-    ) -> Result<(), checker::models::LwwReadError<Timestamp>> {
+    ) -> Result<(), LwwReadError<Timestamp>> {
         self.register_mut(key)
             .check_read(&value_to_string(entry.value()), &entry.ts)
     }

@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::canonical_json;
 use checker::formatting::{pluralize, truncate};
-use checker::history::Operation;
+use checker::history::{Invocation, Operation};
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 
+use crate::builtin::op_fields::array_items;
 use crate::monitor::{Monitor, MonitorFactory};
 
 /// The monitors of the transactional workloads, by the names that workload files use.
@@ -38,46 +39,57 @@ struct ConvergenceMonitor {
 
 #[derive(Default)]
 struct KeyLog {
-    /// Each acknowledged write, with the index of its transaction in `txns`.
-    writes: Vec<(Value, usize)>,
-    is_list: bool,
-    /// The last final read of each node, with the index of its transaction.
-    final_reads: BTreeMap<String, (Value, usize)>,
+    /// The acknowledged writes.
+writes: Vec<Access>, is_list: bool,
+/// The last final read of each node.
+final_reads: BTreeMap<String, Access>,
 }
 
-/// Returns the function, key and value of each micro-operation.
-fn micro_ops(txn: &Value) -> impl Iterator<Item = (&str, u64, &Value)> {
-    let all = txn.as_array().into_iter().flatten();
-    all.filter_map(|step| Some((step[0].as_str()?, step[1].as_u64()?, &step[2])))
+/// A value that a transaction wrote or read.
+struct Access { value: Value,
+/// The index of the transaction in `ConvergenceMonitor::txns`.
+txn: usize }
+
+/// The writes of one node that the final reads of a node may have missed.
+struct MissedWrites<'a> { keys: BTreeSet<u64>, first_write: &'a Access, first_read: &'a Access }
+
+/// One step of a transaction.
+struct MicroOp<'a> { function: &'a str, key: u64, value: &'a Value }
+
+fn micro_ops(txn: &Value) -> impl Iterator<Item = MicroOp<'_>> {
+array_items(txn).iter().filter_map(|step| Some(MicroOp { function: step[0].as_str()?, key: step[1].as_u64()?, value: &step[2] }))
 }
+
+fn reads(txn: &Value) -> impl Iterator<Item = MicroOp<'_>> { micro_ops(txn).filter(|step| step.function == "r") }
+
+fn writes(txn: &Value) -> impl Iterator<Item = MicroOp<'_>> { micro_ops(txn).filter(|step| step.function != "r") }
 
 /// Returns the written values that the result of a read contains.
 fn elements(result: &Value) -> &[Value] {
     match result {
-        Value::Array(all) => all,
-        Value::Null => &[],
-        one => std::slice::from_ref(one),
+        Value::Array(items) => items, Value::Null => &[], scalar => std::slice::from_ref(scalar),
     }
 }
 
 impl KeyLog {
     /// Returns an acknowledged write that a final read does not reflect.
-    fn missed_write(&self, result: &Value) -> Option<&(Value, usize)> {
-        if !self.is_list {
-            // Any write may have been overwritten, but not by the initial value.
-            return self.writes.first().filter(|_| result.is_null());
-        }
-        let read: FxHashSet<String> = elements(result).iter().map(canonical_json).collect();
-        self.writes
-            .iter()
-            .find(|(value, _)| !read.contains(&canonical_json(value)))
-    }
+fn missed_write(&self, result: &Value) -> Option<&Access> {
+if self.is_list {
+let returned: FxHashSet<String> = elements(result).iter().map(canonical_json).collect();
+self.writes.iter().find(|write| !returned.contains(&canonical_json(&write.value)))
+} else if result.is_null() {
+// Any write may have been overwritten, but not by the initial value.
+self.writes.first()
+} else { None }
+}
 }
 
 impl ConvergenceMonitor {
-    fn describe_read(&self, (result, txn): &(Value, usize)) -> String {
-        let op = &self.txns[*txn].invocation;
-        let result = truncate(&result.to_string(), MAX_VALUE_CHARS);
+    fn invocation(&self, access: &Access) -> &Invocation { &self.txns[access.txn].invocation }
+
+fn describe_read(&self, read: &Access) -> String {
+let op = self.invocation(read);
+let result = truncate(&read.value.to_string(), MAX_VALUE_CHARS);
         format!(
             "{}'s final read (op {}) returned {result}",
             op.node,
@@ -85,77 +97,77 @@ impl ConvergenceMonitor {
         )
     }
 
-    fn anomaly(&self, kind: AnomalyKind, summary: String, txns: [usize; 2]) -> Anomaly {
-        let anomaly = Anomaly::new(kind, summary);
-        txns.iter()
-            .fold(anomaly, |anomaly, txn| anomaly.with_op(&self.txns[*txn]))
-    }
+fn anomaly(&self, kind: AnomalyKind, summary: String, first: &Access, second: &Access) -> Anomaly {
+Anomaly::new(kind, summary).with_op(&self.txns[first.txn]).with_op(&self.txns[second.txn])
+}
+
+fn lost_write_anomaly(&self, key: u64, write: &Access, read: &Access) -> Anomaly {
+let op = self.invocation(write);
+let summary = format!("Lost write on key {key}: {}, although {} acknowledged the write of {} (op {}).", self.describe_read(read), op.node, write.value, op.index + 1);
+self.anomaly(AnomalyKind::LostWrite, summary, write, read)
+}
 
     /// Returns the first lost write or divergence of a key.
-    fn check_key(&self, key: u64, log: &KeyLog) -> Option<Anomaly> {
-        let reads = || log.final_reads.values();
-        if let Some((read, (value, txn))) =
-            reads().find_map(|it| Some((it, log.missed_write(&it.0)?)))
-        {
-            let op = &self.txns[*txn].invocation;
-            let (read_text, node, number) = (self.describe_read(read), &op.node, op.index + 1);
-            let summary = format!(
-                "Lost write on key {key}: {read_text}, although {node} acknowledged the write of \
-                 {value} (op {number})."
-            );
-            return Some(self.anomaly(AnomalyKind::LostWrite, summary, [*txn, read.1]));
-        }
-        let first = reads().next()?;
-        let other = reads().find(|other| elements(&other.0) != elements(&first.0))?;
-        let [one, two] = [first, other].map(|read| self.describe_read(read));
-        let summary = format!("Replicas diverged on key {key}: {one}, but {two}.");
-        Some(self.anomaly(AnomalyKind::Diverged, summary, [first.1, other.1]))
-    }
+fn check_key(&self, key: u64, log: &KeyLog) -> Option<Anomaly> {
+for read in log.final_reads.values() {
+if let Some(write) = log.missed_write(&read.value) { return Some(self.lost_write_anomaly(key, write, read)); }
+}
 
-    /// Finds the pairs of nodes of which one returned none of the other's many writes.
-    ///
-    /// On a key that has converged, a write may just have been overwritten. It counts only if it
-    /// was the last one, and no node has ever returned a write of its node.
-    fn find_isolated_nodes(&self) -> Vec<Anomaly> {
-        let mut missed = BTreeMap::<(&str, &str), (BTreeSet<u64>, [usize; 2])>::new();
-        let visible = FxHashSet::from_iter(self.sources.iter().map(|(_, writer)| writer));
-        for (key, log) in &self.keys {
-            let writes = match log.writes.last() {
-                _ if self.check_key(*key, log).is_some() => &log.writes[..],
-                Some(last) if !visible.contains(&self.txns[last.1].invocation.node) => {
-                    std::slice::from_ref(last)
-                }
-                _ => continue,
-            };
-            for (reader, (_, read)) in &log.final_reads {
-                for (_, write) in writes {
-                    let pair = (reader.as_str(), self.txns[*write].invocation.node.as_str());
-                    missed
-                        .entry(pair)
-                        .or_insert((BTreeSet::new(), [*write, *read]))
-                        .0
-                        .insert(*key);
-                }
-            }
-        }
-        let is_isolated = |(reader, writer): (&str, &str)| {
-            !self
-                .sources
-                .contains(&(reader.to_owned(), writer.to_owned()))
-        };
-        let isolated = missed
-            .into_iter()
-            .filter(|(pair, (keys, _))| keys.len() >= MIN_MISSED_WRITES && is_isolated(*pair));
-        let anomalies = isolated.map(|((reader, writer), (keys, txns))| {
+let first = log.final_reads.values().next()?;
+let other = log.final_reads.values().find(|read| elements(&read.value) != elements(&first.value))?;
+let summary = format!("Replicas diverged on key {key}: {}, but {}.", self.describe_read(first), self.describe_read(other));
+Some(self.anomaly(AnomalyKind::Diverged, summary, first, other))
+}
+
+/// Finds the pairs of nodes of which one returned none of the other's many writes.
+fn find_isolated_nodes(&self) -> Vec<Anomaly> {
+let mut anomalies = Vec::new();
+for ((reader, writer), missed) in self.group_missed_writes() {
+let is_isolated = missed.keys.len() >= MIN_MISSED_WRITES && !self.sources.contains(&(reader.to_owned(), writer.to_owned()));
+if !is_isolated { continue; }
+
             let summary = format!(
                 "Writes are never visible: {writer} acknowledged writes to {}, but no other \
                  transaction on {reader} returned any of them, not even in the final reads.",
-                pluralize(keys.len(), "key")
+                pluralize(missed.keys.len(), "key")
             );
-            self.anomaly(AnomalyKind::NeverVisible, summary, txns)
-        });
-        anomalies.collect()
-    }
+anomalies.push(self.anomaly(AnomalyKind::NeverVisible, summary, missed.first_write, missed.first_read));
+}
+anomalies
+}
+
+/// Groups the writes that final reads may have missed by the reading and the writing node.
+///
+/// On a key that has converged, a write may just have been overwritten. It counts only if it
+/// was the last one, and no node has ever returned a write of its node.
+fn group_missed_writes(&self) -> BTreeMap<(&str, &str), MissedWrites<'_>> {
+let visible_writers: FxHashSet<&String> = self.sources.iter().map(|(_, writer)| writer).collect();
+
+let mut groups = BTreeMap::new();
+for (&key, log) in &self.keys {
+let suspect_writes = if self.check_key(key, log).is_some() { &log.writes[..] }
+else if let Some(last) = log.writes.last() && !visible_writers.contains(&self.invocation(last).node) { std::slice::from_ref(last) }
+else { continue; };
+
+for (reader, read) in &log.final_reads { for write in suspect_writes {
+let nodes = (reader.as_str(), self.invocation(write).node.as_str());
+let missed = groups.entry(nodes).or_insert(MissedWrites { keys: BTreeSet::new(), first_write: write, first_read: read });
+missed.keys.insert(key);
+}}
+}
+groups
+}
+
+/// Records the nodes whose writes `read` returned, except for those of its own transaction.
+fn record_sources(&mut self, request: &Invocation, read: &MicroOp<'_>) {
+let mut writers = BTreeSet::new();
+for element in elements(read.value) {
+let is_own = writes(&request.value).any(|write| write.value == element);
+if !is_own && let Some(value) = element.as_u64() && let Some(writer) = self.origins.get(&(read.key, value)) { writers.insert(writer); }
+}
+
+for writer in writers { self.sources.insert((request.node.clone(), writer.clone())); }
+}
 }
 
 impl Monitor for ConvergenceMonitor {
@@ -163,46 +175,37 @@ impl Monitor for ConvergenceMonitor {
         "convergence"
     }
 
-    fn on_invoke(&mut self, op: &checker::history::Invocation) {
-        let writes = micro_ops(&op.value).filter(|(function, ..)| *function != "r");
-        let writes =
-            writes.filter_map(|(_, key, value)| Some(((key, value.as_u64()?), op.node.clone())));
-        self.origins.extend(writes);
-    }
+fn on_invoke(&mut self, op: &Invocation) {
+for write in writes(&op.value) { if let Some(value) = write.value.as_u64() { self.origins.insert((write.key, value), op.node.clone()); } }
+}
 
     fn on_complete(&mut self, op: &Operation) {
         if !op.is_ok() {
             return;
         }
-        let (request, index) = (&op.invocation, self.txns.len());
-        let writes = || micro_ops(&request.value).filter(|(function, ..)| *function != "r");
-        for (function, key, value) in writes() {
-            let log = self.keys.entry(key).or_default();
-            log.writes.push((value.clone(), index));
-            log.is_list = function == "append";
-        }
-        for (_, key, result) in
-            micro_ops(&op.completion.value).filter(|(function, ..)| *function == "r")
-        {
-            let foreign = elements(result)
-                .iter()
-                .filter(|it| writes().all(|(.., own)| own != *it));
-            let origins = foreign.filter_map(|value| self.origins.get(&(key, value.as_u64()?)));
-            let origins: BTreeSet<&String> = origins.collect();
-            self.sources.extend(
-                origins
-                    .into_iter()
-                    .map(|it| (request.node.clone(), it.clone())),
-            );
-            if request.is_final {
-                let reads = &mut self.keys.entry(key).or_default().final_reads;
-                reads.insert(request.node.clone(), (result.clone(), index));
-            }
-        }
-        if request.is_final || writes().next().is_some() {
-            let mut op = op.clone();
-            // Only the identity of the operation is needed later.
-            (op.invocation.value, op.completion.value) = (Value::Null, Value::Null);
+        let request = &op.invocation;
+let txn = self.txns.len();
+
+for write in writes(&request.value) {
+let log = self.keys.entry(write.key).or_default();
+let value = write.value.clone();
+log.writes.push(Access { value, txn });
+log.is_list = write.function == "append";
+}
+
+for read in reads(&op.completion.value) {
+self.record_sources(request, &read);
+if request.is_final {
+let log = self.keys.entry(read.key).or_default();
+let value = read.value.clone();
+log.final_reads.insert(request.node.clone(), Access { value, txn });
+}}
+
+if request.is_final || writes(&request.value).next().is_some() {
+let mut op = op.clone();
+// Only the identity of the operation is needed later.
+op.invocation.value = Value::Null;
+op.completion.value = Value::Null;
             self.txns.push(op);
         }
     }
@@ -219,22 +222,19 @@ impl Monitor for ConvergenceMonitor {
 
     fn finish(&mut self) -> CheckResult {
         let mut anomalies = AnomalyCollector::new();
-        let logs = self.keys.iter().filter(|_| !self.is_interrupted);
-        if !self.is_interrupted {
-            anomalies.extend(self.find_isolated_nodes());
-        }
-        anomalies.extend(
-            logs.clone()
-                .filter_map(|(key, log)| self.check_key(*key, log)),
-        );
-        let checked = logs.filter(|(_, log)| !log.writes.is_empty() && !log.final_reads.is_empty());
-        let checked = checked.count() as u64;
+        let mut checked_keys: u64 = 0;
+if !self.is_interrupted {
+anomalies.extend(self.find_isolated_nodes());
+for (&key, log) in &self.keys {
+if let Some(anomaly) = self.check_key(key, log) { anomalies.push(anomaly); }
+if !log.writes.is_empty() && !log.final_reads.is_empty() { checked_keys += 1; }
+}}
         let summary = format!(
             "All nodes converged on {}.",
-            pluralize(checked, "written key")
+            pluralize(checked_keys, "written key")
         );
         anomalies
             .into_result(self.name(), &summary)
-            .require_coverage(checked, "no written key was read in the final phase")
+            .require_coverage(checked_keys, "no written key was read in the final phase")
     }
 }

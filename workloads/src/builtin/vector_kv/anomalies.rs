@@ -6,35 +6,17 @@ use checker::history::Operation;
 use checker::models::{MvResponse, VectorClock};
 use checker::report::{Anomaly, AnomalyKind};
 
-use super::op_key;
-use super::wire::{Sibling, describe_outcome, describe_outcomes};
+use crate::builtin::op_fields::op_key;
+use super::wire::{WrittenClock,Sibling, describe_outcome, describe_outcomes};
 
 /// Describes how the clock of a put relates to the stored clocks, to explain the expected status.
-/// Each stored clock is paired with the history index of its write.
-pub(super) fn describe_relation(stored: &[(u64, VectorClock)], clock: &VectorClock) -> String {
-    let newer = stored.iter().find(|(_, old)| old.dominates(clock));
-    let concurrent = stored.iter().find(|(_, old)| old.compare(clock).is_none());
-    match (newer, concurrent, stored.first()) {
-        (Some((op, old)), _, _) => {
-            format!(
-                "The stored clock {:?} (op {}) dominates the new one.",
-                old.0,
-                op + 1
-            )
-        }
-        (None, Some((op, old)), _) => format!(
-            "The stored clock {:?} (op {}) is concurrent with the new one.",
-            old.0,
-            op + 1
-        ),
-        (None, None, Some((op, old))) => format!(
-            "The new clock dominates every clock known to be stored, such as {:?} (op {}).",
-            old.0,
-            op + 1
-        ),
-        (None, None, None) => "No value was known to be stored for this key.".to_owned(),
-    }
-}
+pub(super) fn describe_relation(stored: &[WrittenClock], clock: &VectorClock) -> String {
+if let Some(newer) = stored.iter().find(|old| old.clock.dominates(clock)) { return format!("The stored clock {newer} dominates the new one."); }
+if let Some(concurrent) = stored.iter().find(|old| old.clock.compare(clock).is_none()) { return format!("The stored clock {concurrent} is concurrent with the new one."); }
+match stored.first() {
+Some(older) => format!("The new clock dominates every clock known to be stored, such as {older}."),
+None => "No value was known to be stored for this key.".to_owned(),
+}}
 
 /// Returns the anomaly for a put whose status is not among the `possible` ones.
 pub(super) fn wrong_status(
@@ -44,10 +26,8 @@ pub(super) fn wrong_status(
     possible: &BTreeSet<MvResponse>,
     reason: &str,
 ) -> Anomaly {
-    let is_count_wrong = matches!(actual, MvResponse::Conflict(_))
-        && possible
-            .iter()
-            .all(|o| matches!(o, MvResponse::Conflict(_)));
+    let is_conflict = |response: &MvResponse| matches!(response, MvResponse::Conflict(_));
+let is_count_wrong = is_conflict(actual) && possible.iter().all(is_conflict);
     let advice = if is_count_wrong {
         "`siblings` is the number of values that the key now has, including the new one."
     } else {
@@ -74,11 +54,9 @@ fn describe_get(op: &Operation) -> String {
 }
 
 fn format_siblings(list: &[Sibling]) -> String {
-    let all: Vec<String> = list.iter().map(Sibling::to_string).collect();
-    match all.is_empty() {
-        true => "no values".to_owned(),
-        false => all.join(", "),
-    }
+if list.is_empty() { return "no values".to_owned(); }
+let descriptions: Vec<String> = list.iter().map(Sibling::to_string).collect();
+descriptions.join(", ")
 }
 
 /// Returns the anomaly for a get that returned several siblings after operation `resolve` had
@@ -91,8 +69,7 @@ pub(super) fn unresolved_conflict(op: &Operation, list: &[Sibling], resolve: u64
         format_siblings(list),
         resolve + 1,
     );
-    with_op_index(
-        Anomaly::new(AnomalyKind::Unresolved, summary).with_op(op),
+    read_anomaly(AnomalyKind::Unresolved, summary, op,
         Some(resolve),
     )
 }
@@ -104,23 +81,16 @@ pub(super) fn unexpected_sibling(
     sibling: &Sibling,
     same_value: Option<(u64, &VectorClock)>,
 ) -> Anomaly {
-    let reason = same_value.map_or_else(
-        || "but that value was never written to that key".to_owned(),
-        |(by, clock)| {
-            format!(
-                "but op {} wrote that value with clock {:?}",
-                by + 1,
-                clock.0
-            )
-        },
-    );
+    let reason = match same_value {
+Some((writer, clock)) => format!("but op {} wrote that value with clock {:?}", writer + 1, clock.0),
+None => "but that value was never written to that key".to_owned(),
+};
     let summary = format!(
         "Unexpected sibling: {} {sibling}, {reason}.",
         describe_get(op)
     );
-    with_op_index(
-        Anomaly::new(AnomalyKind::PhantomSibling, summary).with_op(op),
-        same_value.map(|(by, _)| by),
+    read_anomaly(AnomalyKind::PhantomSibling, summary, op,
+        same_value.map(|(writer, _)| writer),
     )
 }
 
@@ -133,11 +103,11 @@ pub(super) fn duplicate_sibling(op: &Operation, sibling: &Sibling) -> Anomaly {
     Anomaly::new(AnomalyKind::DuplicateSibling, summary).with_op(op)
 }
 
-/// Returns the anomaly for a returned sibling that `clock`, written by operation `by`, dominates.
+/// Returns the anomaly for a returned sibling that `clock`, written by `writer`, dominates.
 pub(super) fn dominated_sibling(
     op: &Operation,
     sibling: &Sibling,
-    by: Option<u64>,
+    writer: Option<u64>,
     clock: &VectorClock,
 ) -> Anomaly {
     let summary = format!(
@@ -145,11 +115,10 @@ pub(super) fn dominated_sibling(
          remove the siblings that its clock dominates.",
         describe_get(op),
         clock.0,
-        by.map_or(String::new(), |by| format!(" (op {})", by + 1)),
+        writer.map_or(String::new(), |writer| format!(" (op {})", writer + 1)),
     );
-    with_op_index(
-        Anomaly::new(AnomalyKind::DominatedSibling, summary).with_op(op),
-        by,
+    read_anomaly(AnomalyKind::DominatedSibling, summary, op,
+        writer,
     )
 }
 
@@ -169,8 +138,7 @@ pub(super) fn lost_sibling(
         writer + 1,
         clock.0,
     );
-    with_op_index(
-        Anomaly::new(AnomalyKind::LostSibling, summary).with_op(op),
+    read_anomaly(AnomalyKind::LostSibling, summary, op,
         Some(writer),
     )
 }
@@ -180,11 +148,11 @@ pub(super) fn lost_sibling(
 pub(super) fn not_linearizable(
     op: &Operation,
     list: &[Sibling],
-    got: &BTreeSet<u64>,
+    returned_writes: &BTreeSet<u64>,
     possible: &BTreeSet<MvResponse>,
 ) -> Anomaly {
     let is_missing_sibling = possible.iter().all(|outcome| match outcome {
-        MvResponse::Siblings(ops) => !ops.is_subset(got),
+        MvResponse::Siblings(ops) => !ops.is_subset(returned_writes),
         _ => false,
     });
     let kind = if is_missing_sibling {
@@ -202,7 +170,9 @@ pub(super) fn not_linearizable(
     Anomaly::new(kind, summary).with_op(op)
 }
 
-fn with_op_index(mut anomaly: Anomaly, op: Option<u64>) -> Anomaly {
-    anomaly.ops.extend(op);
-    anomaly
+/// Builds an anomaly whose evidence is `get`, and the write with the history index `writer`.
+fn read_anomaly(kind: AnomalyKind, summary: String, get: &Operation, writer: Option<u64>) -> Anomaly {
+let mut anomaly = Anomaly::new(kind, summary).with_op(get);
+if let Some(writer) = writer { anomaly.ops.push(writer); }
+anomaly
 }

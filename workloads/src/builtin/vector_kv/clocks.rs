@@ -79,8 +79,8 @@ impl ClockGenerator {
         random: &mut RandomStream,
     ) -> VectorClock {
         let mut clock = VectorClock(vec![0; self.entries]);
-        if let Some(top) = &key.upper_bound {
-            clock.join(top);
+        if let Some(upper_bound) = &key.upper_bound {
+            clock.join(upper_bound);
         }
         self.raise_own_entry(key, round_up_to_even(clock), random)
     }
@@ -93,10 +93,13 @@ impl ClockGenerator {
         key: &mut KeyState,
         random: &mut RandomStream,
     ) -> Option<VectorClock> {
-        let own = |clock: &VectorClock| clock.0.get(self.own_index()).copied();
-        let mut clock = key.stored.iter().max_by_key(|clock| own(clock))?.clone();
-        // Exceed every attempted write, so that the clock is not stale even after a timeout.
-        *clock.0.get_mut(self.own_index())? = own(key.upper_bound.as_ref()?)?;
+        let own_index = self.own_index();
+let mut clock = key.stored.iter().max_by_key(|clock| clock.0.get(own_index))?.clone();
+
+// Exceed every attempted write, so that the clock is not stale even after a timeout.
+let upper_bound = key.upper_bound.as_ref()?;
+let own_entry = clock.0.get_mut(own_index)?;
+*own_entry = *upper_bound.0.get(own_index)?;
         Some(self.raise_own_entry(key, clock, random))
     }
 
@@ -127,26 +130,23 @@ impl ClockGenerator {
         base: &VectorClock,
         random: &mut RandomStream,
     ) -> Option<VectorClock> {
-        let other =
-            (self.own_index() + 1 + random.below(self.entries as u64 - 1) as usize) % self.entries;
-        let mut clock = round_down_to_even(base);
-        let can_decrease = base.0[other] >= 1;
-        if can_decrease && random.random_ratio(1, 2) {
-            clock.0[other] = (base.0[other] - 1) & !1;
-            return Some(self.raise_own_entry(key, clock, random));
-        }
-        match self.reserve_below(key, base.0[self.own_index()]) {
-            Some(own) => {
-                clock.0[other] = (base.0[other] + 1).next_multiple_of(2);
-                clock.0[self.own_index()] = own;
-                Some(clock)
-            }
-            None if can_decrease => {
-                clock.0[other] = (base.0[other] - 1) & !1;
-                Some(self.raise_own_entry(key, clock, random))
-            }
-            None => None,
-        }
+        let distance = 1 + random.below(self.entries as u64 - 1) as usize;
+let other = (self.own_index() + distance) % self.entries;
+let mut clock = round_down_to_even(base);
+let can_decrease_other = base.0[other] >= 1;
+let prefers_decrease = can_decrease_other && random.random_ratio(1, 2);
+
+if !prefers_decrease {
+let lower_own_entry = self.reserve_below(key, base.0[self.own_index()]);
+if let Some(own_entry) = lower_own_entry {
+clock.0[other] = (base.0[other] + 1).next_multiple_of(2);
+clock.0[self.own_index()] = own_entry;
+return Some(clock);
+}}
+
+if !can_decrease_other { return None; }
+clock.0[other] = even_floor(base.0[other] - 1);
+Some(self.raise_own_entry(key, clock, random))
     }
 
     fn own_index(&self) -> usize {
@@ -162,11 +162,13 @@ impl ClockGenerator {
         random: &mut RandomStream,
     ) -> VectorClock {
         let used = key.used.entry(self.slot).or_default();
-        let mut n = self.first_index_at_least(clock.0[self.own_index()] + 1) + random.below(3);
-        while !used.insert(self.nth_value(n)) {
-            n += 1;
-        }
-        clock.0[self.own_index()] = self.nth_value(n);
+        let own_entry = &mut clock.0[self.own_index()];
+let gap = random.below(3);
+let mut index = self.first_index_at_least(*own_entry + 1) + gap;
+while used.contains(&self.nth_value(index)) { index += 1; }
+
+*own_entry = self.nth_value(index);
+used.insert(*own_entry);
         clock
     }
 
@@ -174,9 +176,8 @@ impl ClockGenerator {
     fn reserve_below(&self, key: &mut KeyState, limit: u64) -> Option<u64> {
         let used = key.used.entry(self.slot).or_default();
         let end = self.first_index_at_least(limit);
-        let near = (end.saturating_sub(MAX_SEARCH_DISTANCE)..end).rev();
-        let own = near
-            .map(|n| self.nth_value(n))
+        let start = end.saturating_sub(MAX_SEARCH_DISTANCE);
+let own = (start..end).rev().map(|index| self.nth_value(index))
             .find(|own| !used.contains(own))?;
         used.insert(own);
         Some(own)
@@ -201,8 +202,10 @@ fn round_up_to_even(clock: VectorClock) -> VectorClock {
 }
 
 fn round_down_to_even(clock: &VectorClock) -> VectorClock {
-    VectorClock(clock.0.iter().map(|entry| entry & !1).collect())
-}
+    VectorClock(clock.0.iter().copied().map(even_floor).collect()) }
+
+/// Returns the greatest even number that is at most `entry`.
+fn even_floor(entry: u64) -> u64 { entry & !1 }
 
 #[cfg(test)]
 mod tests {

@@ -10,7 +10,7 @@ use checker::report::{AnomalyKind, CheckResult};
 use serde_json::{Value, json};
 
 use super::keys::is_shared;
-use super::op_key;
+use crate::builtin::op_fields::op_key;
 use super::wire::{Sibling, put_outcome, returned_siblings};
 use crate::builtin::final_state::{FinalState, Findings, Version};
 use crate::event::Event;
@@ -46,8 +46,8 @@ impl Version for Sibling {
 
 /// Encodes a sibling by its clock, which identifies it. The `siblings` check verifies the value.
 fn encode(sibling: &Sibling) -> Value {
-    let clock = sibling.clock.0.iter().map(|n| MAX_CLOCK_ENTRY.min(*n));
-    json!([null, Vec::from_iter(clock)])
+    let clock: Vec<u64> = sibling.clock.0.iter().map(|&entry| entry.min(MAX_CLOCK_ENTRY)).collect();
+json!([null, clock])
 }
 
 impl ConvergenceCheck {
@@ -83,10 +83,11 @@ impl Monitor for ConvergenceCheck {
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let (key, f) = (op_key(&op.invocation), &op.invocation.f);
+        let key = op_key(&op.invocation);
+let f = &op.invocation.f;
         // Ignore non-final gets: they would add keys that were never written, which the final phase
         // does not read.
-        if !is_shared(key) || f == "kv_get" && !op.invocation.is_final {
+        if !is_shared(key) || (f == "kv_get" && !op.invocation.is_final) {
             return;
         }
         self.keys.insert(key.to_owned());
@@ -94,8 +95,8 @@ impl Monitor for ConvergenceCheck {
             // The `siblings` check reports duplicates.
             let mut siblings = returned_siblings(op);
             if let Some(siblings) = &mut siblings {
-                siblings.sort_by(|a, b| a.clock.cmp(&b.clock));
-                siblings.dedup_by(|a, b| a.clock == b.clock);
+                siblings.sort_by(|left, right| left.clock.cmp(&right.clock));
+siblings.dedup_by(|left, right| left.clock == right.clock);
             }
             self.state.set_read(key, op, siblings);
         } else if let Some(sibling) = Sibling::from_value(&op.invocation.value)
@@ -107,8 +108,7 @@ impl Monitor for ConvergenceCheck {
     }
 
     fn has_converged(&self) -> bool {
-        !self.nodes_communicate
-            || self.keys.iter().all(|key| {
+        if !self.nodes_communicate { return true; } self.keys.iter().all(|key| {
                 let mut findings = Findings::default();
                 self.state.check(key, encode, &mut findings);
                 findings.has_converged()
@@ -117,7 +117,7 @@ impl Monitor for ConvergenceCheck {
 
     fn finish(&mut self) -> CheckResult {
         let mut findings = std::mem::take(&mut self.findings);
-        self.keys.retain(|_| self.nodes_communicate);
+        if !self.nodes_communicate { self.keys.clear(); }
         for key in &self.keys {
             self.state.check(key, encode, &mut findings);
         }

@@ -29,31 +29,31 @@ impl KeySpace {
     /// Returns the keys that only the client in `slot` uses.
     pub(super) fn private(slot: usize) -> Vec<String> {
         (0..PRIVATE_KEY_COUNT)
-            .map(|i| format!("p{slot}-{}", nth_key(i)))
+            .map(|index| format!("p{slot}-{}", nth_key(index)))
             .collect()
     }
 
     /// Returns the keys that only the clients of `node` use.
     pub(super) fn node_local(&self, node: usize) -> Vec<String> {
         (0..self.keys_per_node)
-            .map(|i| format!("n{node}-{}", nth_key(i)))
+            .map(|index| format!("n{node}-{}", nth_key(index)))
             .collect()
     }
 
     /// Returns the keys that all clients use.
     pub(super) fn shared() -> Vec<String> {
         (0..SHARED_KEY_COUNT)
-            .map(|i| format!("shared-{}", nth_key(i)))
+            .map(|index| format!("shared-{}", nth_key(index)))
             .collect()
     }
 }
 
 /// Returns whether clients of several nodes may write this key. That includes the keys of a script.
 pub(super) fn is_shared(key: &str) -> bool {
-    let owner = key
-        .strip_prefix(['p', 'n'])
-        .and_then(|it| it.split_once('-'));
-    owner.is_none_or(|(number, _)| number.parse::<usize>().is_err())
+    // Private and node-local keys start with their owner, as in `p0-a` and `n1-a`.
+let Some(rest) = key.strip_prefix(['p', 'n']) else { return true; };
+let Some((owner, _)) = rest.split_once('-') else { return true; };
+owner.parse::<usize>().is_err()
 }
 
 /// The clients' knowledge of the clocks of one key.
@@ -71,14 +71,14 @@ impl KeyState {
     /// Records that a write with this clock is being sent.
     pub(super) fn record_attempt(&mut self, clock: &VectorClock) {
         match &mut self.upper_bound {
-            Some(top) => top.join(clock),
+            Some(upper_bound) => upper_bound.join(clock),
             None => self.upper_bound = Some(clock.clone()),
         }
     }
 
     /// Records a clock that was observed or is probably stored.
     pub(super) fn record_stored(&mut self, clock: &VectorClock) {
-        insert_sibling(&mut self.stored, clock.clone(), |c| c);
+        insert_sibling(&mut self.stored, clock.clone(), |stored| stored);
         self.record_attempt(clock);
     }
 }

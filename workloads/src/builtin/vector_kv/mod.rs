@@ -9,8 +9,7 @@ mod keys;
 mod siblings;
 mod wire;
 
-use checker::history::Invocation;
-use serde_json::Value;
+
 
 use crate::client::generator::GeneratorFactory;
 use crate::monitor::MonitorFactory;
@@ -34,7 +33,4 @@ pub(crate) const GENERATOR: GeneratorFactory = GeneratorFactory {
     options: &[],
 };
 
-/// Returns the key of an operation, or an empty string if it has none.
-fn op_key(op: &Invocation) -> &str {
-    op.key.as_ref().and_then(Value::as_str).unwrap_or_default()
-}
+

@@ -1,6 +1,7 @@
 //! The `siblings` check: every status and sibling list must be consistent with some order of the
 //! concurrent operations.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::formatting::pluralize;
@@ -13,13 +14,18 @@ use serde_json::Value;
 
 use super::anomalies;
 use super::keys::is_shared;
-use super::wire::{Sibling, put_outcome, returned_siblings};
+use crate::builtin::op_fields::op_key;
+use super::wire::{WrittenClock,Sibling, put_outcome, returned_siblings};
 use crate::client::generator::RunSetup;
 use crate::monitor::Monitor;
 
 /// The name of the check that a resolve keeps the siblings that its clock does not dominate. It is
 /// separate because the task text also allows a resolve to replace all siblings.
 pub(super) const RESOLVE_CHECK: &str = "resolve";
+/// The in-transit clocks of a key are pruned whenever their number is a multiple of this.
+const PRUNE_INTERVAL: usize = 256;
+/// The greatest sibling count that a message lists among the expected statuses.
+const MAX_LISTED_SIBLING_COUNT: u64 = 20;
 
 /// The monitor for the `siblings` check. A key that only one node's clients use is checked as a
 /// linearizable multi-value register. For a shared key, a response may depend on which writes have
@@ -54,7 +60,7 @@ struct KeyHistory {
     /// The operation index and value of each write, keyed by its unique clock.
     written: BTreeMap<VectorClock, (u64, Value)>,
     /// The clocks that may still be in transit between nodes, with their operation indices.
-    in_transit: Vec<(u64, VectorClock)>,
+    in_transit: Vec<WrittenClock>,
     /// The join of the clocks of all invoked writes.
     upper_bound: Option<VectorClock>,
     /// The confirmed state of each node.
@@ -65,7 +71,7 @@ struct KeyHistory {
 #[derive(Debug, Clone, Default)]
 struct ConfirmedState {
     /// Pairwise concurrent clocks, with their operation indices.
-    stored: Vec<(u64, VectorClock)>,
+    stored: Vec<WrittenClock>,
     /// The index of a resolve that dominates all writes, if no write has been invoked since.
     resolved: Option<u64>,
 }
@@ -89,79 +95,56 @@ impl SiblingsCheck {
         }
     }
 
-    fn report(&mut self, op: &Operation, mut anomaly: Anomaly) {
-        let key = self.keys.entry(key_name(&op.invocation)).or_default();
-        let is_first = !std::mem::replace(&mut key.has_anomaly, true);
-        if let Some(resolve) = key
-            .last_resolve
-            .filter(|it| is_first && !anomaly.ops.contains(it))
-            && anomaly.kind == AnomalyKind::LostSibling
-            && self.has_resolve_check
-        {
-            key.has_lossy_resolve = true;
-            anomaly.summary +=
-                &format!(" The last write was the kv_resolve of op {}.", resolve + 1);
-            anomaly.ops.push(resolve);
-        }
-        if key.has_lossy_resolve == self.is_resolve_check {
-            self.anomalies.push(anomaly);
-        }
-    }
+fn report(&mut self, op: &Operation, mut anomaly: Anomaly) {
+let key = key_history(&mut self.keys, &op.invocation);
+let is_first = !key.has_anomaly;
+key.has_anomaly = true;
 
-    fn on_write(&mut self, op: &Operation, sibling: &Sibling) {
-        let index = op.invocation.index;
-        let before = self
-            .pending
-            .remove(&op.invocation.process)
-            .expect("every operation is invoked before it completes");
-        let key = self.keys.entry(key_name(&op.invocation)).or_default();
-        if op.invocation.f == "kv_resolve" {
-            if op.is_ok() {
-                if !is_shared(&key_name(&op.invocation)) {
-                    // This response is valid in every order.
-                    _ = key.register.on_ok(index, &MvResponse::Resolved);
-                }
-                key.confirm(op, index, &sibling.clock);
-                key.record_resolve(op, &sibling.clock);
-                let is_total = before
-                    .stored
-                    .iter()
-                    .all(|(_, it)| sibling.clock.dominates(it));
-                self.resolves += 1;
-                self.partial_resolves += u64::from(!is_total);
-            } else {
-                key.on_write_error(op, sibling);
-            }
-            return;
-        }
-        let Some(status) = put_outcome(op) else {
-            key.on_write_error(op, sibling);
-            return;
-        };
-        self.relations.record(&before, &sibling.clock);
-        let possible = if is_shared(&key_name(&op.invocation)) {
-            key.check_replicated_put(index, sibling, &status, &before)
-        } else {
-            key.register.on_ok(index, &status)
-        };
-        if status != MvResponse::Rejected {
-            key.confirm(op, index, &sibling.clock);
-        }
-        if let Err(possible) = possible {
-            let reason = anomalies::describe_relation(&before.stored, &sibling.clock);
-            self.report(
-                op,
-                anomalies::wrong_status(op, sibling, &status, &possible, &reason),
-            );
-        }
-    }
+// Blame a resolve for a lost sibling, unless the resolve wrote that sibling itself.
+if self.has_resolve_check && is_first && anomaly.kind == AnomalyKind::LostSibling && let Some(resolve) = key.last_resolve && !anomaly.ops.contains(&resolve) {
+key.has_lossy_resolve = true;
+anomaly.summary += &format!(" The last write was the kv_resolve of op {}.", resolve + 1);
+anomaly.ops.push(resolve);
+}
 
-    fn on_get(&mut self, op: &Operation) {
-        let before = self
-            .pending
-            .remove(&op.invocation.process)
-            .expect("every operation is invoked before it completes");
-        let key = self.keys.entry(key_name(&op.invocation)).or_default();
+let belongs_to_this_check = key.has_lossy_resolve == self.is_resolve_check;
+if belongs_to_this_check { self.anomalies.push(anomaly); }
+}
+
+fn on_resolve(&mut self, op: &Operation, sibling: &Sibling, before: &ConfirmedState) {
+let key = key_history(&mut self.keys, &op.invocation);
+if !op.is_ok() { key.on_write_error(op, sibling); return; }
+
+let index = op.invocation.index;
+if !is_shared(op_key(&op.invocation)) {
+// This response is valid in every order.
+_ = key.register.on_ok(index, &MvResponse::Resolved);
+}
+key.confirm(op, index, &sibling.clock);
+key.record_resolve(op, &sibling.clock);
+
+self.resolves += 1;
+let dominates_all = before.clocks().all(|old| sibling.clock.dominates(old));
+if !dominates_all { self.partial_resolves += 1; }
+}
+
+fn on_put(&mut self, op: &Operation, sibling: &Sibling, before: &ConfirmedState) {
+let key = key_history(&mut self.keys, &op.invocation);
+let Some(status) = put_outcome(op) else { key.on_write_error(op, sibling); return; };
+self.relations.record(before, &sibling.clock);
+
+let index = op.invocation.index;
+let result = if is_shared(op_key(&op.invocation)) { key.check_replicated_put(index, sibling, &status, before) } else { key.register.on_ok(index, &status) };
+if status != MvResponse::Rejected { key.confirm(op, index, &sibling.clock); }
+
+if let Err(possible) = result {
+let reason = anomalies::describe_relation(&before.stored, &sibling.clock);
+let anomaly = anomalies::wrong_status(op, sibling, &status, &possible, &reason);
+self.report(op, anomaly);
+}}
+
+    fn on_get(&mut self, op: &Operation, before: &ConfirmedState) {
+let key = key_history(&mut self.keys, &op.invocation);
         let index = op.invocation.index;
         let Some(siblings) = returned_siblings(op) else {
             key.register.on_fail(index);
@@ -169,7 +152,7 @@ impl SiblingsCheck {
         };
         self.gets += 1;
         self.max_siblings = self.max_siblings.max(siblings.len());
-        if let Some(anomaly) = key.check_siblings(op, &siblings, &before) {
+        if let Some(anomaly) = key.check_siblings(op, &siblings, before) {
             key.register.on_fail(index);
             self.report(op, anomaly);
             return;
@@ -181,18 +164,19 @@ impl SiblingsCheck {
             ops.insert(writer);
             key.confirm(op, writer, &sibling.clock);
         }
-        if is_shared(&key_name(&op.invocation)) {
-            key.register.on_fail(index);
-        } else if let Err(possible) = key
-            .register
-            .on_ok(index, &MvResponse::Siblings(ops.clone()))
-        {
-            self.report(
-                op,
-                anomalies::not_linearizable(op, &siblings, &ops, &possible),
-            );
-        }
-    }
+        if is_shared(op_key(&op.invocation)) { key.register.on_fail(index); return; }
+
+let response = MvResponse::Siblings(ops.clone());
+if let Err(possible) = key.register.on_ok(index, &response) {
+let anomaly = anomalies::not_linearizable(op, &siblings, &ops, &possible);
+self.report(op, anomaly);
+}}}
+
+/// Returns the state of the key of `op`, creating it if necessary.
+fn key_history<'a>(keys: &'a mut BTreeMap<String, KeyHistory>, op: &Invocation) -> &'a mut KeyHistory { keys.entry(op_key(op).to_owned()).or_default() }
+
+impl ConfirmedState {
+fn clocks(&self) -> impl Iterator<Item = &VectorClock> { self.stored.iter().map(|write| &write.clock) }
 }
 
 impl KeyHistory {
@@ -207,8 +191,8 @@ impl KeyHistory {
         self.last_resolve = (op.f == "kv_resolve").then_some(op.index);
         self.written
             .insert(clock.clone(), (op.index, sibling.value.clone()));
-        if is_shared(&key_name(op)) {
-            self.in_transit.push((op.index, clock.clone()));
+        //BLANK
+if is_shared(op_key(op)) { self.in_transit.push(WrittenClock { writer: op.index, clock: clock.clone() });
         } else if op.f == "kv_put" {
             self.register
                 .on_invoke(op.index, MvRequest::Put(clock.clone()));
@@ -217,7 +201,7 @@ impl KeyHistory {
                 .on_invoke(op.index, MvRequest::Resolve(clock.clone()));
         }
         match &mut self.upper_bound {
-            Some(top) => top.join(&clock),
+            Some(upper_bound) => upper_bound.join(&clock),
             None => self.upper_bound = Some(clock),
         }
         for state in self.confirmed.values_mut() {
@@ -231,7 +215,7 @@ impl KeyHistory {
         let index = op.invocation.index;
         if op.is_fail() {
             self.written.remove(&sibling.clock);
-            self.in_transit.retain(|(other, _)| *other != index);
+            self.in_transit.retain(|write| write.writer != index);
             self.register.on_fail(index);
         } else {
             self.register.on_info(index);
@@ -244,7 +228,8 @@ impl KeyHistory {
             .confirmed
             .entry(op.invocation.node.clone())
             .or_default();
-        insert_sibling(&mut state.stored, (writer, clock.clone()), |(_, c)| c);
+        let write = WrittenClock { writer, clock: clock.clone() };
+insert_sibling(&mut state.stored, write, |sibling| &sibling.clock);
     }
 
     /// Marks the key as resolved on the node if the clock of the resolve dominates all other
@@ -266,96 +251,73 @@ impl KeyHistory {
         status: &MvResponse,
         before: &ConfirmedState,
     ) -> Result<(), BTreeSet<MvResponse>> {
-        let definite: Vec<VectorClock> = before.stored.iter().map(|(_, c)| c.clone()).collect();
-        let others = self.in_transit.iter().filter(|(op, _)| *op != index);
-        let others: Vec<VectorClock> = others.map(|(_, c)| c.clone()).collect();
-        let is_valid =
+        let definite: Vec<VectorClock> = before.clocks().cloned().collect();
+let others: Vec<VectorClock> = self.in_transit.iter().filter(|write| write.writer != index).map(|write| write.clock.clone()).collect();
+let is_valid =
             |status: &MvResponse| is_valid_put_response(&sibling.clock, status, &definite, &others);
         if is_valid(status) {
             return Ok(());
         }
         let max_siblings = (definite.len() + others.len() + 1) as u64;
-        let conflicts = (2..=max_siblings.min(20)).map(MvResponse::Conflict);
-        let all = [MvResponse::Written, MvResponse::Rejected].into_iter();
-        Err(all.chain(conflicts).filter(is_valid).collect())
+        let mut candidates = vec![MvResponse::Written, MvResponse::Rejected];
+for count in 2..=max_siblings.min(MAX_LISTED_SIBLING_COUNT) { candidates.push(MvResponse::Conflict(count)); }
+Err(candidates.into_iter().filter(is_valid).collect())
     }
 
     /// Removes the in-transit clocks that a confirmed clock dominates on every node.
-    fn prune(&mut self, nodes: &[String]) {
-        let confirmed = &self.confirmed;
-        let is_old = |clock: &VectorClock| {
-            nodes.iter().all(|node| {
-                let stored = confirmed.get(node).map(|state| &state.stored);
-                stored.is_some_and(|stored| stored.iter().any(|(_, c)| c.dominates(clock)))
-            })
-        };
-        self.in_transit.retain(|(_, clock)| !is_old(clock));
-    }
+fn prune(&mut self, nodes: &[String]) {
+let is_dominated_on = |node: &String, clock: &VectorClock| match self.confirmed.get(node) {
+Some(state) => state.clocks().any(|stored| stored.dominates(clock)), None => false };
+self.in_transit.retain(|write| !nodes.iter().all(|node| is_dominated_on(node, &write.clock)));
+}
 
     /// Returns an anomaly if a sibling list is wrong in every order of the operations.
-    fn check_siblings(
-        &self,
-        op: &Operation,
-        list: &[Sibling],
-        before: &ConfirmedState,
-    ) -> Option<Anomaly> {
-        if let Some(resolve) = before.resolved.filter(|_| list.len() > 1) {
-            return Some(anomalies::unresolved_conflict(op, list, resolve));
-        }
-        for (i, sibling) in list.iter().enumerate() {
-            if self.writer(sibling).is_none() {
-                let mut writes = self.written.iter();
-                let same_value = writes.rfind(|(_, (_, value))| *value == sibling.value);
-                let same_value = same_value.map(|(clock, (writer, _))| (*writer, clock));
-                return Some(anomalies::unexpected_sibling(op, sibling, same_value));
-            }
-            if list[..i].contains(sibling) {
-                return Some(anomalies::duplicate_sibling(op, sibling));
-            }
-            let confirmed = before.stored.iter().map(|(op, clock)| (Some(*op), clock));
-            let listed = list.iter().map(|other| (self.writer(other), &other.clock));
-            let mut newer = confirmed.chain(listed);
-            if let Some((by, clock)) = newer.find(|(_, c)| c.dominates(&sibling.clock)) {
-                return Some(anomalies::dominated_sibling(op, sibling, by, clock));
-            }
-        }
-        let lost = before.stored.iter().find(|(_, clock)| {
-            let covers = |s: &Sibling| {
-                s.clock
-                    .compare(clock)
-                    .is_some_and(std::cmp::Ordering::is_ge)
-            };
-            !list.iter().any(covers)
-        });
-        lost.map(|(writer, clock)| anomalies::lost_sibling(op, list, *writer, clock))
-    }
+fn check_siblings(&self, op: &Operation, list: &[Sibling], before: &ConfirmedState) -> Option<Anomaly> {
+if let Some(resolve) = before.resolved && list.len() > 1 { return Some(anomalies::unresolved_conflict(op, list, resolve)); }
+
+for (position, sibling) in list.iter().enumerate() {
+if self.writer(sibling).is_none() {
+let same_value = self.find_write_of(&sibling.value);
+return Some(anomalies::unexpected_sibling(op, sibling, same_value));
+}
+if list[..position].contains(sibling) { return Some(anomalies::duplicate_sibling(op, sibling)); }
+
+let is_newer = |clock: &VectorClock| clock.dominates(&sibling.clock);
+if let Some(newer) = before.stored.iter().find(|write| is_newer(&write.clock)) {
+return Some(anomalies::dominated_sibling(op, sibling, Some(newer.writer), &newer.clock));
+}
+if let Some(newer) = list.iter().find(|other| is_newer(&other.clock)) {
+return Some(anomalies::dominated_sibling(op, sibling, self.writer(newer), &newer.clock));
+}
+}
+
+for WrittenClock { writer, clock } in &before.stored {
+let is_covered = list.iter().any(|sibling| sibling.clock.compare(clock).is_some_and(Ordering::is_ge));
+if !is_covered { return Some(anomalies::lost_sibling(op, list, *writer, clock)); }
+}
+None
+}
+
+/// Returns the operation index and the clock of a write of `value`.
+fn find_write_of(&self, value: &Value) -> Option<(u64, &VectorClock)> {
+for (clock, (writer, written_value)) in self.written.iter().rev() { if written_value == value { return Some((*writer, clock)); } }
+None
+}
 }
 
 impl RelationCounts {
-    fn record(&mut self, before: &ConfirmedState, clock: &VectorClock) {
-        let mut stored = before
-            .stored
-            .iter()
-            .map(|(_, old)| old.compare(clock))
-            .peekable();
-        let is_first = stored.peek().is_none();
-        let orders: Vec<_> = stored.collect();
-        let counter = if is_first {
-            &mut self.first
-        } else if orders.iter().any(|order| order.is_some_and(|o| o.is_ge())) {
-            &mut self.dominated
-        } else if orders.iter().all(Option::is_some) {
-            &mut self.dominating
-        } else {
-            &mut self.concurrent
-        };
-        *counter += 1;
-    }
+fn record(&mut self, before: &ConfirmedState, clock: &VectorClock) {
+let supersedes_put = |old: &VectorClock| old.compare(clock).is_some_and(Ordering::is_ge);
+if before.stored.is_empty() { self.first += 1; }
+else if before.clocks().any(supersedes_put) { self.dominated += 1; }
+else if before.clocks().all(|old| clock.dominates(old)) { self.dominating += 1; }
+else { self.concurrent += 1; }
 }
 
-fn key_name(op: &Invocation) -> String {
-    super::op_key(op).to_owned()
+fn total(&self) -> u64 { self.first + self.dominating + self.dominated + self.concurrent }
 }
+
+
 
 impl Monitor for SiblingsCheck {
     fn name(&self) -> &'static str {
@@ -367,13 +329,13 @@ impl Monitor for SiblingsCheck {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        let key = self.keys.entry(key_name(op)).or_default();
+        let key = key_history(&mut self.keys, op);
         let state = key.confirmed.get(&op.node).cloned().unwrap_or_default();
         self.pending.insert(op.process, state);
         match Sibling::from_value(&op.value) {
             Some(sibling) if op.f != "kv_get" => {
                 key.start_write(op, &sibling);
-                if key.in_transit.len().is_multiple_of(256) {
+                if key.in_transit.len().is_multiple_of(PRUNE_INTERVAL) {
                     key.prune(&self.nodes);
                 }
             }
@@ -381,20 +343,20 @@ impl Monitor for SiblingsCheck {
         }
     }
 
-    fn on_complete(&mut self, op: &Operation) {
-        match Sibling::from_value(&op.invocation.value) {
-            Some(sibling) if op.invocation.f != "kv_get" => self.on_write(op, &sibling),
-            _ => self.on_get(op),
-        }
-    }
+fn on_complete(&mut self, op: &Operation) {
+let before = self.pending.remove(&op.invocation.process).expect("every operation is invoked before it completes");
+let f = &op.invocation.f;
+match Sibling::from_value(&op.invocation.value) {
+Some(sibling) if f == "kv_resolve" => self.on_resolve(op, &sibling, &before),
+Some(sibling) if f != "kv_get" => self.on_put(op, &sibling, &before),
+_ => self.on_get(op, &before),
+}}
 
     fn is_violated(&self) -> bool {
         !self.anomalies.is_empty()
     }
 
     fn finish(&mut self) -> CheckResult {
-        let undecided = self.keys.values().filter(|key| key.register.is_undecided());
-        let undecided = undecided.count();
         let anomalies = std::mem::take(&mut self.anomalies);
         if self.is_resolve_check {
             let pass_summary = format!(
@@ -404,7 +366,8 @@ impl Monitor for SiblingsCheck {
             let result = anomalies.into_result(self.name(), &pass_summary);
             return result.require_coverage(self.resolves, "no kv_resolve succeeded");
         }
-        let puts = self.relations.total();
+        let undecided = self.keys.values().filter(|key| key.register.is_undecided()).count();
+let puts = self.relations.total();
         let result = if anomalies.is_empty() && undecided > 0 {
             let summary = format!(
                 "Could not check {}: too many concurrent operations to try every order.",
@@ -430,8 +393,4 @@ impl Monitor for SiblingsCheck {
     }
 }
 
-impl RelationCounts {
-    fn total(&self) -> u64 {
-        self.first + self.dominating + self.dominated + self.concurrent
-    }
-}
+

@@ -8,6 +8,8 @@ use checker::models::{MvResponse, VectorClock};
 use protocol::number;
 use serde_json::{Value, json};
 
+use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, error_code};
+
 /// The error codes that do not mean that a put was rejected as stale: timeout (0), node not found
 /// (1), not supported (10), temporarily unavailable (11) and crash (13).
 const NON_REJECTION_CODES: &[i64] = &[0, 1, 10, 11, 13];
@@ -23,10 +25,10 @@ impl Sibling {
     /// Parses `{"value": ..., "clock": [...]}`.
     pub(super) fn from_value(value: &Value) -> Option<Self> {
         let entries = value.get("clock")?.as_array()?;
-        let entries: Option<Vec<u64>> = entries.iter().map(number::to_u64).collect();
+        let counters: Vec<u64> = entries.iter().map(number::to_u64).collect::<Option<_>>()?;
         Some(Self {
             value: value.get("value")?.clone(),
-            clock: VectorClock(entries?),
+            clock: VectorClock(counters),
         })
     }
 
@@ -42,15 +44,21 @@ impl std::fmt::Display for Sibling {
     }
 }
 
+/// The clock of a write, with the history index of its invocation.
+#[derive(Debug, Clone)]
+pub(super) struct WrittenClock { pub(super) writer: u64, pub(super) clock: VectorClock }
+
+impl std::fmt::Display for WrittenClock {
+fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result { write!(f, "{:?} (op {})", self.clock.0, self.writer + 1) }
+}
+
 /// Returns the siblings that a get returned, which are empty if the key does not exist. Returns
 /// `None` if the get failed.
 pub(super) fn returned_siblings(op: &Operation) -> Option<Vec<Sibling>> {
-    let code = op.completion.error.as_ref().and_then(|error| error.code);
-    if op.is_ok() {
-        let values = op.completion.value.as_array()?;
-        return Some(values.iter().filter_map(Sibling::from_value).collect());
-    }
-    (code == Some(20)).then(Vec::new)
+if op.is_ok() {
+let values = op.completion.value.as_array()?;
+Some(values.iter().filter_map(Sibling::from_value).collect())
+} else if error_code(op) == Some(KEY_DOES_NOT_EXIST) { Some(Vec::new()) } else { None }
 }
 
 /// Returns whether an error with this code rejects a put as stale.
@@ -62,10 +70,12 @@ pub(super) fn is_rejection_code(code: i64) -> bool {
 /// usable response.
 pub(super) fn put_outcome(op: &Operation) -> Option<MvResponse> {
     if op.is_fail() {
-        let code = op.completion.error.as_ref()?.code?;
+        let code = error_code(op)?;
         return is_rejection_code(code).then_some(MvResponse::Rejected);
     }
-    let status = op.completion.value.get("status").filter(|_| op.is_ok())?;
+    if !op.is_ok() { return None; }
+
+let status = op.completion.value.get("status")?;
     match status.as_str()? {
         "written" => Some(MvResponse::Written),
         "conflict" => {
@@ -81,7 +91,7 @@ pub(super) fn describe_outcome(outcome: &MvResponse) -> String {
     match outcome {
         MvResponse::Written => "written".to_owned(),
         MvResponse::Conflict(1) => "conflict with 1 sibling".to_owned(),
-        MvResponse::Conflict(n) => format!("conflict with {n} siblings"),
+        MvResponse::Conflict(count) => format!("conflict with {count} siblings"),
         MvResponse::Rejected => "a rejection".to_owned(),
         MvResponse::Resolved => "resolved".to_owned(),
         MvResponse::Siblings(ops) if ops.is_empty() => "no values".to_owned(),
