@@ -4,6 +4,8 @@
 
 mod anti_entropy;
 mod exercises;
+mod lww_kv;
 mod registers;
 mod script;
 mod transactions;
+mod vector_kv;
