@@ -49,15 +49,18 @@ fn status_lists_each_sender_once() {
     assert_outcomes("heartbeats/listed", prefix, &cases);
 }
 
+/// Returns lookups of `key_count` keys, of which n0 owns the first `keys_of_n0`.
+fn lookups(key_count: usize, keys_of_n0: usize) -> String {
+let mut script = String::new();
+for key in 0..key_count {
+let owner = if key < keys_of_n0 { "n0" } else { "n1" };
+script += &format!("n0 lookup {{key={key}, without=''}} -> {{node='{owner}'}};");
+}
+script
+}
+
 #[test]
 fn every_node_owns_a_share_of_the_ring() {
-    let lookups = |keys: usize, keys_of_n0: usize| -> String {
-        let lookup = |key| {
-            let owner = u8::from(key >= keys_of_n0);
-            format!("n0 lookup {{key={key}, without=''}} -> {{node='n{owner}'}};")
-        };
-        (0..keys).map(lookup).collect()
-    };
     let cases = [
         (&*lookups(64, 8), Pass),
         (&*lookups(64, 7), BROKEN),
@@ -80,7 +83,8 @@ fn one_transaction_in_twenty_commits() {
 
 #[test]
 fn lock_needs_a_later_reply_and_no_earlier_request() {
-    let (request, reply) = ("n0>n1 {type='request', ts=5}", "n1>n0 {type='reply', ts=6}");
+    let request = "n0>n1 {type='request', ts=5}";
+let reply = "n1>n0 {type='reply', ts=6}";
     let earlier = "n1>n0 {type='request', ts=4}";
     for (steps, expected) in [
         (vec![request, reply], Pass),

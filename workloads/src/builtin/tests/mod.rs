@@ -9,3 +9,6 @@ mod registers;
 mod script;
 mod transactions;
 mod vector_kv;
+mod bandwidth;
+mod convergence;
+mod oracles;

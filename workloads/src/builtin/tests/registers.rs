@@ -18,7 +18,8 @@ fn cas_must_succeed_while_the_key_holds_its_value() {
     let prefix = "n0 write@x 1 -> 1";
     assert_outcomes("cas/linearizable", prefix, &cases);
     // Sequential consistency does not order the operations of different clients.
-    assert_outcomes("cas/sequential", prefix, &cases.map(|(it, _)| (it, Pass)));
+    let allowed = cases.map(|(script, _)| (script, Pass));
+assert_outcomes("cas/sequential", prefix, &allowed);
 }
 
 #[test]
