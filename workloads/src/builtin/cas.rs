@@ -24,8 +24,11 @@ const PRECONDITION_FAILED: i64 = 22;
 /// The fact that a key held a value. Both are canonical JSON.
 #[derive(PartialEq, Eq, Hash)]
 struct RegisterState {
-/// Set only for sequential consistency, which orders only each client's own operations.
-client: Option<u64>, key: String, value: String }
+    /// Set only for sequential consistency, which orders only each client's own operations.
+    client: Option<u64>,
+    key: String,
+    value: String,
+}
 
 #[derive(Default)]
 struct CasMonitor {
@@ -47,34 +50,45 @@ impl CasMonitor {
     }
 
     fn on_rejection(&mut self, state: RegisterState, op: &Operation, code: i64) {
-        let Some(before) = self.first_seen.get(&state) else { return; };
-if before.completion.index >= op.invocation.index { return; }
+        let Some(before) = self.first_seen.get(&state) else {
+            return;
+        };
+        if before.completion.index >= op.invocation.index {
+            return;
+        }
+
         if code == PRECONDITION_FAILED {
             self.rejected.entry(state).or_insert_with(|| op.clone());
             return;
         }
+
         let RegisterState { key, value, .. } = state;
-let node = &op.invocation.node;
+        let node = &op.invocation.node;
         let summary = format!(
             "Wrongly rejected CAS on key {key}: {node} returned error 20 (key does not exist), \
              but the key already held {value}."
         );
         let anomaly = Anomaly::new(AnomalyKind::RefusedCas, summary);
-self.anomalies.push_with(|| anomaly.with_op(before).with_op(op));
+        self.anomalies
+            .push_with(|| anomaly.with_op(before).with_op(op));
     }
 
     /// Handles an operation that observed the key and value in `state`. Reports an anomaly if a
     /// `cas` from that value was rejected between the first observation and this one.
     fn on_observation(&mut self, state: &RegisterState, op: &Operation) {
-        if let Some(before) = self.first_seen.get(state) && let Some(cas) = self.rejected.get(state) && cas.completion.index < op.invocation.index {
-let RegisterState { key, value, .. } = state;
-let node = &cas.invocation.node;
+        if let Some(before) = self.first_seen.get(state)
+            && let Some(cas) = self.rejected.get(state)
+            && cas.completion.index < op.invocation.index
+        {
+            let RegisterState { key, value, .. } = state;
+            let node = &cas.invocation.node;
             let summary = format!(
                 "Wrongly rejected CAS on key {key}: {node} returned error 22 for a CAS from \
                  {value}, but other operations observed {value} both before and after the CAS."
             );
             let anomaly = Anomaly::new(AnomalyKind::RefusedCas, summary);
-self.anomalies.push_with(|| anomaly.with_op(before).with_op(cas).with_op(op));
+            self.anomalies
+                .push_with(|| anomaly.with_op(before).with_op(cas).with_op(op));
             self.rejected.remove(state);
         }
     }
@@ -85,27 +99,43 @@ impl Monitor for CasMonitor {
         CAS_CHECK_NAME
     }
 
-fn on_complete(&mut self, op: &Operation) {
-let argument = &op.invocation.value;
-let result = &op.completion.value;
-let client = self.is_per_client.then_some(op.invocation.process);
-let key = op.invocation.key.as_ref().map(canonical_json);
-let state_with = |value| RegisterState { client, key: key.clone().unwrap_or_default(), value: canonical_json(value) };
+    fn on_complete(&mut self, op: &Operation) {
+        let argument = &op.invocation.value;
+        let result = &op.completion.value;
+        let client = self.is_per_client.then_some(op.invocation.process);
+        let key = op.invocation.key.as_ref().map(canonical_json);
+        let state_with = |value| RegisterState {
+            client,
+            key: key.clone().unwrap_or_default(),
+            value: canonical_json(value),
+        };
 
-if op.invocation.f == "cas" && let Some(code @ (KEY_DOES_NOT_EXIST | PRECONDITION_FAILED)) = error_code(op) {
-self.on_rejection(state_with(&argument[0]), op, code);
-return;
-}
-if !op.is_ok() { return; }
+        if op.invocation.f == "cas"
+            && let Some(code @ (KEY_DOES_NOT_EXIST | PRECONDITION_FAILED)) = error_code(op)
+        {
+            self.on_rejection(state_with(&argument[0]), op, code);
+            return;
+        }
+        if !op.is_ok() {
+            return;
+        }
 
-let value_after = match op.invocation.f.as_str() {
-"read" if !result.is_null() => { self.on_observation(&state_with(result), op); result }
-"write" => argument,
-"cas" => { self.on_observation(&state_with(&argument[0]), op); &argument[1] }
-_ => return,
-};
-self.first_seen.entry(state_with(value_after)).or_insert_with(|| op.clone());
-}
+        let value_after = match op.invocation.f.as_str() {
+            "read" if !result.is_null() => {
+                self.on_observation(&state_with(result), op);
+                result
+            }
+            "write" => argument,
+            "cas" => {
+                self.on_observation(&state_with(&argument[0]), op);
+                &argument[1]
+            }
+            _ => return,
+        };
+        self.first_seen
+            .entry(state_with(value_after))
+            .or_insert_with(|| op.clone());
+    }
 
     fn is_violated(&self) -> bool {
         !self.anomalies.is_empty()

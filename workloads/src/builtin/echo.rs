@@ -33,9 +33,10 @@ impl Monitor for EchoMonitor {
         if !op.is_ok() {
             return;
         }
+
         self.response_count += 1;
         let sent = &op.invocation.value;
-let received = &op.completion.value;
+        let received = &op.completion.value;
         if !number::json_eq(sent, received) {
             self.mismatches.push_with(|| {
                 let node = &op.invocation.node;
@@ -101,6 +102,7 @@ mod tests {
             assert_eq!(result.anomalies[0].kind, AnomalyKind::EchoMismatch);
             assert_eq!(result.anomalies[0].ops, [0]);
         }
+
         insta::assert_snapshot!(
             check_echo("\"a\"", "\"b\"").summary,
             @r#"Echo mismatch: n0 returned "b", expected "a"."#

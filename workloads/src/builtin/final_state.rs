@@ -32,53 +32,84 @@ pub(super) struct FinalState<V> {
 #[derive(Debug)]
 struct KeyState<V> {
     updates: Vec<Update<V>>,
-/// The last final read of each node, unless it failed.
-reads: BTreeMap<String, FinalRead<V>>,
+    /// The last final read of each node, unless it failed.
+    reads: BTreeMap<String, FinalRead<V>>,
 }
 
 /// An acknowledged update.
 #[derive(Debug)]
 struct Update<V> {
-/// The history index of the invocation.
-index: u64, node: String, version: V }
+    /// The history index of the invocation.
+    index: u64,
+    node: String,
+    version: V,
+}
 
 /// A final read, and the versions that it returned.
 #[derive(Debug)]
-pub(super) struct FinalRead<V> { op: Operation, pub(super) versions: Vec<V> }
+pub(super) struct FinalRead<V> {
+    op: Operation,
+    pub(super) versions: Vec<V>,
+}
 
 impl<V: Version> FinalRead<V> {
-pub(super) fn node(&self) -> &str { &self.op.invocation.node }
+    pub(super) fn node(&self) -> &str {
+        &self.op.invocation.node
+    }
 
-fn describe(&self) -> String {
-if self.versions.is_empty() { return format!("{} has no value", self.node()); }
-let versions: Vec<String> = self.versions.iter().map(V::to_string).collect();
-format!("{} has {}", self.node(), versions.join(", "))
-}
+    fn describe(&self) -> String {
+        if self.versions.is_empty() {
+            return format!("{} has no value", self.node());
+        }
+        let versions: Vec<String> = self.versions.iter().map(V::to_string).collect();
+        format!("{} has {}", self.node(), versions.join(", "))
+    }
 }
 
 /// The operation of the run that an operation of the model's history stands for.
-enum Source<'a, V> { Update { index: u64, version: &'a V }, Read(&'a FinalRead<V>) }
+enum Source<'a, V> {
+    Update { index: u64, version: &'a V },
+    Read(&'a FinalRead<V>),
+}
 
 /// The sequential history of one key, in the format of the model.
-struct ModelHistory<'a, V> { builder: HistoryBuilder,
-/// The source of each operation in `builder`.
-sources: Vec<Source<'a, V>> }
+struct ModelHistory<'a, V> {
+    builder: HistoryBuilder,
+    /// The source of each operation in `builder`.
+    sources: Vec<Source<'a, V>>,
+}
 
 impl<'a, V: Version> ModelHistory<'a, V> {
-/// Appends the invocation and the completion of an operation.
-fn push(&mut self, source: Source<'a, V>, node: &str, outcome: EventKind, value: &Value) {
-let (index, function) = match source {
-Source::Update { index, .. } if V::MODEL == ModelKind::GSet => (index, "add"),
-Source::Update { index, .. } => (index, "write"),
-Source::Read(read) => (read.op.invocation.index, "read"),
-};
-let event = Event { line: u32::try_from(index + 1).unwrap_or(u32::MAX), process: Val::NULL, kind: EventKind::Invoke, function, key: Val::NULL,
-value: self.builder.values_mut().intern(value), time_ns: None,
-origin: Origin { node: self.builder.values_mut().intern(&node.into()), is_final: true, ..Origin::default() } };
+    /// Appends the invocation and the completion of an operation.
+    fn push(&mut self, source: Source<'a, V>, node: &str, outcome: EventKind, value: &Value) {
+        let (index, function) = match source {
+            Source::Update { index, .. } if V::MODEL == ModelKind::GSet => (index, "add"),
+            Source::Update { index, .. } => (index, "write"),
+            Source::Read(read) => (read.op.invocation.index, "read"),
+        };
 
-for kind in [EventKind::Invoke, outcome] { self.builder.push(&Event { kind, ..event }).expect("the history is sequential"); }
-self.sources.push(source);
-}
+        let event = Event {
+            line: u32::try_from(index + 1).unwrap_or(u32::MAX),
+            process: Val::NULL,
+            kind: EventKind::Invoke,
+            function,
+            key: Val::NULL,
+            value: self.builder.values_mut().intern(value),
+            time_ns: None,
+            origin: Origin {
+                node: self.builder.values_mut().intern(&node.into()),
+                is_final: true,
+                ..Origin::default()
+            },
+        };
+
+        for kind in [EventKind::Invoke, outcome] {
+            self.builder
+                .push(&Event { kind, ..event })
+                .expect("the history is sequential");
+        }
+        self.sources.push(source);
+    }
 }
 
 /// The result of checking any number of keys.
@@ -107,30 +138,46 @@ impl<V: Version> FinalState<V> {
 
     /// Records that `op` acknowledged `version`.
     pub(super) fn push_update(&mut self, key: &str, op: &Operation, version: V) {
-        let update = Update { index: op.invocation.index, node: op.invocation.node.clone(), version };
+        let update = Update {
+            index: op.invocation.index,
+            node: op.invocation.node.clone(),
+            version,
+        };
         self.key_mut(key).updates.push(update);
     }
 
     /// Replaces the final read of a node. `versions` is `None` if the read failed.
     pub(super) fn set_read(&mut self, key: &str, op: &Operation, versions: Option<Vec<V>>) {
         let reads = &mut self.key_mut(key).reads;
-let node = &op.invocation.node;
-if let Some(versions) = versions {
-let read = FinalRead { op: op.clone(), versions };
-reads.insert(node.clone(), read);
-} else { reads.remove(node); }
+        let node = &op.invocation.node;
+        if let Some(versions) = versions {
+            let read = FinalRead {
+                op: op.clone(),
+                versions,
+            };
+            reads.insert(node.clone(), read);
+        } else {
+            reads.remove(node);
+        }
     }
 
     /// Sets whether the reads of `node` are left out, which makes a passing result unknown.
     pub(super) fn set_excluded(&mut self, node: &str, is_excluded: bool) {
-        if is_excluded { self.excluded.insert(node.to_owned()); } else { self.excluded.remove(node); }
+        if is_excluded {
+            self.excluded.insert(node.to_owned());
+        } else {
+            self.excluded.remove(node);
+        }
     }
 
     /// Returns the final reads of `key` that can be checked, in node order.
-pub(super) fn reads(&self, key: &str) -> impl Iterator<Item = &FinalRead<V>> {
-let state = self.keys.get(key);
-self.nodes.iter().filter(|node| !self.excluded.contains(*node)).filter_map(move |node| state?.reads.get(node))
-}
+    pub(super) fn reads(&self, key: &str) -> impl Iterator<Item = &FinalRead<V>> {
+        let state = self.keys.get(key);
+        self.nodes
+            .iter()
+            .filter(|node| !self.excluded.contains(*node))
+            .filter_map(move |node| state?.reads.get(node))
+    }
 
     fn updates(&self, key: &str) -> &[Update<V>] {
         self.keys.get(key).map_or(&[], |state| &state.updates)
@@ -139,68 +186,96 @@ self.nodes.iter().filter(|node| !self.excluded.contains(*node)).filter_map(move 
     /// Returns the acknowledged versions of `key`, followed by those in its final reads.
     pub(super) fn versions(&self, key: &str) -> impl Iterator<Item = &V> {
         let acknowledged = self.updates(key).iter().map(|update| &update.version);
-let returned = self.reads(key).flat_map(|read| &read.versions);
-acknowledged.chain(returned)
+        let returned = self.reads(key).flat_map(|read| &read.versions);
+        acknowledged.chain(returned)
     }
 
     /// Checks one key and adds the result to `findings`. `encode` must return a version in the
     /// format of the model.
-pub(super) fn check(&self, key: &str, encode: impl Fn(&V) -> Value, findings: &mut Findings) {
-for node in &self.nodes {
-if !self.reads(key).any(|read| read.node() == node) { findings.undecided.insert(node.clone()); }
-}
+    pub(super) fn check(&self, key: &str, encode: impl Fn(&V) -> Value, findings: &mut Findings) {
+        for node in &self.nodes {
+            if !self.reads(key).any(|read| read.node() == node) {
+                findings.undecided.insert(node.clone());
+            }
+        }
 
-let ModelHistory { builder, sources } = self.translate(key, encode);
-let guarantee = Guarantee { model: V::MODEL, level: Level::Eventual };
-let report = guarantee.check(&Settings::default(), builder.history(), &Budget::DEFAULT);
-let mut violations = report.expect("versions are well-formed").violations;
+        let ModelHistory { builder, sources } = self.translate(key, encode);
+        let guarantee = Guarantee {
+            model: V::MODEL,
+            level: Level::Eventual,
+        };
+        let report = guarantee.check(&Settings::default(), builder.history(), &Budget::DEFAULT);
+        let mut violations = report.expect("versions are well-formed").violations;
 
-if V::MODEL == ModelKind::GSet {
-violations.dedup_by_key(|violation| violation.kind);
-for violation in &violations { findings.anomalies.push(to_anomaly(key, violation, &sources)); }
-} else if let Some(violation) = self.main_violation(key, &violations) {
-findings.anomalies.push(to_anomaly(key, violation, &sources));
-}
-}
+        if V::MODEL == ModelKind::GSet {
+            violations.dedup_by_key(|violation| violation.kind);
+            for violation in &violations {
+                findings
+                    .anomalies
+                    .push(to_anomaly(key, violation, &sources));
+            }
+        } else if let Some(violation) = self.main_violation(key, &violations) {
+            findings
+                .anomalies
+                .push(to_anomaly(key, violation, &sources));
+        }
+    }
 
-/// Selects the one violation to report for a register. Divergence comes first, unless every
-/// node lost a write to an `lww-register`.
-fn main_violation<'a>(&self, key: &str, violations: &'a [Anomaly<u32>]) -> Option<&'a Anomaly<u32>> {
-let lost_count = violations.iter().filter(|violation| violation.kind == AnomalyKind::LostWrite).count();
-if V::MODEL == ModelKind::LwwRegister && lost_count >= self.reads(key).count() { return violations.first(); }
+    /// Selects the one violation to report for a register. Divergence comes first, unless every
+    /// node lost a write to an `lww-register`.
+    fn main_violation<'a>(
+        &self,
+        key: &str,
+        violations: &'a [Anomaly<u32>],
+    ) -> Option<&'a Anomaly<u32>> {
+        let lost_count = violations
+            .iter()
+            .filter(|violation| violation.kind == AnomalyKind::LostWrite)
+            .count();
+        if V::MODEL == ModelKind::LwwRegister && lost_count >= self.reads(key).count() {
+            return violations.first();
+        }
 
-let divergence = violations.iter().find(|violation| violation.kind == AnomalyKind::Diverged);
-divergence.or(violations.first())
-}
+        let divergence = violations
+            .iter()
+            .find(|violation| violation.kind == AnomalyKind::Diverged);
+        divergence.or(violations.first())
+    }
 
-/// Builds the sequential history of `key`.
-fn translate(&self, key: &str, encode: impl Fn(&V) -> Value) -> ModelHistory<'_, V> {
-let mut history = ModelHistory { builder: HistoryBuilder::default(), sources: Vec::new() };
+    /// Builds the sequential history of `key`.
+    fn translate(&self, key: &str, encode: impl Fn(&V) -> Value) -> ModelHistory<'_, V> {
+        let mut history = ModelHistory {
+            builder: HistoryBuilder::default(),
+            sources: Vec::new(),
+        };
 
-// The checker reports the first update that a read misses, so start with the latest.
-for update in self.updates(key).iter().rev() {
-let version = &update.version;
-let source = Source::Update { index: update.index, version };
-history.push(source, &update.node, EventKind::Ok, &encode(version));
-}
+        // The checker reports the first update that a read misses, so start with the latest.
+        for update in self.updates(key).iter().rev() {
+            let version = &update.version;
+            let source = Source::Update {
+                index: update.index,
+                version,
+            };
+            history.push(source, &update.node, EventKind::Ok, &encode(version));
+        }
 
-for read in self.reads(key) {
-// Other checks report versions that no client wrote. Here, any version that a node
-// returns counts as an indeterminate update.
-let index = read.op.invocation.index;
-for version in &read.versions {
-let source = Source::Update { index, version };
-history.push(source, read.node(), EventKind::Info, &encode(version));
-}
+        for read in self.reads(key) {
+            // Other checks report versions that no client wrote. Here, any version that a node
+            // returns counts as an indeterminate update.
+            let index = read.op.invocation.index;
+            for version in &read.versions {
+                let source = Source::Update { index, version };
+                history.push(source, read.node(), EventKind::Info, &encode(version));
+            }
 
-let response = match V::MODEL {
-ModelKind::LwwRegister => read.versions.first().map_or(Value::Null, &encode),
-_ => read.versions.iter().map(&encode).collect(),
-};
-history.push(Source::Read(read), read.node(), EventKind::Ok, &response);
-}
-history
-}
+            let response = match V::MODEL {
+                ModelKind::LwwRegister => read.versions.first().map_or(Value::Null, &encode),
+                _ => read.versions.iter().map(&encode).collect(),
+            };
+            history.push(Source::Read(read), read.node(), EventKind::Ok, &response);
+        }
+        history
+    }
 }
 
 /// Converts a violation to an anomaly of the run. For registers, it replaces the checker's summary,
@@ -214,26 +289,28 @@ fn to_anomaly<V: Version>(key: &str, found: &Anomaly<u32>, sources: &[Source<'_,
         kind => (kind, kind.label()),
     };
     let mut anomaly = Anomaly::new(kind, "");
-    //BLANK
-// List the reads first. A lost update precedes them in `found.ops`.
-let mut states = Vec::new();
-let mut returned = Vec::new();
-for &op in &found.ops {
-if let Source::Read(read) = sources[op as usize] {
-anomaly = anomaly.with_op(&read.op);
-returned.extend(&read.versions);
-states.push(read.describe());
-}}
 
-let mut expected = String::new();
-for &op in &found.ops {
-if let Source::Update { index, version } = sources[op as usize] {
-anomaly.ops.push(index);
-let line = index + 1;
-expected = format!(", although op {line} acknowledged {version}");
-}}
+    // List the reads first. A lost update precedes them in `found.ops`.
+    let mut states = Vec::new();
+    let mut returned = Vec::new();
+    for &op in &found.ops {
+        if let Source::Read(read) = sources[op as usize] {
+            anomaly = anomaly.with_op(&read.op);
+            returned.extend(&read.versions);
+            states.push(read.describe());
+        }
+    }
 
-let states = states.join(", but ");
+    let mut expected = String::new();
+    for &op in &found.ops {
+        if let Source::Update { index, version } = sources[op as usize] {
+            anomaly.ops.push(index);
+            let line = index + 1;
+            expected = format!(", although op {line} acknowledged {version}");
+        }
+    }
+
+    let states = states.join(", but ");
     let description = match V::MODEL {
         ModelKind::GSet => found.summary.clone(),
         _ => format!("{label} on key {key:?}: in the final reads, {states}{expected}."),
@@ -253,6 +330,7 @@ impl Findings {
         if !self.anomalies.is_empty() || self.undecided.is_empty() {
             return self.anomalies.into_result(name, pass_summary);
         }
+
         let nodes = Vec::from_iter(self.undecided).join(", ");
         let summary =
             format!("Could not check convergence: {nodes} did not respond to all final requests.");

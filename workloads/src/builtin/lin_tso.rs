@@ -25,21 +25,28 @@ struct MonotonicityCheck {
 }
 
 fn has_greater_timestamp(op: &Operation, other: &Operation) -> bool {
-match (&op.completion.value, &other.completion.value) {
-(Value::Number(ts), Value::Number(other_ts)) => number::compare(ts, other_ts).is_gt(),
-_ => false,
-}}
+    match (&op.completion.value, &other.completion.value) {
+        (Value::Number(ts), Value::Number(other_ts)) => number::compare(ts, other_ts).is_gt(),
+        _ => false,
+    }
+}
 
 fn describe(op: &Operation) -> String {
-let node = &op.invocation.node;
-let line = op.invocation.index + 1;
-format!("op {line} on {node} returned {}", op.completion.value)
+    let node = &op.invocation.node;
+    let line = op.invocation.index + 1;
+    format!("op {line} on {node} returned {}", op.completion.value)
 }
 
 /// Builds the anomaly for an `op` whose timestamp is not greater than that of an `earlier` one.
 fn regress_anomaly(op: &Operation, earlier: &Operation) -> Anomaly {
-let summary = format!("Timestamp did not increase: {} after {}. The two operations did not overlap.", describe(op), describe(earlier));
-Anomaly::new(AnomalyKind::TimestampRegress, summary).with_op(earlier).with_op(op)
+    let summary = format!(
+        "Timestamp did not increase: {} after {}. The two operations did not overlap.",
+        describe(op),
+        describe(earlier)
+    );
+    Anomaly::new(AnomalyKind::TimestampRegress, summary)
+        .with_op(earlier)
+        .with_op(op)
 }
 
 impl Monitor for MonotonicityCheck {
@@ -47,22 +54,33 @@ impl Monitor for MonotonicityCheck {
         "rising"
     }
 
-fn on_invoke(&mut self, op: &Invocation) {
-if let Some(greatest) = &self.greatest { self.lower_bounds.insert(op.index, greatest.clone()); }
-}
+    fn on_invoke(&mut self, op: &Invocation) {
+        if let Some(greatest) = &self.greatest {
+            self.lower_bounds.insert(op.index, greatest.clone());
+        }
+    }
 
-fn on_complete(&mut self, op: &Operation) {
-let lower_bound = self.lower_bounds.remove(&op.invocation.index);
-if !op.is_ok() { return; }
+    fn on_complete(&mut self, op: &Operation) {
+        let lower_bound = self.lower_bounds.remove(&op.invocation.index);
+        if !op.is_ok() {
+            return;
+        }
 
-if let Some(earlier) = lower_bound {
-self.compared += 1;
-if !has_greater_timestamp(op, &earlier) { self.anomalies.push_with(|| regress_anomaly(op, &earlier)); }
-}
+        if let Some(earlier) = lower_bound {
+            self.compared += 1;
+            if !has_greater_timestamp(op, &earlier) {
+                self.anomalies.push_with(|| regress_anomaly(op, &earlier));
+            }
+        }
 
-let is_greatest = self.greatest.as_ref().is_none_or(|greatest| has_greater_timestamp(op, greatest));
-if is_greatest { self.greatest = Some(op.clone()); }
-}
+        let is_greatest = self
+            .greatest
+            .as_ref()
+            .is_none_or(|greatest| has_greater_timestamp(op, greatest));
+        if is_greatest {
+            self.greatest = Some(op.clone());
+        }
+    }
 
     fn is_violated(&self) -> bool {
         !self.anomalies.is_empty()

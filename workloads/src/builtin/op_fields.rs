@@ -8,7 +8,10 @@ pub(super) const KEY_DOES_NOT_EXIST: i64 = 20;
 
 /// Returns the items of a JSON array. Any other value has none.
 pub(super) fn array_items(value: &Value) -> &[Value] {
-match value { Value::Array(items) => items, _ => &[] }
+    match value {
+        Value::Array(items) => items,
+        _ => &[],
+    }
 }
 
 /// Returns the code of the error response to `op`, if it got one.

@@ -23,7 +23,11 @@ const NAME: &str = "versions";
 
 /// Returns the check if the responses to any of `operations` have a version.
 pub(crate) fn check_for(operations: &Arc<Operations>) -> Option<CheckDef> {
-    operations.ops.iter().any(has_version).then(|| CheckDef {
+    if !operations.ops.iter().any(has_version) {
+        return None;
+    }
+
+    Some(CheckDef {
         name: NAME.to_owned(),
         doc: "No version of a key identifies two values.".to_owned(),
         kind: CheckKind::ConfiguredMonitor(Arc::new(Settings(Arc::clone(operations)))),
@@ -71,12 +75,19 @@ impl VersionMonitor<'_> {
         if !op.is_ok() || op.completion.value.is_null() || op.completion.message != Some(*id) {
             return None;
         }
+
         let response = serde_json::from_str(body.get()).ok()?;
-        let ops = self.operations.ops.iter();
-        let mut ops = ops.filter(|it| it.f == op.invocation.f && has_version(it));
         let unbound = OwnedBindings::default();
-        let (_, captured) = ops.find_map(|it| it.exchange.match_response(&response, &unbound))?;
-        captured.get("version").filter(|it| !it.is_null()).cloned()
+        let (_, captures) = self
+            .operations
+            .ops
+            .iter()
+            .filter(|definition| definition.f == op.invocation.f && has_version(definition))
+            .find_map(|definition| definition.exchange.match_response(&response, &unbound))?;
+        captures
+            .get("version")
+            .filter(|version| !version.is_null())
+            .cloned()
     }
 }
 
@@ -87,8 +98,10 @@ impl Monitor for VersionMonitor<'_> {
 
     fn on_event(&mut self, event: &Event) {
         match event {
-            Event::Message(it) if it.kind == MessageEventKind::Deliver && !it.is_internal => {
-                self.response = Some((it.id, Arc::clone(&it.body)));
+            Event::Message(message)
+                if message.kind == MessageEventKind::Deliver && !message.is_internal =>
+            {
+                self.response = Some((message.id, Arc::clone(&message.body)));
             }
             Event::Complete(op) => self.on_complete(op),
             _ => {}
@@ -99,15 +112,19 @@ impl Monitor for VersionMonitor<'_> {
         let Some(version) = self.find_version(op) else {
             return;
         };
-        let key = op
-            .invocation
-            .key
-            .as_ref()
-            .map(|key| format!(" on key {}", to_plain_string(key)));
-        let on_key = key.unwrap_or_default();
-        let entry = self.first_ops.entry((on_key.clone(), version.to_string()));
-        let first = entry.or_insert_with(|| Some(op.clone()));
-        if let Some(first) = first.take_if(|it| it.completion.value != op.completion.value) {
+
+        let on_key = match &op.invocation.key {
+            Some(key) => format!(" on key {}", to_plain_string(key)),
+            None => String::new(),
+        };
+
+        let first_op = self
+            .first_ops
+            .entry((on_key.clone(), version.to_string()))
+            .or_insert_with(|| Some(op.clone()));
+        let conflicting_op =
+            first_op.take_if(|first| first.completion.value != op.completion.value);
+        if let Some(first) = conflicting_op {
             let summary = format!(
                 "Version conflict{on_key}: two values have version {version}. {}, and {}.",
                 describe(&first),
@@ -123,18 +140,23 @@ impl Monitor for VersionMonitor<'_> {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let summary = match self.first_ops.is_empty() {
-            true => "No response had a version.",
-            false => "Every version identified one value.",
+        let summary = if self.first_ops.is_empty() {
+            "No response had a version."
+        } else {
+            "Every version identified one value."
         };
-        std::mem::replace(&mut self.ties, AnomalyCollector::new()).into_result(NAME, summary)
+        std::mem::take(&mut self.ties).into_result(NAME, summary)
     }
 }
 
 fn describe(op: &Operation) -> String {
-    let (node, number) = (&op.invocation.node, op.invocation.index + 1);
-    match (op.invocation.value.is_null(), &op.completion.value) {
-        (true, value) => format!("{node} returned {value} with that version (op {number})"),
-        (false, value) => format!("{node} assigned that version to {value} (op {number})"),
+    let node = &op.invocation.node;
+    let number = op.invocation.index + 1;
+    let value = &op.completion.value;
+    let is_read = op.invocation.value.is_null();
+    if is_read {
+        format!("{node} returned {value} with that version (op {number})")
+    } else {
+        format!("{node} assigned that version to {value} (op {number})")
     }
 }

@@ -30,7 +30,7 @@ pub(super) struct BandwidthCheck {
     in_sync_since: Option<Operation>,
     first_digest_bytes: Option<u64>,
     /// The digest of the largest set.
-largest_set: Option<DigestSample>,
+    largest_set: Option<DigestSample>,
     /// The number and the total size of the messages between settled nodes.
     idle_messages: u64,
     idle_bytes: u64,
@@ -39,7 +39,10 @@ largest_set: Option<DigestSample>,
 
 /// A digest request, and the size of the set that it describes.
 #[derive(Debug)]
-struct DigestSample { op: Operation, count: u64 }
+struct DigestSample {
+    op: Operation,
+    count: u64,
+}
 
 impl BandwidthCheck {
     pub(super) fn new(node_count: usize) -> Self {
@@ -53,9 +56,17 @@ impl BandwidthCheck {
         let claimed = op.completion.value["count"].as_u64().unwrap_or_default();
         let count = claimed.min(bounds.possible.len()).max(bounds.certain.len());
         self.first_digest_bytes.get_or_insert(digest_bytes(op));
-        let is_largest = self.largest_set.as_ref().is_none_or(|largest| count > largest.count);
-if is_largest { self.largest_set = Some(DigestSample { op: op.clone(), count }); }
-//BLANK
+        let is_largest = self
+            .largest_set
+            .as_ref()
+            .is_none_or(|largest| count > largest.count);
+        if is_largest {
+            self.largest_set = Some(DigestSample {
+                op: op.clone(),
+                count,
+            });
+        }
+
         if count == self.tracker.attempted.len() && self.active_faults.is_empty() {
             self.complete_nodes.insert(op.invocation.node.clone());
         }
@@ -65,15 +76,19 @@ if is_largest { self.largest_set = Some(DigestSample { op: op.clone(), count });
     }
 
     fn on_peer_message(&mut self, message: &MessageEvent) {
-        let Some(since) = &self.in_sync_since else { return; };
-if message.time_ns < since.completion.time_ns + SETTLE_NS { return; }
+        let Some(since) = &self.in_sync_since else {
+            return;
+        };
+        if message.time_ns < since.completion.time_ns + SETTLE_NS {
+            return;
+        }
 
-let body = message.body.get();
-self.idle_messages += 1;
-self.idle_bytes += body.len() as u64;
+        let body = message.body.get();
+        self.idle_messages += 1;
+        self.idle_bytes += body.len() as u64;
 
-let carried = self.count_elements_in(body);
-let total = self.tracker.attempted.len();
+        let carried = self.count_elements_in(body);
+        let total = self.tracker.attempted.len();
         if 2 * carried >= total && self.needless_transfer.is_none() {
             let summary = format!(
                 "Unnecessary transfer: {} sent {carried} elements ({} bytes) to {} at {:.1} s, \
@@ -93,15 +108,19 @@ let total = self.tracker.attempted.len();
     }
 
     /// Counts the distinct elements that occur as decimal numbers anywhere in `text`.
-fn count_elements_in(&self, text: &str) -> u64 {
-let mut elements = BitSet::default();
-for digits in text.split(|character: char| !character.is_ascii_digit()) {
-if let Ok(number) = digits.parse() && let Some(id) = self.tracker.interner.get(number) { elements.insert(id); }
-}
-elements.len()
-}
+    fn count_elements_in(&self, text: &str) -> u64 {
+        let mut elements = BitSet::default();
+        for digits in text.split(|character: char| !character.is_ascii_digit()) {
+            if let Ok(number) = digits.parse()
+                && let Some(id) = self.tracker.interner.get(number)
+            {
+                elements.insert(id);
+            }
+        }
+        elements.len()
+    }
 
-/// Estimates the size of a JSON list of `count` elements.
+    /// Estimates the size of a JSON list of `count` elements.
     fn list_bytes(&self, count: u64) -> u64 {
         let all = &self.tracker.attempted;
         self.tracker.interner.json_bytes(all) * count.min(all.len()) / all.len().max(1)
@@ -114,7 +133,9 @@ elements.len()
         let list_bytes = self.list_bytes(count);
         let first_bytes = self.first_digest_bytes?;
         let limit = SMALL_DIGEST_BYTES.max(2 * first_bytes).max(list_bytes / 2);
-        if count < MIN_ELEMENTS || bytes <= limit { return None; }
+        if count < MIN_ELEMENTS || bytes <= limit {
+            return None;
+        }
 
         let summary = format!(
             "Large digest: {} returned a digest of {bytes} bytes for {count} elements, which \
@@ -140,6 +161,7 @@ elements.len()
             }
             None => String::new(),
         };
+
         format!(
             "A digest saves {}% ({bytes} bytes instead of {list_bytes}).{traffic}",
             percent_saved(bytes)
@@ -163,14 +185,22 @@ impl Monitor for BandwidthCheck {
             Event::Complete(op) if op.invocation.f == "digest" && op.is_ok() => {
                 self.on_digest(op, &bounds);
             }
-            Event::Message(message) if message.is_internal && message.kind == MessageEventKind::Send => { self.on_peer_message(message); }
-Event::Fault(fault) if fault.is_start => { self.active_faults.insert(fault.id); }
-Event::Fault(fault) => { self.active_faults.remove(&fault.id); }
-_ => {}
-}
+            Event::Message(message)
+                if message.is_internal && message.kind == MessageEventKind::Send =>
+            {
+                self.on_peer_message(message);
+            }
+            Event::Fault(fault) if fault.is_start => {
+                self.active_faults.insert(fault.id);
+            }
+            Event::Fault(fault) => {
+                self.active_faults.remove(&fault.id);
+            }
+            _ => {}
+        }
 
-let has_new_element = self.tracker.attempted.len() > count_before;
-if has_new_element || !self.active_faults.is_empty() {
+        let has_new_element = self.tracker.attempted.len() > count_before;
+        if has_new_element || !self.active_faults.is_empty() {
             self.complete_nodes.clear();
             self.in_sync_since = None;
         }
@@ -181,8 +211,8 @@ if has_new_element || !self.active_faults.is_empty() {
             return CheckResult::valid(self.name(), "")
                 .require_coverage(0, "no digest was returned");
         };
-        //BLANK
-let anomaly = self
+
+        let anomaly = self
             .find_large_digest(count, &op)
             .or(self.needless_transfer.take());
         let summary = self.describe_savings(count, digest_bytes(&op));

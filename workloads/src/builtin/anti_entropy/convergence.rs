@@ -47,46 +47,61 @@ impl ConvergenceCheck {
         }
     }
 
-fn on_final_op(&mut self, op: &Operation) {
-let node = &op.invocation.node;
-if op.invocation.f == "digest" {
-self.digests.insert(node.clone(), op.clone());
-} else if let Some(pushed) = op.invocation.value["remote_messages"].as_array() {
-if pushed.is_empty() {
-// A sync with an empty set serves as a read.
-self.state.set_read(KEY, op, self.listed_elements(op));
-} else if op.is_ok() { self.unmerged.remove(node); } else { self.unmerged.insert(node.clone()); }
-}
+    fn on_final_op(&mut self, op: &Operation) {
+        let node = &op.invocation.node;
+        if op.invocation.f == "digest" {
+            self.digests.insert(node.clone(), op.clone());
+        } else if let Some(pushed) = op.invocation.value["remote_messages"].as_array() {
+            if pushed.is_empty() {
+                // A sync with an empty set serves as a read.
+                self.state.set_read(KEY, op, self.listed_elements(op));
+            } else if op.is_ok() {
+                self.unmerged.remove(node);
+            } else {
+                self.unmerged.insert(node.clone());
+            }
+        }
 
-let has_digest = self.digests.get(node).is_some_and(Operation::is_ok);
-let is_excluded = !has_digest || self.unmerged.contains(node);
-self.state.set_excluded(node, is_excluded);
-}
+        let has_digest = self.digests.get(node).is_some_and(Operation::is_ok);
+        let is_excluded = !has_digest || self.unmerged.contains(node);
+        self.state.set_excluded(node, is_excluded);
+    }
 
-/// Returns the sorted elements that a sync listed, or `None` if it returned no list.
-fn listed_elements(&self, op: &Operation) -> Option<Vec<u64>> {
-if !op.is_ok() { return None; }
-let list = op.completion.value.get("local_messages")?;
+    /// Returns the sorted elements that a sync listed, or `None` if it returned no list.
+    fn listed_elements(&self, op: &Operation) -> Option<Vec<u64>> {
+        if !op.is_ok() {
+            return None;
+        }
+        let list = op.completion.value.get("local_messages")?;
 
-// The `sync` check reports duplicates, and elements that no client sent.
-let mut elements: Vec<u64> = parse_elements(list).filter(|&element| self.tracker.interner.get(element).is_some()).collect();
-elements.sort_unstable();
-elements.dedup();
-Some(elements)
-}
+        // The `sync` check reports duplicates, and elements that no client sent.
+        let mut elements: Vec<u64> = parse_elements(list)
+            .filter(|&element| self.tracker.interner.get(element).is_some())
+            .collect();
+        elements.sort_unstable();
+        elements.dedup();
+        Some(elements)
+    }
 
-fn check(&self) -> Findings {
-let mut findings = Findings::default();
-self.state.check(KEY, |&element| element.into(), &mut findings);
+    fn check(&self) -> Findings {
+        let mut findings = Findings::default();
+        self.state
+            .check(KEY, |&element| element.into(), &mut findings);
 
-let mut reads = self.state.reads(KEY);
-if self.compares_digests && let Some(first) = reads.next() {
-for other in reads {
-if other.versions == first.versions && let Some(anomaly) = self.find_digest_mismatch(first.node(), other.node()) { findings.anomalies.push(anomaly); }
-}
-}
-findings
-}
+        let mut reads = self.state.reads(KEY);
+        if self.compares_digests
+            && let Some(first) = reads.next()
+        {
+            for other in reads {
+                if other.versions == first.versions
+                    && let Some(anomaly) = self.find_digest_mismatch(first.node(), other.node())
+                {
+                    findings.anomalies.push(anomaly);
+                }
+            }
+        }
+        findings
+    }
 
     /// Compares the digests of two nodes whose final reads returned the same set.
     fn find_digest_mismatch(&self, node: &str, other_node: &str) -> Option<Anomaly> {
@@ -94,7 +109,9 @@ findings
         let other_op = self.digests.get(other_node)?;
         let digest = canonical_json(&op.completion.value["digest"]);
         let other_digest = canonical_json(&other_op.completion.value["digest"]);
-        if digest == other_digest { return None; }
+        if digest == other_digest {
+            return None;
+        }
 
         let summary = format!(
             "Digest mismatch: {node} and {other_node} have the same final set, but returned \
@@ -115,6 +132,7 @@ impl Monitor for ConvergenceCheck {
             self.tracker.on_event(event);
             return;
         };
+
         let before = self.tracker.acknowledged.clone();
         self.tracker.on_event(event);
         let added = self.tracker.acknowledged.difference(&before);

@@ -28,50 +28,73 @@ impl DigestCheck {
         let Some(count) = op.completion.value.get("count").and_then(number::to_u64) else {
             return;
         };
+
         self.digest_count += 1;
         if !(bounds.certain.len()..=bounds.possible.len()).contains(&count) {
             let anomaly = self.wrong_count_anomaly(op, count, bounds);
             self.anomalies.push(anomaly);
             return;
         }
+
         let observed = ObservedDigest {
             op: op.invocation.index,
             node: op.invocation.node.clone(),
             digest: canonical_json(&op.completion.value["digest"]),
             bounds: bounds.with_count(count),
         };
-        if observed.bounds.exact().is_some() { self.exact_set_count += 1; }
-if let Some(earlier) = self.find_contradiction(&observed) {
-let anomaly = self.mismatch_anomaly(op, &observed, earlier);
-self.anomalies.push(anomaly);
-}
+
+        if observed.bounds.exact().is_some() {
+            self.exact_set_count += 1;
+        }
+
+        if let Some(earlier) = self.find_contradiction(&observed) {
+            let anomaly = self.mismatch_anomaly(op, &observed, earlier);
+            self.anomalies.push(anomaly);
+        }
         self.digests.insert(observed);
     }
 
     /// Finds an earlier observation of the same digest for a different set, or of a different
-/// digest for the same set.
-fn find_contradiction(&self, observed: &ObservedDigest) -> Option<&ObservedDigest> {
-let collision = self.digests.find_collision(&observed.digest, &observed.bounds);
-if collision.is_some() { return collision; }
+    /// digest for the same set.
+    fn find_contradiction(&self, observed: &ObservedDigest) -> Option<&ObservedDigest> {
+        let collision = self
+            .digests
+            .find_collision(&observed.digest, &observed.bounds);
+        if collision.is_some() {
+            return collision;
+        }
 
-let set = observed.bounds.exact()?;
-self.digests.get_by_set(set).filter(|earlier| earlier.digest != observed.digest)
-}
+        let set = observed.bounds.exact()?;
+        self.digests
+            .get_by_set(set)
+            .filter(|earlier| earlier.digest != observed.digest)
+    }
 
-fn mismatch_anomaly(&self, op: &Operation, observed: &ObservedDigest, other: &ObservedDigest) -> Anomaly {
-let interner = &self.tracker.interner;
-let nodes = if other.node == observed.node { observed.node.clone() } else { format!("{} and {}", other.node, observed.node) };
+    fn mismatch_anomaly(
+        &self,
+        op: &Operation,
+        observed: &ObservedDigest,
+        other: &ObservedDigest,
+    ) -> Anomaly {
+        let interner = &self.tracker.interner;
+        let nodes = if other.node == observed.node {
+            observed.node.clone()
+        } else {
+            format!("{} and {}", other.node, observed.node)
+        };
 
-let summary = if other.digest == observed.digest {
-let only_earlier = other.bounds.certain.difference(&observed.bounds.possible);
-let only_later = observed.bounds.certain.difference(&other.bounds.possible);
+        let summary = if other.digest == observed.digest {
+            let only_earlier = other.bounds.certain.difference(&observed.bounds.possible);
+            let only_later = observed.bounds.certain.difference(&other.bounds.possible);
             format!(
                 "Digest collision: {nodes} returned the digest {} for different sets. Only the set \
                  at op {} has {}, and only the set at op {} has {}. Hash the sorted elements with \
                  separators, and do not rely on their sum, xor or count.",
                 observed.digest,
                 other.op + 1,
-                interner.format_set(&only_earlier), observed.op + 1, interner.format_set(&only_later),
+                interner.format_set(&only_earlier),
+                observed.op + 1,
+                interner.format_set(&only_later),
             )
         } else {
             format!(
@@ -85,6 +108,7 @@ let only_later = observed.bounds.certain.difference(&other.bounds.possible);
                 observed.op + 1,
             )
         };
+
         let mut anomaly = Anomaly::new(AnomalyKind::DigestMismatch, summary).with_op(op);
         anomaly.ops.push(other.op);
         if other.node != observed.node {
@@ -95,13 +119,13 @@ let only_later = observed.bounds.certain.difference(&other.bounds.possible);
 
     fn wrong_count_anomaly(&self, op: &Operation, count: u64, bounds: &SetBounds) -> Anomaly {
         let min = bounds.certain.len();
-let expected = format_range(min, bounds.possible.len());
+        let expected = format_range(min, bounds.possible.len());
         let node = &op.invocation.node;
         let synced = self.tracker.synced_elements(node);
         let unsynced_count = bounds.certain.difference(&synced).len();
         let may_omit_synced = !synced.is_empty() && count >= unsynced_count;
 
-let (kind, hint) = if count < min && may_omit_synced {
+        let (kind, hint) = if count < min && may_omit_synced {
             let hint = "The count omits elements received in a sync. After digest_sync, the node \
                         must hold the union of both sets.";
             (AnomalyKind::MissingUnion, hint)
@@ -129,7 +153,8 @@ impl Monitor for DigestCheck {
 
     fn on_event(&mut self, event: &Event) {
         let bounds = self.tracker.on_event(event);
-        if let Event::Complete(op) = event && let Some(bounds) = bounds
+        if let Event::Complete(op) = event
+            && let Some(bounds) = bounds
             && op.invocation.f == "digest"
             && op.is_ok()
         {

@@ -54,15 +54,19 @@ impl DigestIndex {
         if self.count >= MAX_DIGESTS {
             return;
         }
+
         if let Some(set) = observed.bounds.exact() {
             self.by_set
                 .entry(set.clone())
                 .or_insert_with(|| observed.clone());
         }
-        //BLANK
-let observations = self.by_digest.entry(observed.digest.clone()).or_default();
-let is_duplicate = observations.iter().any(|earlier| earlier.bounds == observed.bounds);
-if !is_duplicate { observations.push(observed);
+
+        let observations = self.by_digest.entry(observed.digest.clone()).or_default();
+        let is_duplicate = observations
+            .iter()
+            .any(|earlier| earlier.bounds == observed.bounds);
+        if !is_duplicate {
+            observations.push(observed);
             self.count += 1;
         }
     }

@@ -41,18 +41,25 @@ impl ElementInterner {
             .take(MAX_SHOWN)
             .map(u64::to_string)
             .collect();
-        //BLANK
-let list = shown.join(", ");
-let total = elements.len();
-if total > MAX_SHOWN { format!("{{{list}, ... ({total} in total)}}") } else { format!("{{{list}}}") }
+
+        let list = shown.join(", ");
+        let total = elements.len();
+        if total > MAX_SHOWN {
+            format!("{{{list}, ... ({total} in total)}}")
+        } else {
+            format!("{{{list}}}")
+        }
     }
 
     /// Returns the size in bytes of the set when it is encoded as a compact JSON array.
     pub(super) fn json_bytes(&self, set: &BitSet) -> u64 {
         // Each element is followed by a comma or the closing bracket. Add one for the opening
         // bracket.
-        let element_bytes: u64 = self.elements(set).map(|element| element.to_string().len() as u64 + 1).sum();
-element_bytes + 1
+        let element_bytes: u64 = self
+            .elements(set)
+            .map(|element| element.to_string().len() as u64 + 1)
+            .sum();
+        element_bytes + 1
     }
 }
 
@@ -64,11 +71,13 @@ pub(super) struct BitSet {
 }
 
 impl BitSet {
-pub(super) fn insert(&mut self, id: usize) {
-let word_index = id / WORD_BITS;
-if self.words.len() <= word_index { self.words.resize(word_index + 1, 0); }
-self.words[word_index] |= 1 << (id % WORD_BITS);
-}
+    pub(super) fn insert(&mut self, id: usize) {
+        let word_index = id / WORD_BITS;
+        if self.words.len() <= word_index {
+            self.words.resize(word_index + 1, 0);
+        }
+        self.words[word_index] |= 1 << (id % WORD_BITS);
+    }
 
     pub(super) fn remove(&mut self, id: usize) {
         if let Some(word) = self.words.get_mut(id / WORD_BITS) {
@@ -87,12 +96,14 @@ self.words[word_index] |= 1 << (id % WORD_BITS);
     }
 
     /// Returns the elements that are in `self` but not in `other`.
-pub(super) fn difference(&self, other: &Self) -> Self {
-let mut difference = self.clone();
-for (mine, theirs) in difference.words.iter_mut().zip(&other.words) { *mine &= !theirs; }
-difference.trim();
-difference
-}
+    pub(super) fn difference(&self, other: &Self) -> Self {
+        let mut difference = self.clone();
+        for (mine, theirs) in difference.words.iter_mut().zip(&other.words) {
+            *mine &= !theirs;
+        }
+        difference.trim();
+        difference
+    }
 
     pub(super) fn is_subset(&self, other: &Self) -> bool {
         self.difference(other).is_empty()
@@ -109,11 +120,13 @@ difference
             .sum()
     }
 
-pub(super) fn iter(&self) -> impl Iterator<Item = usize> {
-self.words.iter().enumerate().flat_map(|(index, word)| {
-(0..WORD_BITS).filter(move |bit| word & (1 << bit) != 0).map(move |bit| index * WORD_BITS + bit)
-})
-}
+    pub(super) fn iter(&self) -> impl Iterator<Item = usize> {
+        self.words.iter().enumerate().flat_map(|(index, word)| {
+            (0..WORD_BITS)
+                .filter(move |bit| word & (1 << bit) != 0)
+                .map(move |bit| index * WORD_BITS + bit)
+        })
+    }
 
     fn trim(&mut self) {
         while self.words.last() == Some(&0) {
@@ -140,7 +153,9 @@ mod tests {
 
     use super::*;
 
-    fn bit_set(ids: &BTreeSet<usize>) -> BitSet { ids.iter().copied().collect() }
+    fn bit_set(ids: &BTreeSet<usize>) -> BitSet {
+        ids.iter().copied().collect()
+    }
 
     proptest! {
         #[test]

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use protocol::{Expected, Reply, Request, number};
 use serde_json::{Map, Value, json};
 
+use super::tracker::parse_elements;
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
 use crate::client::rounds::{ClientQueues, RoundScheduler};
 use crate::client::values::ValueGenerator;
@@ -74,7 +75,8 @@ enum FinalOp {
 
 impl AntiEntropyGenerator {
     pub(super) fn new(setup: &RunSetup<'_>) -> Self {
-        let (node_count, client_count) = (setup.node_ids.len(), setup.options.client_count());
+        let node_count = setup.node_ids.len();
+        let client_count = setup.options.client_count();
         Self {
             node_count,
             client_count,
@@ -101,8 +103,8 @@ impl AntiEntropyGenerator {
     /// represents a replica that the client simulates.
     fn next_fake_digest(&mut self) -> Value {
         self.fake_digest_count += 1;
-        let mut seen = self.digests.iter().flatten();
-        match seen.next() {
+        let real_digest = self.digests.iter().find_map(|digests| digests.first());
+        match real_digest {
             Some(Value::Number(_)) => json!(FAKE_DIGEST_BASE + self.fake_digest_count),
             _ => json!(format!("replica-of-a-client-{}", self.fake_digest_count)),
         }
@@ -120,10 +122,9 @@ impl AntiEntropyGenerator {
             // Another node's digest and elements. If the nodes replicate on their own, clients must
             // not carry elements between them.
             4..7 if !process.nodes_communicate || other == process.node => {
-                let digest = self.digests[other].last().cloned();
-                let digest = digest.unwrap_or_else(|| self.next_fake_digest());
-                let list = self.known[other].clone();
-                sync_op(&digest, Some(&list))
+                let latest_digest = self.digests[other].last().cloned();
+                let digest = latest_digest.unwrap_or_else(|| self.next_fake_digest());
+                sync_op(&digest, Some(&self.known[other]))
             }
             // A simulated replica that has some of the node's elements and some new ones.
             4..9 => {
@@ -145,64 +146,78 @@ impl AntiEntropyGenerator {
     /// pushes the elements that only other nodes have. Finally the clients request digests, compare
     /// them, and list all elements again.
     fn next_phase(&mut self, phase: u32) -> Option<ClientQueues<FinalOp>> {
-        let everyone = |op: FinalOp| {
-            (0..self.reader_count())
-                .map(|_| [op.clone()].into())
-                .collect()
-        };
-        match phase {
-            0 => Some(everyone(FinalOp::List)),
-            1 if self.nodes_communicate => Some(ClientQueues::new()),
-            1 => Some(
-                (0..self.reader_count())
-                    .map(|n| self.missing_elements_op(n).collect())
-                    .collect(),
-            ),
-            2 => Some(everyone(FinalOp::Digest)),
-            3 | 5 if self.is_scripted => Some(ClientQueues::new()),
-            3 => {
-                let next = |n: usize| (n + 1) % self.reader_count().max(1);
-                let compare = |n| [FinalOp::Compare(next(n))].into();
-                Some((0..self.reader_count()).map(compare).collect())
-            }
-            4 => Some(everyone(FinalOp::List)),
+        let reader_count = self.reader_count();
+        let nodes = 0..reader_count;
+        let on_every_node = |op: FinalOp| vec![VecDeque::from([op]); reader_count];
+
+        let queues = match phase {
+            0 => on_every_node(FinalOp::List),
+            1 if self.nodes_communicate => ClientQueues::new(),
+            1 => nodes.map(|node| self.catch_up_ops(node)).collect(),
+            2 => on_every_node(FinalOp::Digest),
+            3 | 5 if self.is_scripted => ClientQueues::new(),
+            3 => nodes
+                .map(|node| VecDeque::from([FinalOp::Compare((node + 1) % reader_count)]))
+                .collect(),
+            4 => on_every_node(FinalOp::List),
             5 if !self.has_probed && self.has_equal_sets() => {
                 self.has_probed = true;
-                Some((0..self.reader_count()).map(collision_probes).collect())
+                nodes.map(collision_probes).collect()
             }
-            _ => None,
-        }
+            _ => return None,
+        };
+        Some(queues)
+    }
+
+    /// Returns the elements that `node` last listed in this pass.
+    fn final_list(&self, node: usize) -> Option<&BTreeSet<u64>> {
+        self.final_states.get(&node)?.list.as_ref()
     }
 
     /// Returns whether there are several nodes, and all listed the same elements in this pass.
     fn has_equal_sets(&self) -> bool {
-        let list = |node| {
-            self.final_states
-                .get(&node)
-                .and_then(|state| state.list.as_ref())
+        let Some(first) = self.final_list(0) else {
+            return false;
         };
-        let is_equal = |node| list(node).is_some() && list(node) == list(0);
-        self.reader_count() > 1 && (1..self.reader_count()).all(is_equal)
+        let reader_count = self.reader_count();
+        reader_count > 1 && (1..reader_count).all(|node| self.final_list(node) == Some(first))
     }
 
     /// Returns an operation that pushes the known elements that `node` did not list, if there are
     /// any.
-    fn missing_elements_op(&self, node: usize) -> impl Iterator<Item = FinalOp> {
-        let mut missing: BTreeSet<u64> = self.known.iter().flatten().copied().collect();
-        let listed = self
-            .final_states
-            .get(&node)
-            .and_then(|state| state.list.as_ref());
-        let present = listed.cloned().unwrap_or_default();
-        missing.retain(|element| !present.contains(element));
-        if !missing.is_empty() {
-            // Include some elements that the node already has, so that the list is not just the
-            // difference.
-            missing.extend(present.iter().copied().step_by(2));
+    fn catch_up_ops(&self, node: usize) -> VecDeque<FinalOp> {
+        let present = self.final_list(node).cloned().unwrap_or_default();
+        let mut elements = BTreeSet::new();
+        for known in &self.known {
+            elements.extend(known.difference(&present));
         }
-        (!missing.is_empty())
-            .then_some(FinalOp::Push(missing))
-            .into_iter()
+        if elements.is_empty() {
+            return VecDeque::new();
+        }
+
+        // Include some elements that the node already has, so that the list is not just the
+        // difference.
+        elements.extend(present.iter().step_by(2));
+        VecDeque::from([FinalOp::Push(elements)])
+    }
+
+    fn on_digest_response(&mut self, node: usize, reply: &Reply) -> Result<Value, Expected> {
+        let digest = match reply.get("digest") {
+            None | Some(Value::Null) => return Err(Expected::Field("digest".to_owned())),
+            Some(digest) => digest,
+        };
+        let count = reply.get_integer("count", number::to_u64)?;
+
+        if self.in_final_phase {
+            self.final_states.entry(node).or_default().digest = Some(digest.clone());
+        }
+
+        let recent_digests = &mut self.digests[node];
+        if recent_digests.len() == MAX_RECENT_DIGESTS {
+            recent_digests.remove(0);
+        }
+        recent_digests.push(digest.clone());
+        Ok(json!({"digest": digest, "count": count}))
     }
 
     fn on_sync_response(
@@ -211,9 +226,9 @@ impl AntiEntropyGenerator {
         op: &GeneratedOp,
         reply: &Reply,
     ) -> Result<Value, Expected> {
-        let matched = reply.get_bool("match")?;
+        let is_match = reply.get_bool("match")?;
         let mut response = Map::new();
-        response.insert("match".to_owned(), matched.into());
+        response.insert("match".to_owned(), is_match.into());
         // The other fields are optional in a response to a digest-only sync.
         let has_list = !op.value["remote_messages"].is_null();
         let is_present = |field: &str| reply.get(field).is_some_and(|value| !value.is_null());
@@ -221,24 +236,27 @@ impl AntiEntropyGenerator {
             let transferred = reply.get_integer("transferred", number::to_u64)?;
             response.insert("transferred".to_owned(), transferred.into());
         }
-        if has_list && !matched || is_present("local_messages") {
+
+        if (has_list && !is_match) || is_present("local_messages") {
             let list = reply.get_list("local_messages")?;
             response.insert("local_messages".to_owned(), list.into());
         }
+
         let list = response.get("local_messages");
-        if !matched {
-            self.add_known(node, op.value.get("remote_messages"));
-            self.add_known(node, list);
+        if !is_match {
+            self.known[node].extend(parse_elements(&op.value["remote_messages"]));
+            if let Some(list) = list {
+                self.known[node].extend(parse_elements(list));
+            }
         }
-        if let Some(list) = list.filter(|_| self.in_final_phase) {
-            let list = parse_integers(list).collect();
-            self.final_states.entry(node).or_default().list = Some(list);
+
+        if self.in_final_phase
+            && let Some(list) = list
+        {
+            let state = self.final_states.entry(node).or_default();
+            state.list = Some(parse_elements(list).collect());
         }
         Ok(response.into())
-    }
-
-    fn add_known(&mut self, node: usize, list: Option<&Value>) {
-        self.known[node].extend(list.into_iter().flat_map(parse_integers));
     }
 }
 
@@ -246,13 +264,14 @@ impl Generator for AntiEntropyGenerator {
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         let slot = process.slot;
         self.op_counts[slot] += 1;
-        match self.op_counts[slot] {
-            turn if turn > WARMUP_OPS => {}
-            turn if turn % 2 == 0 && slot < self.node_count => {
+        let op_count = self.op_counts[slot];
+        if op_count <= WARMUP_OPS {
+            if op_count.is_multiple_of(2) && slot < self.node_count {
                 return Some(broadcast_op(self.values.next_number(slot)));
             }
-            _ => return Some(digest_op()),
+            return Some(digest_op());
         }
+
         Some(match random.below(100) {
             0..38 => broadcast_op(self.values.next_number(slot)),
             38..46 => broadcast_op(self.values.sample_used_number(slot, random)),
@@ -268,12 +287,18 @@ impl Generator for AntiEntropyGenerator {
     ) -> Result<GeneratedOp, ScriptError> {
         self.is_scripted = true;
         let field = |name| request.body.get(name).unwrap_or(&Value::Null);
-        let list =
-            serde_json::from_value::<Option<BTreeSet<u64>>>(field("remote_messages").clone());
-        match (field("type").as_str(), field("message").as_u64(), list) {
-            (Some("broadcast"), Some(element), _) => Ok(broadcast_op(element)),
-            (Some("digest"), ..) => Ok(digest_op()),
-            (Some("digest_sync"), _, Ok(list)) => {
+        match field("type").as_str() {
+            Some("broadcast") => {
+                let element = field("message")
+                    .as_u64()
+                    .ok_or(ScriptError::UnknownRequest)?;
+                Ok(broadcast_op(element))
+            }
+            Some("digest") => Ok(digest_op()),
+            Some("digest_sync") => {
+                let list: Option<BTreeSet<u64>> =
+                    serde_json::from_value(field("remote_messages").clone())
+                        .map_err(|_| ScriptError::UnknownRequest)?;
                 Ok(sync_op(field("remote_digest"), list.as_ref()))
             }
             _ => Err(ScriptError::UnknownRequest),
@@ -291,6 +316,7 @@ impl Generator for AntiEntropyGenerator {
             self.nodes_communicate = process.nodes_communicate;
             self.final_states.clear();
         }
+
         let mut rounds = std::mem::take(&mut self.rounds);
         let next_op = rounds.next_op((pass, round), process.slot, |phase| self.next_phase(phase));
         self.rounds = rounds;
@@ -315,25 +341,12 @@ impl Generator for AntiEntropyGenerator {
         let node = process.node;
         match op.f.as_str() {
             "broadcast" => {
-                self.known[node].extend(number::to_u64(&op.value));
+                if let Some(element) = number::to_u64(&op.value) {
+                    self.known[node].insert(element);
+                }
                 Ok(op.value.clone())
             }
-            "digest" => {
-                let returned = reply.get("digest").filter(|digest| !digest.is_null());
-                let returned = returned
-                    .ok_or_else(|| Expected::Field("digest".to_owned()))?
-                    .clone();
-                let count = reply.get_integer("count", number::to_u64)?;
-                if self.in_final_phase {
-                    self.final_states.entry(node).or_default().digest = Some(returned.clone());
-                }
-                let digests = &mut self.digests[node];
-                if digests.len() == MAX_RECENT_DIGESTS {
-                    digests.remove(0);
-                }
-                digests.push(returned.clone());
-                Ok(json!({"digest": returned, "count": count}))
-            }
+            "digest" => self.on_digest_response(node, reply),
             _ => self.on_sync_response(node, op, reply),
         }
     }
@@ -343,19 +356,16 @@ impl Generator for AntiEntropyGenerator {
 /// request the node's digest, and push the other set. Even and odd nodes start with different sets.
 /// Nodes receive the operations in lockstep, faster than they can gossip.
 fn collision_probes(node: usize) -> VecDeque<FinalOp> {
-    let probe = |pair: &[[u64; 2]; 2]| {
-        let [own, other] = [node % 2, 1 - node % 2].map(|side| FinalOp::Push(pair[side].into()));
-        [own, FinalOp::Digest, other]
-    };
-    let ops = COLLISIONS.iter().flat_map(probe);
-    ops.chain([FinalOp::Digest, FinalOp::List]).collect()
-}
-
-fn parse_integers(list: &Value) -> impl Iterator<Item = u64> {
-    list.as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(number::to_u64)
+    let side = node % 2;
+    let mut ops = VecDeque::new();
+    for pair in COLLISIONS {
+        ops.push_back(FinalOp::Push(pair[side].into()));
+        ops.push_back(FinalOp::Digest);
+        ops.push_back(FinalOp::Push(pair[1 - side].into()));
+    }
+    ops.push_back(FinalOp::Digest);
+    ops.push_back(FinalOp::List);
+    ops
 }
 
 fn broadcast_op(number: u64) -> GeneratedOp {

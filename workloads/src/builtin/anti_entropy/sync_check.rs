@@ -49,6 +49,7 @@ impl SyncCheck {
         let Some(count) = op.completion.value.get("count").and_then(number::to_u64) else {
             return;
         };
+
         self.digests.insert(ObservedDigest {
             op: op.invocation.index,
             node: op.invocation.node.clone(),
@@ -57,16 +58,28 @@ impl SyncCheck {
         });
     }
 
-fn on_sync(&mut self, op: &Operation, bounds: &SetBounds) {
-let is_match = op.completion.value.get("match") == Some(&Value::Bool(true));
-if is_match { self.match_count += 1; } else { self.mismatch_count += 1; }
+    fn on_sync(&mut self, op: &Operation, bounds: &SetBounds) {
+        let is_match = op.completion.value.get("match") == Some(&Value::Bool(true));
+        if is_match {
+            self.match_count += 1;
+        } else {
+            self.mismatch_count += 1;
+        }
 
-let anomaly = if self.checks_counts {
-if is_match { return; }
-self.check_transferred(op, bounds)
-} else if is_match { self.check_match(op, bounds) } else { self.check_mismatch(op, bounds) };
-if let Some(anomaly) = anomaly { self.anomalies.push(anomaly); }
-}
+        let anomaly = if self.checks_counts {
+            if is_match {
+                return;
+            }
+            self.check_transferred(op, bounds)
+        } else if is_match {
+            self.check_match(op, bounds)
+        } else {
+            self.check_mismatch(op, bounds)
+        };
+        if let Some(anomaly) = anomaly {
+            self.anomalies.push(anomaly);
+        }
+    }
 
     fn check_match(&self, op: &Operation, bounds: &SetBounds) -> Option<Anomaly> {
         let remote = &op.invocation.value["remote_digest"];
@@ -79,6 +92,7 @@ if let Some(anomaly) = anomaly { self.anomalies.push(anomaly); }
             );
             return Some(Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op));
         }
+
         if let Some(observed) = self.digests.find_collision(&digest, bounds) {
             let interner = &self.tracker.interner;
             let summary = format!(
@@ -86,12 +100,15 @@ if let Some(anomaly) = anomaly { self.anomalies.push(anomaly); }
                  returned that digest in op {} for a set containing {}. {node}'s set is {}.",
                 observed.node,
                 observed.op + 1,
-                interner.format_set(&observed.bounds.certain), interner.format_set(&bounds.certain),
-);
-return Some(wrong_match_anomaly(summary, op, observed));
-}
+                interner.format_set(&observed.bounds.certain),
+                interner.format_set(&bounds.certain),
+            );
+            return Some(wrong_match_anomaly(summary, op, observed));
+        }
 
-if let Some(list) = self.local_messages(op) && list.length > 0 {
+        if let Some(list) = self.local_messages(op)
+            && list.length > 0
+        {
             let summary = format!(
                 "Unnecessary transfer: {node} returned match true with {} in local_messages, \
                  expected none. Send the set only when the digests differ.",
@@ -99,19 +116,24 @@ if let Some(list) = self.local_messages(op) && list.length > 0 {
             );
             return Some(Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op));
         }
+
         let transferred = transferred_count(op).unwrap_or(0);
         if transferred != 0 {
             let summary = format!(
                 "Wrong transfer count: {node} returned match true with transferred {transferred}, \
-                 expected 0. Nothing is transferred when the digests match." );
-return Some(Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op));
-}
-None
+                 expected 0. Nothing is transferred when the digests match."
+            );
+            return Some(Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op));
+        }
+        None
     }
 
     fn check_mismatch(&self, op: &Operation, bounds: &SetBounds) -> Option<Anomaly> {
         let remote = canonical_json(&op.invocation.value["remote_digest"]);
-        if let Some(set) = bounds.exact() && let Some(observed) = self.digests.get_by_set(set) && observed.digest == remote {
+        if let Some(set) = bounds.exact()
+            && let Some(observed) = self.digests.get_by_set(set)
+            && observed.digest == remote
+        {
             let summary = format!(
                 "Wrong digest comparison: {} reported a mismatch for digest {}. That is \
                  the digest of its own set {}, as returned by {} in op {}.",
@@ -122,21 +144,31 @@ None
                 observed.op + 1,
             );
             return Some(wrong_match_anomaly(summary, op, observed));
-}
+        }
 
-let list = self.local_messages(op)?;
-self.check_list(op, bounds, &list)
+        let list = self.local_messages(op)?;
+        self.check_list(op, bounds, &list)
     }
 
-fn local_messages(&self, op: &Operation) -> Option<LocalMessages> {
-let items = op.completion.value.get("local_messages")?.as_array()?;
-let mut list = LocalMessages { set: BitSet::default(), phantom: None, length: items.len() as u64 };
-for item in items {
-if let Some(element) = number::to_u64(item) && let Some(id) = self.tracker.interner.get(element) { list.set.insert(id); }
-else if list.phantom.is_none() { list.phantom = Some(item.clone()); }
-}
-Some(list)
-}
+    fn local_messages(&self, op: &Operation) -> Option<LocalMessages> {
+        let items = op.completion.value.get("local_messages")?.as_array()?;
+        let mut list = LocalMessages {
+            set: BitSet::default(),
+            phantom: None,
+            length: items.len() as u64,
+        };
+
+        for item in items {
+            if let Some(element) = number::to_u64(item)
+                && let Some(id) = self.tracker.interner.get(element)
+            {
+                list.set.insert(id);
+            } else if list.phantom.is_none() {
+                list.phantom = Some(item.clone());
+            }
+        }
+        Some(list)
+    }
 
     fn check_list(
         &self,
@@ -158,15 +190,19 @@ Some(list)
             );
             return Some(Anomaly::new(AnomalyKind::PhantomElement, summary).with_op(op));
         }
+
         if list.set.len() < list.length {
             let summary = format!(
                 "Duplicate element: {node} returned the same element twice in local_messages."
             );
             return Some(Anomaly::new(AnomalyKind::WrongLocalMessages, summary).with_op(op));
         }
+
         let missing = bounds.certain.difference(&list.set);
-        if missing.is_empty() { return None; }
-Some(self.missing_elements_anomaly(op, bounds, list, &missing))
+        if missing.is_empty() {
+            return None;
+        }
+        Some(self.missing_elements_anomaly(op, bounds, list, &missing))
     }
 
     /// Builds the anomaly for a list that omits elements that the node certainly had.
@@ -180,9 +216,10 @@ Some(self.missing_elements_anomaly(op, bounds, list, &missing))
         let node = &op.invocation.node;
         let remote = self.remote_messages(op).unwrap_or_default();
         let local_only = list.set.difference(&remote);
-        let lists_only_difference = missing.is_subset(&remote) && local_only == list.set && !remote.is_empty();
+        let lists_only_difference =
+            missing.is_subset(&remote) && local_only == list.set && !remote.is_empty();
 
-let (kind, hint) = if lists_only_difference {
+        let (kind, hint) = if lists_only_difference {
             let hint = "local_messages must contain the whole local set, including elements that \
                         the other side already has.";
             (AnomalyKind::WrongLocalMessages, hint)
@@ -198,6 +235,7 @@ let (kind, hint) = if lists_only_difference {
                 .unwrap_or("Acknowledged elements must not be lost.");
             (AnomalyKind::LostElement, hint)
         };
+
         let summary = format!(
             "Missing elements: {node} omitted {} from local_messages, although it had {}. {hint}",
             self.tracker.interner.format_set(missing),
@@ -209,8 +247,10 @@ let (kind, hint) = if lists_only_difference {
     /// Returns the request's `remote_messages` as a set, or `None` if it was null.
     fn remote_messages(&self, op: &Operation) -> Option<BitSet> {
         let sent = &op.invocation.value["remote_messages"];
-        if !sent.is_array() { return None; }
-Some(known_elements(sent, &self.tracker.interner))
+        if !sent.is_array() {
+            return None;
+        }
+        Some(known_elements(sent, &self.tracker.interner))
     }
 
     fn check_transferred(&self, op: &Operation, bounds: &SetBounds) -> Option<Anomaly> {
@@ -227,7 +267,9 @@ Some(known_elements(sent, &self.tracker.interner))
         let largest_set = list.as_ref().map_or(&bounds.possible, |list| &list.set);
         let min = smallest_set.difference(&remote).len();
         let max = largest_set.difference(&remote).len();
-        if (min..=max).contains(&transferred) { return None; }
+        if (min..=max).contains(&transferred) {
+            return None;
+        }
 
         let expected = format_range(min, max);
         let summary = format!(
@@ -246,9 +288,9 @@ fn transferred_count(op: &Operation) -> Option<u64> {
 
 /// Builds the anomaly for a sync whose `match` contradicts the digest in `observed`.
 fn wrong_match_anomaly(summary: String, op: &Operation, observed: &ObservedDigest) -> Anomaly {
-let mut anomaly = Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op);
-anomaly.ops.push(observed.op);
-anomaly
+    let mut anomaly = Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op);
+    anomaly.ops.push(observed.op);
+    anomaly
 }
 
 impl Monitor for SyncCheck {
@@ -260,22 +302,42 @@ impl Monitor for SyncCheck {
         }
     }
 
-fn on_event(&mut self, event: &Event) {
-let bounds = self.tracker.on_event(event);
-if let Event::Complete(op) = event && let Some(bounds) = bounds && op.is_ok() {
-match op.invocation.f.as_str() {
-"digest" => self.on_digest(op, &bounds),
-"digest_sync" => self.on_sync(op, &bounds),
-_ => {}
-}}}
+    fn on_event(&mut self, event: &Event) {
+        let bounds = self.tracker.on_event(event);
+        if let Event::Complete(op) = event
+            && let Some(bounds) = bounds
+            && op.is_ok()
+        {
+            match op.invocation.f.as_str() {
+                "digest" => self.on_digest(op, &bounds),
+                "digest_sync" => self.on_sync(op, &bounds),
+                _ => {}
+            }
+        }
+    }
 
-fn finish(&mut self) -> CheckResult {
-let sync_count = self.match_count + self.mismatch_count;
-let subject = if self.checks_counts { "count" } else { "response" };
-let pass_summary = format!("Every sync returned a correct {subject} ({}, {} with matching digests).", pluralize(sync_count, "sync"), self.match_count);
+    fn finish(&mut self) -> CheckResult {
+        let sync_count = self.match_count + self.mismatch_count;
+        let subject = if self.checks_counts {
+            "count"
+        } else {
+            "response"
+        };
 
-let mut result = std::mem::take(&mut self.anomalies).into_result(self.name(), &pass_summary).require_coverage(sync_count, "no digest_sync succeeded");
-if self.checks_counts { result = result.require_coverage(self.mismatch_count, "no sync had different digests"); }
-result.with_stat("syncs_with_match", self.match_count).with_stat("syncs_with_difference", self.mismatch_count)
-}
+        let pass_summary = format!(
+            "Every sync returned a correct {subject} ({}, {} with matching digests).",
+            pluralize(sync_count, "sync"),
+            self.match_count
+        );
+
+        let mut result = std::mem::take(&mut self.anomalies)
+            .into_result(self.name(), &pass_summary)
+            .require_coverage(sync_count, "no digest_sync succeeded");
+        if self.checks_counts {
+            result = result.require_coverage(self.mismatch_count, "no sync had different digests");
+        }
+        result
+            .with_stat("syncs_with_match", self.match_count)
+            .with_stat("syncs_with_difference", self.mismatch_count)
+    }
 }

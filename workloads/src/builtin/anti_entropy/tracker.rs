@@ -32,6 +32,7 @@ impl SetBounds {
             certain: set.clone(),
             possible: set.clone(),
         };
+
         if count == self.certain.len() {
             exactly(&self.certain)
         } else if count == self.possible.len() {
@@ -76,12 +77,14 @@ struct NodeSets {
 
 /// Iterates over the non-negative integers in a JSON array. Any other value has none.
 pub(super) fn parse_elements(list: &Value) -> impl Iterator<Item = u64> {
-array_items(list).iter().filter_map(number::to_u64)
+    array_items(list).iter().filter_map(number::to_u64)
 }
 
 /// Returns the set of those items of a JSON array that some client has sent.
 pub(super) fn known_elements(list: &Value, interner: &ElementInterner) -> BitSet {
-parse_elements(list).filter_map(|element| interner.get(element)).collect()
+    parse_elements(list)
+        .filter_map(|element| interner.get(element))
+        .collect()
 }
 
 impl SetTracker {
@@ -97,15 +100,23 @@ impl SetTracker {
         None
     }
 
-fn request_elements(&mut self, op: &Invocation) -> BitSet {
-let mut sent = BitSet::default();
-match op.f.as_str() {
-"broadcast" => { if let Some(element) = number::to_u64(&op.value) { sent.insert(self.interner.intern(element)); } }
-"digest_sync" => { for element in parse_elements(&op.value["remote_messages"]) { sent.insert(self.interner.intern(element)); } }
-_ => {}
-}
-sent
-}
+    fn request_elements(&mut self, op: &Invocation) -> BitSet {
+        let mut sent = BitSet::default();
+        match op.f.as_str() {
+            "broadcast" => {
+                if let Some(element) = number::to_u64(&op.value) {
+                    sent.insert(self.interner.intern(element));
+                }
+            }
+            "digest_sync" => {
+                for element in parse_elements(&op.value["remote_messages"]) {
+                    sent.insert(self.interner.intern(element));
+                }
+            }
+            _ => {}
+        }
+        sent
+    }
 
     fn on_invoke(&mut self, op: &Invocation) {
         let sent = self.request_elements(op);
@@ -122,39 +133,50 @@ sent
         let invocation = &op.invocation;
         let sent = self.request_elements(invocation);
         let node = self.nodes.entry(invocation.node.clone()).or_default();
-        let possible = if self.nodes_communicate { self.attempted.clone() } else { node.possible.clone() };
+        let possible = if self.nodes_communicate {
+            self.attempted.clone()
+        } else {
+            node.possible.clone()
+        };
+
         let certain = self.pending.remove(&invocation.process);
         let bounds = SetBounds {
             certain: certain.expect("every operation is invoked before it completes"),
             possible,
         };
+
         if op.is_fail() {
             node.retract(&sent);
             return bounds;
         }
+
         let is_match = op.completion.value.get("match") == Some(&Value::Bool(true));
         if !op.is_ok() || is_match {
             return bounds;
         }
+
         if invocation.f == "digest_sync" {
             node.synced.union_with(&sent.difference(&node.certain));
         }
         node.certain.union_with(&sent);
         self.acknowledged.union_with(&sent);
-        //BLANK
-// Ignore listed elements that no client sent or that the node cannot have had.
-let listed = known_elements(&op.completion.value["local_messages"], &self.interner);
-let impossible = listed.difference(&bounds.possible);
-let confirmed = listed.difference(&impossible);
-node.possible.union_with(&confirmed);
-node.certain.union_with(&confirmed);
-self.acknowledged.union_with(&confirmed);
+
+        // Ignore listed elements that no client sent or that the node cannot have had.
+        let listed = known_elements(&op.completion.value["local_messages"], &self.interner);
+        let impossible = listed.difference(&bounds.possible);
+        let confirmed = listed.difference(&impossible);
+        node.possible.union_with(&confirmed);
+        node.certain.union_with(&confirmed);
+        self.acknowledged.union_with(&confirmed);
         bounds
     }
 
     /// Returns the elements that `node` first received in a sync.
     pub(super) fn synced_elements(&self, node: &str) -> BitSet {
-        match self.nodes.get(node) { Some(sets) => sets.synced.clone(), None => BitSet::default() }
+        match self.nodes.get(node) {
+            Some(sets) => sets.synced.clone(),
+            None => BitSet::default(),
+        }
     }
 }
 

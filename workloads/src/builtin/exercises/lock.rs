@@ -13,7 +13,9 @@ use crate::syntax::pattern::compare_values;
 /// Checks that a node acquires the lock only after every other node has sent a `reply` with a later
 /// timestamp, and all earlier requests have been released.
 #[derive(Default)]
-pub(super) struct PermissionCheck{ nodes: BTreeMap<String, NodeState> }
+pub(super) struct PermissionCheck {
+    nodes: BTreeMap<String, NodeState>,
+}
 
 #[derive(Default)]
 struct NodeState {
@@ -41,24 +43,35 @@ fn is_later(time: &Value, other: Option<&Value>) -> bool {
 
 impl NodeState {
     /// Returns the reason why the node may not acquire the lock, if there is one.
-fn entry_violation<'a>(&self, others: impl Iterator<Item = &'a String>) -> Option<String> {
-let time = match &self.request_ts {
-Some(time) if is_later(time, self.acquired_ts.as_ref()) => time,
-_ => return Some("without sending a new request".to_owned()),
-};
+    fn entry_violation<'a>(&self, others: impl Iterator<Item = &'a String>) -> Option<String> {
+        let time = match &self.request_ts {
+            Some(time) if is_later(time, self.acquired_ts.as_ref()) => time,
+            _ => return Some("without sending a new request".to_owned()),
+        };
 
-let empty_state = PeerState::default();
-for name in others {
-let peer = self.peers.get(name).unwrap_or(&empty_state);
-let has_replied = peer.reply.as_ref().is_some_and(|reply| is_later(reply, Some(time)));
-if !has_replied { return Some(format!("without a reply from {name} with a timestamp later than {time}")); }
+        let empty_state = PeerState::default();
+        for name in others {
+            let peer = self.peers.get(name).unwrap_or(&empty_state);
+            let has_replied = peer
+                .reply
+                .as_ref()
+                .is_some_and(|reply| is_later(reply, Some(time)));
+            if !has_replied {
+                return Some(format!(
+                    "without a reply from {name} with a timestamp later than {time}"
+                ));
+            }
 
-if let Some(pending) = peer.requests.get(peer.releases) && is_later(time, Some(pending)) {
-return Some(format!("with ts {time}, before {name} released its earlier request (ts {pending})"));
-}
-}
-None
-}
+            if let Some(pending) = peer.requests.get(peer.releases)
+                && is_later(time, Some(pending))
+            {
+                return Some(format!(
+                    "with ts {time}, before {name} released its earlier request (ts {pending})"
+                ));
+            }
+        }
+        None
+    }
 }
 
 impl ExerciseCheck for PermissionCheck {
@@ -72,12 +85,11 @@ impl ExerciseCheck for PermissionCheck {
             return;
         }
         run.tested += 1;
-        //BLANK
-let name = call.node();
-let node = self.nodes.entry(name.to_owned()).or_default();
-let others = run.nodes.iter().filter(|other| *other != name);
-if let Some(violation) = node.entry_violation(others)
-        {
+
+        let name = call.node();
+        let node = self.nodes.entry(name.to_owned()).or_default();
+        let others = run.nodes.iter().filter(|other| *other != name);
+        if let Some(violation) = node.entry_violation(others) {
             let summary = format!("Lock acquired too early: {name} acquired the lock {violation}.");
             run.anomalies.push_with(|| call.anomaly(summary));
         }
@@ -87,7 +99,7 @@ if let Some(violation) = node.entry_violation(others)
     fn on_peer_message(&mut self, message: &MessageEvent, _: &mut CheckContext) {
         let body = parse_body(&message.body);
         let kind = body["type"].as_str();
-let time = &body["ts"];
+        let time = &body["ts"];
         if message.kind == MessageEventKind::Send {
             let node = self.nodes.entry(message.src.to_string()).or_default();
             if kind == Some("request") && is_later(time, node.request_ts.as_ref()) {
@@ -95,6 +107,7 @@ let time = &body["ts"];
             }
             return;
         }
+
         let node = self.nodes.entry(message.dest.to_string()).or_default();
         let peer = node.peers.entry(message.src.to_string()).or_default();
         match kind {

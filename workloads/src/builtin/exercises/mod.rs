@@ -105,7 +105,10 @@ trait ExerciseCheck: Default + Send + 'static {
 }
 
 /// A pending operation with its request body, which is `Value::Null` until the request is sent.
-struct PendingOp { invocation: Invocation, request: Value }
+struct PendingOp {
+    invocation: Invocation,
+    request: Value,
+}
 
 /// A completed operation with its request and response bodies. A missing body is `Value::Null`.
 struct CompletedOp<'a> {
@@ -157,24 +160,32 @@ struct CheckContext {
 impl CheckContext {
     /// Returns how much of the interval from `start_ns` to `end_ns` lies after
     /// `timers_reliable_since_ns`. Returns 0 during a fault that affects timers.
-fn reliable_elapsed_ns(&self, start_ns: u64, end_ns: u64) -> u64 {
-if self.timer_faults > 0 { return 0; }
-end_ns.saturating_sub(start_ns.max(self.timers_reliable_since_ns))
-}
+    fn reliable_elapsed_ns(&self, start_ns: u64, end_ns: u64) -> u64 {
+        if self.timer_faults > 0 {
+            return 0;
+        }
+        end_ns.saturating_sub(start_ns.max(self.timers_reliable_since_ns))
+    }
 
-/// Iterates over the request bodies of the pending operations, oldest first.
-fn pending_requests(&self) -> impl Iterator<Item = &Value> {
-self.pending.values().map(|pending| &pending.request)
-}
+    /// Iterates over the request bodies of the pending operations, oldest first.
+    fn pending_requests(&self) -> impl Iterator<Item = &Value> {
+        self.pending.values().map(|pending| &pending.request)
+    }
 
-fn is_node(&self, name: &str) -> bool { self.nodes.iter().any(|node| node == name) }
+    fn is_node(&self, name: &str) -> bool {
+        self.nodes.iter().any(|node| node == name)
+    }
 
-/// Records the body of the latest operation's request, or of an `init`.
-fn on_request(&mut self, message: &MessageEvent) {
-if let Some(latest) = self.pending.values_mut().next_back() && latest.invocation.message == Some(message.id) {
-latest.request = parse_body(&message.body);
-} else if &*message.src == INIT_CLIENT { self.init = parse_body(&message.body); }
-}
+    /// Records the body of the latest operation's request, or of an `init`.
+    fn on_request(&mut self, message: &MessageEvent) {
+        if let Some(latest) = self.pending.values_mut().next_back()
+            && latest.invocation.message == Some(message.id)
+        {
+            latest.request = parse_body(&message.body);
+        } else if &*message.src == INIT_CLIENT {
+            self.init = parse_body(&message.body);
+        }
+    }
 
     /// Returns an integer field of the `init` body, or 0 if it is missing.
     fn init_field(&self, name: &str) -> u64 {
@@ -197,8 +208,13 @@ fn rule_anomaly(summary: String) -> Anomaly {
 /// Returns an anomaly whose evidence is `message`, preceded by the message with the ID `earlier` if
 /// given.
 fn message_anomaly(message: &MessageEvent, earlier: Option<u64>, summary: String) -> Anomaly {
-    let messages = match earlier { Some(earlier) => vec![earlier, message.id], None => vec![message.id] };
-Anomaly { messages,
+    let messages = match earlier {
+        Some(earlier) => vec![earlier, message.id],
+        None => vec![message.id],
+    };
+
+    Anomaly {
+        messages,
         nodes: vec![message.src.to_string()],
         ..rule_anomaly(summary)
     }
@@ -245,15 +261,21 @@ fn new_monitor<C: ExerciseCheck>(setup: &RunSetup<'_>) -> Box<dyn Monitor> {
 }
 
 impl<C: ExerciseCheck> ExerciseMonitor<C> {
-fn on_message(&mut self, message: &MessageEvent) {
-if message.kind == MessageEventKind::Drop { return; }
+    fn on_message(&mut self, message: &MessageEvent) {
+        if message.kind == MessageEventKind::Drop {
+            return;
+        }
 
-let is_from_node = self.run.is_node(&message.src);
-let is_to_node = self.run.is_node(&message.dest);
-if is_from_node && is_to_node && message.is_internal { self.check.on_peer_message(message, &mut self.run); }
-else if message.kind == MessageEventKind::Deliver && !is_to_node { self.response = Some((message.id, Arc::clone(&message.body))); }
-else if message.kind == MessageEventKind::Send && !is_from_node && is_to_node { self.run.on_request(message); }
-}
+        let is_from_node = self.run.is_node(&message.src);
+        let is_to_node = self.run.is_node(&message.dest);
+        if is_from_node && is_to_node && message.is_internal {
+            self.check.on_peer_message(message, &mut self.run);
+        } else if message.kind == MessageEventKind::Deliver && !is_to_node {
+            self.response = Some((message.id, Arc::clone(&message.body)));
+        } else if message.kind == MessageEventKind::Send && !is_from_node && is_to_node {
+            self.run.on_request(message);
+        }
+    }
 }
 
 impl<C: ExerciseCheck> Monitor for ExerciseMonitor<C> {
@@ -276,16 +298,24 @@ impl<C: ExerciseCheck> Monitor for ExerciseMonitor<C> {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        let pending = PendingOp { invocation: op.clone(), request: Value::Null };
-self.run.pending.insert(op.index, pending);
+        let pending = PendingOp {
+            invocation: op.clone(),
+            request: Value::Null,
+        };
+        self.run.pending.insert(op.index, pending);
     }
 
     fn on_complete(&mut self, op: &Operation) {
         let pending = self.run.pending.remove(&op.invocation.index);
-        let response = self.response.take_if(|(id, _)| op.completion.message == Some(*id));
+        let response = self
+            .response
+            .take_if(|(id, _)| op.completion.message == Some(*id));
 
-let call = CompletedOp { op, request: pending.map_or(Value::Null, |pending| pending.request),
-response: response.map_or(Value::Null, |(_, body)| parse_body(&body)) };
+        let call = CompletedOp {
+            op,
+            request: pending.map_or(Value::Null, |pending| pending.request),
+            response: response.map_or(Value::Null, |(_, body)| parse_body(&body)),
+        };
         self.check.on_complete(&call, &mut self.run);
     }
 
@@ -320,6 +350,6 @@ mod tests {
         let text = r#"{"type":"undo","step":2,"reason":"\ud83d"}"#;
         let body = parse_body(serde_json::from_str(text).unwrap());
         assert_eq!(body["type"], "undo");
-assert_eq!(body["step"], 2);
+        assert_eq!(body["step"], 2);
     }
 }

@@ -20,7 +20,9 @@ const MAX_REFILL_PERIOD_NS: u64 = NANOS_PER_SEC + TOLERANCE_NS;
 
 /// The requests that were allowed for one address. Appending and indexing take constant time.
 #[derive(Default)]
-struct GrantLog{ grants: Vec<Grant> }
+struct GrantLog {
+    grants: Vec<Grant>,
+}
 
 #[derive(Clone, Copy)]
 struct Grant {
@@ -33,38 +35,47 @@ struct Grant {
 }
 
 impl GrantLog {
-fn push(&mut self, time_ns: u64, period_ns: u64, run: &CheckContext) {
-let mut grant = Grant { time_ns, due_ns: time_ns, origin: self.grants.len() };
-let rate = run.init_field("rate") as usize;
-if let Some(earlier) = self.nth_latest(rate) && earlier.due_ns + period_ns > time_ns {
-grant.due_ns = earlier.due_ns + period_ns;
-grant.origin = earlier.origin;
-}
-self.grants.push(grant);
-}
+    fn push(&mut self, time_ns: u64, period_ns: u64, run: &CheckContext) {
+        let mut grant = Grant {
+            time_ns,
+            due_ns: time_ns,
+            origin: self.grants.len(),
+        };
+
+        let rate = run.init_field("rate") as usize;
+        if let Some(earlier) = self.nth_latest(rate)
+            && earlier.due_ns + period_ns > time_ns
+        {
+            grant.due_ns = earlier.due_ns + period_ns;
+            grant.origin = earlier.origin;
+        }
+        self.grants.push(grant);
+    }
 
     /// Returns the `count`-th most recent grant, where 1 is the latest.
-fn nth_latest(&self, count: usize) -> Option<Grant> {
-let index = self.grants.len().checked_sub(count)?;
-self.grants.get(index).copied()
-}
+    fn nth_latest(&self, count: usize) -> Option<Grant> {
+        let index = self.grants.len().checked_sub(count)?;
+        self.grants.get(index).copied()
+    }
 
-/// Counts the grants that are at most `span_s` seconds old at `now_ns`.
-fn count_recent(&self, span_s: u64, now_ns: u64) -> usize {
-let is_older = |grant: &Grant| grant.time_ns + span_s * NANOS_PER_SEC < now_ns;
-self.grants.len() - self.grants.partition_point(is_older)
-}
+    /// Counts the grants that are at most `span_s` seconds old at `now_ns`.
+    fn count_recent(&self, span_s: u64, now_ns: u64) -> usize {
+        let is_older = |grant: &Grant| grant.time_ns + span_s * NANOS_PER_SEC < now_ns;
+        self.grants.len() - self.grants.partition_point(is_older)
+    }
 }
 
 fn describe_limit(run: &CheckContext) -> String {
     let rate = run.init_field("rate");
-let burst = run.init_field("burst");
+    let burst = run.init_field("burst");
     format!("{rate} per second with a burst of {burst}")
 }
 
 /// Checks that no address is allowed more requests than its rate and burst permit.
 #[derive(Default)]
-pub(super) struct LimitCheck{ by_address: BTreeMap<String, GrantLog> }
+pub(super) struct LimitCheck {
+    by_address: BTreeMap<String, GrantLog>,
+}
 
 impl ExerciseCheck for LimitCheck {
     const NAME: &str = "limit";
@@ -75,6 +86,7 @@ impl ExerciseCheck for LimitCheck {
         if !call.op.is_ok() {
             return;
         }
+
         run.tested += 1;
         let address = to_plain_string(&call.request["address"]);
         let allowed = self.by_address.entry(address.clone()).or_default();
@@ -85,7 +97,7 @@ impl ExerciseCheck for LimitCheck {
             let count = allowed.grants.len() - grant.origin + 1;
             let span_s = ns_to_secs(call.end_ns() - allowed.grants[grant.origin].time_ns);
             let node = call.node();
-let policy = describe_limit(run);
+            let policy = describe_limit(run);
             run.anomalies.push_with(|| {
                 call.anomaly(format!(
                     "Limit exceeded: {node} allowed {count} requests from {address} within \
@@ -93,8 +105,12 @@ let policy = describe_limit(run);
                 ))
             });
         }
+
         // A request that is still pending may have taken effect before this one.
-        let start_ns = match run.pending.values().next() { Some(oldest) => oldest.invocation.time_ns.min(call.start_ns()), None => call.start_ns() };
+        let start_ns = match run.pending.values().next() {
+            Some(oldest) => oldest.invocation.time_ns.min(call.start_ns()),
+            None => call.start_ns(),
+        };
         allowed.push(start_ns, NANOS_PER_SEC, run);
     }
 
@@ -105,7 +121,9 @@ let policy = describe_limit(run);
 
 /// Checks that a request is rejected only if its address has used up its tokens.
 #[derive(Default)]
-pub(super) struct FairnessCheck{ by_address: BTreeMap<String, GrantLog> }
+pub(super) struct FairnessCheck {
+    by_address: BTreeMap<String, GrantLog>,
+}
 
 impl ExerciseCheck for FairnessCheck {
     const NAME: &str = "fair";
@@ -117,16 +135,19 @@ impl ExerciseCheck for FairnessCheck {
         let allowed = self.by_address.entry(to_plain_string(address)).or_default();
         if !call.op.is_fail() {
             allowed.push(call.end_ns(), MAX_REFILL_PERIOD_NS, run);
-return;
+            return;
         }
         if call.response["type"] != "ask_ok" {
             return;
         }
         run.tested += 1;
-        //BLANK
-// Each pending request may have taken one token.
-let pending_count = run.pending_requests().filter(|request| request["address"] == *address).count();
-let needed = (run.init_field("burst") as usize).saturating_sub(pending_count);
+
+        // Each pending request may have taken one token.
+        let pending_count = run
+            .pending_requests()
+            .filter(|request| request["address"] == *address)
+            .count();
+        let needed = (run.init_field("burst") as usize).saturating_sub(pending_count);
         let is_recent = |grant: Grant| call.start_ns() < grant.due_ns + MAX_REFILL_PERIOD_NS;
         if needed > 0 && !allowed.nth_latest(needed).is_some_and(is_recent) {
             let policy = describe_limit(run);
@@ -142,6 +163,7 @@ fn early_rejection_anomaly(call: &CompletedOp<'_>, allowed: &GrantLog, policy: &
          {policy}. The node had allowed {} in the past second and {} in the past 3 seconds.",
         call.node(),
         to_plain_string(&call.request["address"]),
-        pluralize(allowed.count_recent(1, call.end_ns()), "request"), allowed.count_recent(3, call.end_ns())
+        pluralize(allowed.count_recent(1, call.end_ns()), "request"),
+        allowed.count_recent(3, call.end_ns())
     ))
 }

@@ -26,20 +26,26 @@ impl ExerciseCheck for ClockIncrementCheck {
         if call.op.is_fail() {
             return;
         }
-        //BLANK
-// The clock starts at 0 or 1, and pending events may have happened already.
-let mut before = self.latest.unwrap_or(1);
-for request in run.pending_requests().chain([&call.request]) {
-if let Some(sent) = json_integer(&request["sent"]) { before = before.max(sent); }
-}
-let limit = before.saturating_add(1 + run.pending.len() as i128);
 
-let time = match json_integer(&call.response["time"]) {
-Some(time) if call.op.is_ok() => { run.tested += 1; time }
-// Without a response, assume the latest possible time.
-_ => limit,
-};
-if time > limit {
+        // The clock starts at 0 or 1, and pending events may have happened already.
+        let mut before = self.latest.unwrap_or(1);
+        for request in run.pending_requests().chain([&call.request]) {
+            if let Some(sent) = json_integer(&request["sent"]) {
+                before = before.max(sent);
+            }
+        }
+        let limit = before.saturating_add(1 + run.pending.len() as i128);
+
+        let time = match json_integer(&call.response["time"]) {
+            Some(time) if call.op.is_ok() => {
+                run.tested += 1;
+                time
+            }
+            // Without a response, assume the latest possible time.
+            _ => limit,
+        };
+
+        if time > limit {
             run.anomalies.push_with(|| {
                 call.anomaly(format!(
                     "Clock jump: {} returned time {time}, expected at most {limit}. An event \
@@ -61,22 +67,34 @@ pub(super) struct MembershipCheck {
 }
 
 impl MembershipCheck {
-fn find_violation(&self, call: &CompletedOp<'_>, run: &CheckContext) -> Option<String> {
-let listed: Vec<String> = array_items(&call.response["nodes"]).iter().map(|entry| to_plain_string(&entry["name"])).collect();
+    fn find_violation(&self, call: &CompletedOp<'_>, run: &CheckContext) -> Option<String> {
+        let listed: Vec<String> = array_items(&call.response["nodes"])
+            .iter()
+            .map(|entry| to_plain_string(&entry["name"]))
+            .collect();
 
-for name in &listed {
-let has_sent = self.first_heartbeat_ns.contains_key(name) || run.pending_requests().any(|request| request["name"] == *name);
-if !has_sent { return Some(format!("lists {name}, which has sent no heartbeat")); }
-}
+        for name in &listed {
+            let has_sent = self.first_heartbeat_ns.contains_key(name)
+                || run
+                    .pending_requests()
+                    .any(|request| request["name"] == *name);
+            if !has_sent {
+                return Some(format!("lists {name}, which has sent no heartbeat"));
+            }
+        }
 
-for (name, heard_ns) in &self.first_heartbeat_ns {
-let count = listed.iter().filter(|other| *other == name).count();
-let is_required = heard_ns.is_some_and(|time_ns| time_ns < call.start_ns());
-if count == 0 && is_required { return Some(format!("omits {name}, which has sent a heartbeat")); }
-if count > 1 { return Some(format!("lists {name} {count} times")); }
-}
-None
-}
+        for (name, heard_ns) in &self.first_heartbeat_ns {
+            let count = listed.iter().filter(|other| *other == name).count();
+            let is_required = heard_ns.is_some_and(|time_ns| time_ns < call.start_ns());
+            if count == 0 && is_required {
+                return Some(format!("omits {name}, which has sent a heartbeat"));
+            }
+            if count > 1 {
+                return Some(format!("lists {name} {count} times"));
+            }
+        }
+        None
+    }
 }
 
 impl ExerciseCheck for MembershipCheck {
@@ -87,8 +105,10 @@ impl ExerciseCheck for MembershipCheck {
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
         if call.request["type"] == "heartbeat" {
             let name = to_plain_string(&call.request["name"]);
-let heard_ns = self.first_heartbeat_ns.entry(name).or_default();
-if heard_ns.is_none() && call.op.is_ok() { *heard_ns = Some(call.end_ns()); }
+            let heard_ns = self.first_heartbeat_ns.entry(name).or_default();
+            if heard_ns.is_none() && call.op.is_ok() {
+                *heard_ns = Some(call.end_ns());
+            }
         } else if call.op.is_ok() {
             run.tested += 1;
             if let Some(violation) = self.find_violation(call, run) {
@@ -101,9 +121,11 @@ if heard_ns.is_none() && call.op.is_ok() { *heard_ns = Some(call.end_ns()); }
         }
     }
 
-fn on_kill(&mut self, _: &str) {
-for heard_ns in self.first_heartbeat_ns.values_mut() { *heard_ns = None; }
-}
+    fn on_kill(&mut self, _: &str) {
+        for heard_ns in self.first_heartbeat_ns.values_mut() {
+            *heard_ns = None;
+        }
+    }
 }
 
 /// Minimum number of keys per node for `KeyDistributionCheck` to apply. With fewer, random
@@ -123,10 +145,12 @@ impl ExerciseCheck for KeyDistributionCheck {
     const UNTESTED_REASON: &str = "too few keys were looked up for this number of nodes";
 
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
-        if !call.op.is_ok() { return; }
+        if !call.op.is_ok() {
+            return;
+        }
 
-let owner = to_plain_string(&call.response["node"]);
-if !run.nodes.contains(&owner) {
+        let owner = to_plain_string(&call.response["node"]);
+        if !run.nodes.contains(&owner) {
             let summary = format!(
                 "Unknown owner: {} returned {owner:?}, which is not a node.",
                 call.node()
@@ -140,14 +164,15 @@ if !run.nodes.contains(&owner) {
 
     fn finish(&mut self, run: &mut CheckContext) {
         let keys = self.owners.len();
-let nodes = run.nodes.len();
-if keys < MIN_KEYS_PER_NODE * nodes { return; }
+        let nodes = run.nodes.len();
+        if keys < MIN_KEYS_PER_NODE * nodes {
+            return;
+        }
 
-// These are 1/4 and 5/2 of an equal share.
-let min = keys.div_ceil(4 * nodes);
-let max = 5 * keys / (2 * nodes);
-for node in &run.nodes
-        {
+        // These are 1/4 and 5/2 of an equal share.
+        let min = keys.div_ceil(4 * nodes);
+        let max = 5 * keys / (2 * nodes);
+        for node in &run.nodes {
             run.tested += 1;
             let owned = self.owners.values().filter(|owner| *owner == node).count();
             if !(min..=max).contains(&owned) {
@@ -168,7 +193,9 @@ const MAX_TXNS_PER_COMMIT: u64 = 20;
 
 /// Checks that `two-phase-commit` does not abort nearly all transactions in a run without faults.
 #[derive(Default)]
-pub(super) struct CommitRateCheck { commit_count: u64 }
+pub(super) struct CommitRateCheck {
+    commit_count: u64,
+}
 
 impl ExerciseCheck for CommitRateCheck {
     const NAME: &str = "commits";
@@ -176,15 +203,20 @@ impl ExerciseCheck for CommitRateCheck {
     const UNTESTED_REASON: &str = "no transaction completed";
 
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
-        if !call.op.is_ok() { return; }
-run.tested += 1;
-if call.response["outcome"] == "commit" { self.commit_count += 1; }
+        if !call.op.is_ok() {
+            return;
+        }
+
+        run.tested += 1;
+        if call.response["outcome"] == "commit" {
+            self.commit_count += 1;
+        }
     }
 
     fn finish(&mut self, run: &mut CheckContext) {
         let commits = self.commit_count;
-let total = run.tested;
-if commits < total / MAX_TXNS_PER_COMMIT && !run.is_unreliable {
+        let total = run.tested;
+        if commits < total / MAX_TXNS_PER_COMMIT && !run.is_unreliable {
             run.anomalies.push_with(|| {
                 rule_anomaly(format!(
                     "Too many aborts: {commits} of {total} transactions committed in a run without \

@@ -15,7 +15,9 @@ const MAX_AMOUNT: u64 = 1000;
 /// Checks that steps run in order, that they are undone in reverse order, and that the result is
 /// consistent with them.
 #[derive(Default)]
-pub(super) struct StepOrderCheck{ sagas: BTreeMap<String, SagaState> }
+pub(super) struct StepOrderCheck {
+    sagas: BTreeMap<String, SagaState>,
+}
 
 /// The progress of one saga according to the messages between nodes, as lists of step names.
 #[derive(Default)]
@@ -30,11 +32,15 @@ impl SagaState {
     fn check_order(&self, kind: &str, step: &Value, steps: &[Value]) -> Option<String> {
         let index = steps.iter().position(|other| other == step)?;
         if kind == "do" {
-            let skipped = steps[..index].iter().find(|other| !self.done.contains(other))?;
-return Some(format!("do {step} before {skipped} was done"));
-}
+            let skipped = steps[..index]
+                .iter()
+                .find(|other| !self.done.contains(other))?;
+            return Some(format!("do {step} before {skipped} was done"));
+        }
 
-let not_undone = steps[index + 1..].iter().find(|other| self.done.contains(other) && !self.undone.contains(other))?;
+        let not_undone = steps[index + 1..]
+            .iter()
+            .find(|other| self.done.contains(other) && !self.undone.contains(other))?;
         Some(format!(
             "undo {step} before the later step {not_undone} was undone"
         ))
@@ -53,18 +59,24 @@ let not_undone = steps[index + 1..].iter().find(|other| self.done.contains(other
             return Some(format!("step {step} was undone"));
         }
         let steps = call.request["steps"].as_array()?;
-let missing = steps.iter().find(|step| !self.done.contains(step))?;
-Some(format!("no other node had confirmed step {missing}"))
-}
+        let missing = steps.iter().find(|step| !self.done.contains(step))?;
+        Some(format!("no other node had confirmed step {missing}"))
+    }
 
-/// Returns the reason why a saga with this amount should not have been aborted, if any.
-fn check_abort(&self, amount: u64, run: &CheckContext) -> Option<String> {
-// A coordinator may give up on a node that it cannot reach.
-if run.is_unreliable { return None; }
-if amount <= MAX_AMOUNT { return Some(format!("a charge of {amount} should have succeeded")); }
-if !self.requested.contains(&"charge".into()) { return Some("no other node was asked to run the charge step".to_owned()); }
-None
-}
+    /// Returns the reason why a saga with this amount should not have been aborted, if any.
+    fn check_abort(&self, amount: u64, run: &CheckContext) -> Option<String> {
+        // A coordinator may give up on a node that it cannot reach.
+        if run.is_unreliable {
+            return None;
+        }
+        if amount <= MAX_AMOUNT {
+            return Some(format!("a charge of {amount} should have succeeded"));
+        }
+        if !self.requested.contains(&"charge".into()) {
+            return Some("no other node was asked to run the charge step".to_owned());
+        }
+        None
+    }
 }
 
 impl ExerciseCheck for StepOrderCheck {
@@ -76,12 +88,14 @@ impl ExerciseCheck for StepOrderCheck {
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
         let id = canonical_json(&call.request["saga"]);
         let saga = self.sagas.remove(&id).unwrap_or_default();
-        if !call.op.is_ok() { return; }
+        if !call.op.is_ok() {
+            return;
+        }
 
-run.tested += 1;
-if let Some(reason) = saga.check_result(call, run) {
-let node = call.node();
-let result = to_plain_string(&call.response["result"]);
+        run.tested += 1;
+        if let Some(reason) = saga.check_result(call, run) {
+            let node = call.node();
+            let result = to_plain_string(&call.response["result"]);
             let summary = format!("Wrong result: {node} {result} saga {id}, but {reason}.");
             run.anomalies.push_with(|| call.anomaly(summary));
         }
@@ -91,15 +105,19 @@ let result = to_plain_string(&call.response["result"]);
         if message.kind != MessageEventKind::Send {
             return;
         }
+
         let body = parse_body(&message.body);
         let id = canonical_json(&body["saga"]);
-let step = &body["step"];
-let request = run.pending_requests().find(|request| canonical_json(&request["saga"]) == id);
+        let step = &body["step"];
+        let request = run
+            .pending_requests()
+            .find(|request| canonical_json(&request["saga"]) == id);
         let Some(steps) = request.and_then(|request| request["steps"].as_array()) else {
             return;
         };
+
         let saga = self.sagas.entry(id.clone()).or_default();
-let kind = to_plain_string(&body["type"]);
+        let kind = to_plain_string(&body["type"]);
         let seen = match kind.as_str() {
             "do" => &mut saga.requested,
             "do_ok" => &mut saga.done,
@@ -109,10 +127,11 @@ let kind = to_plain_string(&body["type"]);
         if seen.contains(step) || !steps.contains(step) {
             return;
         }
+
         seen.push(step.clone());
         // After a timeout, a coordinator cannot know which steps were done.
         let must_be_ordered = kind == "do" || (kind == "undo" && !run.is_unreliable);
-if must_be_ordered && let Some(action) = saga.check_order(&kind, step, steps) {
+        if must_be_ordered && let Some(action) = saga.check_order(&kind, step, steps) {
             let summary = format!(
                 "Wrong order: in saga {id}, {} sent a request to {action}.",
                 message.src

@@ -47,30 +47,49 @@ struct KeyCommits {
 }
 
 impl KeyCommits {
-fn on_list(&mut self, listed: Option<u64>, op: &Operation) {
-let first_uncommitted = self.max_requested.map_or(0, |requested| requested.saturating_add(1));
-if let Some(listed) = listed && listed > first_uncommitted {
-self.listed_ahead.entry((self.max_requested, listed)).or_insert_with(|| Witness::from_op(op));
-}
+    fn on_list(&mut self, listed: Option<u64>, op: &Operation) {
+        let first_uncommitted = self
+            .max_requested
+            .map_or(0, |requested| requested.saturating_add(1));
+        if let Some(listed) = listed
+            && listed > first_uncommitted
+        {
+            self.listed_ahead
+                .entry((self.max_requested, listed))
+                .or_insert_with(|| Witness::from_op(op));
+        }
 
-let is_greatest = self.max_listed.as_ref().is_none_or(|(greatest, _)| listed >= *greatest);
-if self.final_commit.is_some() && is_greatest { self.max_listed = Some((listed, Witness::from_op(op))); }
-}
+        let is_greatest = self
+            .max_listed
+            .as_ref()
+            .is_none_or(|(greatest, _)| listed >= *greatest);
+        if self.final_commit.is_some() && is_greatest {
+            self.max_listed = Some((listed, Witness::from_op(op)));
+        }
+    }
 
-fn on_final_commit(&mut self, offset: u64, op: &Operation) {
-let is_lowest = self.final_commit.as_ref().is_none_or(|(lowest, _)| offset < *lowest);
-if is_lowest { self.final_commit = Some((offset, Witness::from_op(op))); }
-}
+    fn on_final_commit(&mut self, offset: u64, op: &Operation) {
+        let is_lowest = self
+            .final_commit
+            .as_ref()
+            .is_none_or(|(lowest, _)| offset < *lowest);
+        if is_lowest {
+            self.final_commit = Some((offset, Witness::from_op(op)));
+        }
+    }
 
     fn find_uncommitted(&self, key: &str, anomalies: &mut AnomalyCollector) {
         for ((requested, listed), response) in &self.listed_ahead {
             let first_uncommitted = requested.map_or(0, |requested| requested + 1);
-let first_skipped = self.messages.range(first_uncommitted..*listed).next();
-let Some((offset, message)) = first_skipped else {
+            let first_skipped = self.messages.range(first_uncommitted..*listed).next();
+            let Some((offset, message)) = first_skipped else {
                 continue;
             };
             anomalies.push_with(|| {
-                let range = match requested { Some(requested) => format!("an offset above {requested}"), None => "any offset".to_owned() };
+                let range = match requested {
+                    Some(requested) => format!("an offset above {requested}"),
+                    None => "any offset".to_owned(),
+                };
                 let text = format!(
                     "Uncommitted offset on key {key:?}: {} listed {listed} as the committed \
                      offset, but no client had committed {range}. A consumer that resumes from the \
@@ -88,15 +107,23 @@ let Some((offset, message)) = first_skipped else {
     /// Returns `true` if no node has listed the final commit. An omitted key counts as offset 0,
     /// because a consumer starts at 0 in both cases.
     fn is_lost(&self) -> bool {
-        let Some((committed, _)) = &self.final_commit else { return false; };
-let Some((listed, _)) = &self.max_listed else { return false; };
-listed.unwrap_or(0) < *committed
+        let Some((committed, _)) = &self.final_commit else {
+            return false;
+        };
+        let Some((listed, _)) = &self.max_listed else {
+            return false;
+        };
+        listed.unwrap_or(0) < *committed
     }
 
     fn lost_commit_anomaly(&self, key: &str) -> Option<Anomaly> {
         let (committed, commit) = self.final_commit.as_ref()?;
-let (listed_offset, response) = self.max_listed.as_ref()?;
-let listed = match listed_offset { Some(offset) => format!("listed {offset}"), None => "omitted the key".to_owned() };
+        let (listed_offset, response) = self.max_listed.as_ref()?;
+        let listed = match listed_offset {
+            Some(offset) => format!("listed {offset}"),
+            None => "omitted the key".to_owned(),
+        };
+
         let text = format!(
             "Lost commit on key {key:?}: {} acknowledged the commit of offset {committed}, but no \
              node ever listed it ({} {listed}). A consumer that takes over the key would process \
@@ -124,28 +151,36 @@ impl Monitor for CommittedOffsetsCheck {
     /// Records a commit when it is invoked, regardless of its outcome, because a failed commit may
     /// have been partly applied.
     fn on_invoke(&mut self, op: &Invocation) {
-        if op.f != COMMIT { return; }
-for (key, offset) in wire::parse_offsets(&op.value) {
+        if op.f != COMMIT {
+            return;
+        }
+
+        for (key, offset) in wire::parse_offsets(&op.value) {
             let commits = self.key_state(key);
             commits.max_requested = commits.max_requested.max(Some(offset));
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        if !op.is_ok() { return; }
+        if !op.is_ok() {
+            return;
+        }
 
-let result = &op.completion.value;
-match op.invocation.f.as_str() {
-SEND => { if let Some(offset) = wire::acked_offset(op) {
-let commits = self.key_state(op_key(&op.invocation));
-commits.messages.insert(offset, Witness::from_op(op));
+        let result = &op.completion.value;
+        match op.invocation.f.as_str() {
+            SEND => {
+                if let Some(offset) = wire::acked_offset(op) {
+                    let commits = self.key_state(op_key(&op.invocation));
+                    commits.messages.insert(offset, Witness::from_op(op));
                 }
             }
             POLL => {
                 for key in wire::keys(result) {
                     let messages = &mut self.key_state(key).messages;
                     for (offset, _) in wire::polled_messages(result, key) {
-                        messages.entry(offset).or_insert_with(|| Witness::from_op(op));
+                        messages
+                            .entry(offset)
+                            .or_insert_with(|| Witness::from_op(op));
                     }
                 }
             }
@@ -176,13 +211,21 @@ commits.messages.insert(offset, Witness::from_op(op));
         for (key, commits) in &self.keys {
             commits.find_uncommitted(key, &mut anomalies);
         }
-        //BLANK
-let mut tested_count = 0;
-if !self.is_interrupted { for (key, commits) in &self.keys {
-if commits.is_lost() && let Some(anomaly) = commits.lost_commit_anomaly(key) { anomalies.push(anomaly); }
-if commits.max_listed.is_some() { tested_count += 1; }
-}}
-//BLANK
+
+        let mut tested_count = 0;
+        if !self.is_interrupted {
+            for (key, commits) in &self.keys {
+                if commits.is_lost()
+                    && let Some(anomaly) = commits.lost_commit_anomaly(key)
+                {
+                    anomalies.push(anomaly);
+                }
+                if commits.max_listed.is_some() {
+                    tested_count += 1;
+                }
+            }
+        }
+
         anomalies
             .into_result(
                 CHECK_NAME,

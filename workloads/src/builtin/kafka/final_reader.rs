@@ -32,19 +32,26 @@ struct Cursor {
 
 impl Cursor {
     fn is_at_end(&self) -> bool {
-        self.polled.is_some() && self.polled >= self.extent.max_acked_offset }
+        self.polled.is_some() && self.polled >= self.extent.max_acked_offset
+    }
 
-/// Returns the offset to commit.
-fn last_offset(&self) -> u64 { self.polled.unwrap_or(0) }
+    /// Returns the offset to commit.
+    fn last_offset(&self) -> u64 {
+        self.polled.unwrap_or(0)
+    }
 
-/// Returns the offset from which to poll.
-fn next_offset(&self) -> u64 { self.polled.map_or(0, |last| last.saturating_add(1)) }
+    /// Returns the offset from which to poll.
+    fn next_offset(&self) -> u64 {
+        self.polled.map_or(0, |last| last.saturating_add(1))
+    }
 }
 
 fn offsets_by_key(cursors: &[Cursor], offset: fn(&Cursor) -> u64) -> Offsets {
-let mut offsets = Offsets::new();
-for cursor in cursors { offsets.insert(cursor.key.clone(), offset(cursor)); }
-offsets
+    let mut offsets = Offsets::new();
+    for cursor in cursors {
+        offsets.insert(cursor.key.clone(), offset(cursor));
+    }
+    offsets
 }
 
 /// Reads all logs, a few at a time. If the node lags behind on a log, that log is resumed from the
@@ -69,6 +76,7 @@ impl FinalReader {
             extent: *extent,
             polled: None,
         };
+
         Self {
             waiting: Vec::new(),
             polling: Vec::new(),
@@ -87,21 +95,27 @@ impl FinalReader {
         if !self.listing.is_empty() {
             return Some(wire::list_op(self.listing.iter().map(|cursor| &cursor.key)));
         }
+
         while self.polling.len() + self.committing.len() < MAX_KEYS_PER_REQUEST
             && let Some(cursor) = self.waiting.pop()
         {
-            if cursor.is_at_end() { self.committing.push(cursor); } else { self.polling.push(cursor); }
-}
+            if cursor.is_at_end() {
+                self.committing.push(cursor);
+            } else {
+                self.polling.push(cursor);
+            }
+        }
 
-if !self.committing.is_empty() {
-let offsets = offsets_by_key(&self.committing, Cursor::last_offset);
-return Some(wire::commit_op(&offsets));
-}
-if !self.polling.is_empty() {
-let offsets = offsets_by_key(&self.polling, Cursor::next_offset);
-return Some(wire::poll_op(&offsets));
-}
-None
+        if !self.committing.is_empty() {
+            let offsets = offsets_by_key(&self.committing, Cursor::last_offset);
+            return Some(wire::commit_op(&offsets));
+        }
+
+        if !self.polling.is_empty() {
+            let offsets = offsets_by_key(&self.polling, Cursor::next_offset);
+            return Some(wire::poll_op(&offsets));
+        }
+        None
     }
 
     /// Handles the result of the last operation, whose function was `f`.
@@ -115,9 +129,11 @@ None
             COMMIT => self.listing.append(&mut self.committing),
             _ => {
                 for cursor in self.listing.drain(..) {
-let listed = result[&cursor.key].as_u64().unwrap_or(0);
-if listed < cursor.last_offset() { self.deferred.push(cursor); }
-}
+                    let listed = result[&cursor.key].as_u64().unwrap_or(0);
+                    if listed < cursor.last_offset() {
+                        self.deferred.push(cursor);
+                    }
+                }
             }
         }
     }
@@ -126,9 +142,12 @@ if listed < cursor.last_offset() { self.deferred.push(cursor); }
         let last = wire::max_polled_offset(polled, &cursor.key);
         if last <= cursor.polled {
             // Retry in the next pass only if some send was acknowledged.
-            if cursor.extent.max_acked_offset.is_some() { self.deferred.push(cursor); }
+            if cursor.extent.max_acked_offset.is_some() {
+                self.deferred.push(cursor);
+            }
             return;
         }
+
         cursor.polled = last;
         cursor.extent.send_count = cursor.extent.send_count.saturating_sub(1);
         if cursor.is_at_end() {
@@ -145,6 +164,7 @@ if listed < cursor.last_offset() { self.deferred.push(cursor); }
         if let Some(current) = stages.iter_mut().find(|stage| !stage.is_empty()) {
             self.deferred.append(current);
         }
+
         if error.code.is_none() {
             for stage in stages {
                 self.deferred.append(stage);

@@ -1,7 +1,7 @@
 //! Generates `kafka` operations. Clients send messages, get keys assigned, poll those keys and
 //! commit the polled offsets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::OpError;
 use protocol::{Expected, Reply};
@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::MAX_KEYS_PER_REQUEST;
 use super::final_reader::{FinalReader, LogExtent};
 use super::wire::{self, LIST, Offsets, POLL, SEND};
+use crate::builtin::op_fields::key_str;
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup};
 use crate::client::key_pool::KeyPool;
 use crate::client::values::ValueGenerator;
@@ -64,19 +65,19 @@ impl Consumer {
     /// Replaces the assignment with `keys`. A key that was already assigned keeps its position, and
     /// a new one starts at its `committed` offset.
     fn assign(&mut self, keys: &Value, committed: &Value) {
-        let position = |key: &str| {
-            let own = self.positions.get(key).copied();
-            (key.to_owned(), own.or(committed[key].as_u64()).unwrap_or(0))
-        };
-        self.positions = wire::keys(keys).map(position).collect();
+        let old_positions = std::mem::take(&mut self.positions);
+        for key in wire::keys(keys) {
+            let position = match old_positions.get(key) {
+                Some(&position) => position,
+                None => committed[key].as_u64().unwrap_or(0),
+            };
+            self.positions.insert(key.to_owned(), position);
+        }
     }
 
     fn advance(&mut self, polled: &Value) {
         for (key, position) in &mut self.positions {
-            if let Some(last) = wire::polled_messages(polled, key)
-                .map(|(offset, _)| offset)
-                .max()
-            {
+            if let Some(last) = wire::max_polled_offset(polled, key) {
                 *position = last.saturating_add(1).max(*position);
                 self.to_commit.insert(key.clone(), last);
             }
@@ -90,6 +91,7 @@ impl Generator for KafkaGenerator {
         if !consumer.to_commit.is_empty() {
             return Some(wire::commit_op(&std::mem::take(&mut consumer.to_commit)));
         }
+
         if random.random_ratio(1, 2) {
             let key = self.pool.sample_write_key(random).to_string();
             // Maelstrom never sends 0, and some programs use it to mean "no message".
@@ -97,16 +99,22 @@ impl Generator for KafkaGenerator {
             self.logs.entry(key).or_default().send_count += 1;
             return Some(op);
         }
+
         // The other half of the sampled operations are sends, so the probability is doubled here.
-        if !random.random_ratio(2, ASSIGN_ONE_IN) && !consumer.positions.is_empty() {
+        let is_reassigned = random.random_ratio(2, ASSIGN_ONE_IN);
+        if !is_reassigned && !consumer.positions.is_empty() {
             return Some(wire::poll_op(&consumer.positions));
         }
+
         if random.random_ratio(1, CRASH_ONE_IN) {
             consumer.positions.clear();
         }
-        let keys =
-            (0..MAX_KEYS_PER_REQUEST).map(|_| (self.pool.sample_read_key(random).to_string(), 0));
-        Some(wire::list_op(keys.collect::<Offsets>().keys()))
+
+        let mut keys = BTreeSet::new();
+        for _ in 0..MAX_KEYS_PER_REQUEST {
+            keys.insert(self.pool.sample_read_key(random).to_string());
+        }
+        Some(wire::list_op(keys.iter()))
     }
 
     fn next_final_op(
@@ -118,6 +126,7 @@ impl Generator for KafkaGenerator {
         if self.readers.is_empty() {
             self.readers = vec![FinalReader::new(&self.logs); self.reader_count];
         }
+
         let reader = self.readers.get_mut(process.slot)?;
         if round == 0 {
             reader.start_pass();
@@ -136,10 +145,11 @@ impl Generator for KafkaGenerator {
             reader.on_result(&op.f, &result);
             return Ok(result);
         }
+
         let consumer = &mut self.consumers[process.slot];
         match op.f.as_str() {
             SEND => {
-                if let Some(log) = self.logs.get_mut(wire::key_str(op.key.as_ref())) {
+                if let Some(log) = self.logs.get_mut(key_str(op.key.as_ref())) {
                     log.max_acked_offset = log.max_acked_offset.max(result[0].as_u64());
                 }
             }

@@ -30,35 +30,43 @@ fn get_or_create_log<'a>(logs: &'a mut BTreeMap<String, KeyLog>, key: &str) -> &
 }
 
 impl LogCheck {
-fn on_send(&mut self, op: &Operation) {
-let log = get_or_create_log(&mut self.logs, op_key(&op.invocation));
-let message = canonical_json(&op.invocation.value);
-let witness = Witness::from_op(op);
+    fn on_send(&mut self, op: &Operation) {
+        let log = get_or_create_log(&mut self.logs, op_key(&op.invocation));
+        let message = canonical_json(&op.invocation.value);
+        let witness = Witness::from_op(op);
 
-if let Some(offset) = wire::acked_offset(op) {
-let process = op.invocation.process;
-log.on_send_ok(process, (offset, &message), &witness, &mut self.anomalies);
-} else if op.is_fail() { log.on_send_fail(&message, &witness); }
-}
+        if let Some(offset) = wire::acked_offset(op) {
+            let process = op.invocation.process;
+            log.on_send_ok(process, (offset, &message), &witness, &mut self.anomalies);
+        } else if op.is_fail() {
+            log.on_send_fail(&message, &witness);
+        }
+    }
 
-fn on_poll(&mut self, op: &Operation) {
-let start_offsets = &op.invocation.value;
-let result = &op.completion.value;
-let witness = Witness::from_op(op);
+    fn on_poll(&mut self, op: &Operation) {
+        let start_offsets = &op.invocation.value;
+        let result = &op.completion.value;
+        let witness = Witness::from_op(op);
 
-for key in wire::keys(result) {
-let from = start_offsets[key].as_u64().unwrap_or(0);
-let messages: Vec<_> = wire::polled_messages(result, key).map(|(offset, message)| (offset, canonical_json(message))).collect();
-self.polled_count += messages.len() as u64;
-let log = get_or_create_log(&mut self.logs, key);
-log.on_poll(from, &messages, &witness, &mut self.anomalies);
-}
+        for key in wire::keys(result) {
+            let from = start_offsets[key].as_u64().unwrap_or(0);
+            let messages: Vec<_> = wire::polled_messages(result, key)
+                .map(|(offset, message)| (offset, canonical_json(message)))
+                .collect();
+            self.polled_count += messages.len() as u64;
+            let log = get_or_create_log(&mut self.logs, key);
+            log.on_poll(from, &messages, &witness, &mut self.anomalies);
+        }
 
-if op.invocation.is_final { for key in wire::keys(start_offsets) {
-let last_offset = wire::polled_messages(result, key).last().map(|(offset, _)| offset);
-get_or_create_log(&mut self.logs, key).on_final_poll(last_offset, &witness);
-}}
-}
+        if op.invocation.is_final {
+            for key in wire::keys(start_offsets) {
+                let last_offset = wire::polled_messages(result, key)
+                    .last()
+                    .map(|(offset, _)| offset);
+                get_or_create_log(&mut self.logs, key).on_final_poll(last_offset, &witness);
+            }
+        }
+    }
 }
 
 impl Monitor for LogCheck {
@@ -73,9 +81,13 @@ impl Monitor for LogCheck {
         }
     }
 
-fn on_complete(&mut self, op: &Operation) {
-match op.invocation.f.as_str() { SEND => self.on_send(op), POLL if op.is_ok() => self.on_poll(op), _ => {} }
-}
+    fn on_complete(&mut self, op: &Operation) {
+        match op.invocation.f.as_str() {
+            SEND => self.on_send(op),
+            POLL if op.is_ok() => self.on_poll(op),
+            _ => {}
+        }
+    }
 
     fn on_interrupt(&mut self) {
         self.is_interrupted = true;
@@ -94,11 +106,18 @@ match op.invocation.f.as_str() { SEND => self.on_send(op), POLL if op.is_ok() =>
         for log in self.logs.values() {
             log.find_aborted_and_skipped(&mut anomalies);
         }
-        if !self.is_interrupted { for log in self.logs.values() { log.find_unpolled(&mut anomalies); } }
+
+        if !self.is_interrupted {
+            for log in self.logs.values() {
+                log.find_unpolled(&mut anomalies);
+            }
+        }
+
         if anomalies.is_empty() && !self.has_converged() {
             let reason = "No anomaly was found, but the final polls did not reach every message.";
             return CheckResult::unknown(CHECK_NAME, reason);
         }
+
         let pass_summary = "Every acknowledged message was polled in order, at exactly one offset.";
         anomalies
             .into_result(CHECK_NAME, pass_summary)

@@ -7,6 +7,7 @@ use checker::json_integer;
 use protocol::{Expected, Reply, Request, Shape, number};
 use serde_json::{Map, Value, json};
 
+use crate::builtin::op_fields::array_items;
 use crate::client::generator::GeneratedOp;
 
 pub(super) const SEND: &str = "send";
@@ -29,19 +30,19 @@ pub(super) fn send_op(key: &str, message: u64) -> GeneratedOp {
 }
 
 pub(super) fn poll_op(from: &Offsets) -> GeneratedOp {
-    multi_key_op([POLL, "poll_ok"], "offsets", json!(from))
+    multi_key_op(POLL, "poll_ok", "offsets", json!(from))
 }
 
 pub(super) fn commit_op(up_to: &Offsets) -> GeneratedOp {
-    multi_key_op([COMMIT, "commit_offsets_ok"], "offsets", json!(up_to))
+    multi_key_op(COMMIT, "commit_offsets_ok", "offsets", json!(up_to))
 }
 
 pub(super) fn list_op<'a>(keys: impl Iterator<Item = &'a String>) -> GeneratedOp {
     let keys = keys.map(String::as_str).collect();
-    multi_key_op([LIST, "list_committed_offsets_ok"], "keys", keys)
+    multi_key_op(LIST, "list_committed_offsets_ok", "keys", keys)
 }
 
-fn multi_key_op([f, reply_kind]: [&'static str; 2], field: &str, value: Value) -> GeneratedOp {
+fn multi_key_op(f: &str, reply_kind: &str, field: &str, value: Value) -> GeneratedOp {
     GeneratedOp {
         f: f.into(),
         key: None,
@@ -59,37 +60,44 @@ fn multi_key_op([f, reply_kind]: [&'static str; 2], field: &str, value: Value) -
 ///
 /// If the response is malformed, returns the requirement that it does not meet.
 pub(super) fn parse_result(op: &GeneratedOp, reply: &Reply) -> Result<Value, Expected> {
-    let mut result = Map::new();
     match op.f.as_str() {
         SEND => {
-            return Ok(json!([
-                reply.get_integer("offset", number::to_u64)?,
-                op.value
-            ]));
+            let offset = reply.get_integer("offset", number::to_u64)?;
+            Ok(json!([offset, op.value]))
         }
-        POLL => {
-            for (key, pairs) in reply.get_map("msgs")?.filter(|(_, pairs)| !pairs.is_null()) {
-                let all = pairs.as_array();
-                let all = all.filter(|all| all.iter().all(|item| parse_pair(item).is_some()));
-                let expected = || Shape::MessagesPerKey.in_field("msgs");
-                if !all.ok_or_else(expected)?.is_empty() {
-                    result.insert(key.clone(), pairs.clone());
-                }
+        POLL => parse_poll_result(reply),
+        LIST => parse_list_result(reply),
+        _ => Ok(op.value.clone()),
+    }
+}
+
+fn parse_poll_result(reply: &Reply) -> Result<Value, Expected> {
+    let mut result = Map::new();
+    for (key, messages) in reply.get_map("msgs")? {
+        match messages {
+            Value::Null => {}
+            Value::Array(pairs) if pairs.is_empty() => {}
+            Value::Array(pairs) if pairs.iter().all(|pair| parse_pair(pair).is_some()) => {
+                result.insert(key.clone(), messages.clone());
             }
+            _ => return Err(Shape::MessagesPerKey.in_field("msgs")),
         }
-        LIST => {
-            for (key, offset) in reply
-                .get_map("offsets")?
-                .filter(|(_, value)| !value.is_null())
-            {
-                let offset =
-                    json_integer(offset).ok_or_else(|| Shape::IntegerPerKey.in_field("offsets"))?;
-                if let Ok(offset) = u64::try_from(offset) {
-                    result.insert(key.clone(), offset.into());
-                }
-            }
+    }
+    Ok(result.into())
+}
+
+fn parse_list_result(reply: &Reply) -> Result<Value, Expected> {
+    let mut result = Map::new();
+    for (key, value) in reply.get_map("offsets")? {
+        if value.is_null() {
+            continue;
         }
-        _ => return Ok(op.value.clone()),
+        let Some(integer) = json_integer(value) else {
+            return Err(Shape::IntegerPerKey.in_field("offsets"));
+        };
+        if let Ok(offset) = u64::try_from(integer) {
+            result.insert(key.clone(), offset.into());
+        }
     }
     Ok(result.into())
 }
@@ -104,8 +112,11 @@ pub(super) fn parse_pair(pair: &Value) -> Option<(u64, &Value)> {
 
 /// Iterates over the entries of a `{key: offset}` object.
 pub(super) fn parse_offsets(map: &Value) -> impl Iterator<Item = (&str, u64)> {
-    let all = map.as_object().into_iter().flatten();
-    all.filter_map(|(key, offset)| Some((key.as_str(), number::to_u64(offset)?)))
+    let entries = map.as_object().into_iter().flatten();
+    entries.filter_map(|(key, value)| {
+        let offset = number::to_u64(value)?;
+        Some((key.as_str(), offset))
+    })
 }
 
 /// Iterates over the `(offset, message)` pairs for `key` in the result of a poll.
@@ -113,25 +124,26 @@ pub(super) fn polled_messages<'a>(
     result: &'a Value,
     key: &str,
 ) -> impl Iterator<Item = (u64, &'a Value)> + use<'a> {
-    let all = result[key].as_array().into_iter().flatten();
-    all.filter_map(parse_pair)
+    array_items(&result[key]).iter().filter_map(parse_pair)
+}
+
+/// Returns the greatest offset for `key` in the result of a poll.
+pub(super) fn max_polled_offset(result: &Value, key: &str) -> Option<u64> {
+    polled_messages(result, key).map(|(offset, _)| offset).max()
 }
 
 /// Iterates over the keys of either a `[key, ...]` array or a `{key: ...}` object.
 pub(super) fn keys(value: &Value) -> impl Iterator<Item = &str> {
-    let listed = value.as_array().into_iter().flatten();
-    let mapped = value.as_object().into_iter().flat_map(Map::keys);
-    let listed = listed.filter_map(Value::as_str);
-    listed.chain(mapped.map(String::as_str))
+    let array_keys = array_items(value).iter().filter_map(Value::as_str);
+    let object_keys = value.as_object().into_iter().flat_map(Map::keys);
+    array_keys.chain(object_keys.map(String::as_str))
 }
 
-/// Returns the key of a send as a string, or an empty string if it is missing.
-pub(super) fn key_str(key: Option<&Value>) -> &str {
-    key.and_then(Value::as_str).unwrap_or_default()
-}
-
-/// Returns the key, offset and message of an acknowledged send.
-pub(super) fn parse_acked_send(op: &Operation) -> Option<(&str, u64, &Value)> {
-    let (offset, message) = parse_pair(&op.completion.value).filter(|_| op.is_ok())?;
-    Some((key_str(op.invocation.key.as_ref()), offset, message))
+/// Returns the offset of a send, if it was acknowledged.
+pub(super) fn acked_offset(op: &Operation) -> Option<u64> {
+    if !op.is_ok() {
+        return None;
+    }
+    let (offset, _) = parse_pair(&op.completion.value)?;
+    Some(offset)
 }

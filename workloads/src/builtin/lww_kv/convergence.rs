@@ -12,8 +12,8 @@ use serde_json::json;
 use super::entry::Entry;
 use super::keys::is_tie_key;
 use super::write_tracker::{merge_entries, response_entry};
-use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, error_code, op_key};
 use crate::builtin::final_state::{FinalState, Findings, Version};
+use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, error_code, op_key};
 use crate::monitor::Monitor;
 
 /// Checks each key that has an acknowledged entry as an eventually consistent `lww-register`.
@@ -21,13 +21,16 @@ use crate::monitor::Monitor;
 pub(super) struct ConvergenceCheck {
     state: FinalState<Entry>,
     /// The acknowledged writes of each checked key. The list is empty if only merges wrote the key.
-writes: BTreeMap<String, Vec<Write>>, }
+    writes: BTreeMap<String, Vec<Write>>,
+}
 
 /// An acknowledged write.
 #[derive(Debug)]
-struct Write { entry: Entry,
-/// The history indices from its invocation to its completion.
-span: Range<u64> }
+struct Write {
+    entry: Entry,
+    /// The history indices from its invocation to its completion.
+    span: Range<u64>,
+}
 
 impl Version for Entry {
     const MODEL: ModelKind = ModelKind::LwwRegister;
@@ -67,7 +70,11 @@ impl ConvergenceCheck {
             timestamps.sort_unstable();
             let encode = |entry: &Entry| {
                 let rank = timestamps.partition_point(|ts| **ts < entry.ts);
-if with_ties || !is_tie_key(key) { json!([entry.value(), rank]) } else { json!([null, rank]) }
+                if with_ties || !is_tie_key(key) {
+                    json!([entry.value(), rank])
+                } else {
+                    json!([null, rank])
+                }
             };
             self.state.check(key, encode, &mut findings);
         }
@@ -79,35 +86,53 @@ if with_ties || !is_tie_key(key) { json!([entry.value(), rank]) } else { json!([
     fn count_lost_later_writes(&self, key: &str) -> Option<usize> {
         let winner = self.state.versions(key).max_by_key(|entry| &entry.ts)?;
         let writes = self.writes.get(key)?;
-let winner_end = writes.iter().filter(|write| write.entry.is_same_write(winner)).map(|write| write.span.end).min()?;
+        let winner_end = writes
+            .iter()
+            .filter(|write| write.entry.is_same_write(winner))
+            .map(|write| write.span.end)
+            .min()?;
 
-let lost_count = writes.iter().filter(|write| write.span.start > winner_end && write.entry.ts < winner.ts).count();
-Some(lost_count)
-}
+        let lost_count = writes
+            .iter()
+            .filter(|write| write.span.start > winner_end && write.entry.ts < winner.ts)
+            .count();
+        Some(lost_count)
+    }
 
-fn on_acknowledged_write(&mut self, op: &Operation) {
-let Some(entry) = response_entry(op) else { return; };
-let key = op_key(&op.invocation);
-let write = Write { entry: entry.clone(), span: op.invocation.index..op.completion.index };
-self.writes.entry(key.to_owned()).or_default().push(write);
-self.state.push_update(key, op, entry);
-}
+    fn on_acknowledged_write(&mut self, op: &Operation) {
+        let Some(entry) = response_entry(op) else {
+            return;
+        };
 
-fn on_merge(&mut self, op: &Operation) {
-if op.invocation.is_final { self.state.set_excluded(&op.invocation.node, !op.is_ok()); }
-if !op.is_ok() { return; }
+        let key = op_key(&op.invocation);
+        let write = Write {
+            entry: entry.clone(),
+            span: op.invocation.index..op.completion.index,
+        };
+        self.writes.entry(key.to_owned()).or_default().push(write);
+        self.state.push_update(key, op, entry);
+    }
 
-for (key, entry) in merge_entries(&op.invocation) {
-self.writes.entry(key.to_owned()).or_default();
-self.state.push_update(key, op, entry);
-}}
+    fn on_merge(&mut self, op: &Operation) {
+        if op.invocation.is_final {
+            self.state.set_excluded(&op.invocation.node, !op.is_ok());
+        }
+        if !op.is_ok() {
+            return;
+        }
 
-fn on_final_read(&mut self, op: &Operation) {
-// Error 20 (key does not exist) also reveals the node's state.
-let reveals_state = op.is_ok() || error_code(op) == Some(KEY_DOES_NOT_EXIST);
-let entries = reveals_state.then(|| Vec::from_iter(response_entry(op)));
-self.state.set_read(op_key(&op.invocation), op, entries);
-}
+        for (key, entry) in merge_entries(&op.invocation) {
+            self.writes.entry(key.to_owned()).or_default();
+            self.state.push_update(key, op, entry);
+        }
+    }
+
+    fn on_final_read(&mut self, op: &Operation) {
+        // Error 20 (key does not exist) also reveals the node's state.
+        let reveals_state = op.is_ok() || error_code(op) == Some(KEY_DOES_NOT_EXIST);
+        let entries = reveals_state.then(|| Vec::from_iter(response_entry(op)));
+        self.state.set_read(op_key(&op.invocation), op, entries);
+    }
 }
 
 impl Monitor for ConvergenceCheck {
@@ -115,13 +140,14 @@ impl Monitor for ConvergenceCheck {
         "convergence"
     }
 
-fn on_complete(&mut self, op: &Operation) {
-match op.invocation.f.as_str() {
-"write" if op.is_ok() => self.on_acknowledged_write(op),
-"kv_merge" => self.on_merge(op),
-"kv_read" if op.invocation.is_final => self.on_final_read(op),
-_ => {}
-}}
+    fn on_complete(&mut self, op: &Operation) {
+        match op.invocation.f.as_str() {
+            "write" if op.is_ok() => self.on_acknowledged_write(op),
+            "kv_merge" => self.on_merge(op),
+            "kv_read" if op.invocation.is_final => self.on_final_read(op),
+            _ => {}
+        }
+    }
 
     fn has_converged(&self) -> bool {
         self.check(true).has_converged()
@@ -130,8 +156,12 @@ _ => {}
     fn finish(&mut self) -> CheckResult {
         let keys = self.writes.len();
         let writes: usize = self.writes.values().map(Vec::len).sum();
-        let lost_writes: usize = self.writes.keys().filter_map(|key| self.count_lost_later_writes(key)).sum();
-//BLANK
+        let lost_writes: usize = self
+            .writes
+            .keys()
+            .filter_map(|key| self.count_lost_later_writes(key))
+            .sum();
+
         let pass_summary =
             format!("All nodes converged on the newest entry of every key ({keys} in total).");
         self.check(false)
@@ -142,4 +172,3 @@ _ => {}
             .with_stat("lost_later_writes", lost_writes)
     }
 }
-

@@ -77,9 +77,11 @@ impl Entry {
     }
 
     /// Like [`Entry::from_fields`], for JSON that may not be an object.
-pub(super) fn from_json(json: &Value) -> Option<Self> { json.as_object().and_then(Self::from_fields) }
+    pub(super) fn from_json(json: &Value) -> Option<Self> {
+        json.as_object().and_then(Self::from_fields)
+    }
 
-/// Returns the `value` field, or null if it is missing.
+    /// Returns the `value` field, or null if it is missing.
     pub(super) fn value(&self) -> &Value {
         self.fields.get("value").unwrap_or(&Value::Null)
     }

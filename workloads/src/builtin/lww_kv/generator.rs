@@ -1,15 +1,16 @@
 //! Generates `lww-kv` operations. Clients write, read, and relay entries between nodes through
 //! merges.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use checker::history::OpError;
 use protocol::{Expected, Reply, Request, Shape, number};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::entry::{Entry, Timestamp};
 use super::keys::{Keys, MAIN_PHASE_TIE_KEY_COUNT, TIE_KEY_COUNT};
 use super::pool::EntryPool;
+use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, key_str};
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
 use crate::client::rounds::{ClientQueues, RoundScheduler};
 use crate::client::values::ValueGenerator;
@@ -108,8 +109,10 @@ impl LwwKvGenerator {
     /// Returns `true` if an entry for `key` may be relayed to `node`. A tie key is relayed only to
     /// nodes that have already been sent a merge for it.
     fn can_relay_to(&self, node: usize, key: &str) -> bool {
-        let tie = self.keys.ties.iter().position(|tie| tie == key);
-        tie.is_none_or(|tie| self.tie_merge_counts.contains_key(&(tie, node)))
+        match self.keys.ties.iter().position(|tie_key| tie_key == key) {
+            Some(tie) => self.tie_merge_counts.contains_key(&(tie, node)),
+            None => true,
+        }
     }
 
     /// Generates a merge of a client-created entry, for a key that only merges write. The
@@ -127,9 +130,10 @@ impl LwwKvGenerator {
         let key = sample_key(&self.keys.merge_only, random).to_owned();
         // Repeat a value sometimes: a merge must adopt a newer timestamp even if the value is
         // unchanged.
-        let value = match random.random_ratio(1, 3) {
-            true => "repeated".to_owned(),
-            false => self.values.next_string(slot, &key),
+        let value = if random.random_ratio(1, 3) {
+            "repeated".to_owned()
+        } else {
+            self.values.next_string(slot, &key)
         };
         let entry = Entry::new(&value, ts);
         merge_op(Map::from_iter([(key, entry.fields.into())]))
@@ -145,13 +149,14 @@ impl LwwKvGenerator {
         let tie = random.below(MAIN_PHASE_TIE_KEY_COUNT as u64) as usize;
         self.get_or_create_tie_pair(tie)?;
         let merge_count = self.tie_merge_counts.entry((tie, node)).or_default();
-        let which = match *merge_count {
+        let side = match *merge_count {
             0 => (node + tie) % 2,
             1 => (node + tie + 1) % 2,
             _ => random.below(2) as usize,
         };
+
         *merge_count += 1;
-        let entry = self.tie_pairs.get(&tie)?[which].fields.clone();
+        let entry = self.tie_pairs.get(&tie)?[side].fields.clone();
         let key = self.keys.ties[tie].clone();
         Some(merge_op(Map::from_iter([(key, entry.into())])))
     }
@@ -160,10 +165,8 @@ impl LwwKvGenerator {
     /// cannot yet supply the extra fields that make them appear to come from different nodes.
     fn get_or_create_tie_pair(&mut self, tie: usize) -> Option<&[Entry; 2]> {
         if !self.tie_pairs.contains_key(&tie) {
-            let pair = new_tie_pair(
-                tie,
-                self.pool.extra_fields_for_two_writers(self.node_count)?,
-            );
+            let [left, right] = self.pool.extra_fields_for_two_writers(self.node_count)?;
+            let pair = [tie_entry(tie, "left", left), tie_entry(tie, "right", right)];
             self.tie_pairs.insert(tie, pair);
         }
         self.tie_pairs.get(&tie)
@@ -197,7 +200,7 @@ impl LwwKvGenerator {
 
     /// Returns a merge of tied entries that all nodes receive simultaneously, so that replication
     /// cannot deliver one entry of a pair before the client delivers the other.
-    fn simultaneous_tie_merge<C: FromIterator<FinalOp>>(&mut self, node: usize) -> C {
+    fn simultaneous_tie_merge(&mut self, node: usize) -> VecDeque<FinalOp> {
         let mut entries = Map::new();
         for tie in MAIN_PHASE_TIE_KEY_COUNT..TIE_KEY_COUNT {
             if let Some(pair) = self.get_or_create_tie_pair(tie) {
@@ -205,30 +208,37 @@ impl LwwKvGenerator {
                 entries.insert(self.keys.ties[tie].clone(), entry.into());
             }
         }
-        let merge = (!entries.is_empty()).then_some(FinalOp::Merge(entries));
-        merge.into_iter().collect()
+        if entries.is_empty() {
+            return VecDeque::new();
+        }
+        VecDeque::from([FinalOp::Merge(entries)])
     }
 
-    fn final_keys(&self) -> impl Iterator<Item = &String> {
-        let drawn = self.keys.all().filter(|_| self.scripted_keys.is_empty());
-        drawn.chain(&self.scripted_keys)
+    fn final_keys(&self) -> Vec<String> {
+        if self.scripted_keys.is_empty() {
+            self.keys.all().cloned().collect()
+        } else {
+            self.scripted_keys.iter().cloned().collect()
+        }
     }
 
-    fn read_all<C: FromIterator<FinalOp>>(&self) -> C {
-        self.final_keys().cloned().map(FinalOp::Read).collect()
+    fn read_all(&self) -> VecDeque<FinalOp> {
+        self.final_keys().into_iter().map(FinalOp::Read).collect()
     }
 
     /// Returns the merges that give `node` all the newest entries that it did not return. Tied
     /// entries need separate merges, because a merge has one entry per key.
-    fn catch_up_merges<C: FromIterator<FinalOp>>(&self, node: usize) -> C {
+    fn catch_up_merges(&self, node: usize) -> VecDeque<FinalOp> {
         let mut merges: Vec<Map<String, Value>> = Vec::new();
         for key in self.final_keys() {
             let current = self
                 .final_reads
                 .get(&(node, key.clone()))
                 .and_then(Option::as_ref);
-            let missing = self.pool.newest(key).iter();
-            let missing = missing
+            let missing = self
+                .pool
+                .newest(&key)
+                .iter()
                 .filter(|entry| !current.is_some_and(|current| current.is_same_write(entry)));
             for (layer, entry) in missing.enumerate() {
                 if merges.len() == layer {
@@ -253,10 +263,13 @@ impl Generator for LwwKvGenerator {
             61..70 => self.generate_tie_merge(process.node, random),
             _ => None,
         };
-        Some(
-            generated
-                .unwrap_or_else(|| write_op(&key, &self.values.next_string(process.slot, &key))),
-        )
+        if generated.is_some() {
+            return generated;
+        }
+
+        // A write also takes the place of a merge that has nothing to send yet.
+        let value = self.values.next_string(process.slot, &key);
+        Some(write_op(&key, &value))
     }
 
     fn scripted_op(
@@ -265,18 +278,30 @@ impl Generator for LwwKvGenerator {
         request: &Request,
     ) -> Result<GeneratedOp, ScriptError> {
         let field = |name| request.body.get(name).unwrap_or(&Value::Null);
-        let is_entry = |it: &Value| it.as_object().and_then(Entry::from_fields).is_some();
+        let string_field = |name| field(name).as_str().ok_or(ScriptError::UnknownRequest);
+        let is_entry = |json: &Value| Entry::from_json(json).is_some();
         let entries = field("entries")
             .as_object()
-            .filter(|it| it.values().all(is_entry));
-        let [kind, key, value] = ["type", "key", "value"].map(|name| field(name).as_str());
-        self.scripted_keys.extend(key.map(str::to_owned));
-        self.scripted_keys
-            .extend(entries.into_iter().flat_map(Map::keys).cloned());
-        match (kind, key, value, entries) {
-            (Some("write"), Some(key), Some(value), _) => Ok(write_op(key, value)),
-            (Some("kv_read"), Some(key), ..) => Ok(read_op(key)),
-            (Some("kv_merge"), .., Some(entries)) => Ok(merge_op(entries.clone())),
+            .filter(|entries| entries.values().all(is_entry));
+
+        if let Some(key) = field("key").as_str() {
+            self.scripted_keys.insert(key.to_owned());
+        }
+        if let Some(entries) = entries {
+            self.scripted_keys.extend(entries.keys().cloned());
+        }
+
+        match string_field("type")? {
+            "write" => {
+                let key = string_field("key")?;
+                let value = string_field("value")?;
+                Ok(write_op(key, value))
+            }
+            "kv_read" => string_field("key").map(read_op),
+            "kv_merge" => {
+                let entries = entries.ok_or(ScriptError::UnknownRequest)?;
+                Ok(merge_op(entries.clone()))
+            }
             _ => Err(ScriptError::UnknownRequest),
         }
     }
@@ -292,6 +317,7 @@ impl Generator for LwwKvGenerator {
             self.final_reads.clear();
             self.nodes_communicate = process.nodes_communicate;
         }
+
         let mut rounds = std::mem::take(&mut self.rounds);
         let next_op = rounds.next_op((pass, round), process.slot, |phase| {
             self.next_phase(pass, phase)
@@ -309,7 +335,7 @@ impl Generator for LwwKvGenerator {
         op: &GeneratedOp,
         reply: &Reply,
     ) -> Result<Value, Expected> {
-        let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
+        let key = key_str(op.key.as_ref());
         match op.f.as_str() {
             "write" => {
                 let ts = Timestamp::from_json(reply.get("ts"))
@@ -326,14 +352,14 @@ impl Generator for LwwKvGenerator {
             _ => {
                 let updated = reply.get_integer("updated", number::to_u64)?;
                 self.on_merge_response(process, op);
-                Ok(Map::from_iter([("updated".to_owned(), updated.into())]).into())
+                Ok(json!({"updated": updated}))
             }
         }
     }
 
     fn on_op_error(&mut self, process: ClientContext, op: &GeneratedOp, error: &OpError) {
-        if self.in_final_phase && op.f == "kv_read" && error.code == Some(20) {
-            let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
+        if self.in_final_phase && op.f == "kv_read" && error.code == Some(KEY_DOES_NOT_EXIST) {
+            let key = key_str(op.key.as_ref());
             self.final_reads
                 .insert((process.node, key.to_owned()), None);
         }
@@ -347,49 +373,48 @@ impl LwwKvGenerator {
         key: &str,
         reply: &Reply,
     ) -> Result<Value, Expected> {
-        if reply.get("key").is_some_and(|k| k.as_str() != Some(key)) {
+        if let Some(returned_key) = reply.get("key")
+            && returned_key != key
+        {
             return Err(Expected::RequestedKey(key.to_owned()));
         }
         let mut fields = reply.body.clone();
         fields.retain(|name, _| !NON_ENTRY_FIELDS.contains(&name.as_str()));
-        let value = fields.get("value").unwrap_or(&Value::Null);
-        match Entry::from_fields(&fields) {
-            Some(entry) if !value.is_null() => {
-                self.pool.record(process.node, key, &entry);
-                self.pool.record_extra_fields(process.node, &fields);
-                if self.in_final_phase {
-                    self.final_reads
-                        .insert((process.node, key.to_owned()), Some(entry));
-                }
-            }
-            None if !value.is_null() => {
-                return Err(Shape::Number.in_field("ts"));
-            }
-            // A null value for a missing key is well-formed. The checks report it as an anomaly.
-            _ => {}
+
+        // A null value for a missing key is well-formed. The checks report it as an anomaly.
+        if fields.get("value").is_none_or(Value::is_null) {
+            return Ok(fields.into());
+        }
+
+        let entry = Entry::from_fields(&fields).ok_or_else(|| Shape::Number.in_field("ts"))?;
+        self.pool.record(process.node, key, &entry);
+        self.pool.record_extra_fields(process.node, &fields);
+        if self.in_final_phase {
+            self.final_reads
+                .insert((process.node, key.to_owned()), Some(entry));
         }
         Ok(fields.into())
     }
 
     fn on_merge_response(&mut self, process: ClientContext, op: &GeneratedOp) {
-        for (key, fields) in op.value.as_object().into_iter().flatten() {
-            if let Some(entry) = fields.as_object().and_then(Entry::from_fields) {
+        let Some(entries) = op.value.as_object() else {
+            return;
+        };
+
+        for (key, json) in entries {
+            if let Some(entry) = Entry::from_json(json) {
                 self.pool.record(process.node, key, &entry);
             }
         }
     }
 }
 
-/// Creates two entries for a tie key, with the same timestamp and different values. `origins` holds
-/// the extra fields of each, such as the ID of its writer.
-fn new_tie_pair(tie: usize, origins: [Map<String, Value>; 2]) -> [Entry; 2] {
-    let mut which = ["left", "right"].into_iter();
-    origins.map(|extras| {
-        let value = format!("{}-{tie}", which.next().unwrap_or_default());
-        let mut entry = Entry::new(&value, BASE_TS + tie as u64);
-        entry.fields.extend(extras);
-        entry
-    })
+/// Creates one of the two entries of a tie key, which have the same timestamp and different values.
+/// `extra_fields` may identify its writer.
+fn tie_entry(tie: usize, side: &str, extra_fields: Map<String, Value>) -> Entry {
+    let mut entry = Entry::new(&format!("{side}-{tie}"), BASE_TS + tie as u64);
+    entry.fields.extend(extra_fields);
+    entry
 }
 
 fn sample_key<'a>(keys: &'a [String], random: &mut RandomStream) -> &'a str {

@@ -29,7 +29,12 @@ pub(super) struct Keys {
 
 impl Keys {
     pub(super) fn new(key_count: Option<usize>) -> Self {
-        let names = |prefix: &str, count: usize| -> Vec<String> { (0..count).map(|index| format!("{prefix}{}", nth_key(index))).collect() };
+        let names = |prefix: &str, count: usize| -> Vec<String> {
+            (0..count)
+                .map(|index| format!("{prefix}{}", nth_key(index)))
+                .collect()
+        };
+
         Self {
             written: names("", key_count.unwrap_or(DEFAULT_KEY_COUNT).max(1)),
             merge_only: names("merged-", MERGE_ONLY_KEY_COUNT),
@@ -40,7 +45,11 @@ impl Keys {
 
     /// Iterates over the keys of all groups.
     pub(super) fn all(&self) -> impl Iterator<Item = &String> {
-        self.written.iter().chain(&self.merge_only).chain(&self.ties).chain(&self.unwritten)
+        self.written
+            .iter()
+            .chain(&self.merge_only)
+            .chain(&self.ties)
+            .chain(&self.unwritten)
     }
 }
 

@@ -54,7 +54,9 @@ impl OverwriteChecker {
     pub(super) fn on_event(&mut self, event: &Event) -> Option<Anomaly> {
         match event {
             Event::Invoke(op) if op.f == "kv_merge" => {
-                for (key, entry) in merge_entries(op) { self.offered.insert(offer_id(&op.node, key, entry.value())); }
+                for (key, entry) in merge_entries(op) {
+                    self.offered.insert(offer_id(&op.node, key, entry.value()));
+                }
             }
             Event::Complete(op) => return self.on_complete(op),
             Event::Message(message) => self.has_peer_messages |= message.is_internal,
@@ -64,8 +66,11 @@ impl OverwriteChecker {
     }
 
     fn on_complete(&mut self, op: &Operation) -> Option<Anomaly> {
-        if !op.is_ok() { return None; }
-let entry = response_entry(op)?;
+        if !op.is_ok() {
+            return None;
+        }
+
+        let entry = response_entry(op)?;
         match op.invocation.f.as_str() {
             "write" => self.check_write(op, entry.ts),
             "kv_read" => self.check_read(op, entry.value(), &entry.ts),
@@ -78,7 +83,11 @@ let entry = response_entry(op)?;
     fn check_write(&mut self, op: &Operation, ts: Timestamp) -> Option<Anomaly> {
         let key = op_key(&op.invocation);
         let writes = self.writes.entry(key.to_owned()).or_default();
-        let max_ts_index = match writes.last() { Some(last) if writes[last.max_ts_index].ts > ts => last.max_ts_index, _ => writes.len() };
+        let max_ts_index = match writes.last() {
+            Some(last) if writes[last.max_ts_index].ts > ts => last.max_ts_index,
+            _ => writes.len(),
+        };
+
         let write = Write {
             op: op.invocation.index,
             node: op.invocation.node.clone(),
@@ -86,9 +95,10 @@ let entry = response_entry(op)?;
             ts,
             start_ns: op.invocation.time_ns,
             end_ns: op.completion.time_ns,
-            max_ts_index};
+            max_ts_index,
+        };
 
-let anomaly = find_earlier_winner(writes, &write).map(|earlier| {
+        let anomaly = find_earlier_winner(writes, &write).map(|earlier| {
             let summary = format!(
                 "Later write lost on key {key:?}: {}. The later write should have a higher \
                  timestamp because no clock was skewed. Stamp each write with the current time.",
@@ -101,17 +111,23 @@ let anomaly = find_earlier_winner(writes, &write).map(|earlier| {
     }
 
     /// Finds a read of a value that its node has since overwritten with the same timestamp.
-fn check_read(&self, op: &Operation, value: &Value, ts: &Timestamp) -> Option<Anomaly> {
-let node = &op.invocation.node;
-let key = op_key(&op.invocation);
-if self.has_peer_messages || self.offered.contains(&offer_id(node, key, value)) { return None; }
+    fn check_read(&self, op: &Operation, value: &Value, ts: &Timestamp) -> Option<Anomaly> {
+        let node = &op.invocation.node;
+        let key = op_key(&op.invocation);
+        if self.has_peer_messages || self.offered.contains(&offer_id(node, key, value)) {
+            return None;
+        }
 
-// Search backwards from the node's last write before the read, through those tied with it.
-let writes = self.writes.get(key)?;
-let mut local_writes = writes.iter().rev().filter(|write| write.node == *node);
-let later = local_writes.find(|write| write.end_ns < op.invocation.time_ns)?;
-let earlier = local_writes.take_while(|write| write.ts == later.ts && write.ts == *ts).find(|write| write.value == *value)?;
-if later.start_ns <= earlier.end_ns + TIE_WINDOW_NS { return None; }
+        // Search backwards from the node's last write before the read, through those tied with it.
+        let writes = self.writes.get(key)?;
+        let mut local_writes = writes.iter().rev().filter(|write| write.node == *node);
+        let later = local_writes.find(|write| write.end_ns < op.invocation.time_ns)?;
+        let earlier = local_writes
+            .take_while(|write| write.ts == later.ts && write.ts == *ts)
+            .find(|write| write.value == *value)?;
+        if later.start_ns <= earlier.end_ns + TIE_WINDOW_NS {
+            return None;
+        }
 
         let summary = format!(
             "Lost overwrite on key {key:?}: {}. A read then returned {value}, expected {}. \
@@ -119,25 +135,31 @@ if later.start_ns <= earlier.end_ns + TIE_WINDOW_NS { return None; }
             describe_writes(earlier, later),
             later.value,
         );
-Some(lost_overwrite_anomaly(summary, op, &[earlier.op, later.op]))
-}
+        Some(lost_overwrite_anomaly(summary, op, &[earlier.op, later.op]))
+    }
 }
 
 /// Finds one of `writes` that `write` must replace, but whose timestamp is too high for that.
 fn find_earlier_winner<'a>(writes: &'a [Write], write: &Write) -> Option<&'a Write> {
-let older_by = |gap_ns: u64| {
-let count = writes.partition_point(|other| other.end_ns + gap_ns < write.start_ns);
-&writes[..count]
-};
+    let older_by = |gap_ns: u64| {
+        let count = writes.partition_point(|other| other.end_ns + gap_ns < write.start_ns);
+        &writes[..count]
+    };
 
-if let Some(local) = older_by(0).iter().rfind(|other| other.node == write.node) && local.ts > write.ts { return Some(local); }
+    if let Some(local) = older_by(0).iter().rfind(|other| other.node == write.node)
+        && local.ts > write.ts
+    {
+        return Some(local);
+    }
 
-let last_old_write = older_by(CLOCK_TOLERANCE_NS).last()?;
-let highest = &writes[last_old_write.max_ts_index];
-(highest.ts >= write.ts).then_some(highest)
+    let last_old_write = older_by(CLOCK_TOLERANCE_NS).last()?;
+    let highest = &writes[last_old_write.max_ts_index];
+    (highest.ts >= write.ts).then_some(highest)
 }
 
-fn offer_id(node: &str, key: &str, value: &Value) -> WriteId { WriteId::new(node, key, value.to_string()) }
+fn offer_id(node: &str, key: &str, value: &Value) -> WriteId {
+    WriteId::new(node, key, value.to_string())
+}
 
 fn describe_writes(earlier: &Write, later: &Write) -> String {
     let describe_write = |write: &Write| {
@@ -146,6 +168,7 @@ fn describe_writes(earlier: &Write, later: &Write) -> String {
         } = write;
         format!("{node} wrote {value} with ts {ts} (op {})", write.op + 1)
     };
+
     let gap_ms = (later.start_ns - earlier.end_ns) / 1_000_000;
     format!(
         "{}, and {gap_ms} ms later {}",
@@ -154,8 +177,7 @@ fn describe_writes(earlier: &Write, later: &Write) -> String {
     )
 }
 
-fn lost_overwrite_anomaly(summary: String, op: &Operation, writes: &[u64]
-) -> Anomaly {
+fn lost_overwrite_anomaly(summary: String, op: &Operation, writes: &[u64]) -> Anomaly {
     let mut anomaly = Anomaly::new(AnomalyKind::LostOverwrite, summary).with_op(op);
     anomaly.ops.extend(writes);
     anomaly

@@ -45,18 +45,26 @@ impl EntryPool {
         if newest.first().is_some_and(|best| best.ts < entry.ts) {
             newest.clear();
         }
-        let is_newest = newest.first().is_none_or(|best| best.ts == entry.ts);
-if is_newest && !newest.iter().any(|known| known.is_same_write(entry)) { newest.push(entry.clone()); }
 
-let is_duplicate = self.seen.iter().any(|seen| seen.node == node && seen.key == key && seen.entry.is_same_write(entry));
-if is_duplicate {
+        let is_newest = newest.first().is_none_or(|best| best.ts == entry.ts);
+        if is_newest && !newest.iter().any(|known| known.is_same_write(entry)) {
+            newest.push(entry.clone());
+        }
+
+        let is_duplicate = self
+            .seen
+            .iter()
+            .any(|seen| seen.node == node && seen.key == key && seen.entry.is_same_write(entry));
+        if is_duplicate {
             return;
         }
+
         let seen = ObservedEntry {
             key: key.to_owned(),
             entry: entry.clone(),
             node,
         };
+
         if self.seen.len() == CAPACITY {
             self.seen.pop_front();
         }
@@ -86,11 +94,17 @@ if is_duplicate {
         from_others: bool,
         random: &mut RandomStream,
     ) -> Option<&ObservedEntry> {
-        let is_candidate = |seen: &&ObservedEntry| if from_others { seen.node != to } else { seen.node == to };
-let mut candidates: Vec<&ObservedEntry> = self.seen.iter().filter(is_candidate).collect();
+        let is_candidate = |seen: &&ObservedEntry| {
+            if from_others {
+                seen.node != to
+            } else {
+                seen.node == to
+            }
+        };
+        let mut candidates: Vec<&ObservedEntry> = self.seen.iter().filter(is_candidate).collect();
 
-let prefers_recent = random.random_ratio(1, 2);
-if prefers_recent && candidates.len() > RECENT_COUNT {
+        let prefers_recent = random.random_ratio(1, 2);
+        if prefers_recent && candidates.len() > RECENT_COUNT {
             candidates.drain(..candidates.len() - RECENT_COUNT);
         }
         random.choose(&candidates).copied()
@@ -104,13 +118,15 @@ if prefers_recent && candidates.len() > RECENT_COUNT {
         if self.extras.len() < nodes.min(2) {
             return None;
         }
+
         let per_node: Vec<&Body> = self.extras.values().collect();
         let is_constant =
             nodes > 1 && self.reads >= MIN_READS_FOR_CONSTANT_EXTRAS && !self.have_extras_varied;
         if is_constant || per_node.iter().all(|extras| extras.is_empty()) {
-            let extras = *all.first()?;
+            let extras = *per_node.first()?;
             return Some([extras.clone(), extras.clone()]);
         }
+
         let distinct: BTreeSet<String> = per_node
             .iter()
             .filter_map(|extras| serde_json::to_string(extras).ok())

@@ -41,8 +41,12 @@ impl Monitor for RegisterCheck {
             Event::Complete(op) => self.on_complete(op),
             _ => self.restarts.on_event(event),
         }
-        //BLANK
-if let Some(overwrites) = &mut self.overwrites && let Some(anomaly) = overwrites.on_event(event) { self.anomalies.push(anomaly); }
+
+        if let Some(overwrites) = &mut self.overwrites
+            && let Some(anomaly) = overwrites.on_event(event)
+        {
+            self.anomalies.push(anomaly);
+        }
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
@@ -57,6 +61,7 @@ if let Some(overwrites) = &mut self.overwrites && let Some(anomaly) = overwrites
         if op.invocation.f != "kv_read" {
             return;
         }
+
         let bound = bounds.get(op_key(&op.invocation));
         let anomaly = if op.is_ok() {
             self.reads += 1;
@@ -64,7 +69,9 @@ if let Some(overwrites) = &mut self.overwrites && let Some(anomaly) = overwrites
         } else {
             self.check_failed_read(op, bound)
         };
-        if let Some(anomaly) = anomaly { self.anomalies.push(anomaly); }
+        if let Some(anomaly) = anomaly {
+            self.anomalies.push(anomaly);
+        }
     }
 
     fn is_violated(&self) -> bool {
@@ -96,15 +103,25 @@ impl RegisterCheck {
     fn check_ok_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
         let key = op_key(&op.invocation);
         let is_written = !self.tracker.register_mut(key).is_unwritten();
-let entry = match response_entry(op) { Some(entry) if is_written && !entry.value().is_null() => entry, _ => return Some(unexpected_value_anomaly(op)) };
+        let entry = match response_entry(op) {
+            Some(entry) if is_written && !entry.value().is_null() => entry,
+            _ => return Some(unexpected_value_anomaly(op)),
+        };
         if let Err(misread) = self.tracker.check_read(key, &entry) {
             return Some(invalid_read_anomaly(op, &entry, &misread));
         }
         self.tracker.raise_lower_bound(op, key, &entry);
-        //BLANK
-let bound = bound?;
-if entry.ts >= bound.ts { return None; }
-let kind = if self.tracker.is_from_merge(&op.invocation.node, key, &entry) { AnomalyKind::BackwardsMerge } else { AnomalyKind::LostWrite };
+
+        let bound = bound?;
+        if entry.ts >= bound.ts {
+            return None;
+        }
+
+        let kind = if self.tracker.is_from_merge(&op.invocation.node, key, &entry) {
+            AnomalyKind::BackwardsMerge
+        } else {
+            AnomalyKind::LostWrite
+        };
         Some(self.lost_entry_anomaly(kind, op, Some(&entry), bound))
     }
 
@@ -117,23 +134,47 @@ let kind = if self.tracker.is_from_merge(&op.invocation.node, key, &entry) { Ano
         bound: &LowerBound,
     ) -> Anomaly {
         let node = &op.invocation.node;
-let is_merged = bound.f == "kv_merge";
-let label = if returned.is_some() { "Stale read" } else { "Lost write" };
-let evidence = if is_merged { "gave the node" } else { "showed that the node already had" };
-let hint = match self.restarts.hint(node) { Some(hint) => hint, None => self.lost_entry_hint(kind, returned, is_merged) };
+        let is_merged = bound.f == "kv_merge";
+        let label = if returned.is_some() {
+            "Stale read"
+        } else {
+            "Lost write"
+        };
+
+        let evidence = if is_merged {
+            "gave the node"
+        } else {
+            "showed that the node already had"
+        };
+
+        let hint = match self.restarts.hint(node) {
+            Some(hint) => hint,
+            None => self.lost_entry_hint(kind, returned, is_merged),
+        };
 
         let summary = format!(
             "{label} on key {:?}: kv_read on {node} returned {}, but op {} ({}) {evidence} {} \
              (ts {}). {hint}",
-op_key(&op.invocation), returned.map_or("error 20".to_owned(), Entry::to_string), bound.op + 1, bound.f, bound.value, bound.ts);
-let mut anomaly = Anomaly::new(kind, summary).with_op(op);
-anomaly.ops.push(bound.op);
-anomaly
-}
+            op_key(&op.invocation),
+            returned.map_or("error 20".to_owned(), Entry::to_string),
+            bound.op + 1,
+            bound.f,
+            bound.value,
+            bound.ts
+        );
+        let mut anomaly = Anomaly::new(kind, summary).with_op(op);
+        anomaly.ops.push(bound.op);
+        anomaly
+    }
 
-/// Returns advice about a lost entry, which a merge had delivered if `is_merged` is set.
-fn lost_entry_hint(&self, kind: AnomalyKind, returned: Option<&Entry>, is_merged: bool) -> &'static str {
-match returned {
+    /// Returns advice about a lost entry, which a merge had delivered if `is_merged` is set.
+    fn lost_entry_hint(
+        &self,
+        kind: AnomalyKind,
+        returned: Option<&Entry>,
+        is_merged: bool,
+    ) -> &'static str {
+        match returned {
             None if is_merged => {
                 "The merged entry was not stored, or was removed. Apply every entry of a merge."
             }
@@ -150,24 +191,27 @@ match returned {
                  jumps back."
             }
             Some(_) => "Never replace an entry with an older one.",
-        } }
+        }
+    }
 
-fn check_failed_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
-let key = op_key(&op.invocation);
-let code = error_code(op)?;
-if code == KEY_DOES_NOT_EXIST {
-let bound = bound?;
-return Some(self.lost_entry_anomaly(AnomalyKind::LostWrite, op, None, bound));
-}
-if UNAVAILABLE_CODES.contains(&code) || !self.tracker.register_mut(key).is_unwritten() { return None; }
+    fn check_failed_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
+        let key = op_key(&op.invocation);
+        let code = error_code(op)?;
+        if code == KEY_DOES_NOT_EXIST {
+            let bound = bound?;
+            return Some(self.lost_entry_anomaly(AnomalyKind::LostWrite, op, None, bound));
+        }
+        if UNAVAILABLE_CODES.contains(&code) || !self.tracker.register_mut(key).is_unwritten() {
+            return None;
+        }
 
         let summary = format!(
             "Wrong error on key {key:?}: {} returned error {code} for kv_read, expected error 20 \
              (key does not exist). The key was never written.",
             op.invocation.node
         );
-Some(Anomaly::new(AnomalyKind::MissingKey, summary).with_op(op))
-}
+        Some(Anomaly::new(AnomalyKind::MissingKey, summary).with_op(op))
+    }
 }
 
 fn ack_timestamp_anomaly(op: &Operation, observed: &Timestamp) -> Anomaly {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
-//BLANK
+
 use super::entry::Entry;
 use super::keys::is_tie_key;
 use super::write_tracker::{merge_entries, response_entry};
@@ -59,7 +59,7 @@ impl Monitor for TiesCheck {
         match op.invocation.f.as_str() {
             "kv_merge" => self.on_merge(op),
             "kv_read" if is_tie_key(op_key(&op.invocation)) => self.on_read(op),
-_ => {}
+            _ => {}
         }
     }
 
@@ -70,6 +70,7 @@ _ => {}
                 self.check_read(&op);
             }
         }
+
         let pass_summary = format!(
             "All nodes broke timestamp ties the same way ({} checked).",
             pluralize(self.tied.len(), "key")
@@ -103,26 +104,32 @@ impl TiesCheck {
     }
 
     fn on_read(&mut self, op: &Operation) {
-let should_check = self.pending.remove(&op.invocation.process) == Some(true);
-if should_check && op.is_ok() { self.check_read(op); }
+        let should_check = self.pending.remove(&op.invocation.process) == Some(true);
+        if should_check && op.is_ok() {
+            self.check_read(op);
+        }
 
-if op.invocation.is_final {
-let node = op.invocation.node.clone();
-let key = op_key(&op.invocation).to_owned();
-self.final_reads.insert((node, key), op.clone());
-}}
+        if op.invocation.is_final {
+            let node = op.invocation.node.clone();
+            let key = op_key(&op.invocation).to_owned();
+            self.final_reads.insert((node, key), op.clone());
+        }
+    }
 
-/// Returns whether any node has acknowledged a value other than `value` for `key`.
-fn has_other_value(&self, key: &str, value: &str) -> bool {
-self.acknowledged.iter().any(|((_, other_key), values)| other_key == key && values.iter().any(|other| other != value))
-}
+    /// Returns whether any node has acknowledged a value other than `value` for `key`.
+    fn has_other_value(&self, key: &str, value: &str) -> bool {
+        self.acknowledged.iter().any(|((_, other_key), values)| {
+            other_key == key && values.iter().any(|other| other != value)
+        })
+    }
 
-fn on_merge(&mut self, op: &Operation) {
+    fn on_merge(&mut self, op: &Operation) {
         self.unmerged.remove(&op.invocation.node);
         if !op.is_ok() {
             self.unmerged.insert(op.invocation.node.clone());
             return;
         }
+
         for (key, entry) in merge_entries(&op.invocation) {
             if !is_tie_key(key) {
                 continue;
@@ -141,18 +148,16 @@ fn on_merge(&mut self, op: &Operation) {
         let Some(entry) = response_entry(op) else {
             return;
         };
+
         let Some((winner, first)) = self.winners.get(key) else {
             self.winners.insert(key.to_owned(), (entry, op.clone()));
             return;
         };
+
         // The `register` check reports entries that are stale or were never written.
         if entry.ts == winner.ts && entry.value() != winner.value() {
-            self.anomalies.push(tie_break_anomaly(
-                op,
-                &entry,
-                first,
-                winner
-            ));
+            self.anomalies
+                .push(tie_break_anomaly(op, &entry, first, winner));
         }
     }
 }
@@ -161,10 +166,11 @@ fn tie_break_anomaly(
     op: &Operation,
     entry: &Entry,
     first: &Operation,
-    first_entry: &Entry) -> Anomaly {
-let winner = first_entry.value();
-let ts = &first_entry.ts;
-let is_same_node = op.invocation.node == first.invocation.node;
+    first_entry: &Entry,
+) -> Anomaly {
+    let winner = first_entry.value();
+    let ts = &first_entry.ts;
+    let is_same_node = op.invocation.node == first.invocation.node;
     let summary = format!(
         "Inconsistent tie-break on key {:?}: of two entries with ts {ts}, {} kept {winner} (op \
          {}), but {}{} kept {} (op {}). Break ties based only on the entries' contents, for \

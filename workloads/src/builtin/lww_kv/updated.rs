@@ -36,16 +36,22 @@ pub(super) struct UpdatedCheck {
 
 /// The entries of one merge, classified by their effect on the store.
 #[derive(Default)]
-struct MergeEffect<'a> { entry_count: u64,
-/// The keys of the entries that are definitely new.
-new: Vec<&'a str>,
-/// The keys of the entries that are definitely old, each with the entry that the node had.
-old: Vec<(&'a str, &'a LowerBound)> }
+struct MergeEffect<'a> {
+    entry_count: u64,
+    /// The keys of the entries that are definitely new.
+    new: Vec<&'a str>,
+    /// The keys of the entries that are definitely old, each with the entry that the node had.
+    old: Vec<(&'a str, &'a LowerBound)>,
+}
 
 impl MergeEffect<'_> {
-fn min_updated(&self) -> u64 { self.new.len() as u64 }
+    fn min_updated(&self) -> u64 {
+        self.new.len() as u64
+    }
 
-fn max_updated(&self) -> u64 { self.entry_count - self.old.len() as u64 }
+    fn max_updated(&self) -> u64 {
+        self.entry_count - self.old.len() as u64
+    }
 }
 
 impl Monitor for UpdatedCheck {
@@ -62,6 +68,7 @@ impl Monitor for UpdatedCheck {
         if !op.is_ok() {
             return;
         }
+
         match op.invocation.f.as_str() {
             "kv_read" => {
                 if let Some(entry) = response_entry(op) {
@@ -104,45 +111,58 @@ impl UpdatedCheck {
         }
     }
 
-fn check_merge(&mut self, op: &Operation, bounds: &LowerBounds) {
-let Some(reported) = op.completion.value.get("updated").and_then(number::to_u64) else { return; };
-let effect = self.classify_entries(&op.invocation, bounds);
-let min = effect.min_updated();
-let max = effect.max_updated();
+    fn check_merge(&mut self, op: &Operation, bounds: &LowerBounds) {
+        let Some(reported) = op.completion.value.get("updated").and_then(number::to_u64) else {
+            return;
+        };
+        let effect = self.classify_entries(&op.invocation, bounds);
+        let min = effect.min_updated();
+        let max = effect.max_updated();
 
-self.merges += 1;
-if min == max { self.exact_merges += 1; }
-self.entries_merged += effect.entry_count;
-self.entries_updated += reported;
+        self.merges += 1;
+        if min == max {
+            self.exact_merges += 1;
+        }
+        self.entries_merged += effect.entry_count;
+        self.entries_updated += reported;
 
-if !(min..=max).contains(&reported) { self.anomalies.push(wrong_count_anomaly(op, reported, &effect)); }
+        if !(min..=max).contains(&reported) {
+            self.anomalies
+                .push(wrong_count_anomaly(op, reported, &effect));
+        }
+    }
+
+    fn classify_entries<'a>(
+        &mut self,
+        merge: &'a Invocation,
+        bounds: &'a LowerBounds,
+    ) -> MergeEffect<'a> {
+        let mut effect = MergeEffect::default();
+        for (key, entry) in merge_entries(merge) {
+            effect.entry_count += 1;
+            let register = self.tracker.register_mut(key);
+            if register.is_newest(&entry.ts, merge.index) {
+                effect.new.push(key);
+            } else if let Some(bound) = bounds.get(key) {
+                let is_old = match entry.ts.cmp(&bound.ts) {
+                    Ordering::Less => true,
+                    Ordering::Equal => self.checks_ties && !register.may_have_tie(&entry.ts),
+                    Ordering::Greater => false,
+                };
+                if is_old {
+                    effect.old.push((key, bound));
+                }
+            }
+        }
+        effect
+    }
 }
 
-fn classify_entries<'a>(&mut self, merge: &'a Invocation, bounds: &'a LowerBounds) -> MergeEffect<'a> {
-let mut effect = MergeEffect::default();
-for (key, entry) in merge_entries(merge) {
-effect.entry_count += 1;
-let register = self.tracker.register_mut(key);
-if register.is_newest(&entry.ts, merge.index) { effect.new.push(key); }
-else if let Some(bound) = bounds.get(key) {
-let is_old = match entry.ts.cmp(&bound.ts) {
-Ordering::Less => true,
-Ordering::Equal => self.checks_ties && !register.may_have_tie(&entry.ts),
-Ordering::Greater => false,
-};
-if is_old { effect.old.push((key, bound)); }
-}}
-effect
-}
-}
-
-fn wrong_count_anomaly(
-    op: &Operation,
-    reported: u64,
-    effect: &MergeEffect<'_>) -> Anomaly {
-let expected = format_range(effect.min_updated(), effect.max_updated());
-let is_too_high = reported > effect.max_updated();
-let reason = if is_too_high { effect.old.first().map(|(key, bound)| {
+fn wrong_count_anomaly(op: &Operation, reported: u64, effect: &MergeEffect<'_>) -> Anomaly {
+    let expected = format_range(effect.min_updated(), effect.max_updated());
+    let is_too_high = reported > effect.max_updated();
+    let reason = if is_too_high {
+        effect.old.first().map(|(key, bound)| {
             format!(
                 "The node already had {key:?} = {} (ts {}, op {}), so that entry changes nothing.",
                 bound.value,
@@ -151,9 +171,12 @@ let reason = if is_too_high { effect.old.first().map(|(key, bound)| {
             )
         })
     } else {
-        effect.new.first()
+        effect
+            .new
+            .first()
             .map(|key| format!("The entry for {key:?} is newer than all earlier writes."))
     };
+
     let summary = format!(
         "Wrong merge count: {} returned updated {reported} for the merge of {}, expected \
          {expected}. {} Count an entry only if its key is new or its timestamp is higher than the \
@@ -163,7 +186,10 @@ let reason = if is_too_high { effect.old.first().map(|(key, bound)| {
         reason.unwrap_or_default(),
     );
     let mut anomaly = Anomaly::new(AnomalyKind::WrongUpdated, summary).with_op(op);
-    if is_too_high { anomaly.ops.extend(effect.old.iter().map(|(_, bound)| bound.op));
+    if is_too_high {
+        anomaly
+            .ops
+            .extend(effect.old.iter().map(|(_, bound)| bound.op));
     }
     anomaly
 }

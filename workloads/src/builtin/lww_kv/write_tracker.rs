@@ -11,10 +11,20 @@ use crate::builtin::op_fields::op_key;
 
 /// A value that a client sent to a node, in a write or a merge.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct WriteId { node: String, key: String, value: String }
+pub(super) struct WriteId {
+    node: String,
+    key: String,
+    value: String,
+}
 
 impl WriteId {
-pub(super) fn new(node: &str, key: &str, value: String) -> Self { Self { node: node.to_owned(), key: key.to_owned(), value } }
+    pub(super) fn new(node: &str, key: &str, value: String) -> Self {
+        Self {
+            node: node.to_owned(),
+            key: key.to_owned(),
+            value,
+        }
+    }
 }
 
 /// An entry that a node is known to have had. Later reads of the key on that node must not return
@@ -46,15 +56,13 @@ pub(super) struct WriteTracker {
     merged: BTreeSet<WriteId>,
 }
 
-
-
 /// Returns the keys and entries of a `kv_merge` request.
 pub(super) fn merge_entries(op: &Invocation) -> impl Iterator<Item = (&str, Entry)> {
     let entries = op.value.as_object().into_iter().flatten();
     entries.filter_map(|(key, json)| {
-let entry = Entry::from_json(json)?;
-Some((key.as_str(), entry))
-})
+        let entry = Entry::from_json(json)?;
+        Some((key.as_str(), entry))
+    })
 }
 
 /// Returns the entry in the response to a write or read. A write's response has no value.
@@ -72,32 +80,47 @@ fn value_to_string(value: &Value) -> String {
 
 impl WriteTracker {
     /// Records the attempted writes of `op` and takes a snapshot of the lower bounds of its keys.
-pub(super) fn on_invoke(&mut self, op: &Invocation) {
-self.snapshot_lower_bounds(op);
+    pub(super) fn on_invoke(&mut self, op: &Invocation) {
+        self.snapshot_lower_bounds(op);
 
-match op.f.as_str() {
-"write" => {
-let key = op_key(op);
-let value = value_to_string(&op.value);
-self.register_mut(key).on_write_invoke(op.index, &value, None);
-self.written.insert(WriteId::new(&op.node, key, value));
-}
-"kv_merge" => { for (key, entry) in merge_entries(op) {
-let value = value_to_string(entry.value());
-self.register_mut(key).on_write_invoke(op.index, &value, Some(entry.ts));
-self.merged.insert(WriteId::new(&op.node, key, value));
-}}
-_ => {}
-}}
+        match op.f.as_str() {
+            "write" => {
+                let key = op_key(op);
+                let value = value_to_string(&op.value);
+                self.register_mut(key)
+                    .on_write_invoke(op.index, &value, None);
+                self.written.insert(WriteId::new(&op.node, key, value));
+            }
+            "kv_merge" => {
+                for (key, entry) in merge_entries(op) {
+                    let value = value_to_string(entry.value());
+                    self.register_mut(key)
+                        .on_write_invoke(op.index, &value, Some(entry.ts));
+                    self.merged.insert(WriteId::new(&op.node, key, value));
+                }
+            }
+            _ => {}
+        }
+    }
 
-fn snapshot_lower_bounds(&mut self, op: &Invocation) {
-let Some(bounds) = self.lower_bounds.get(&op.node) else { return; };
-let keys: Vec<&str> = match op.f.as_str() { "kv_merge" => merge_entries(op).map(|(key, _)| key).collect(), _ => vec![op_key(op)] };
+    fn snapshot_lower_bounds(&mut self, op: &Invocation) {
+        let Some(bounds) = self.lower_bounds.get(&op.node) else {
+            return;
+        };
 
-let mut snapshot = LowerBounds::new();
-for key in keys { if let Some(bound) = bounds.get(key) { snapshot.insert(key.to_owned(), bound.clone()); } }
-self.pending.insert(op.process, snapshot);
-}
+        let keys: Vec<&str> = match op.f.as_str() {
+            "kv_merge" => merge_entries(op).map(|(key, _)| key).collect(),
+            _ => vec![op_key(op)],
+        };
+
+        let mut snapshot = LowerBounds::new();
+        for key in keys {
+            if let Some(bound) = bounds.get(key) {
+                snapshot.insert(key.to_owned(), bound.clone());
+            }
+        }
+        self.pending.insert(op.process, snapshot);
+    }
 
     /// Records the completion of `op` and returns the lower bounds that held when it was invoked.
     ///
@@ -126,6 +149,7 @@ self.pending.insert(op.process, snapshot);
         if op.is_fail() {
             self.register_mut(key).on_write_fail(index, &value);
         }
+
         match response_entry(op) {
             Some(entry) if op.is_ok() => {
                 self.raise_lower_bound(op, key, &entry);
@@ -159,6 +183,7 @@ self.pending.insert(op.process, snapshot);
         if bounds.get(key).is_some_and(|bound| bound.ts >= entry.ts) {
             return;
         }
+
         let bound = LowerBound {
             ts: entry.ts.clone(),
             value: entry.value().clone(),

@@ -40,8 +40,13 @@ struct Call {
     pending: u32,
 }
 
-/// Identifies the calls of one kind on a link as `(caller index, callee index, kind)`.
-pub(super) type Channel = (usize, usize, Kind);
+/// Identifies the calls of one kind between two nodes, which are given by their indices.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Channel {
+    pub(super) caller: usize,
+    pub(super) callee: usize,
+    pub(super) kind: Kind,
+}
 
 /// The requests of one term that a channel has delivered.
 struct TermCalls {
@@ -61,18 +66,28 @@ pub(super) struct CallTracker {
 impl CallTracker {
     /// Records the delivery of a request.
     pub(super) fn on_delivery(&mut self, channel: Channel, delivered: DeliveredRequest) {
-        let (terms, request) = (self.by_term.entry(channel).or_default(), &delivered.request);
+        let request = &delivered.request;
+        let terms = self.by_term.entry(channel).or_default();
         let calls = terms.entry(request.term).or_insert_with(|| TermCalls {
             receiver_term: delivered.receiver_term,
             by_last_index: BTreeMap::new(),
         });
-        let first = calls.by_last_index.entry(request.last().index);
-        first.or_insert_with(|| delivered.clone());
-        let Some(key) = request.msg_id.map(|id| (channel, id)) else {
+        calls
+            .by_last_index
+            .entry(request.last().index)
+            .or_insert_with(|| delivered.clone());
+
+        let Some(msg_id) = request.msg_id else {
             return;
         };
+
+        let key = (channel, msg_id);
         let mut call = self.by_id.remove(&key).unwrap_or_default();
-        if call.requests.last().map(|last| &last.request) != Some(&delivered.request) {
+        let is_duplicate = call
+            .requests
+            .last()
+            .is_some_and(|last| last.request == *request);
+        if !is_duplicate {
             call.is_ambiguous = call.pending > 0;
             if !call.is_ambiguous {
                 call.requests.clear();
@@ -95,29 +110,54 @@ impl CallTracker {
         if let Some(id) = reply.in_reply_to {
             let matched = self.match_by_id((channel, id), is_success)?;
             let ends_at = |index| {
-                let mut requests = matched.requests.iter();
-                requests.all(|one| one.request.last().index == index)
+                matched
+                    .requests
+                    .iter()
+                    .all(|delivered| delivered.request.last().index == index)
             };
             if !is_success || reply.index.is_none_or(ends_at) {
                 return Some(matched);
             }
         }
+
+        if !is_success {
+            return Some(ReplyMatch::default());
+        }
+        self.match_by_term(channel, reply, term_before_kill)
+    }
+
+    /// Returns one request for each term in which a successful `reply` may have accepted one.
+    fn match_by_term(
+        &self,
+        channel: Channel,
+        reply: &Reply,
+        term_before_kill: Option<TermRecord>,
+    ) -> Option<ReplyMatch> {
         let mut matched = ReplyMatch::default();
-        let terms = self.by_term.get(&channel).filter(|_| is_success);
+        let Some(terms) = self.by_term.get(&channel) else {
+            return Some(matched);
+        };
+
         // Some programs fill in the term of a reply before they adopt the term of the request.
-        let terms = (terms.into_iter()).flat_map(|all| all.range(reply.term.unwrap_or(i64::MIN)..));
-        for (term, calls) in terms {
-            let all = &calls.by_last_index;
-            let covering = reply.index.and_then(|index| all.range(index..).next());
-            let (index, delivered) = covering.or(all.last_key_value())?;
+        let min_term = reply.term.unwrap_or(i64::MIN);
+        for (term, calls) in terms.range(min_term..) {
+            let requests = &calls.by_last_index;
+            let covering = reply.index.and_then(|index| requests.range(index..).next());
+            let (last_index, delivered) = covering.or(requests.last_key_value())?;
+
             // Requests of one term that end at the same index are interchangeable, because
             // accepting any of them means having the leader's log up to that index.
-            matched.is_certain = matched.requests.is_empty()
-                && reply.term == Some(*term)
-                && (reply.index == Some(*index) || reply.kind == Kind::Vote && all.len() == 1);
-            let known_terms = calls.receiver_term.into_iter().chain(term_before_kill);
+            let is_only_vote = reply.kind == Kind::Vote && requests.len() == 1;
+            let is_identified = reply.index == Some(*last_index) || is_only_vote;
+            matched.is_certain =
+                matched.requests.is_empty() && reply.term == Some(*term) && is_identified;
+
+            let receiver_term =
+                std::cmp::max_by_key(calls.receiver_term, term_before_kill, |known| {
+                    known.map(|record| record.term)
+                });
             matched.requests.push(DeliveredRequest {
-                receiver_term: known_terms.max_by_key(|record| record.term),
+                receiver_term,
                 ..delivered.clone()
             });
         }
@@ -128,13 +168,15 @@ impl CallTracker {
     /// returns earlier ambiguous requests, each only once.
     fn match_by_id(&mut self, key: (Channel, u64), is_success: bool) -> Option<ReplyMatch> {
         let mut call = self.by_id.remove(&key)?;
-        let earlier = if is_success {
-            call.requests.len() - 1
-        } else {
-            0
-        };
-        let mut requests: Vec<DeliveredRequest> = call.requests.drain(..earlier).collect();
-        requests.extend(call.requests.last().cloned());
+        let mut requests = Vec::new();
+        if is_success {
+            let earlier_count = call.requests.len() - 1;
+            requests.extend(call.requests.drain(..earlier_count));
+        }
+        if let Some(latest) = call.requests.last() {
+            requests.push(latest.clone());
+        }
+
         let is_certain = !call.is_ambiguous && call.pending > 0;
         call.pending = call.pending.saturating_sub(1);
         self.by_id.insert(key, call);

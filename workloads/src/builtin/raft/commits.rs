@@ -3,11 +3,20 @@
 
 use std::collections::BTreeMap;
 
+use checker::report::AnomalyKind;
+
 use super::elections::ElectionChecker;
-use super::membership::{Membership, Quorum};
+use super::membership::{Config, Membership, Quorum};
 use super::message::{LogPosition, Request};
 use super::{Action, SafetyResult, SafetyViolation, Witness};
-use checker::report::AnomalyKind;
+
+/// A follower, with the last entry that it may have acknowledged.
+#[derive(Clone, Copy)]
+pub(super) struct Replica {
+    pub(super) node: usize,
+    pub(super) last: LogPosition,
+    pub(super) witness: Witness,
+}
 
 /// An entry that a leader has announced as committed.
 #[derive(Clone, Copy)]
@@ -22,7 +31,7 @@ struct Commit {
 #[derive(Default)]
 struct TermState {
     /// The last entry that each follower may have acknowledged, keyed by node index.
-    matched: BTreeMap<usize, (LogPosition, Witness)>,
+    matched: BTreeMap<usize, Replica>,
     /// The terms of the entries that the leader has referred to but not yet committed, by index.
     uncommitted: BTreeMap<i64, i64>,
     /// The last entry that the leader is known to have.
@@ -30,11 +39,23 @@ struct TermState {
 }
 
 impl TermState {
-    /// Returns the followers that have the entry at `index`, each with its last acknowledged entry.
-    fn replicas(&self, index: i64) -> impl Iterator<Item = (usize, LogPosition, Witness)> {
-        let all = self.matched.iter();
-        all.map(|(node, (last, witness))| (*node, *last, *witness))
-            .filter(move |(_, last, _)| last.index >= index)
+    /// Returns the followers that have the entry at `index`.
+    fn replicas(&self, index: i64) -> impl Iterator<Item = &Replica> {
+        self.matched
+            .values()
+            .filter(move |replica| replica.last.index >= index)
+    }
+
+    /// Removes the uncommitted entries up to `commit_index`, and returns them in log order.
+    fn take_committed(&mut self, commit_index: i64) -> Vec<LogPosition> {
+        let mut entries = Vec::new();
+        while let Some(first) = self.uncommitted.first_entry()
+            && *first.key() <= commit_index
+        {
+            let (index, term) = first.remove_entry();
+            entries.push(LogPosition { term, index });
+        }
+        entries
     }
 }
 
@@ -49,9 +70,11 @@ pub(super) struct CommitChecker {
 impl CommitChecker {
     /// Returns the followers that may have acknowledged the log of the leader of `term`, each with
     /// its last acknowledged entry.
-    pub(super) fn acknowledged(&self, term: i64) -> Vec<(usize, LogPosition, Witness)> {
-        let term = self.terms.get(&term).into_iter();
-        term.flat_map(|term| term.replicas(i64::MIN)).collect()
+    pub(super) fn acknowledged(&self, term: i64) -> Vec<Replica> {
+        match self.terms.get(&term) {
+            Some(state) => state.matched.values().copied().collect(),
+            None => Vec::new(),
+        }
     }
 
     /// Returns the number of entries that are known to be committed.
@@ -61,14 +84,18 @@ impl CommitChecker {
 
     /// Records that the node of `action` may have acknowledged the leader's log up to `last`.
     pub(super) fn record_match(&mut self, action: &Action<'_>, last: LogPosition) {
-        let term = self.terms.entry(action.term).or_default();
-        term.last = term.last.max(Some(last));
-        let old = term
-            .matched
-            .entry(action.node)
-            .or_insert((last, action.witness));
-        if old.0.index < last.index {
-            *old = (last, action.witness);
+        let state = self.terms.entry(action.term).or_default();
+        state.last = state.last.max(Some(last));
+
+        let replica = Replica {
+            node: action.node,
+            last,
+            witness: action.witness,
+        };
+
+        let known = state.matched.entry(action.node).or_insert(replica);
+        if known.last.index < last.index {
+            *known = replica;
         }
     }
 
@@ -82,34 +109,33 @@ impl CommitChecker {
         membership: &mut Membership,
     ) -> SafetyResult {
         self.check_leader_completeness(action, elections)?;
-        let candidacy = elections.candidate_last_entry(action.node, action.term);
-        let last = &mut self.terms.entry(action.term).or_default().last;
-        *last = Some(request.last())
-            .max(*last)
-            .max(candidacy.map(|one| one.0));
-        for entry in request
-            .positions()
-            .filter(|entry| elections.is_real_entry(*entry))
-        {
-            let commit = self.committed.get(&entry.index);
-            if let Some(commit) = commit.filter(|commit| commit.term <= action.term) {
+
+        let state = self.terms.entry(action.term).or_default();
+        state.last = state.last.max(Some(request.last()));
+        if let Some((last, _)) = elections.candidate_last_entry(action.node, action.term) {
+            state.last = state.last.max(Some(last));
+        }
+
+        for entry in request.positions() {
+            if !elections.is_real_entry(entry) {
+                continue;
+            }
+            if let Some(commit) = self.committed.get(&entry.index)
+                && commit.term <= action.term
+            {
                 check_matches_commit(action, "had", entry, commit)?;
             } else {
-                let uncommitted = &mut self.terms.entry(action.term).or_default().uncommitted;
-                uncommitted.insert(entry.index, entry.term);
+                state.uncommitted.insert(entry.index, entry.term);
             }
         }
-        let uncommitted = &mut self.terms.entry(action.term).or_default().uncommitted;
-        let mut new = Vec::new();
-        while let Some(first) = uncommitted.first_entry()
-            && Some(*first.key()) <= request.commit
-        {
-            let (index, term) = first.remove_entry();
-            new.push(LogPosition { term, index });
+
+        if let Some(commit_index) = request.commit {
+            let new_commits = state.take_committed(commit_index);
+            for entry in new_commits.into_iter().rev() {
+                self.check_commit(action, entry, elections, membership)?;
+            }
         }
-        new.into_iter()
-            .rev()
-            .try_for_each(|entry| self.check_commit(action, entry, elections, membership))
+        Ok(())
     }
 
     /// Checks Leader Completeness: a leader's log must contain all entries committed in earlier
@@ -158,6 +184,7 @@ impl CommitChecker {
                 },
             )?;
         }
+
         let commit = self.committed.entry(entry.index).or_insert(Commit {
             entry,
             term: action.term,
@@ -176,18 +203,27 @@ impl CommitChecker {
         membership: &mut Membership,
         quorum: Quorum,
     ) -> bool {
-        self.terms.iter().rev().any(|(number, term)| {
-            let Some(last) = term.last.filter(|last| last.index >= index) else {
-                return false;
+        for (&term, state) in self.terms.iter().rev() {
+            let last = match state.last {
+                Some(last) if last.index >= index => last,
+                _ => continue,
             };
-            let leader = elections.leader(*number);
-            let own = || term.replicas(index).filter(|one| one.1.term == *number);
-            let all = || term.replicas(index).map(|one| one.0).chain(leader);
-            membership.any_config(last, index, elections, |config| {
-                config.has_quorum(own().map(|one| one.0).chain(leader), quorum)
-                    || config.count(all()) == config.voters.len()
-            })
-        })
+            let leader = elections.leader(term);
+
+            let allows_commit = |config: &Config| {
+                let holders = state.replicas(index).map(|replica| replica.node);
+                let own_term_holders = state
+                    .replicas(index)
+                    .filter(|replica| replica.last.term == term)
+                    .map(|replica| replica.node);
+                config.has_quorum(own_term_holders.chain(leader), quorum)
+                    || config.count(holders.chain(leader)) == config.voters.len()
+            };
+            if membership.any_config(last, index, elections, allows_commit) {
+                return true;
+            }
+        }
+        false
     }
 
     fn premature_commit_violation(
@@ -197,34 +233,40 @@ impl CommitChecker {
         voters: &[usize],
     ) -> SafetyViolation {
         let mut replicas = self.acknowledged(action.term);
-        replicas.retain(|one| one.1.index >= entry.index);
-        let nodes = replicas.iter().map(|one| one.0).chain([action.node]);
-        let nodes = nodes.filter(|node| voters.contains(node));
-        let (count, needed) = (nodes.clone().count(), Quorum::Majority.size(voters.len()));
+        replicas.retain(|replica| replica.last.index >= entry.index);
+        let nodes = replicas
+            .iter()
+            .map(|replica| replica.node)
+            .chain([action.node])
+            .filter(|node| voters.contains(node));
+        let count = nodes.clone().count();
+        let needed = Quorum::Majority.size(voters.len());
+
         let names = action.format_nodes(nodes);
         let text = format!(
             "{}, the leader of term {}, committed {entry}",
             action.node_name(),
             action.term
         );
-        let violation = match count < needed {
-            true => SafetyViolation::new(
+        let violation = if count < needed {
+            SafetyViolation::new(
                 AnomalyKind::MinorityCommit,
                 format!(
                     "{text} when that entry was on only {count} of the {needed} required \
                      replicas{names}"
                 ),
-            ),
-            false => SafetyViolation::new(
+            )
+        } else {
+            SafetyViolation::new(
                 AnomalyKind::OldTermCommit,
                 format!(
                     "{text} by counting replicas{names} before a majority had an entry from term \
                      {}. A later leader could still overwrite the committed entry",
                     action.term
                 ),
-            ),
+            )
         };
-        violation.with_witnesses(replicas.iter().map(|one| one.2))
+        violation.with_witnesses(replicas.iter().map(|replica| replica.witness))
     }
 }
 
@@ -238,7 +280,10 @@ fn check_matches_commit(
     if commit.entry == entry {
         return Ok(());
     }
-    let (name, term, committed) = (action.node_name(), action.term, commit.entry);
+
+    let name = action.node_name();
+    let term = action.term;
+    let committed = commit.entry;
     let text = format!(
         "{name}, the leader of term {term}, {verb} {entry}, but {committed} was already committed"
     );

@@ -22,6 +22,22 @@ const ESSENTIAL_VARIABLES: [&str; 6] = [
     "prev_log_term",
 ];
 
+/// The violations that can only be trusted if the messages of log replication were recognized.
+const COMMIT_ANOMALIES: [AnomalyKind; 6] = [
+    AnomalyKind::MinorityCommit,
+    AnomalyKind::OldTermCommit,
+    AnomalyKind::AckBeforeCommit,
+    AnomalyKind::LostCommit,
+    AnomalyKind::OverlappingConfigChanges,
+    AnomalyKind::EarlyConfigChange,
+];
+
+/// A field that was missing from all messages of a kind that was sent.
+struct UnseenField {
+    description: String,
+    is_essential: bool,
+}
+
 /// The messages and fields that nodes have sent to each other.
 pub(super) struct Coverage<'a> {
     table: &'a RaftTable,
@@ -36,18 +52,22 @@ pub(super) struct Coverage<'a> {
 
 impl<'a> Coverage<'a> {
     pub(super) fn new(table: &'a RaftTable) -> Self {
-        let patterns = table.messages.iter().filter(|_| table.is_custom);
-        let unseen = patterns.flat_map(|(kind, pattern)| {
-            let used = kind
-                .variable_names()
-                .filter(|name| pattern.has_variable(name));
-            used.map(|name| (*kind, name))
-        });
+        let mut unseen = Vec::new();
+        if table.is_custom {
+            for (kind, pattern) in &table.messages {
+                for name in kind.variable_names() {
+                    if pattern.has_variable(name) {
+                        unseen.push((*kind, name));
+                    }
+                }
+            }
+        }
+
         Self {
             table,
             kinds: Vec::new(),
             types: BTreeSet::new(),
-            unseen: unseen.collect(),
+            unseen,
             has_guessed_snapshot: false,
         }
     }
@@ -58,7 +78,7 @@ impl<'a> Coverage<'a> {
             self.kinds.push(message.kind);
             self.record_type(fields);
         }
-        (self.unseen)
+        self.unseen
             .retain(|(kind, name)| *kind != message.kind || !message.captures.contains(name));
     }
 
@@ -82,30 +102,25 @@ impl<'a> Coverage<'a> {
 
     /// Returns the reason why `violation`, or the absence of one, cannot be trusted.
     pub(super) fn gap(&self, violation: Option<&Anomaly>) -> Option<String> {
-        let commit_kinds = [
-            AnomalyKind::MinorityCommit,
-            AnomalyKind::OldTermCommit,
-            AnomalyKind::AckBeforeCommit,
-            AnomalyKind::LostCommit,
-            AnomalyKind::OverlappingConfigChanges,
-            AnomalyKind::EarlyConfigChange,
-        ];
-        let needed = [Kind::Vote, Kind::VoteReply, Kind::Append, Kind::AppendReply];
         // A sole voter requests no votes.
-        let start = 2 * usize::from(self.table.initial_voters.len() == 1);
-        let end = match violation {
-            Some(anomaly) if !commit_kinds.contains(&anomaly.kind) => 2,
-            _ => needed.len(),
-        };
-        let mut needed = needed[start..end].iter();
-        if let Some(kind) = needed.find(|kind| !self.kinds.contains(kind)) {
-            return Some(self.missing_kind_reason(*kind));
+        let needs_votes = self.table.initial_voters.len() != 1;
+        let needs_appends =
+            violation.is_none_or(|anomaly| COMMIT_ANOMALIES.contains(&anomaly.kind));
+        for (kind, is_needed) in [
+            (Kind::Vote, needs_votes),
+            (Kind::VoteReply, needs_votes),
+            (Kind::Append, needs_appends),
+            (Kind::AppendReply, needs_appends),
+        ] {
+            if is_needed && !self.kinds.contains(&kind) {
+                return Some(self.missing_kind_reason(kind));
+            }
         }
-        let (_, field) = self
-            .unseen_fields()
-            .find(|(is_essential, _)| *is_essential)?;
+
+        let field = self.unseen_fields().find(|field| field.is_essential)?;
         Some(format!(
-            "Not tested: no message had {field}. Check that name in the [raft] table."
+            "Not tested: no message had {}. Check that name in the [raft] table.",
+            field.description
         ))
     }
 
@@ -115,14 +130,16 @@ impl<'a> Coverage<'a> {
         if types.is_empty() {
             return format!("Not tested: no node sent {key}. See `splitbrain explain raft`.");
         }
-        let advice = match self.table.is_custom {
-            true => format!("Check the constants of `{key}` in the [raft] table"),
-            false => "To use other names, write a workload file with extends = \"raft\" and a \
-                      [raft] table that has a line for each message, such as request_vote = { type \
-                      = \"Vote\", Term = \"{term}\", Index = \"{last_log_index}\", LogTerm = \
-                      \"{last_log_term}\" }"
-                .to_owned(),
+
+        let advice = if self.table.is_custom {
+            format!("Check the constants of `{key}` in the [raft] table")
+        } else {
+            "To use other names, write a workload file with extends = \"raft\" and a [raft] table \
+             that has a line for each message, such as request_vote = { type = \"Vote\", \
+             Term = \"{term}\", Index = \"{last_log_index}\", LogTerm = \"{last_log_term}\" }"
+                .to_owned()
         };
+
         format!(
             "Not tested: no node sent {key}. Message types between nodes: {}. {advice}. See \
              `splitbrain explain raft`.",
@@ -130,39 +147,43 @@ impl<'a> Coverage<'a> {
         )
     }
 
-    /// Describes each field that was missing from all messages of a kind that was sent, and returns
-    /// whether it is essential.
-    fn unseen_fields(&self) -> impl Iterator<Item = (bool, String)> {
-        let unseen = self.unseen.iter();
-        let unseen = unseen.filter(|(kind, _)| self.kinds.contains(kind));
-        unseen.filter_map(|(kind, name)| {
+    /// Describes each field that was missing from all messages of a kind that was sent.
+    fn unseen_fields(&self) -> impl Iterator<Item = UnseenField> {
+        self.unseen.iter().filter_map(|(kind, name)| {
+            if !self.kinds.contains(kind) {
+                return None;
+            }
             let path = self.table.pattern(*kind)?.path_of(name)?;
             let is_optional = matches!(kind, Kind::Heartbeat | Kind::SnapshotReply);
-            let is_essential = !is_optional && ESSENTIAL_VARIABLES.contains(name);
-            Some((is_essential, format!("`{path}` of {}", kind.as_str())))
+            Some(UnseenField {
+                description: format!("`{path}` of {}", kind.as_str()),
+                is_essential: !is_optional && ESSENTIAL_VARIABLES.contains(name),
+            })
         })
     }
 
     /// Returns sentences about the fields that may be misspelled, or an empty string.
     pub(super) fn unseen_fields_note(&self) -> String {
-        let fields: Vec<String> = self.unseen_fields().map(|(_, field)| field).collect();
-        match fields.is_empty() {
-            true => String::new(),
-            false => format!(
+        let fields: Vec<String> = self
+            .unseen_fields()
+            .map(|field| field.description)
+            .collect();
+        if fields.is_empty() {
+            String::new()
+        } else {
+            format!(
                 " No message had {}. Unless the program omits zero values, check the [raft] table.",
                 fields.join(" or ")
-            ),
+            )
         }
     }
 
     /// Returns a sentence about the rules that were skipped, or an empty string.
     pub(super) fn skipped_rules_note(&self) -> &'static str {
-        match self.has_guessed_snapshot {
-            true => {
-                " The table has no `install_snapshot`, so any other message may be a snapshot, and \
-                 the rules about a follower's log were skipped."
-            }
-            false => "",
+        if !self.has_guessed_snapshot {
+            return "";
         }
+        " The table has no `install_snapshot`, so any other message may be a snapshot, and the \
+         rules about a follower's log were skipped."
     }
 }

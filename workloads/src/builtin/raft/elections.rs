@@ -71,13 +71,18 @@ impl ElectionChecker {
     pub(super) fn on_kill(&mut self, node: usize) {
         if !self.is_candidacy_durable {
             self.votes.retain(|(term, voter), (candidate, _)| {
-                let has_led = self.leaders.get(term).is_some_and(|one| one.0 == node);
-                (*voter, *candidate) != (node, node) || has_led
+                let is_own_candidacy = *voter == node && *candidate == node;
+                let has_led = self
+                    .leaders
+                    .get(term)
+                    .is_some_and(|&(leader, _)| leader == node);
+                !is_own_candidacy || has_led
             });
         }
-        let node = &mut self.nodes[node];
-        node.term_before_kill = node.latest_term;
-        node.kills += 1;
+
+        let state = &mut self.nodes[node];
+        state.term_before_kill = state.latest_term;
+        state.kills += 1;
     }
 
     /// Returns the latest term in which `node` has acted, if any.
@@ -106,7 +111,7 @@ impl ElectionChecker {
 
     /// Returns the node that has acted as leader in `term`.
     pub(super) fn leader(&self, term: i64) -> Option<usize> {
-        Some(self.leaders.get(&term)?.0)
+        self.leaders.get(&term).map(|&(leader, _)| leader)
     }
 
     /// Returns whether `node` may have appended entries in `term`. A leader that is killed before
@@ -117,8 +122,10 @@ impl ElectionChecker {
 
     /// Returns the votes that `node` may have received in `term`, by voter.
     pub(super) fn votes(&self, node: usize, term: i64) -> BTreeMap<usize, Witness> {
-        let candidate = self.candidates.get(&(term, node));
-        candidate.map(|one| one.votes.clone()).unwrap_or_default()
+        match self.candidates.get(&(term, node)) {
+            Some(candidate) => candidate.votes.clone(),
+            None => BTreeMap::new(),
+        }
     }
 
     /// Returns the last log entry that `node` reported as a candidate in `term`.
@@ -138,24 +145,31 @@ impl ElectionChecker {
         earlier: Option<TermRecord>,
         verb: &str,
     ) -> SafetyResult {
-        let (new, node) = (self.new_term_record(action), &mut self.nodes[action.node]);
-        if let Some(earlier) = earlier.filter(|earlier| earlier.term > action.term) {
-            let (name, term, newer) = (action.node_name(), action.term, earlier.term);
+        let record = self.new_term_record(action);
+        let node = &mut self.nodes[action.node];
+        if let Some(earlier) = earlier
+            && earlier.term > action.term
+        {
+            let name = action.node_name();
+            let term = action.term;
+            let newer = earlier.term;
             let text = format!("{name} {verb} term {term}, but had already reached term {newer}");
-            let violation = match earlier.kills < node.kills {
-                true => SafetyViolation::new(
+            let violation = if earlier.kills < node.kills {
+                SafetyViolation::new(
                     AnomalyKind::ForgottenTerm,
                     format!("{text} before it restarted"),
-                ),
-                false => SafetyViolation::new(
+                )
+            } else {
+                SafetyViolation::new(
                     AnomalyKind::StaleTerm,
                     format!("{text} before that request arrived"),
-                ),
+                )
             };
             return Err(violation.with_witnesses([earlier.witness]));
         }
+
         if node.latest_term.is_none_or(|old| old.term <= action.term) {
-            node.latest_term = Some(new);
+            node.latest_term = Some(record);
         }
         Ok(())
     }
@@ -180,9 +194,11 @@ impl ElectionChecker {
         if !self.is_candidacy_durable {
             self.nodes[action.node].latest_term = before;
         }
+
         if self.terms.is_empty() {
             self.bootstrap = Some(last);
         }
+
         self.terms.insert(action.term);
         let candidate = self
             .candidates
@@ -197,26 +213,35 @@ impl ElectionChecker {
 
     /// Records a possible vote for `candidate`.
     pub(super) fn record_vote(&mut self, action: &Action<'_>, candidate: usize) {
-        let candidate = self.candidates.entry((action.term, candidate)).or_default();
-        candidate.votes.entry(action.node).or_insert(action.witness);
+        let state = self.candidates.entry((action.term, candidate)).or_default();
+        state.votes.entry(action.node).or_insert(action.witness);
     }
 
     /// Checks that a definite vote does not conflict with an earlier vote in the same term.
     pub(super) fn check_vote(&mut self, action: &Action<'_>, candidate: usize) -> SafetyResult {
         let vote = self.new_term_record(action);
-        let first = self.votes.entry((action.term, action.node));
-        let (other, first) = *first.or_insert((candidate, vote));
+        let (other, first) = *self
+            .votes
+            .entry((action.term, action.node))
+            .or_insert((candidate, vote));
         if other == candidate {
             return Ok(());
         }
-        let name = |node: usize| match node == action.node {
-            true => "itself",
-            false => &action.names[node],
+
+        let name = |node: usize| {
+            if node == action.node {
+                "itself"
+            } else {
+                &action.names[node]
+            }
         };
-        let when = match first.kills < vote.kills {
-            true => " before it restarted",
-            false => "",
+
+        let when = if first.kills < vote.kills {
+            " before it restarted"
+        } else {
+            ""
         };
+
         let text = format!(
             "{} voted for {} in term {}, but had already voted for {} in that term{when}",
             action.node_name(),
@@ -230,12 +255,16 @@ impl ElectionChecker {
     /// Records the leader of a term, and checks that the term had no other leader.
     pub(super) fn check_sole_leader(&mut self, action: &Action<'_>) -> SafetyResult {
         self.terms.insert(action.term);
-        let first = self.leaders.entry(action.term);
-        let (leader, witness) = *first.or_insert((action.node, action.witness));
+        let (leader, witness) = *self
+            .leaders
+            .entry(action.term)
+            .or_insert((action.node, action.witness));
         if leader == action.node {
             return Ok(());
         }
-        let (name, other) = (action.node_name(), &action.names[leader]);
+
+        let name = action.node_name();
+        let other = &action.names[leader];
         let text = format!("{other} and {name} both led term {}", action.term);
         Err(SafetyViolation::new(AnomalyKind::TwoLeaders, text).with_witnesses([witness]))
     }

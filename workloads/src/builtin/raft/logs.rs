@@ -9,14 +9,21 @@ use rustc_hash::{FxBuildHasher, FxHashMap};
 use super::elections::ElectionChecker;
 use super::message::{LogPosition, Payload, Request};
 use super::table::Kind;
-use super::{Action, SafetyResult, SafetyViolation, Witness};
+use super::{Action, LogEnd, SafetyResult, SafetyViolation, Witness};
 
 /// An entry as it was first sent.
 struct Entry {
-    /// Hashes of the entry's `op`: the raw JSON, which avoids parsing, and the canonical form.
-    op_hashes: [u64; 2],
+    /// The hash of the raw JSON of the entry's `op`, which avoids parsing.
+    raw_hash: u64,
+    /// The hash of the canonical form of the `op`.
+    canonical_hash: u64,
     previous_term: i64,
     witness: Witness,
+}
+
+fn canonical_hash(json: &str) -> u64 {
+    let value = serde_json::from_str(json).unwrap_or_default();
+    FxBuildHasher.hash_one(canonical_json(&value))
 }
 
 #[derive(Debug, Clone, Default)]
@@ -25,7 +32,7 @@ struct NodeState {
     leader_term: Option<i64>,
     /// The latest term in which the node acknowledged or sent entries, and the last of those
     /// entries.
-    last_known: Option<(i64, LogPosition, Witness)>,
+    last_known: Option<LogEnd>,
     /// Whether the node was killed after `last_known` was recorded.
     was_killed: bool,
     /// The highest index of any snapshot delivered to the node.
@@ -37,11 +44,12 @@ struct NodeState {
 
 impl NodeState {
     fn record_last_entry(&mut self, action: &Action<'_>, last: LogPosition) {
-        if self
-            .last_known
-            .is_none_or(|old| (old.0, old.1) < (action.term, last))
-        {
-            (self.last_known, self.was_killed) = (Some((action.term, last, action.witness)), false);
+        let is_newer = self.last_known.is_none_or(|old| {
+            old.term < action.term || (old.term == action.term && old.last < last)
+        });
+        if is_newer {
+            self.last_known = Some(LogEnd::new(action, last));
+            self.was_killed = false;
         }
     }
 }
@@ -68,10 +76,11 @@ impl LogChecker {
     /// leader may send entries before it persists them. A follower must persist entries before it
     /// replies.
     pub(super) fn on_kill(&mut self, node: usize) {
-        let node = &mut self.nodes[node];
-        node.last_known
-            .take_if(|(.., [request, reply])| request == reply);
-        node.was_killed = true;
+        let state = &mut self.nodes[node];
+        if state.last_known.is_some_and(|end| !end.witness.has_reply()) {
+            state.last_known = None;
+        }
+        state.was_killed = true;
     }
 
     /// Records that `node` was sent an unrecognized message that may be a snapshot.
@@ -92,39 +101,48 @@ impl LogChecker {
         request: &Request,
         payloads: &[Payload<'_>],
     ) -> SafetyResult {
-        let ops = payloads.iter().map(|payload| payload.op);
-        for ((entry, previous), op) in request.entries.iter().zip(request.positions()).zip(ops) {
-            let raw_hash = FxBuildHasher.hash_one(op);
-            let canonical_hash = || {
-                let value = serde_json::from_str(op).unwrap_or_default();
-                FxBuildHasher.hash_one(canonical_json(&value))
-            };
-            let previous_term = previous.term.max(0);
-            let first = self.entries.entry(*entry).or_insert_with(|| Entry {
-                op_hashes: [raw_hash, canonical_hash()],
-                previous_term,
-                witness: action.witness,
-            });
-            let difference =
-                if first.op_hashes[0] != raw_hash && first.op_hashes[1] != canonical_hash() {
-                    "with an `op` that differs from an earlier copy of that entry".to_owned()
-                } else if first.previous_term != previous_term {
-                    let before = first.previous_term;
-                    format!(
-                        "after an entry of term {previous_term}, but the same entry previously \
-                     followed an entry of term {before}"
-                    )
-                } else {
-                    continue;
-                };
-            let text = format!("{} sent {entry} {difference}", action.node_name());
-            return Err(SafetyViolation::new(AnomalyKind::LogMismatch, text)
-                .with_witnesses([first.witness]));
+        for ((entry, previous), payload) in request.entries_with_previous().zip(payloads) {
+            self.check_entry(action, entry, previous, payload.op)?;
         }
+
         if let Some(last) = request.entries.last() {
             self.nodes[action.node].record_last_entry(action, *last);
         }
         Ok(())
+    }
+
+    /// Compares an entry with the first copy of it that was sent.
+    fn check_entry(
+        &mut self,
+        action: &Action<'_>,
+        entry: LogPosition,
+        previous: LogPosition,
+        op: &str,
+    ) -> SafetyResult {
+        let raw_hash = FxBuildHasher.hash_one(op);
+        let previous_term = previous.term.max(0);
+        let first = self.entries.entry(entry).or_insert_with(|| Entry {
+            raw_hash,
+            canonical_hash: canonical_hash(op),
+            previous_term,
+            witness: action.witness,
+        });
+
+        let is_same_op = first.raw_hash == raw_hash || first.canonical_hash == canonical_hash(op);
+        let difference = if !is_same_op {
+            "with an `op` that differs from an earlier copy of that entry".to_owned()
+        } else if first.previous_term != previous_term {
+            format!(
+                "after an entry of term {previous_term}, but the same entry previously followed \
+                 an entry of term {}",
+                first.previous_term
+            )
+        } else {
+            return Ok(());
+        };
+
+        let text = format!("{} sent {entry} {difference}", action.node_name());
+        Err(SafetyViolation::new(AnomalyKind::LogMismatch, text).with_witnesses([first.witness]))
     }
 
     /// Records the delivery of a leader's request to `node`.
@@ -156,16 +174,18 @@ impl LogChecker {
         request: &Request,
         elections: &ElectionChecker,
     ) -> SafetyResult {
-        let (node, base) = (&mut self.nodes[action.node], request.base);
+        let node = &mut self.nodes[action.node];
+        let base = request.base;
         if request.entries.is_empty() || node.has_unknown_snapshot {
             return Ok(());
         }
-        let offered = self.offered.get(&(action.node, base));
-        if elections.is_real_entry(base)
+
+        let offer_count = self.offered.get(&(action.node, base));
+        let lacks_base = elections.is_real_entry(base)
             && Some(base.index) > node.snapshot_index
-            && offered.is_none_or(|count| *count == 0)
-            && !elections.may_have_led(action.node, base.term)
-        {
+            && offer_count.is_none_or(|count| *count == 0)
+            && !elections.may_have_led(action.node, base.term);
+        if lacks_base {
             let text = format!(
                 "{} accepted entries that follow {base} without ever accepting that entry",
                 action.node_name()
@@ -185,20 +205,27 @@ impl LogChecker {
         text: String,
         elections: &ElectionChecker,
     ) -> SafetyViolation {
-        let conflicts = self.entries.iter().filter(|(entry, _)| {
-            let was_offered = self.offered.get(&(node, **entry)) > Some(&0);
-            entry.index == base.index && (was_offered || elections.leader(entry.term) == Some(node))
-        });
-        let conflict = conflicts.max_by_key(|(entry, _)| **entry);
-        let text = match conflict {
-            Some((entry, _)) => format!(
-                "{text}. Its own entry at that index is from term {}",
-                entry.term
-            ),
-            None => text,
+        let may_have = |position: LogPosition| {
+            let offer_count = self.offered.get(&(node, position));
+            offer_count.is_some_and(|count| *count > 0)
+                || elections.leader(position.term) == Some(node)
         };
-        SafetyViolation::new(AnomalyKind::UnmatchedAppend, text)
-            .with_witnesses(conflict.map(|(_, entry)| entry.witness))
+
+        let conflict = self
+            .entries
+            .iter()
+            .filter(|&(&position, _)| position.index == base.index && may_have(position))
+            .max_by_key(|&(position, _)| position);
+        let Some((position, entry)) = conflict else {
+            return SafetyViolation::new(AnomalyKind::UnmatchedAppend, text);
+        };
+
+        let full_text = format!(
+            "{text}. Its own entry at that index is from term {}",
+            position.term
+        );
+        SafetyViolation::new(AnomalyKind::UnmatchedAppend, full_text)
+            .with_witnesses([entry.witness])
     }
 
     /// Checks the election restriction: the candidate's log, which ends with `last`, must be at
@@ -210,29 +237,36 @@ impl LogChecker {
         last: LogPosition,
     ) -> SafetyResult {
         let node = &self.nodes[action.node];
-        let Some((term, own, witness)) = node.last_known else {
+        let Some(own) = node.last_known else {
             return Ok(());
         };
-        let is_known = !node.has_unknown_snapshot && !self.has_newer_leader(action.node, term);
-        if !is_known || term >= action.term || own <= last {
+
+        let is_known = !node.has_unknown_snapshot && !self.has_newer_leader(action.node, own.term);
+        if !is_known || own.term >= action.term || own.last <= last {
             return Ok(());
         }
-        let (name, other, term) = (action.node_name(), &action.names[candidate], action.term);
-        let when = match node.was_killed {
-            true => " before it restarted",
-            false => "",
+
+        let name = action.node_name();
+        let other = &action.names[candidate];
+        let term = action.term;
+        let when = if node.was_killed {
+            " before it restarted"
+        } else {
+            ""
         };
-        let end = format!("ended at {last}, although {name} had {own}{when}");
-        let violation = match candidate == action.node {
-            true => SafetyViolation::new(
+
+        let end = format!("ended at {last}, although {name} had {}{when}", own.last);
+        let violation = if candidate == action.node {
+            SafetyViolation::new(
                 AnomalyKind::ForgottenEntry,
                 format!("{name} started an election in term {term} with a log that {end}"),
-            ),
-            false => SafetyViolation::new(
+            )
+        } else {
+            SafetyViolation::new(
                 AnomalyKind::OutdatedCandidate,
                 format!("{name} voted in term {term} for {other}, whose log {end}"),
-            ),
+            )
         };
-        Err(violation.with_witnesses([witness]))
+        Err(violation.with_witnesses([own.witness]))
     }
 }

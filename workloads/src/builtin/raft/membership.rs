@@ -4,6 +4,7 @@
 //! By Log Matching, an entry determines the log before it, and therefore the configuration. That
 //! configuration is unknown while one of the entries since the last change has never been sent.
 
+use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
 use checker::report::Anomaly;
@@ -97,7 +98,8 @@ impl Membership {
 
     /// Records that a node has sent a configuration entry.
     pub(super) fn on_change(&mut self) {
-        (self.has_changed, self.suspected) = (true, None);
+        self.has_changed = true;
+        self.suspected = None;
     }
 
     /// Records the entries that a leader sends, and returns the configurations that are new.
@@ -108,28 +110,31 @@ impl Membership {
         payloads: &[Payload<'_>],
         elections: &ElectionChecker,
     ) -> Vec<Config> {
-        let mut new = Vec::new();
-        let entries = request.entries.iter().zip(request.positions());
-        for ((entry, previous), payload) in entries.zip(payloads) {
-            if !self.may_change || !elections.is_real_entry(*entry) {
+        let mut new_configs = Vec::new();
+        for ((entry, previous), payload) in request.entries_with_previous().zip(payloads) {
+            if !self.may_change || !elections.is_real_entry(entry) {
                 continue;
             }
-            match payload.voters.map(|json| parse_voters(json, action.names)) {
-                None => _ = self.parents.entry(*entry).or_insert(previous),
-                Some(None) => self.is_opaque = true,
-                Some(Some(_)) if self.configs.contains_key(entry) => {}
-                Some(Some(voters)) => {
-                    let config = Config {
-                        voters,
-                        position: Some(*entry),
-                        previous: Some(previous),
-                    };
-                    self.configs.insert(*entry, config.clone());
-                    new.push(config);
-                }
+            let Some(json) = payload.voters else {
+                self.parents.entry(entry).or_insert(previous);
+                continue;
+            };
+            let Some(voters) = parse_voters(json, action.names) else {
+                self.is_opaque = true;
+                continue;
+            };
+
+            if let Entry::Vacant(slot) = self.configs.entry(entry) {
+                let config = Config {
+                    voters,
+                    position: Some(entry),
+                    previous: Some(previous),
+                };
+                slot.insert(config.clone());
+                new_configs.push(config);
             }
         }
-        new
+        new_configs
     }
 
     /// Records the voters of a snapshot that ends at `last`, unless the entries reveal them.
@@ -173,17 +178,28 @@ impl Membership {
         if !self.has_changed {
             return Some(self.initial.clone());
         }
-        let (mut root, mut path) = (last, Vec::new());
+
+        let mut root = last;
+        let mut path = Vec::new();
         while !self.configs.contains_key(&root)
-            && let Some(parent) = self.parents.get(&root).filter(|one| one.index < root.index)
+            && let Some(&parent) = self.parents.get(&root)
+            && parent.index < root.index
         {
-            path.push(std::mem::replace(&mut root, *parent));
+            path.push(root);
+            root = parent;
         }
-        self.parents.extend(path.iter().map(|entry| (*entry, root)));
+        for entry in path {
+            self.parents.insert(entry, root);
+        }
+
+        if self.is_opaque {
+            return None;
+        }
+
         match self.configs.get(&root) {
-            _ if self.is_opaque => None,
             Some(config) => Some(config.clone()),
-            None => (!elections.is_real_entry(root)).then(|| self.initial.clone()),
+            None if elections.is_real_entry(root) => None,
+            None => Some(self.initial.clone()),
         }
     }
 
@@ -196,10 +212,18 @@ impl Membership {
         elections: &ElectionChecker,
         test: impl Fn(&Config) -> bool,
     ) -> bool {
-        while let Some(config) = self.config_at(last, elections).filter(|one| !test(one)) {
-            let is_oldest = |position: LogPosition| position.index <= index && !self.is_at_commit;
+        while let Some(config) = self.config_at(last, elections) {
+            if test(&config) {
+                return true;
+            }
+
+            let is_oldest = config
+                .position
+                .is_none_or(|position| position.index <= index && !self.is_at_commit);
+            if is_oldest {
+                return false;
+            }
             match config.previous {
-                _ if config.position.is_none_or(is_oldest) => return false,
                 Some(previous) => last = previous,
                 None => break,
             }
@@ -220,6 +244,7 @@ impl Membership {
         if !self.may_change || !has_quorum(self, Quorum::Half) {
             return Err(violation(self));
         }
+
         if !self.has_changed && self.suspected.is_none() {
             let SafetyViolation(mut anomaly) = violation(self).with_witnesses([action.witness]);
             anomaly.nodes.push(action.node_name().to_owned());
@@ -230,32 +255,39 @@ impl Membership {
 
     /// Returns the size of the smallest quorum that any leader of the run may have used.
     pub(super) fn min_quorum(&self) -> usize {
-        let sizes = self.configs.values().map(|config| config.voters.len());
-        let smallest = sizes.fold(self.initial.voters.len(), usize::min);
-        match (self.is_opaque, self.has_changed) {
-            (true, _) => 0,
-            (false, true) => Quorum::Half.size(smallest),
-            (false, false) => Quorum::Majority.size(smallest),
+        if self.is_opaque {
+            return 0;
+        }
+
+        let mut smallest = self.initial.voters.len();
+        for config in self.configs.values() {
+            smallest = smallest.min(config.voters.len());
+        }
+
+        if self.has_changed {
+            Quorum::Half.size(smallest)
+        } else {
+            Quorum::Majority.size(smallest)
         }
     }
 
     /// Returns a sentence about the rules that were skipped, or an empty string.
     pub(super) fn skipped_rules_note(&self) -> &'static str {
-        match self.is_opaque {
-            true => {
-                " The voters of a configuration entry are unknown, so the rules that need a \
-                 majority were skipped (winning an election, committing an entry, acknowledging a \
-                 write and changing the membership)."
-            }
-            false => "",
+        if !self.is_opaque {
+            return "";
         }
+        " The voters of a configuration entry are unknown, so the rules that need a majority were \
+         skipped (winning an election, committing an entry, acknowledging a write and changing the \
+         membership)."
     }
 }
 
 /// Parses a non-empty JSON list of node names into sorted node indices.
 fn parse_voters(json: &str, names: &[String]) -> Option<Arc<[usize]>> {
     let voters: Vec<String> = serde_json::from_str(json).ok()?;
-    let indices = (0..names.len()).filter(|node| voters.contains(&names[*node]));
-    let indices: Arc<[usize]> = indices.collect();
-    (!voters.is_empty() && indices.len() == voters.len()).then_some(indices)
+    let indices: Arc<[usize]> = (0..names.len())
+        .filter(|&node| voters.contains(&names[node]))
+        .collect();
+    let is_valid = !voters.is_empty() && indices.len() == voters.len();
+    is_valid.then_some(indices)
 }

@@ -47,6 +47,11 @@ impl Request {
         self.entries.last().copied().unwrap_or(self.base)
     }
 
+    /// Returns each entry together with the one that precedes it.
+    pub(super) fn entries_with_previous(&self) -> impl Iterator<Item = (LogPosition, LogPosition)> {
+        self.entries.iter().copied().zip(self.positions())
+    }
+
     /// Returns `base` followed by the entries, in log order.
     pub(super) fn positions(&self) -> impl Iterator<Item = LogPosition> {
         std::iter::once(self.base).chain(self.entries.iter().copied())
@@ -97,9 +102,12 @@ impl<'a> Message<'a> {
                 table,
             })
         })?;
+        if table.is_custom {
+            return Some(message);
+        }
+
         // The workload lets programs define their own snapshot messages under the same names.
         let is_specified = match message.kind {
-            _ if table.is_custom => true,
             Kind::Snapshot => message.captures.get("voters").is_some() && message.request().is_ok(),
             Kind::SnapshotReply => message.reply().is_ok(),
             _ => true,
@@ -113,65 +121,83 @@ impl<'a> Message<'a> {
     ///
     /// Returns the path of a missing or invalid field.
     pub(super) fn request(&self) -> Result<(Request, Vec<Payload<'a>>), InvalidField> {
-        let [term, index] = match self.kind {
-            Kind::Vote => ["last_log_term", "last_log_index"],
-            Kind::Snapshot => ["last_included_term", "last_included_index"],
-            _ => ["prev_log_term", "prev_log_index"],
+        let base = match self.kind {
+            Kind::Vote => self.position("last_log_term", "last_log_index")?,
+            Kind::Snapshot => self.position("last_included_term", "last_included_index")?,
+            _ => self.position("prev_log_term", "prev_log_index")?,
         };
-        let base = LogPosition {
-            term: self.integer(term)?,
-            index: self.integer(index)?,
+
+        let term = self
+            .optional_integer("term")
+            .ok_or_else(|| self.invalid_field("term"))?;
+        let commit = match self.kind {
+            Kind::Vote => None,
+            Kind::Snapshot => Some(base.index),
+            _ => Some(self.integer("leader_commit")?),
         };
-        let term = self.captures.get("term").and_then(parse_integer);
+
         let mut request = Request {
             kind: self.kind,
             msg_id: self.id("msg_id"),
-            term: term.ok_or_else(|| self.invalid_field("term"))?,
+            term,
             base,
             entries: Vec::new(),
-            commit: match self.kind {
-                Kind::Vote => None,
-                Kind::Snapshot => Some(base.index),
-                _ => Some(self.integer("leader_commit")?),
-            },
+            commit,
         };
-        let entries = match self.kind {
-            Kind::Append => self.value("entries", "[]"),
-            _ => Some("[]"),
-        };
-        let entries = entries.and_then(|json| serde_json::from_str(json).ok());
-        let entries: Vec<&RawValue> = entries.ok_or_else(|| self.invalid_field("entries"))?;
+
         let mut payloads = Vec::new();
-        for entry in entries {
-            let (term, payload) = self.entry(entry).ok_or_else(|| {
-                let term = self.table.entry.path_of("term").unwrap_or_default();
-                let entries = self.pattern.path_of("entries").unwrap_or_default();
-                InvalidField {
-                    path: format!("{entries}[].{term}"),
-                }
-            })?;
+        for entry in self.raw_entries()? {
+            let (entry_term, payload) = self.entry(entry).ok_or_else(|| self.invalid_entry())?;
             let index = request.last().index.saturating_add(1);
-            request.entries.push(LogPosition { term, index });
+            request.entries.push(LogPosition {
+                term: entry_term,
+                index,
+            });
             payloads.push(payload);
         }
         Ok((request, payloads))
+    }
+
+    /// Returns the unparsed entries, which only an `append_entries` has.
+    fn raw_entries(&self) -> Result<Vec<&'a RawValue>, InvalidField> {
+        if self.kind != Kind::Append {
+            return Ok(Vec::new());
+        }
+        self.value("entries", "[]")
+            .and_then(|json| serde_json::from_str(json).ok())
+            .ok_or_else(|| self.invalid_field("entries"))
+    }
+
+    /// Returns the error for an entry that has no valid term.
+    fn invalid_entry(&self) -> InvalidField {
+        let term = self.table.entry.path_of("term").unwrap_or_default();
+        let entries = self.pattern.path_of("entries").unwrap_or_default();
+        InvalidField {
+            path: format!("{entries}[].{term}"),
+        }
     }
 
     /// Returns the term and the contents of an entry.
     fn entry(&self, entry: &'a RawValue) -> Option<(i64, Payload<'a>)> {
         let fields = RawFields::from_body(entry);
         let captures = Captures::from_match(&self.table.entry, &fields)?;
-        let voters = self.table.config_entry.as_ref().and_then(|pattern| {
-            let voters = Captures::from_match(pattern, &fields)?
-                .get("voters")
-                .map(RawValue::get);
-            voters.or_else(|| pattern.constrains_values().then_some("null"))
-        });
-        let op = captures.get("op").map_or("null", RawValue::get);
-        Some((
-            parse_integer(captures.get("term")?)?,
-            Payload { op, voters },
-        ))
+        let term = captures.get("term").and_then(parse_integer)?;
+        let payload = Payload {
+            op: captures.get("op").map_or("null", RawValue::get),
+            voters: self.entry_voters(&fields),
+        };
+        Some((term, payload))
+    }
+
+    /// Returns [`Payload::voters`] for the entry with these fields.
+    fn entry_voters(&self, fields: &RawFields<'a>) -> Option<&'a str> {
+        let pattern = self.table.config_entry.as_ref()?;
+        let captures = Captures::from_match(pattern, fields)?;
+        match captures.get("voters") {
+            Some(voters) => Some(voters.get()),
+            None if pattern.constrains_values() => Some("null"),
+            None => None,
+        }
     }
 
     /// Parses a reply.
@@ -180,21 +206,22 @@ impl<'a> Message<'a> {
     ///
     /// Returns the path of a missing or invalid field.
     pub(super) fn reply(&self) -> Result<Reply, InvalidField> {
-        let flags = ["success", "vote_granted", "rejected"];
-        let flag = flags
-            .into_iter()
-            .find(|name| self.pattern.has_variable(name));
-        let is_success = flag.map(|name| {
-            let value = self.value(name, "false").and_then(|text| text.parse().ok());
-            let value: bool = value.ok_or_else(|| self.invalid_field(name))?;
-            Ok::<_, InvalidField>(value != (name == "rejected"))
-        });
+        let is_success = if self.pattern.has_variable("success") {
+            Some(self.boolean("success")?)
+        } else if self.pattern.has_variable("vote_granted") {
+            Some(self.boolean("vote_granted")?)
+        } else if self.pattern.has_variable("rejected") {
+            Some(!self.boolean("rejected")?)
+        } else {
+            None
+        };
+
         Ok(Reply {
             kind: self.kind.request().unwrap_or(self.kind),
             in_reply_to: self.id("in_reply_to"),
-            term: self.captures.get("term").and_then(parse_integer),
-            is_success: is_success.transpose()?,
-            index: self.captures.get("index").and_then(parse_integer),
+            term: self.optional_integer("term"),
+            is_success,
+            index: self.optional_integer("index"),
         })
     }
 
@@ -208,9 +235,32 @@ impl<'a> Message<'a> {
     /// Returns the JSON of `variable`. A null, such as the last term of an empty log, is `zero`.
     /// With a custom table, so is a missing field.
     fn value(&self, variable: &str, zero: &'a str) -> Option<&'a str> {
-        let value = self.captures.get(variable).map(RawValue::get);
-        let is_zero = self.table.is_custom || self.captures.contains(variable);
-        value.or(is_zero.then_some(zero))
+        match self.captures.get(variable) {
+            Some(value) => Some(value.get()),
+            None if self.table.is_custom || self.captures.contains(variable) => Some(zero),
+            None => None,
+        }
+    }
+
+    fn boolean(&self, variable: &str) -> Result<bool, InvalidField> {
+        self.value(variable, "false")
+            .and_then(|text| text.parse().ok())
+            .ok_or_else(|| self.invalid_field(variable))
+    }
+
+    fn position(
+        &self,
+        term_variable: &str,
+        index_variable: &str,
+    ) -> Result<LogPosition, InvalidField> {
+        Ok(LogPosition {
+            term: self.integer(term_variable)?,
+            index: self.integer(index_variable)?,
+        })
+    }
+
+    fn optional_integer(&self, variable: &str) -> Option<i64> {
+        self.captures.get(variable).and_then(parse_integer)
     }
 
     fn integer(&self, variable: &str) -> Result<i64, InvalidField> {
@@ -219,7 +269,8 @@ impl<'a> Message<'a> {
     }
 
     fn id(&self, variable: &str) -> Option<u64> {
-        Some(parse_id(self.captures.get(variable)?.get()))
+        let value = self.captures.get(variable)?;
+        Some(parse_id(value.get()))
     }
 }
 

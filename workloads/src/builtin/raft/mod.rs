@@ -36,7 +36,7 @@ use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::{Monitor, MonitorFactory, MonitorSettings};
 use crate::rules::RawFields;
 use coverage::Coverage;
-use message::{InvalidField, Message};
+use message::{InvalidField, LogPosition, Message};
 use rules::Rules;
 use table::Kind;
 pub(crate) use table::{RaftTable, RawRaftTable};
@@ -55,7 +55,50 @@ impl MonitorSettings for RaftTable {
 pub(crate) const NAME: &str = "raft";
 
 /// The message IDs of a request and its reply. Without a reply, both are the request's ID.
-type Witness = [u64; 2];
+#[derive(Debug, Clone, Copy)]
+struct Witness {
+    request: u64,
+    reply: u64,
+}
+
+impl Witness {
+    fn without_reply(request: u64) -> Self {
+        Self {
+            request,
+            reply: request,
+        }
+    }
+
+    fn has_reply(self) -> bool {
+        self.reply != self.request
+    }
+}
+
+/// The node indices of the sender and the receiver of a message.
+#[derive(Clone, Copy)]
+struct Link {
+    src: usize,
+    dest: usize,
+}
+
+/// The last entry of a log or snapshot that a node has sent or acknowledged.
+#[derive(Debug, Clone, Copy)]
+struct LogEnd {
+    /// The term of the request.
+    term: i64,
+    last: LogPosition,
+    witness: Witness,
+}
+
+impl LogEnd {
+    fn new(action: &Action<'_>, last: LogPosition) -> Self {
+        Self {
+            term: action.term,
+            last,
+            witness: action.witness,
+        }
+    }
+}
 
 /// A node sending a request or replying to one.
 struct Action<'a> {
@@ -75,9 +118,10 @@ impl Action<'_> {
     fn format_nodes(&self, nodes: impl Iterator<Item = usize>) -> String {
         let mut names: Vec<&str> = nodes.map(|node| self.names[node].as_str()).collect();
         names.sort_unstable();
-        match names.is_empty() {
-            true => String::new(),
-            false => format!(" ({})", names.join(", ")),
+        if names.is_empty() {
+            String::new()
+        } else {
+            format!(" ({})", names.join(", "))
         }
     }
 }
@@ -95,11 +139,21 @@ impl SafetyViolation {
 
     /// Adds the messages in `witnesses` to the anomaly.
     fn with_witnesses(mut self, witnesses: impl IntoIterator<Item = Witness>) -> Self {
-        self.0.messages.extend(witnesses.into_iter().flatten());
-        self.0.messages.sort_unstable();
-        self.0.messages.dedup();
+        let Self(anomaly) = &mut self;
+        for witness in witnesses {
+            anomaly.messages.extend([witness.request, witness.reply]);
+        }
+        anomaly.messages.sort_unstable();
+        anomaly.messages.dedup();
         self
     }
+}
+
+/// A finding after which the monitor checks no further messages.
+enum Outcome {
+    Violation(Box<Anomaly>),
+    /// The reason why no verdict is possible.
+    Unknown(String),
 }
 
 /// The monitor that checks Raft's rules on the messages that a table describes.
@@ -108,73 +162,165 @@ pub(crate) struct RaftMonitor<'a> {
     names: Vec<String>,
     rules: Rules,
     coverage: Coverage<'a>,
-    /// The first violation (`Ok`), or the reason that no verdict is possible (`Err`). `None` until
-    /// either is found.
-    outcome: Option<Result<Anomaly, String>>,
+    outcome: Option<Outcome>,
 }
 
 impl<'a> RaftMonitor<'a> {
     pub(crate) fn new(table: &'a RaftTable, names: &[String]) -> Self {
-        let stranger = table.initial_voters.iter().find(|one| !names.contains(one));
+        let unknown_voter = table
+            .initial_voters
+            .iter()
+            .find(|voter| !names.contains(voter));
+        let outcome = unknown_voter.map(|name| {
+            Outcome::Unknown(format!(
+                "Not tested: `initial_voters` has {name}, but the nodes are {}.",
+                names.join(", ")
+            ))
+        });
+
         Self {
             table,
             names: names.to_vec(),
             rules: Rules::new(table, names),
             coverage: Coverage::new(table),
-            outcome: stranger.map(|name| {
-                Err(format!(
-                    "Not tested: `initial_voters` has {name}, but the nodes are {}.",
-                    names.join(", ")
-                ))
-            }),
+            outcome,
         }
     }
 
-    /// Checks a message between two nodes, whose indices are `link = [source, destination]`. Fails
-    /// with the path of a missing or invalid field.
-    fn on_message(&mut self, event: &MessageEvent, link: [usize; 2]) -> Result<(), InvalidField> {
-        let (fields, [src, dest]) = (RawFields::from_body(&event.body), link);
+    fn node_index(&self, name: &str) -> Option<usize> {
+        self.names.iter().position(|other| other == name)
+    }
+
+    /// Returns the link of a message, unless it is not between two different nodes.
+    fn link(&self, event: &MessageEvent) -> Option<Link> {
+        let src = self.node_index(&event.src)?;
+        let dest = self.node_index(&event.dest)?;
+        (src != dest).then_some(Link { src, dest })
+    }
+
+    /// Handles the sending or the delivery of any message.
+    fn on_message(&mut self, event: &MessageEvent) {
+        let Some(link) = self.link(event) else {
+            return;
+        };
+
+        let fields = RawFields::from_body(&event.body);
         let Some(message) = Message::recognize(self.table, &fields) else {
-            if self.coverage.on_unrecognized(&fields) {
-                self.rules.logs.on_unknown_snapshot(dest);
+            let may_be_snapshot = self.coverage.on_unrecognized(&fields);
+            if may_be_snapshot {
+                self.rules.logs.on_unknown_snapshot(link.dest);
             }
-            return Ok(());
+            return;
         };
+
         self.coverage.on_message(&message, &fields);
-        let (is_reply, id) = (message.kind.request().is_some(), event.id);
-        let result = match (is_reply, event.kind == MessageEventKind::Send) {
-            _ if self.outcome.is_some() => Ok(()),
-            (false, true) => {
-                let (request, payloads) = message.request()?;
-                let action = &Action {
-                    node: src,
-                    term: request.term,
-                    witness: [id; 2],
-                    names: &self.names,
-                };
-                let voters = message.captures.get("voters").map(|voters| voters.get());
-                let result = self.rules.on_request(action, &request, &payloads, voters);
-                result.map_err(|violation| violation.with_witnesses([action.witness]))
-            }
-            (false, false) => {
-                self.rules.on_delivery(link, id, message.request()?.0);
-                Ok(())
-            }
-            (true, true) => {
-                let reply = message.reply()?;
-                match self.rules.on_reply(link, id, &reply, &self.names) {
-                    Some(result) => result,
-                    None if reply.kind == Kind::Snapshot => Ok(()),
-                    None => return Err(message.invalid_field("in_reply_to")),
-                }
-            }
-            (true, false) => Ok(()),
+        if self.outcome.is_some() {
+            return;
+        }
+
+        let is_reply = message.kind.request().is_some();
+        let result = if is_reply {
+            self.on_reply(event, link, &message)
+        } else {
+            self.on_request(event, link, &message)
         };
-        if let Err(SafetyViolation(mut anomaly)) = result {
-            anomaly.nodes.push(self.names[src].clone());
-            self.outcome = Some(Ok(*anomaly));
+
+        if let Err(InvalidField { path }) = result {
+            self.outcome = Some(Outcome::Unknown(format!(
+                "Not tested: `{path}` is missing or invalid in this message from {}: {:.200}",
+                event.src,
+                event.body.get()
+            )));
+        }
+    }
+
+    fn on_request(
+        &mut self,
+        event: &MessageEvent,
+        link: Link,
+        message: &Message<'_>,
+    ) -> Result<(), InvalidField> {
+        let (request, payloads) = message.request()?;
+        if event.kind == MessageEventKind::Deliver {
+            self.rules.on_delivery(link, event.id, request);
+            return Ok(());
+        }
+
+        let witness = Witness::without_reply(event.id);
+        let action = Action {
+            node: link.src,
+            term: request.term,
+            witness,
+            names: &self.names,
+        };
+
+        let voters = message.captures.get("voters").map(|voters| voters.get());
+        if let Err(violation) = self.rules.on_request(&action, &request, &payloads, voters) {
+            self.report(link.src, violation.with_witnesses([witness]));
         }
         Ok(())
+    }
+
+    fn on_reply(
+        &mut self,
+        event: &MessageEvent,
+        link: Link,
+        message: &Message<'_>,
+    ) -> Result<(), InvalidField> {
+        if event.kind == MessageEventKind::Deliver {
+            return Ok(());
+        }
+
+        let reply = message.reply()?;
+        match self.rules.on_reply(link, event.id, &reply, &self.names) {
+            Some(Ok(())) => {}
+            Some(Err(violation)) => self.report(link.src, violation),
+            None if reply.kind == Kind::Snapshot => {}
+            None => return Err(message.invalid_field("in_reply_to")),
+        }
+        Ok(())
+    }
+
+    fn report(&mut self, node: usize, violation: SafetyViolation) {
+        let SafetyViolation(mut anomaly) = violation;
+        anomaly.nodes.push(self.names[node].clone());
+        self.outcome = Some(Outcome::Violation(anomaly));
+    }
+
+    /// Returns the result of the check, without its statistics.
+    fn take_result(&mut self) -> CheckResult {
+        let message_violation = match (self.rules.membership.suspected.take(), self.outcome.take())
+        {
+            (Some(suspected), _) => Some(suspected),
+            (None, Some(Outcome::Violation(anomaly))) => Some(*anomaly),
+            (None, Some(Outcome::Unknown(reason))) => return CheckResult::unknown(NAME, reason),
+            (None, None) => None,
+        };
+        let gap = self.coverage.gap(message_violation.as_ref());
+
+        // Prefer a violation found in the messages, such as a minority commit, over a write that
+        // was acknowledged too early, which is usually its consequence.
+        let followers = self.rules.membership.min_quorum().saturating_sub(1);
+        let violation = message_violation.or_else(|| self.rules.writes.violation(followers));
+
+        match (violation, gap) {
+            (None, Some(reason)) => CheckResult::untested(NAME, reason),
+            (Some(_), Some(reason)) => CheckResult::unknown(NAME, reason),
+            (Some(mut anomaly), None) => {
+                anomaly.summary += &self.coverage.unseen_fields_note();
+                CheckResult::from_anomalies(NAME, vec![anomaly], "")
+            }
+            (None, None) => {
+                let summary = format!(
+                    "No message violated Raft's rules.{}{}",
+                    self.rules.membership.skipped_rules_note(),
+                    self.coverage.skipped_rules_note()
+                );
+                let committed_count = self.rules.commits.committed_count() as u64;
+                CheckResult::valid(NAME, summary)
+                    .require_coverage(committed_count, "no leader committed an entry")
+            }
+        }
     }
 }
 
@@ -184,25 +330,13 @@ impl Monitor for RaftMonitor<'_> {
     }
 
     fn on_event(&mut self, event: &Event) {
-        let node_index = |name: &str| self.names.iter().position(|other| other == name);
         match event {
             Event::Message(message) if message.kind != MessageEventKind::Drop => {
-                if let (Some(src), Some(dest)) =
-                    (node_index(&message.src), node_index(&message.dest))
-                    && src != dest
-                    && let Err(InvalidField { path }) = self.on_message(message, [src, dest])
-                {
-                    self.outcome = Some(Err(format!(
-                        "Not tested: `{path}` is missing or invalid in this message from {}: \
-                         {:.200}",
-                        message.src,
-                        message.body.get()
-                    )));
-                }
+                self.on_message(message);
             }
             Event::Complete(op) if self.outcome.is_none() => self.rules.writes.on_complete(op),
             Event::Node(event) if matches!(event.kind, NodeEventKind::Killed) => {
-                if let Some(node) = node_index(&event.node) {
+                if let Some(node) = self.node_index(&event.node) {
                     self.rules.on_kill(node);
                 }
             }
@@ -211,38 +345,15 @@ impl Monitor for RaftMonitor<'_> {
     }
 
     fn is_violated(&self) -> bool {
-        matches!(&self.outcome, Some(Ok(anomaly)) if self.coverage.gap(Some(anomaly)).is_none())
+        match &self.outcome {
+            Some(Outcome::Violation(anomaly)) => self.coverage.gap(Some(anomaly)).is_none(),
+            _ => false,
+        }
     }
 
     fn finish(&mut self) -> CheckResult {
-        let rules = &mut self.rules;
-        let entries = rules.commits.committed_count();
-        let suspected = rules.membership.suspected.take().map(Ok);
-        let end = suspected.or(self.outcome.take());
-        let gap = (self.coverage).gap(end.as_ref().and_then(|end| end.as_ref().ok()));
-        // Prefer a violation found in the messages, such as a minority commit, over a write that
-        // was acknowledged too early, which is usually its consequence.
-        let followers = rules.membership.min_quorum().saturating_sub(1);
-        let end = end.or_else(|| rules.writes.violation(followers).map(Ok));
-        let result = match (end, gap) {
-            (None, Some(reason)) => CheckResult::untested(NAME, reason),
-            (Some(Err(reason)), _) | (_, Some(reason)) => CheckResult::unknown(NAME, reason),
-            (Some(Ok(mut anomaly)), None) => {
-                anomaly.summary += &self.coverage.unseen_fields_note();
-                CheckResult::from_anomalies(NAME, vec![anomaly], "")
-            }
-            (None, None) => {
-                let summary = format!(
-                    "No message violated Raft's rules.{}{}",
-                    rules.membership.skipped_rules_note(),
-                    self.coverage.skipped_rules_note()
-                );
-                CheckResult::valid(NAME, summary)
-                    .require_coverage(entries as u64, "no leader committed an entry")
-            }
-        };
-        result
-            .with_stat("terms", rules.elections.term_count())
-            .with_stat("committed", entries)
+        self.take_result()
+            .with_stat("terms", self.rules.elections.term_count())
+            .with_stat("committed", self.rules.commits.committed_count())
     }
 }

@@ -1,6 +1,6 @@
 //! Passes each request and reply to the rules that apply to it.
 
-use super::calls::{CallTracker, DeliveredRequest};
+use super::calls::{CallTracker, Channel, DeliveredRequest};
 use super::commits::CommitChecker;
 use super::elections::ElectionChecker;
 use super::logs::LogChecker;
@@ -9,7 +9,7 @@ use super::message::{Payload, Reply, Request};
 use super::snapshots::SnapshotChecker;
 use super::table::{Kind, RaftTable};
 use super::writes::WriteChecker;
-use super::{Action, SafetyResult};
+use super::{Action, Link, SafetyResult, Witness};
 
 /// The state of all rules.
 pub(super) struct Rules {
@@ -53,98 +53,150 @@ impl Rules {
         payloads: &[Payload<'_>],
         voters: Option<&str>,
     ) -> SafetyResult {
-        let (node, term) = (action.node, action.term);
-        self.writes.on_request(action.witness[0], request);
+        let Action { node, term, .. } = *action;
+        self.writes.on_request(action.witness.request, request);
         self.snapshots.record_log(action, request);
         if request.is_vote() {
             self.elections.check_candidacy(action, request.base)?;
             return self.logs.check_vote(action, node, request.base);
         }
+
         let earlier = self.elections.term_before_kill(node);
-        (self.elections).check_term(action, earlier, "acted as leader in")?;
+        self.elections
+            .check_term(action, earlier, "acted as leader in")?;
         if self.elections.leader(term) != Some(node) {
             self.check_elected(action, request)?;
             self.elections.check_sole_leader(action)?;
         }
+
         let elections = &self.elections;
-        let mut entries = request.entries.iter().zip(payloads);
-        if entries.any(|(entry, one)| one.voters.is_some() && elections.is_real_entry(*entry)) {
+        let has_config_entry = request
+            .entries
+            .iter()
+            .zip(payloads)
+            .any(|(entry, payload)| payload.voters.is_some() && elections.is_real_entry(*entry));
+        if has_config_entry {
             self.membership.on_change();
         }
+
         // A thread from an earlier leadership may send its old term along with parts of a newer
         // log.
         let newest = elections.latest_term(node).map(|record| record.term);
         if newest > Some(term) || self.logs.has_newer_leader(node, term) {
             return Ok(());
         }
+
         self.logs.check_log_matching(action, request, payloads)?;
         if let Some(voters) = voters {
-            (self.membership).record_snapshot(action, request.base, voters, elections);
+            self.membership
+                .record_snapshot(action, request.base, voters, elections);
         }
-        for config in (self.membership).record_entries(action, request, payloads, elections) {
+
+        let new_configs = self
+            .membership
+            .record_entries(action, request, payloads, elections);
+        for config in new_configs {
             self.check_change(action, &config)?;
         }
-        (self.commits).check_append(action, request, &self.elections, &mut self.membership)
+        self.commits
+            .check_append(action, request, &self.elections, &mut self.membership)
     }
 
     /// Records the delivery of message `id`, which is a request.
-    pub(super) fn on_delivery(&mut self, [src, dest]: [usize; 2], id: u64, request: Request) {
+    pub(super) fn on_delivery(&mut self, link: Link, id: u64, request: Request) {
+        let Link { src, dest } = link;
         if !request.is_vote() {
             self.logs.on_delivery(dest, &request);
         }
+
         let kind = match request.kind {
             Kind::Vote => Kind::Vote,
             Kind::Snapshot if self.has_snapshot_reply => Kind::Snapshot,
             _ => Kind::Append,
         };
+
         let delivered = DeliveredRequest {
             id,
             request,
             receiver_term: self.elections.latest_term(dest),
         };
-        self.calls.on_delivery((src, dest, kind), delivered);
+
+        let channel = Channel {
+            caller: src,
+            callee: dest,
+            kind,
+        };
+        self.calls.on_delivery(channel, delivered);
     }
 
     /// Checks message `id`, which is a reply, as it is sent. Returns `None` if its `in_reply_to`
     /// matches no request.
     pub(super) fn on_reply(
         &mut self,
-        [node, caller]: [usize; 2],
+        link: Link,
         id: u64,
         reply: &Reply,
         names: &[String],
     ) -> Option<SafetyResult> {
+        let node = link.src;
+        let caller = link.dest;
+        let channel = Channel {
+            caller,
+            callee: node,
+            kind: reply.kind,
+        };
         let earlier = self.elections.term_before_kill(node);
-        let matched = (self.calls).match_reply((caller, node, reply.kind), reply, earlier)?;
-        Some(matched.requests.iter().try_for_each(|delivered| {
+        let matched = self.calls.match_reply(channel, reply, earlier)?;
+
+        for delivered in &matched.requests {
             let request = &delivered.request;
-            let action = &Action {
+            let witness = Witness {
+                request: delivered.id,
+                reply: id,
+            };
+            let action = Action {
                 node,
                 term: request.term,
-                witness: [delivered.id, id],
+                witness,
                 names,
             };
             if reply.is_success != Some(false) {
-                self.record_possible_accept(action, caller, request);
+                self.record_possible_accept(&action, caller, request);
             }
-            let result = match reply.is_success.filter(|_| matched.is_certain) {
-                Some(true) => self.check_accept(action, caller, delivered),
-                Some(false) => {
-                    self.logs.on_reject(node, request);
-                    match reply.term == Some(request.term) {
-                        true => self.snapshots.check_reject(action, request),
-                        false => Ok(()),
-                    }
-                }
+            if !matched.is_certain {
+                continue;
+            }
+
+            let result = match reply.is_success {
+                Some(true) => self.check_accept(&action, caller, delivered),
+                Some(false) => self.check_reject(&action, request, reply),
                 None => Ok(()),
             };
-            result.map_err(|violation| violation.with_witnesses([action.witness]))
-        }))
+            if let Err(violation) = result {
+                return Some(Err(violation.with_witnesses([witness])));
+            }
+        }
+        Some(Ok(()))
+    }
+
+    /// Records and checks the definite rejection of `request`.
+    fn check_reject(
+        &mut self,
+        action: &Action<'_>,
+        request: &Request,
+        reply: &Reply,
+    ) -> SafetyResult {
+        self.logs.on_reject(action.node, request);
+        if reply.term != Some(request.term) {
+            return Ok(());
+        }
+        self.snapshots.check_reject(action, request)
     }
 
     fn record_possible_accept(&mut self, action: &Action<'_>, caller: usize, request: &Request) {
         if request.is_vote() {
-            return self.elections.record_vote(action, caller);
+            self.elections.record_vote(action, caller);
+            return;
         }
         self.commits.record_match(action, request.last());
         self.snapshots.record_log(action, request);
@@ -158,12 +210,14 @@ impl Rules {
         caller: usize,
         delivered: &DeliveredRequest,
     ) -> SafetyResult {
-        let (elections, request) = (&mut self.elections, &delivered.request);
+        let elections = &mut self.elections;
+        let request = &delivered.request;
         if request.is_vote() {
             elections.check_term(action, delivered.receiver_term, "voted in")?;
             elections.check_vote(action, caller)?;
             return self.logs.check_vote(action, caller, request.base);
         }
+
         let verb = format!("followed {} in", action.names[caller]);
         elections.check_term(action, delivered.receiver_term, &verb)?;
         self.snapshots.on_accept(action, request);

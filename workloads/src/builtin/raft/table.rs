@@ -87,28 +87,29 @@ impl Kind {
         }
     }
 
-    /// Returns the required variables and the optional ones. `a|b` requires one of the two.
-    fn variables(self) -> [&'static str; 2] {
-        match self {
-            Self::Vote => ["term last_log_index last_log_term", "msg_id"],
-            Self::VoteReply => ["vote_granted|rejected term|in_reply_to", ""],
-            Self::Append => [
+    /// Returns the variables that a pattern of this kind must have or may have.
+    fn variables(self) -> Variables {
+        let (required, optional) = match self {
+            Self::Vote => ("term last_log_index last_log_term", "msg_id"),
+            Self::VoteReply => ("vote_granted|rejected term|in_reply_to", ""),
+            Self::Append => (
                 "term prev_log_index prev_log_term entries leader_commit",
                 "msg_id",
-            ],
-            Self::AppendReply => ["success|rejected term|in_reply_to", "index"],
-            Self::Heartbeat => ["term", "leader_commit msg_id"],
-            Self::Snapshot => [
+            ),
+            Self::AppendReply => ("success|rejected term|in_reply_to", "index"),
+            Self::Heartbeat => ("term", "leader_commit msg_id"),
+            Self::Snapshot => (
                 "term last_included_index last_included_term",
                 "voters msg_id",
-            ],
-            Self::SnapshotReply => ["term|in_reply_to", "success rejected index"],
-        }
+            ),
+            Self::SnapshotReply => ("term|in_reply_to", "success rejected index"),
+        };
+        Variables { required, optional }
     }
 
     /// Returns all variables that a pattern of this kind may use.
     pub(super) fn variable_names(self) -> impl Iterator<Item = &'static str> {
-        variable_names(self.variables())
+        self.variables().names()
     }
 
     /// Returns the pattern of the `raft` workload, whose fields are named after the variables.
@@ -128,9 +129,28 @@ impl Kind {
     }
 }
 
-fn variable_names(lists: [&'static str; 2]) -> impl Iterator<Item = &'static str> {
-    let names = lists.into_iter().flat_map(|list| list.split([' ', '|']));
-    names.filter(|name| !name.is_empty())
+/// The names of the variables of a pattern, separated by spaces.
+#[derive(Clone, Copy)]
+struct Variables {
+    /// `a|b` requires one of the two.
+    required: &'static str,
+    optional: &'static str,
+}
+
+impl Variables {
+    const ENTRY: Self = Self {
+        required: "term",
+        optional: "op",
+    };
+    const CONFIG_ENTRY: Self = Self {
+        required: "",
+        optional: "voters",
+    };
+
+    fn names(self) -> impl Iterator<Item = &'static str> {
+        let required = self.required.split_terminator([' ', '|']);
+        required.chain(self.optional.split_whitespace())
+    }
 }
 
 /// A validated `[raft]` table.
@@ -173,13 +193,14 @@ impl RaftTable {
 
     /// Returns the pattern for messages of `kind`.
     pub(super) fn pattern(&self, kind: Kind) -> Option<&Pattern> {
-        Some(&self.messages.iter().find(|(other, _)| *other == kind)?.1)
+        let (_, pattern) = self.messages.iter().find(|(other, _)| *other == kind)?;
+        Some(pattern)
     }
 }
 
 impl RawRaftTable {
     /// Validates the table, and reports errors at their keys.
-    pub(crate) fn parse(&self, at: &mut TableCursor<'_, '_>) -> RaftTable {
+    pub(crate) fn parse(&self, cursor: &mut TableCursor<'_, '_>) -> RaftTable {
         let mut messages = Vec::new();
         for (kind, raw) in [
             (Kind::Heartbeat, self.heartbeat.as_ref()),
@@ -192,29 +213,30 @@ impl RawRaftTable {
         ] {
             let key = kind.as_str();
             let Some(raw) = raw else { continue };
-            let Some(pattern) = parse_pattern(at, key, raw, kind.variables()) else {
+            let Some(pattern) = parse_pattern(cursor, key, raw, kind.variables()) else {
                 continue;
             };
             if !pattern.constrains_values() {
                 let error = "matches every message: add a constant such as type = \"Vote\"";
-                at.error(key, format!("`{key}` {error}"));
+                cursor.error(key, format!("`{key}` {error}"));
             }
             messages.push((kind, pattern));
         }
 
         let config_entry = match &self.config_entry {
-            Some(raw) => parse_pattern(at, "config_entry", raw, ["", "voters"]),
+            Some(raw) => parse_pattern(cursor, "config_entry", raw, Variables::CONFIG_ENTRY),
             None => None,
         };
+
         if let Some(pattern) = &config_entry
             && !pattern.constrains_values()
             && !pattern.has_variable("voters")
         {
             let error = "matches every entry: add a constant such as Type = 1, or \"{voters}\"";
-            at.error("config_entry", format!("`config_entry` {error}"));
+            cursor.error("config_entry", format!("`config_entry` {error}"));
         }
 
-        let entry = parse_pattern(at, "entry", &self.entry, ["term", "op"]);
+        let entry = parse_pattern(cursor, "entry", &self.entry, Variables::ENTRY);
         RaftTable {
             messages,
             entry: entry.unwrap_or(Pattern::Map(Vec::new())),
@@ -226,29 +248,29 @@ impl RawRaftTable {
     }
 }
 
-/// Parses the pattern at `key`. `variables` has the form of [`Kind::variables`].
+/// Parses the pattern at `key`.
 fn parse_pattern(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     key: &str,
     raw: &RawPattern,
-    variables: [&'static str; 2],
+    variables: Variables,
 ) -> Option<Pattern> {
-    let names: Vec<_> = variable_names(variables).collect();
+    let names: Vec<_> = variables.names().collect();
     let pattern = match parse_object(raw, &names) {
         Ok(pattern) => pattern,
         Err(error) => {
-            at.error_at_substring(key, &error.part, error.message);
+            cursor.error_at_substring(key, &error.part, error.message);
             return None;
         }
     };
 
-    for choices in variables[0].split_whitespace() {
+    for choices in variables.required.split_whitespace() {
         if !choices.split('|').any(|name| pattern.has_variable(name)) {
             let choices = choices.replace('|', "}\" or \"{");
             let error = format!(
                 "`{key}` lacks \"{{{choices}}}\": add it as the value of the field that holds it"
             );
-            at.error(key, error);
+            cursor.error(key, error);
         }
     }
     Some(pattern)

@@ -49,18 +49,29 @@ impl WriteChecker {
         if !op.is_ok() || op.invocation.f == "read" {
             return;
         }
-        let accepted = self.newest_accepted.iter();
-        let followers = accepted.filter(|id| **id > op.invocation.message).count();
-        let least = self.least_replicated.last();
-        if least.is_none_or(|(least, _)| followers < *least) {
+
+        let followers = self
+            .newest_accepted
+            .iter()
+            .filter(|&&first_sent| first_sent > op.invocation.message)
+            .count();
+        let is_least = self
+            .least_replicated
+            .last()
+            .is_none_or(|(least, _)| followers < *least);
+        if is_least {
             self.least_replicated.push((followers, op.clone()));
         }
     }
 
     /// Returns the first write that was acknowledged before `needed` followers had accepted it.
     pub(super) fn violation(&self, needed: usize) -> Option<Anomaly> {
-        let (followers, op) = self.least_replicated.iter().find(|one| one.0 < needed)?;
-        let (f, node) = (&op.invocation.f, &op.invocation.node);
+        let (followers, op) = self
+            .least_replicated
+            .iter()
+            .find(|(followers, _)| *followers < needed)?;
+        let f = &op.invocation.f;
+        let node = &op.invocation.node;
         let summary = format!(
             "Uncommitted write: {node} acknowledged a {f} before enough followers had accepted \
              the entry (got {followers}, expected at least {needed}). Respond only after the \

@@ -51,12 +51,12 @@ fn status_lists_each_sender_once() {
 
 /// Returns lookups of `key_count` keys, of which n0 owns the first `keys_of_n0`.
 fn lookups(key_count: usize, keys_of_n0: usize) -> String {
-let mut script = String::new();
-for key in 0..key_count {
-let owner = if key < keys_of_n0 { "n0" } else { "n1" };
-script += &format!("n0 lookup {{key={key}, without=''}} -> {{node='{owner}'}};");
-}
-script
+    let mut script = String::new();
+    for key in 0..key_count {
+        let owner = if key < keys_of_n0 { "n0" } else { "n1" };
+        script += &format!("n0 lookup {{key={key}, without=''}} -> {{node='{owner}'}};");
+    }
+    script
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn one_transaction_in_twenty_commits() {
 #[test]
 fn lock_needs_a_later_reply_and_no_earlier_request() {
     let request = "n0>n1 {type='request', ts=5}";
-let reply = "n1>n0 {type='reply', ts=6}";
+    let reply = "n1>n0 {type='reply', ts=6}";
     let earlier = "n1>n0 {type='request', ts=4}";
     for (steps, expected) in [
         (vec![request, reply], Pass),
@@ -110,6 +110,7 @@ fn rate_limiter_behaves_like_a_token_bucket() {
         let requests = "n0 ask {address='a'} -> {};".repeat(allowed);
         format!("init {{rate=1, burst=2}}; {requests}")
     };
+
     // The bucket may have been refilled once, so three requests are within the limit.
     let cases = [
         ("", Pass),
@@ -141,6 +142,7 @@ fn saga_runs_steps_in_order_and_undoes_them_in_reverse() {
         let prefix = format!("{begin} -> pending");
         assert_outcomes("saga/steps", &prefix, &[(&script, expected)]);
     }
+
     // No step was run, and a small amount gives no reason to abort.
     for result in ["completed", "aborted"] {
         let script = format!("{begin} -> {{result='{result}'}}");

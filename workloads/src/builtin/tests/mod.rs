@@ -3,12 +3,12 @@
 //! The Raft and Kafka monitors are tested against models in `harness/tests/zoo`.
 
 mod anti_entropy;
+mod bandwidth;
+mod convergence;
 mod exercises;
 mod lww_kv;
+mod oracles;
 mod registers;
 mod script;
 mod transactions;
 mod vector_kv;
-mod bandwidth;
-mod convergence;
-mod oracles;

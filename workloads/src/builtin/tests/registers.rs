@@ -19,7 +19,7 @@ fn cas_must_succeed_while_the_key_holds_its_value() {
     assert_outcomes("cas/linearizable", prefix, &cases);
     // Sequential consistency does not order the operations of different clients.
     let allowed = cases.map(|(script, _)| (script, Pass));
-assert_outcomes("cas/sequential", prefix, &allowed);
+    assert_outcomes("cas/sequential", prefix, &allowed);
 }
 
 #[test]

@@ -43,69 +43,89 @@ pub(super) enum Outcome {
 
 /// The state of a monitor at the end of a script.
 pub(super) struct Report {
-pub(super) result: CheckResult,
-/// Whether the monitor would have let the final phase end.
-pub(super) has_converged: bool,
-/// The history indices of the operations that are marked with `*`.
-marked_ops: Vec<u64>,
+    pub(super) result: CheckResult,
+    /// Whether the monitor would have let the final phase end.
+    pub(super) has_converged: bool,
+    /// The history indices of the operations that are marked with `*`.
+    marked_ops: Vec<u64>,
 }
 
 impl Report {
-pub(super) fn outcome(&self) -> Outcome {
-match self.result.verdict {
-Verdict::Valid => Outcome::Pass,
-Verdict::Unknown => Outcome::Unknown,
-Verdict::Invalid => Outcome::Fail(self.result.anomalies[0].kind),
-}}}
+    pub(super) fn outcome(&self) -> Outcome {
+        match self.result.verdict {
+            Verdict::Valid => Outcome::Pass,
+            Verdict::Unknown => Outcome::Unknown,
+            Verdict::Invalid => Outcome::Fail(self.result.anomalies[0].kind),
+        }
+    }
+}
 
 /// Runs the monitor `name` on `script`.
 pub(super) fn play(name: &str, script: &str) -> Report {
-let steps: Vec<&str> = script.split(';').map(str::trim).collect();
-let monitor = create_monitor(name, &parse_options(&steps));
+    let steps: Vec<&str> = script.split(';').map(str::trim).collect();
+    let monitor = create_monitor(name, &parse_options(&steps));
 
-let mut run = Run::new(monitor, steps.len());
-for (client, step) in steps.into_iter().enumerate() { run.run_step(client, step); }
-run.finish()
+    let mut run = Run::new(monitor, steps.len());
+    for (client, step) in steps.into_iter().enumerate() {
+        run.run_step(client, step);
+    }
+    run.finish()
 }
 
 /// Asserts the outcome of the monitor `name` for each case. A case continues the script `prefix`.
 #[track_caller]
 pub(super) fn assert_outcomes(name: &str, prefix: &str, cases: &[(&str, Outcome)]) {
-for (case, expected) in cases {
-let script = format!("{prefix}; {case}");
-let report = play(name, &script);
-let summary = &report.result.summary;
-assert_eq!(report.outcome(), *expected, "{name}: {script}: {summary}");
-}}
+    for (case, expected) in cases {
+        let script = format!("{prefix}; {case}");
+        let report = play(name, &script);
+        let summary = &report.result.summary;
+        assert_eq!(report.outcome(), *expected, "{name}: {script}: {summary}");
+    }
+}
 
 /// Asserts that the monitor `name` reports one anomaly of this kind, which names `nodes` and whose
 /// evidence is the operations that are marked with `*`.
 #[track_caller]
 pub(super) fn assert_anomaly(name: &str, script: &str, kind: AnomalyKind, nodes: &[&str]) {
-let report = play(name, script);
-let mut anomalies = report.result.anomalies;
-anomalies.retain(|anomaly| anomaly.kind == kind);
-assert_eq!(anomalies.len(), 1, "{script}: {}", report.result.summary);
+    let report = play(name, script);
+    let mut anomalies = report.result.anomalies;
+    anomalies.retain(|anomaly| anomaly.kind == kind);
+    assert_eq!(anomalies.len(), 1, "{script}: {}", report.result.summary);
 
-let anomaly = &mut anomalies[0];
-anomaly.ops.sort_unstable();
-anomaly.nodes.sort_unstable();
-assert_eq!(anomaly.ops, report.marked_ops, "{script}");
-assert_eq!(anomaly.nodes, nodes, "{script}");
+    let anomaly = &mut anomalies[0];
+    anomaly.ops.sort_unstable();
+    anomaly.nodes.sort_unstable();
+    assert_eq!(anomaly.ops, report.marked_ops, "{script}");
+    assert_eq!(anomaly.nodes, nodes, "{script}");
 }
 
 fn parse_options(steps: &[&str]) -> RunOptions {
-let mut options = RunOptions { node_count: NODE_IDS.len(), ..RunOptions::default() };
-for &step in steps {
-if let Some(check) = step.strip_prefix("without ") { options.without.push(check.to_owned()); }
-else if step == "skewed" { options.nemesis.push(Fault::Skew); }
-}
-options
+    let mut options = RunOptions {
+        node_count: NODE_IDS.len(),
+        ..RunOptions::default()
+    };
+
+    for &step in steps {
+        if let Some(check) = step.strip_prefix("without ") {
+            options.without.push(check.to_owned());
+        } else if step == "skewed" {
+            options.nemesis.push(Fault::Skew);
+        }
+    }
+    options
 }
 
 fn create_monitor(name: &str, options: &RunOptions) -> Box<dyn Monitor> {
-let (_, factory) = crate::builtin::MONITORS.iter().copied().flatten().find(|(other, _)| *other == name).expect(name);
-factory(&RunSetup { options, node_ids: &NODE_IDS.map(String::from) })
+    let (_, factory) = crate::builtin::MONITORS
+        .iter()
+        .copied()
+        .flatten()
+        .find(|(other, _)| *other == name)
+        .expect(name);
+    factory(&RunSetup {
+        options,
+        node_ids: &NODE_IDS.map(String::from),
+    })
 }
 
 /// Parses an inline TOML value. An empty string is `null`.
@@ -128,57 +148,93 @@ struct Run {
     monitor: Box<dyn Monitor>,
     recorder: OpRecorder,
     /// The operations that have not completed, with their clients.
-pending: Vec<(usize, Invocation)>,
-marked_ops: Vec<u64>,
+    pending: Vec<(usize, Invocation)>,
+    marked_ops: Vec<u64>,
     next_message_id: u64,
     time_ns: u64,
     is_final: bool,
 }
 
 impl Run {
-fn new(monitor: Box<dyn Monitor>, client_count: usize) -> Self {
-Self { monitor, recorder: OpRecorder::new(client_count), pending: Vec::new(), marked_ops: Vec::new(), next_message_id: 0, time_ns: 0, is_final: false }
-}
+    fn new(monitor: Box<dyn Monitor>, client_count: usize) -> Self {
+        Self {
+            monitor,
+            recorder: OpRecorder::new(client_count),
+            pending: Vec::new(),
+            marked_ops: Vec::new(),
+            next_message_id: 0,
+            time_ns: 0,
+            is_final: false,
+        }
+    }
 
     fn run_step(&mut self, client: usize, step: &str) {
-self.time_ns += NANOS_PER_MILLI;
-let (word, rest) = step.split_once(' ').unwrap_or((step, ""));
-if let Some((src, dest)) = word.split_once('>') { self.send(src, dest, &parse_value(rest)); return; }
+        self.time_ns += NANOS_PER_MILLI;
+        let (word, rest) = step.split_once(' ').unwrap_or((step, ""));
+        if let Some((src, dest)) = word.split_once('>') {
+            self.send(src, dest, &parse_value(rest));
+            return;
+        }
 
-match word {
-"" | "without" | "skewed" => {}
-"final" => self.is_final = true,
-"wait" => self.time_ns += rest.parse::<u64>().expect(rest) * NANOS_PER_MILLI,
-"partition" => self.set_partitioned(true),
-"heal" => self.set_partitioned(false),
-"init" => { self.send("c0", "n0", &parse_value(rest)); }
-"reply" => {
-let (waiting_client, op) = self.pending.pop().expect("a pending operation");
-self.respond(waiting_client, op, rest);
-}
-node => self.run_op(client, node, rest),
-}}
+        match word {
+            "" | "without" | "skewed" => {}
+            "final" => self.is_final = true,
+            "wait" => self.time_ns += rest.parse::<u64>().expect(rest) * NANOS_PER_MILLI,
+            "partition" => self.set_partitioned(true),
+            "heal" => self.set_partitioned(false),
+            "init" => {
+                self.send("c0", "n0", &parse_value(rest));
+            }
+            "reply" => {
+                let (waiting_client, op) = self.pending.pop().expect("a pending operation");
+                self.respond(waiting_client, op, rest);
+            }
+            node => self.run_op(client, node, rest),
+        }
+    }
 
-fn finish(mut self) -> Report {
-for (client, op) in std::mem::take(&mut self.pending) { self.respond(client, op, "timeout"); }
-let has_converged = self.monitor.has_converged();
-Report { result: self.monitor.finish(), has_converged, marked_ops: self.marked_ops }
-}
+    fn finish(mut self) -> Report {
+        for (client, op) in std::mem::take(&mut self.pending) {
+            self.respond(client, op, "timeout");
+        }
 
-fn set_partitioned(&mut self, is_start: bool) {
-let spec = FaultSpec { kind: Fault::Partition, nodes: Vec::new(), effect: None, process: None, selection: None, is_final: false };
-self.monitor.on_event(&Event::Fault(FaultEvent { time_ns: self.time_ns, id: 0, is_start, spec: Box::new(spec) }));
-}
+        let has_converged = self.monitor.has_converged();
+        Report {
+            result: self.monitor.finish(),
+            has_converged,
+            marked_ops: self.marked_ops,
+        }
+    }
 
-fn run_op(&mut self, client: usize, node: &str, step: &str) {
-let (request, response) = step.split_once(" -> ").expect(step);
-let op = self.invoke(client, node.trim_start_matches('*'), request);
-if node.starts_with('*') { self.marked_ops.push(op.index); }
-self.respond(client, op, response);
-}
+    fn set_partitioned(&mut self, is_start: bool) {
+        let spec = FaultSpec {
+            kind: Fault::Partition,
+            nodes: Vec::new(),
+            effect: None,
+            process: None,
+            selection: None,
+            is_final: false,
+        };
 
-fn respond(&mut self, client: usize, op: Invocation, response: &str) {
-match response {
+        self.monitor.on_event(&Event::Fault(FaultEvent {
+            time_ns: self.time_ns,
+            id: 0,
+            is_start,
+            spec: Box::new(spec),
+        }));
+    }
+
+    fn run_op(&mut self, client: usize, node: &str, step: &str) {
+        let (request, response) = step.split_once(" -> ").expect(step);
+        let op = self.invoke(client, node.trim_start_matches('*'), request);
+        if node.starts_with('*') {
+            self.marked_ops.push(op.index);
+        }
+        self.respond(client, op, response);
+    }
+
+    fn respond(&mut self, client: usize, op: Invocation, response: &str) {
+        match response {
             "pending" => self.pending.push((client, op)),
             "timeout" => self.complete(client, op, OpOutcome::Info(op_error(None)), None),
             _ => {
@@ -201,6 +257,7 @@ match response {
             Some((f, key)) => (f, Some(key.into())),
             None => (name, None),
         };
+
         let (index, process) = self.recorder.invoke(client);
         let op = Invocation {
             index,
@@ -213,6 +270,7 @@ match response {
             message: Some(self.next_message_id),
             is_final: self.is_final,
         };
+
         self.monitor.on_event(&Event::Invoke(Box::new(op.clone())));
         let mut body = op.value.as_object().cloned().unwrap_or_default();
         body.insert("type".to_owned(), f.into());
@@ -221,7 +279,9 @@ match response {
     }
 
     fn complete(&mut self, client: usize, op: Invocation, outcome: OpOutcome, id: Option<u64>) {
-        let op = self.recorder.complete(client, op, outcome, id, self.time_ns);
+        let op = self
+            .recorder
+            .complete(client, op, outcome, id, self.time_ns);
         self.monitor.on_event(&Event::Complete(Box::new(op)));
     }
 

@@ -7,14 +7,16 @@ use super::script::assert_outcomes;
 
 /// Returns a transaction that reads or writes `value` on ten keys.
 fn txn(node: &str, function: &str, value: u64) -> String {
-    let steps: Vec<String> = (0..10).map(|key| format!("['{function}', {key}, {value}]")).collect();
+    let steps: Vec<String> = (0..10)
+        .map(|key| format!("['{function}', {key}, {value}]"))
+        .collect();
     format!("{node} txn [{0}] -> [{0}];", steps.join(","))
 }
 
 #[test]
 fn overwritten_writes_need_not_be_visible() {
     let write_0 = txn("n0", "w", 1);
-let write_1 = txn("n1", "w", 2);
+    let write_1 = txn("n1", "w", 2);
     let own_read = txn("n1", "r", 2);
     let agree = format!("final; {} {}", txn("n0", "r", 1), txn("n1", "r", 1));
     let differ = format!("final; {} {own_read}", txn("n0", "r", 1));

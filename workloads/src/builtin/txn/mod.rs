@@ -19,12 +19,14 @@ use crate::random::RandomStream;
 
 /// Returns the generator constructor for a transactional model, or `None` for other models.
 pub(crate) fn generator_for(model: ModelKind) -> Option<GeneratorFactory> {
+    let create: fn(&RunSetup<'_>) -> Box<dyn Generator> = match model {
+        ModelKind::ListAppend => |setup| Box::new(TxnGenerator::new("append", setup)),
+        ModelKind::RwRegister => |setup| Box::new(TxnGenerator::new("w", setup)),
+        _ => return None,
+    };
+
     Some(GeneratorFactory {
-        create: match model {
-            ModelKind::ListAppend => |setup| Box::new(TxnGenerator::new("append", setup)),
-            ModelKind::RwRegister => |setup| Box::new(TxnGenerator::new("w", setup)),
-            _ => return None,
-        },
+        create,
         options: &["key_count", "max_writes_per_key", "max_txn_length"],
     })
 }
@@ -65,6 +67,18 @@ impl TxnGenerator {
         }
     }
 
+    fn generate_micro_op(&mut self, slot: usize, random: &mut RandomStream) -> Value {
+        if random.random_ratio(1, 2) {
+            return read_micro_op(self.pool.sample_read_key(random));
+        }
+
+        let key = self.pool.sample_write_key(random);
+        self.written_keys.insert(key);
+        // Maelstrom never writes 0, and some programs treat it as "no value".
+        let value = self.values.next_number(slot) + 1;
+        json!([self.write_function, key, value])
+    }
+
     /// Marks the keys of the client's current final read as done, so that they are not read again.
     fn finish_final_read(&mut self, process: ClientContext) {
         if let Some(FinalReader { unread, .. }) = self.readers.get_mut(process.slot) {
@@ -91,20 +105,10 @@ fn txn_op(micro_ops: Vec<Value>) -> GeneratedOp {
 impl Generator for TxnGenerator {
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         let length = random.between(1, self.max_length.into());
-        let micro_op = |_| {
-            if random.random_ratio(1, 2) {
-                return read_micro_op(self.pool.sample_read_key(random));
-            }
-            let key = self.pool.sample_write_key(random);
-            self.written_keys.insert(key);
-            // Maelstrom never writes 0, and some programs treat it as "no value".
-            json!([
-                self.write_function,
-                key,
-                self.values.next_number(process.slot) + 1
-            ])
-        };
-        Some(txn_op((0..length).map(micro_op).collect()))
+        let micro_ops = (0..length)
+            .map(|_| self.generate_micro_op(process.slot, random))
+            .collect();
+        Some(txn_op(micro_ops))
     }
 
     fn next_final_op(
@@ -120,15 +124,21 @@ impl Generator for TxnGenerator {
             };
             self.readers = vec![reader; self.reader_count];
         }
+
         let reader = self.readers.get_mut(process.slot)?;
-        reader.is_waiting &= round > 0;
-        // Another pass means that the nodes have not converged yet.
-        if round == 0 && reader.unread.is_empty() {
-            reader.unread.extend(self.written_keys.iter().rev());
+        if round == 0 {
+            reader.is_waiting = false;
+            // Another pass means that the nodes have not converged yet.
+            if reader.unread.is_empty() {
+                reader.unread.extend(self.written_keys.iter().rev());
+            }
         }
+        if reader.is_waiting || reader.unread.is_empty() {
+            return None;
+        }
+
         let keys = reader.unread.iter().rev().take(self.max_length as usize);
-        let has_work = !reader.is_waiting && !reader.unread.is_empty();
-        has_work.then(|| txn_op(keys.copied().map(read_micro_op).collect()))
+        Some(txn_op(keys.copied().map(read_micro_op).collect()))
     }
 
     fn extract_result(
@@ -137,10 +147,11 @@ impl Generator for TxnGenerator {
         _op: &GeneratedOp,
         reply: &Reply,
     ) -> Result<Value, Expected> {
-        let is_triple = |one: &Value| one.as_array().is_some_and(|parts| parts.len() == 3);
-        let micro_ops = reply.get("txn").and_then(Value::as_array);
-        let micro_ops = micro_ops.filter(|all| all.iter().all(is_triple));
-        let micro_ops = micro_ops.ok_or_else(|| Shape::MicroOps.in_field("txn"))?;
+        let is_triple = |step: &Value| step.as_array().is_some_and(|parts| parts.len() == 3);
+        let micro_ops = match reply.get("txn") {
+            Some(Value::Array(steps)) if steps.iter().all(is_triple) => steps,
+            _ => return Err(Shape::MicroOps.in_field("txn")),
+        };
         self.finish_final_read(process);
         Ok(micro_ops.clone().into())
     }
@@ -151,18 +162,19 @@ impl Generator for TxnGenerator {
         op: &GeneratedOp,
         reply: &Reply,
     ) -> OpOutcome {
-        let commit_ts = reply.get("commit_ts").filter(|time| !time.is_null());
-        let commit_ts =
-            commit_ts.map(|time| time.as_i64().filter(|it| Val::from_integer(*it).is_some()));
-        match (
-            default_interpret_response(self, process, op, reply),
-            commit_ts,
-        ) {
-            (OpOutcome::Ok(value), Some(Some(time))) => OpOutcome::Committed(value, time),
-            (OpOutcome::Ok(_), Some(None)) => {
-                OpOutcome::Malformed(Shape::Timestamp.in_field("commit_ts"))
-            }
-            (outcome, _) => outcome,
+        let outcome = default_interpret_response(self, process, op, reply);
+        let OpOutcome::Ok(value) = outcome else {
+            return outcome;
+        };
+
+        let commit_ts = reply.get("commit_ts").unwrap_or(&Value::Null);
+        if commit_ts.is_null() {
+            return OpOutcome::Ok(value);
+        }
+
+        match commit_ts.as_i64() {
+            Some(time) if Val::from_integer(time).is_some() => OpOutcome::Committed(value, time),
+            _ => OpOutcome::Malformed(Shape::Timestamp.in_field("commit_ts")),
         }
     }
 

@@ -6,17 +6,25 @@ use checker::history::Operation;
 use checker::models::{MvResponse, VectorClock};
 use checker::report::{Anomaly, AnomalyKind};
 
+use super::wire::{Sibling, WrittenClock, describe_outcome, describe_outcomes};
 use crate::builtin::op_fields::op_key;
-use super::wire::{WrittenClock,Sibling, describe_outcome, describe_outcomes};
 
 /// Describes how the clock of a put relates to the stored clocks, to explain the expected status.
 pub(super) fn describe_relation(stored: &[WrittenClock], clock: &VectorClock) -> String {
-if let Some(newer) = stored.iter().find(|old| old.clock.dominates(clock)) { return format!("The stored clock {newer} dominates the new one."); }
-if let Some(concurrent) = stored.iter().find(|old| old.clock.compare(clock).is_none()) { return format!("The stored clock {concurrent} is concurrent with the new one."); }
-match stored.first() {
-Some(older) => format!("The new clock dominates every clock known to be stored, such as {older}."),
-None => "No value was known to be stored for this key.".to_owned(),
-}}
+    if let Some(newer) = stored.iter().find(|old| old.clock.dominates(clock)) {
+        return format!("The stored clock {newer} dominates the new one.");
+    }
+    if let Some(concurrent) = stored.iter().find(|old| old.clock.compare(clock).is_none()) {
+        return format!("The stored clock {concurrent} is concurrent with the new one.");
+    }
+
+    match stored.first() {
+        Some(older) => {
+            format!("The new clock dominates every clock known to be stored, such as {older}.")
+        }
+        None => "No value was known to be stored for this key.".to_owned(),
+    }
+}
 
 /// Returns the anomaly for a put whose status is not among the `possible` ones.
 pub(super) fn wrong_status(
@@ -27,13 +35,14 @@ pub(super) fn wrong_status(
     reason: &str,
 ) -> Anomaly {
     let is_conflict = |response: &MvResponse| matches!(response, MvResponse::Conflict(_));
-let is_count_wrong = is_conflict(actual) && possible.iter().all(is_conflict);
+    let is_count_wrong = is_conflict(actual) && possible.iter().all(is_conflict);
     let advice = if is_count_wrong {
         "`siblings` is the number of values that the key now has, including the new one."
     } else {
         "Compare clocks entry by entry: a clock dominates another if no entry is smaller and at \
          least one is greater."
     };
+
     let summary = format!(
         "Wrong status on key {:?}: {} returned {} for the put of {sibling}, expected {}. {reason} \
          {advice}",
@@ -54,9 +63,11 @@ fn describe_get(op: &Operation) -> String {
 }
 
 fn format_siblings(list: &[Sibling]) -> String {
-if list.is_empty() { return "no values".to_owned(); }
-let descriptions: Vec<String> = list.iter().map(Sibling::to_string).collect();
-descriptions.join(", ")
+    if list.is_empty() {
+        return "no values".to_owned();
+    }
+    let descriptions: Vec<String> = list.iter().map(Sibling::to_string).collect();
+    descriptions.join(", ")
 }
 
 /// Returns the anomaly for a get that returned several siblings after operation `resolve` had
@@ -69,9 +80,7 @@ pub(super) fn unresolved_conflict(op: &Operation, list: &[Sibling], resolve: u64
         format_siblings(list),
         resolve + 1,
     );
-    read_anomaly(AnomalyKind::Unresolved, summary, op,
-        Some(resolve),
-    )
+    read_anomaly(AnomalyKind::Unresolved, summary, op, Some(resolve))
 }
 
 /// Returns the anomaly for a sibling that was never written. `same_value` is the history index and
@@ -82,14 +91,22 @@ pub(super) fn unexpected_sibling(
     same_value: Option<(u64, &VectorClock)>,
 ) -> Anomaly {
     let reason = match same_value {
-Some((writer, clock)) => format!("but op {} wrote that value with clock {:?}", writer + 1, clock.0),
-None => "but that value was never written to that key".to_owned(),
-};
+        Some((writer, clock)) => format!(
+            "but op {} wrote that value with clock {:?}",
+            writer + 1,
+            clock.0
+        ),
+        None => "but that value was never written to that key".to_owned(),
+    };
+
     let summary = format!(
         "Unexpected sibling: {} {sibling}, {reason}.",
         describe_get(op)
     );
-    read_anomaly(AnomalyKind::PhantomSibling, summary, op,
+    read_anomaly(
+        AnomalyKind::PhantomSibling,
+        summary,
+        op,
         same_value.map(|(writer, _)| writer),
     )
 }
@@ -117,9 +134,7 @@ pub(super) fn dominated_sibling(
         clock.0,
         writer.map_or(String::new(), |writer| format!(" (op {})", writer + 1)),
     );
-    read_anomaly(AnomalyKind::DominatedSibling, summary, op,
-        writer,
-    )
+    read_anomaly(AnomalyKind::DominatedSibling, summary, op, writer)
 }
 
 /// Returns the anomaly for a stored write that a get neither returned nor superseded.
@@ -138,9 +153,7 @@ pub(super) fn lost_sibling(
         writer + 1,
         clock.0,
     );
-    read_anomaly(AnomalyKind::LostSibling, summary, op,
-        Some(writer),
-    )
+    read_anomaly(AnomalyKind::LostSibling, summary, op, Some(writer))
 }
 
 /// Returns the anomaly for a sibling list that is plausible in isolation, but that no order of the
@@ -160,6 +173,7 @@ pub(super) fn not_linearizable(
     } else {
         AnomalyKind::DominatedSibling
     };
+
     let summary = format!(
         "Wrong siblings: {} {}, expected {}. No order of the concurrent operations gives that \
          result.",
@@ -171,8 +185,15 @@ pub(super) fn not_linearizable(
 }
 
 /// Builds an anomaly whose evidence is `get`, and the write with the history index `writer`.
-fn read_anomaly(kind: AnomalyKind, summary: String, get: &Operation, writer: Option<u64>) -> Anomaly {
-let mut anomaly = Anomaly::new(kind, summary).with_op(get);
-if let Some(writer) = writer { anomaly.ops.push(writer); }
-anomaly
+fn read_anomaly(
+    kind: AnomalyKind,
+    summary: String,
+    get: &Operation,
+    writer: Option<u64>,
+) -> Anomaly {
+    let mut anomaly = Anomaly::new(kind, summary).with_op(get);
+    if let Some(writer) = writer {
+        anomaly.ops.push(writer);
+    }
+    anomaly
 }

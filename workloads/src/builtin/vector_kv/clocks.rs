@@ -94,12 +94,16 @@ impl ClockGenerator {
         random: &mut RandomStream,
     ) -> Option<VectorClock> {
         let own_index = self.own_index();
-let mut clock = key.stored.iter().max_by_key(|clock| clock.0.get(own_index))?.clone();
+        let mut clock = key
+            .stored
+            .iter()
+            .max_by_key(|clock| clock.0.get(own_index))?
+            .clone();
 
-// Exceed every attempted write, so that the clock is not stale even after a timeout.
-let upper_bound = key.upper_bound.as_ref()?;
-let own_entry = clock.0.get_mut(own_index)?;
-*own_entry = *upper_bound.0.get(own_index)?;
+        // Exceed every attempted write, so that the clock is not stale even after a timeout.
+        let upper_bound = key.upper_bound.as_ref()?;
+        let own_entry = clock.0.get_mut(own_index)?;
+        *own_entry = *upper_bound.0.get(own_index)?;
         Some(self.raise_own_entry(key, clock, random))
     }
 
@@ -131,22 +135,25 @@ let own_entry = clock.0.get_mut(own_index)?;
         random: &mut RandomStream,
     ) -> Option<VectorClock> {
         let distance = 1 + random.below(self.entries as u64 - 1) as usize;
-let other = (self.own_index() + distance) % self.entries;
-let mut clock = round_down_to_even(base);
-let can_decrease_other = base.0[other] >= 1;
-let prefers_decrease = can_decrease_other && random.random_ratio(1, 2);
+        let other = (self.own_index() + distance) % self.entries;
+        let mut clock = round_down_to_even(base);
+        let can_decrease_other = base.0[other] >= 1;
+        let prefers_decrease = can_decrease_other && random.random_ratio(1, 2);
 
-if !prefers_decrease {
-let lower_own_entry = self.reserve_below(key, base.0[self.own_index()]);
-if let Some(own_entry) = lower_own_entry {
-clock.0[other] = (base.0[other] + 1).next_multiple_of(2);
-clock.0[self.own_index()] = own_entry;
-return Some(clock);
-}}
+        if !prefers_decrease {
+            let lower_own_entry = self.reserve_below(key, base.0[self.own_index()]);
+            if let Some(own_entry) = lower_own_entry {
+                clock.0[other] = (base.0[other] + 1).next_multiple_of(2);
+                clock.0[self.own_index()] = own_entry;
+                return Some(clock);
+            }
+        }
 
-if !can_decrease_other { return None; }
-clock.0[other] = even_floor(base.0[other] - 1);
-Some(self.raise_own_entry(key, clock, random))
+        if !can_decrease_other {
+            return None;
+        }
+        clock.0[other] = even_floor(base.0[other] - 1);
+        Some(self.raise_own_entry(key, clock, random))
     }
 
     fn own_index(&self) -> usize {
@@ -163,12 +170,14 @@ Some(self.raise_own_entry(key, clock, random))
     ) -> VectorClock {
         let used = key.used.entry(self.slot).or_default();
         let own_entry = &mut clock.0[self.own_index()];
-let gap = random.below(3);
-let mut index = self.first_index_at_least(*own_entry + 1) + gap;
-while used.contains(&self.nth_value(index)) { index += 1; }
+        let gap = random.below(3);
+        let mut index = self.first_index_at_least(*own_entry + 1) + gap;
+        while used.contains(&self.nth_value(index)) {
+            index += 1;
+        }
 
-*own_entry = self.nth_value(index);
-used.insert(*own_entry);
+        *own_entry = self.nth_value(index);
+        used.insert(*own_entry);
         clock
     }
 
@@ -177,7 +186,9 @@ used.insert(*own_entry);
         let used = key.used.entry(self.slot).or_default();
         let end = self.first_index_at_least(limit);
         let start = end.saturating_sub(MAX_SEARCH_DISTANCE);
-let own = (start..end).rev().map(|index| self.nth_value(index))
+        let own = (start..end)
+            .rev()
+            .map(|index| self.nth_value(index))
             .find(|own| !used.contains(own))?;
         used.insert(own);
         Some(own)
@@ -202,10 +213,13 @@ fn round_up_to_even(clock: VectorClock) -> VectorClock {
 }
 
 fn round_down_to_even(clock: &VectorClock) -> VectorClock {
-    VectorClock(clock.0.iter().copied().map(even_floor).collect()) }
+    VectorClock(clock.0.iter().copied().map(even_floor).collect())
+}
 
 /// Returns the greatest even number that is at most `entry`.
-fn even_floor(entry: u64) -> u64 { entry & !1 }
+fn even_floor(entry: u64) -> u64 {
+    entry & !1
+}
 
 #[cfg(test)]
 mod tests {

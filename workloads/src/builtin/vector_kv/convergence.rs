@@ -10,9 +10,9 @@ use checker::report::{AnomalyKind, CheckResult};
 use serde_json::{Value, json};
 
 use super::keys::is_shared;
-use crate::builtin::op_fields::op_key;
 use super::wire::{Sibling, put_outcome, returned_siblings};
 use crate::builtin::final_state::{FinalState, Findings, Version};
+use crate::builtin::op_fields::op_key;
 use crate::event::Event;
 use crate::monitor::Monitor;
 
@@ -46,8 +46,13 @@ impl Version for Sibling {
 
 /// Encodes a sibling by its clock, which identifies it. The `siblings` check verifies the value.
 fn encode(sibling: &Sibling) -> Value {
-    let clock: Vec<u64> = sibling.clock.0.iter().map(|&entry| entry.min(MAX_CLOCK_ENTRY)).collect();
-json!([null, clock])
+    let clock: Vec<u64> = sibling
+        .clock
+        .0
+        .iter()
+        .map(|&entry| entry.min(MAX_CLOCK_ENTRY))
+        .collect();
+    json!([null, clock])
 }
 
 impl ConvergenceCheck {
@@ -84,19 +89,20 @@ impl Monitor for ConvergenceCheck {
 
     fn on_complete(&mut self, op: &Operation) {
         let key = op_key(&op.invocation);
-let f = &op.invocation.f;
+        let f = &op.invocation.f;
         // Ignore non-final gets: they would add keys that were never written, which the final phase
         // does not read.
         if !is_shared(key) || (f == "kv_get" && !op.invocation.is_final) {
             return;
         }
+
         self.keys.insert(key.to_owned());
         if f == "kv_get" {
             // The `siblings` check reports duplicates.
             let mut siblings = returned_siblings(op);
             if let Some(siblings) = &mut siblings {
                 siblings.sort_by(|left, right| left.clock.cmp(&right.clock));
-siblings.dedup_by(|left, right| left.clock == right.clock);
+                siblings.dedup_by(|left, right| left.clock == right.clock);
             }
             self.state.set_read(key, op, siblings);
         } else if let Some(sibling) = Sibling::from_value(&op.invocation.value)
@@ -108,19 +114,27 @@ siblings.dedup_by(|left, right| left.clock == right.clock);
     }
 
     fn has_converged(&self) -> bool {
-        if !self.nodes_communicate { return true; } self.keys.iter().all(|key| {
-                let mut findings = Findings::default();
-                self.state.check(key, encode, &mut findings);
-                findings.has_converged()
-            })
+        if !self.nodes_communicate {
+            return true;
+        }
+
+        self.keys.iter().all(|key| {
+            let mut findings = Findings::default();
+            self.state.check(key, encode, &mut findings);
+            findings.has_converged()
+        })
     }
 
     fn finish(&mut self) -> CheckResult {
         let mut findings = std::mem::take(&mut self.findings);
-        if !self.nodes_communicate { self.keys.clear(); }
+        if !self.nodes_communicate {
+            self.keys.clear();
+        }
+
         for key in &self.keys {
             self.state.check(key, encode, &mut findings);
         }
+
         let pass_summary = match self.keys.len() {
             0 => "The nodes do not replicate, so each was checked separately.".into(),
             keys => format!(

@@ -12,6 +12,7 @@ use super::clocks::ClockGenerator;
 use super::keys::{KeySpace, KeyState, is_shared};
 use super::siblings::RESOLVE_CHECK;
 use super::wire::{Sibling, is_rejection_code};
+use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, key_str};
 use crate::client::generator::{
     ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, ScriptError,
     default_interpret_response,
@@ -109,13 +110,15 @@ impl VectorKvGenerator {
         let clock = clocks.generate(state, random);
         state.record_attempt(&clock);
         // Siblings are distinguished by their clocks, and may have equal values.
-        let value = match random.random_ratio(1, 4) {
-            true => "repeated".to_owned(),
-            false => self.values.next_string(slot, key),
+        let value = if random.random_ratio(1, 4) {
+            "repeated".to_owned()
+        } else {
+            self.values.next_string(slot, key)
         };
         write_op("kv_put", "kv_put_ok", key, &value, &clock)
     }
 
+    /// Generates a resolve. `random` is `None` in the final phase.
     fn resolve(
         &mut self,
         key: &str,
@@ -129,10 +132,13 @@ impl VectorKvGenerator {
         // A partial resolve dominates only one sibling. It simulates a concurrent put that arrives
         // between the client's get and its resolve.
         let is_partial = self.has_partial_resolves && !is_final && random.random_ratio(1, 2);
-        let partial = is_partial
-            .then(|| clocks.dominate_one(state, random))
-            .flatten();
-        let clock = partial.unwrap_or_else(|| clocks.dominate_all(state, random));
+        let partial_clock = if is_partial {
+            clocks.dominate_one(state, random)
+        } else {
+            None
+        };
+
+        let clock = partial_clock.unwrap_or_else(|| clocks.dominate_all(state, random));
         state.record_attempt(&clock);
         let value = self.values.next_string(slot, key);
         write_op("kv_resolve", "kv_resolve_ok", key, &value, &clock)
@@ -146,13 +152,11 @@ impl VectorKvGenerator {
             keys.extend(self.keys.node_local(slot));
             keys.extend(KeySpace::shared());
         }
+
         keys.retain(|key| self.key_states.contains_key(key));
-        keys.extend(
-            self.scripted_clocks
-                .keys()
-                .filter(|_| slot < self.reader_count())
-                .cloned(),
-        );
+        if slot < self.reader_count() {
+            keys.extend(self.scripted_clocks.keys().cloned());
+        }
         keys
     }
 
@@ -170,6 +174,7 @@ impl VectorKvGenerator {
                 .map(FinalOp::Get)
                 .collect()
         };
+
         match phase {
             0 => Some(slots.map(gets).collect()),
             1 if self.scripted_clocks.is_empty() => {
@@ -186,18 +191,27 @@ impl VectorKvGenerator {
     /// Returns the resolves for a client: one for each of its keys that has siblings on which all
     /// nodes agree.
     fn plan_resolves(&self, slot: usize) -> VecDeque<FinalOp> {
-        let shared = KeySpace::shared();
-        let is_assigned = |key: &String| {
-            let index = shared.iter().position(|other| other == key);
-            index.is_none_or(|index| index % self.reader_count() == slot)
-        };
+        let shared_keys = KeySpace::shared();
         let node = slot % self.nodes;
-        let has_siblings = |key: &String| {
-            let read = self.final_clocks.get(&(key.clone(), node));
-            read.is_some_and(|clocks| clocks.len() > 1) && self.has_agreement(key)
-        };
-        let keys = self.final_keys(slot).into_iter().filter(is_assigned);
-        keys.filter(has_siblings).map(FinalOp::Resolve).collect()
+
+        let mut resolves = VecDeque::new();
+        for key in self.final_keys(slot) {
+            // Each shared key is assigned to one client.
+            let shared_index = shared_keys.iter().position(|shared| *shared == key);
+            let is_assigned = shared_index.is_none_or(|index| index % self.reader_count() == slot);
+            let has_siblings = self
+                .final_read(&key, node)
+                .is_some_and(|clocks| clocks.len() > 1);
+            if is_assigned && has_siblings && self.has_agreement(&key) {
+                resolves.push_back(FinalOp::Resolve(key));
+            }
+        }
+        resolves
+    }
+
+    /// Returns the clocks that `node` last returned for `key` in the current final pass.
+    fn final_read(&self, key: &str, node: usize) -> Option<&Vec<VectorClock>> {
+        self.final_clocks.get(&(key.to_owned(), node))
     }
 
     /// Returns whether all nodes that should have the key returned the same clocks for it.
@@ -205,43 +219,55 @@ impl VectorKvGenerator {
         if !is_shared(key) {
             return true;
         }
-        let mut read =
-            (0..self.reader_count()).map(|node| self.final_clocks.get(&(key.to_owned(), node)));
-        let first = read.next().flatten();
-        first.is_some() && read.all(|other| other == first)
+        let Some(first) = self.final_read(key, 0) else {
+            return false;
+        };
+        (1..self.reader_count()).all(|node| self.final_read(key, node) == Some(first))
     }
 
     fn record_get(&mut self, process: ClientContext, key: &str, siblings: &[Sibling]) {
-        let clocks = self.clock_generator(process.slot);
+        let clock_generator = self.clock_generator(process.slot);
         let state = self.key_states.entry(key.to_owned()).or_default();
-        // Skip malformed clocks. No client wrote them, so the `siblings` check reports them.
-        for sibling in siblings.iter().filter(|s| clocks.is_well_formed(&s.clock)) {
-            state.record_stored(&sibling.clock);
+        for sibling in siblings {
+            // Skip malformed clocks. No client wrote them, so the `siblings` check reports them.
+            if clock_generator.is_well_formed(&sibling.clock) {
+                state.record_stored(&sibling.clock);
+            }
         }
+
         if self.is_final_phase {
-            let mut clocks: Vec<VectorClock> = siblings.iter().map(|s| s.clock.clone()).collect();
+            let mut clocks: Vec<VectorClock> = siblings
+                .iter()
+                .map(|sibling| sibling.clock.clone())
+                .collect();
             clocks.sort();
             self.final_clocks
                 .insert((key.to_owned(), process.node), clocks);
-        } else if siblings.len() > 1 && KeySpace::private(process.slot).iter().any(|k| k == key) {
-            self.slots[process.slot].to_resolve = Some(key.to_owned());
+        } else if siblings.len() > 1 {
+            let private_keys = KeySpace::private(process.slot);
+            if private_keys.iter().any(|private| private == key) {
+                self.slots[process.slot].to_resolve = Some(key.to_owned());
+            }
         }
     }
 }
 
 impl Generator for VectorKvGenerator {
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
-        let slot = &mut self.slots[process.slot];
-        let (to_resolve, to_get) = (slot.to_resolve.take(), slot.to_get.take());
+        let client = &mut self.slots[process.slot];
+        let to_resolve = client.to_resolve.take();
+        let to_get = client.to_get.take();
         if let Some(key) = to_get {
             return Some(get_op(&key));
         }
+
         if let Some(key) = to_resolve
             && random.random_ratio(1, 2)
         {
-            self.slots[process.slot].to_get = Some(key.clone());
+            client.to_get = Some(key.clone());
             return Some(self.resolve(&key, process.slot, Some(random)));
         }
+
         let key = self.sample_key(process, random);
         Some(match random.below(10) {
             0..4 => get_op(&key),
@@ -254,21 +280,25 @@ impl Generator for VectorKvGenerator {
         _: ClientContext,
         request: &Request,
     ) -> Result<GeneratedOp, ScriptError> {
-        let [kind, key, value] = ["type", "key", "value"].map(|it| request.body.get(it)?.as_str());
-        let key = key.ok_or(ScriptError::UnknownRequest)?;
+        let string_field = |name| request.body.get(name).and_then(Value::as_str);
+        let key = string_field("key").ok_or(ScriptError::UnknownRequest)?;
         let clocks = self.scripted_clocks.entry(key.to_owned()).or_default();
-        let (f, reply_kind) = match kind {
+        let (f, reply_kind) = match string_field("type") {
             Some("kv_get") => return Ok(get_op(key)),
             Some("kv_put") => ("kv_put", "kv_put_ok"),
             _ => ("kv_resolve", "kv_resolve_ok"),
         };
-        let sibling = Sibling::from_value(&request.body.clone().into());
-        let (value, Sibling { clock, .. }) =
-            value.zip(sibling).ok_or(ScriptError::UnknownRequest)?;
-        if clocks
+
+        let value = string_field("value").ok_or(ScriptError::UnknownRequest)?;
+        let body = Value::from(request.body.clone());
+        let Some(Sibling { clock, .. }) = Sibling::from_value(&body) else {
+            return Err(ScriptError::UnknownRequest);
+        };
+
+        let is_ambiguous = clocks
             .iter()
-            .any(|it| *it == clock || it.0.len() != clock.0.len())
-        {
+            .any(|earlier| *earlier == clock || earlier.0.len() != clock.0.len());
+        if is_ambiguous {
             return Err(ScriptError::AmbiguousClock);
         }
         clocks.push(clock.clone());
@@ -285,6 +315,7 @@ impl Generator for VectorKvGenerator {
         if round == 0 && process.slot == 0 {
             self.final_clocks.clear();
         }
+
         let mut rounds = std::mem::take(&mut self.rounds);
         let next_op = rounds.next_op((pass, round), process.slot, |phase| self.next_phase(phase));
         self.rounds = rounds;
@@ -300,15 +331,15 @@ impl Generator for VectorKvGenerator {
         op: &GeneratedOp,
         reply: &Reply,
     ) -> Result<Value, Expected> {
-        let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
+        let key = key_str(op.key.as_ref());
         match op.f.as_str() {
             "kv_put" => {
-                let parsed = parse_put_response(reply)?;
-                if let (Some(sibling), true) = (Sibling::from_value(&op.value), parsed.1) {
+                let (result, is_stored) = parse_put_response(reply)?;
+                if is_stored && let Some(sibling) = Sibling::from_value(&op.value) {
                     let state = self.key_states.entry(key.to_owned()).or_default();
                     state.record_stored(&sibling.clock);
                 }
-                Ok(parsed.0)
+                Ok(result)
             }
             "kv_get" => {
                 let siblings = parse_get_response(reply)?;
@@ -332,8 +363,8 @@ impl Generator for VectorKvGenerator {
     }
 
     fn on_op_error(&mut self, process: ClientContext, op: &GeneratedOp, error: &OpError) {
-        let key = op.key.as_ref().and_then(Value::as_str).unwrap_or_default();
-        if op.f == "kv_get" && error.code == Some(20) {
+        let key = key_str(op.key.as_ref());
+        if op.f == "kv_get" && error.code == Some(KEY_DOES_NOT_EXIST) {
             self.record_get(process, key, &[]);
         } else if op.f == "kv_put"
             && error.code.is_none()
@@ -380,7 +411,7 @@ fn parse_put_response(reply: &Reply) -> Result<(Value, bool), Expected> {
             let siblings = reply.get_integer("siblings", number::to_u64)?;
             Ok((json!({"status": "conflict", "siblings": siblings}), true))
         }
-        _ if REJECTIONS.iter().any(|it| status.contains(it)) => {
+        _ if REJECTIONS.iter().any(|word| status.contains(word)) => {
             Ok((json!({"status": status}), false))
         }
         _ => Err(expected_status(&[
@@ -394,12 +425,13 @@ fn expected_status(values: &[&str]) -> Expected {
 }
 
 fn parse_get_response(reply: &Reply) -> Result<Vec<Sibling>, Expected> {
-    let siblings = reply
-        .get_list("values")?
-        .iter()
-        .map(Sibling::from_value)
-        .collect();
-    Option::ok_or_else(siblings, || Shape::Siblings.in_field("values"))
+    let mut siblings = Vec::new();
+    for item in reply.get_list("values")? {
+        let sibling =
+            Sibling::from_value(item).ok_or_else(|| Shape::Siblings.in_field("values"))?;
+        siblings.push(sibling);
+    }
+    Ok(siblings)
 }
 
 fn write_op(
@@ -413,6 +445,7 @@ fn write_op(
         value: value.into(),
         clock: clock.clone(),
     };
+
     let request = Request::new(f).with("key", key).with("value", value);
     GeneratedOp {
         f: f.into(),
@@ -447,12 +480,14 @@ mod tests {
             concurrency: "2".parse().expect("a count"),
             ..RunOptions::default()
         };
+
         let node_ids = &options.node_ids();
         let process = ClientContext {
             slot: 1,
             node: 1,
             nodes_communicate: false,
         };
+
         for clock in [vec![], vec![999], vec![u64::MAX; 2], vec![0, 0, u64::MAX]] {
             let mut generator = VectorKvGenerator::new(&RunSetup {
                 options: &options,

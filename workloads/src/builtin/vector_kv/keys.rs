@@ -51,9 +51,13 @@ impl KeySpace {
 /// Returns whether clients of several nodes may write this key. That includes the keys of a script.
 pub(super) fn is_shared(key: &str) -> bool {
     // Private and node-local keys start with their owner, as in `p0-a` and `n1-a`.
-let Some(rest) = key.strip_prefix(['p', 'n']) else { return true; };
-let Some((owner, _)) = rest.split_once('-') else { return true; };
-owner.parse::<usize>().is_err()
+    let Some(rest) = key.strip_prefix(['p', 'n']) else {
+        return true;
+    };
+    let Some((owner, _)) = rest.split_once('-') else {
+        return true;
+    };
+    owner.parse::<usize>().is_err()
 }
 
 /// The clients' knowledge of the clocks of one key.

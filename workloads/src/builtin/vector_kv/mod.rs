@@ -9,8 +9,6 @@ mod keys;
 mod siblings;
 mod wire;
 
-
-
 use crate::client::generator::GeneratorFactory;
 use crate::monitor::MonitorFactory;
 
@@ -32,5 +30,3 @@ pub(crate) const GENERATOR: GeneratorFactory = GeneratorFactory {
     create: |setup| Box::new(generator::VectorKvGenerator::new(setup)),
     options: &[],
 };
-
-

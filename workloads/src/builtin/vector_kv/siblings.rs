@@ -14,8 +14,8 @@ use serde_json::Value;
 
 use super::anomalies;
 use super::keys::is_shared;
+use super::wire::{Sibling, WrittenClock, put_outcome, returned_siblings};
 use crate::builtin::op_fields::op_key;
-use super::wire::{WrittenClock,Sibling, put_outcome, returned_siblings};
 use crate::client::generator::RunSetup;
 use crate::monitor::Monitor;
 
@@ -95,61 +95,85 @@ impl SiblingsCheck {
         }
     }
 
-fn report(&mut self, op: &Operation, mut anomaly: Anomaly) {
-let key = key_history(&mut self.keys, &op.invocation);
-let is_first = !key.has_anomaly;
-key.has_anomaly = true;
+    fn report(&mut self, op: &Operation, mut anomaly: Anomaly) {
+        let key = key_history(&mut self.keys, &op.invocation);
+        let is_first = !key.has_anomaly;
+        key.has_anomaly = true;
 
-// Blame a resolve for a lost sibling, unless the resolve wrote that sibling itself.
-if self.has_resolve_check && is_first && anomaly.kind == AnomalyKind::LostSibling && let Some(resolve) = key.last_resolve && !anomaly.ops.contains(&resolve) {
-key.has_lossy_resolve = true;
-anomaly.summary += &format!(" The last write was the kv_resolve of op {}.", resolve + 1);
-anomaly.ops.push(resolve);
-}
+        // Blame a resolve for a lost sibling, unless the resolve wrote that sibling itself.
+        if self.has_resolve_check
+            && is_first
+            && anomaly.kind == AnomalyKind::LostSibling
+            && let Some(resolve) = key.last_resolve
+            && !anomaly.ops.contains(&resolve)
+        {
+            key.has_lossy_resolve = true;
+            anomaly.summary +=
+                &format!(" The last write was the kv_resolve of op {}.", resolve + 1);
+            anomaly.ops.push(resolve);
+        }
 
-let belongs_to_this_check = key.has_lossy_resolve == self.is_resolve_check;
-if belongs_to_this_check { self.anomalies.push(anomaly); }
-}
+        let belongs_to_this_check = key.has_lossy_resolve == self.is_resolve_check;
+        if belongs_to_this_check {
+            self.anomalies.push(anomaly);
+        }
+    }
 
-fn on_resolve(&mut self, op: &Operation, sibling: &Sibling, before: &ConfirmedState) {
-let key = key_history(&mut self.keys, &op.invocation);
-if !op.is_ok() { key.on_write_error(op, sibling); return; }
+    fn on_resolve(&mut self, op: &Operation, sibling: &Sibling, before: &ConfirmedState) {
+        let key = key_history(&mut self.keys, &op.invocation);
+        if !op.is_ok() {
+            key.on_write_error(op, sibling);
+            return;
+        }
 
-let index = op.invocation.index;
-if !is_shared(op_key(&op.invocation)) {
-// This response is valid in every order.
-_ = key.register.on_ok(index, &MvResponse::Resolved);
-}
-key.confirm(op, index, &sibling.clock);
-key.record_resolve(op, &sibling.clock);
+        let index = op.invocation.index;
+        if !is_shared(op_key(&op.invocation)) {
+            // This response is valid in every order.
+            _ = key.register.on_ok(index, &MvResponse::Resolved);
+        }
+        key.confirm(op, index, &sibling.clock);
+        key.record_resolve(op, &sibling.clock);
 
-self.resolves += 1;
-let dominates_all = before.clocks().all(|old| sibling.clock.dominates(old));
-if !dominates_all { self.partial_resolves += 1; }
-}
+        self.resolves += 1;
+        let dominates_all = before.clocks().all(|old| sibling.clock.dominates(old));
+        if !dominates_all {
+            self.partial_resolves += 1;
+        }
+    }
 
-fn on_put(&mut self, op: &Operation, sibling: &Sibling, before: &ConfirmedState) {
-let key = key_history(&mut self.keys, &op.invocation);
-let Some(status) = put_outcome(op) else { key.on_write_error(op, sibling); return; };
-self.relations.record(before, &sibling.clock);
+    fn on_put(&mut self, op: &Operation, sibling: &Sibling, before: &ConfirmedState) {
+        let key = key_history(&mut self.keys, &op.invocation);
+        let Some(status) = put_outcome(op) else {
+            key.on_write_error(op, sibling);
+            return;
+        };
+        self.relations.record(before, &sibling.clock);
 
-let index = op.invocation.index;
-let result = if is_shared(op_key(&op.invocation)) { key.check_replicated_put(index, sibling, &status, before) } else { key.register.on_ok(index, &status) };
-if status != MvResponse::Rejected { key.confirm(op, index, &sibling.clock); }
+        let index = op.invocation.index;
+        let result = if is_shared(op_key(&op.invocation)) {
+            key.check_replicated_put(index, sibling, &status, before)
+        } else {
+            key.register.on_ok(index, &status)
+        };
+        if status != MvResponse::Rejected {
+            key.confirm(op, index, &sibling.clock);
+        }
 
-if let Err(possible) = result {
-let reason = anomalies::describe_relation(&before.stored, &sibling.clock);
-let anomaly = anomalies::wrong_status(op, sibling, &status, &possible, &reason);
-self.report(op, anomaly);
-}}
+        if let Err(possible) = result {
+            let reason = anomalies::describe_relation(&before.stored, &sibling.clock);
+            let anomaly = anomalies::wrong_status(op, sibling, &status, &possible, &reason);
+            self.report(op, anomaly);
+        }
+    }
 
     fn on_get(&mut self, op: &Operation, before: &ConfirmedState) {
-let key = key_history(&mut self.keys, &op.invocation);
+        let key = key_history(&mut self.keys, &op.invocation);
         let index = op.invocation.index;
         let Some(siblings) = returned_siblings(op) else {
             key.register.on_fail(index);
             return;
         };
+
         self.gets += 1;
         self.max_siblings = self.max_siblings.max(siblings.len());
         if let Some(anomaly) = key.check_siblings(op, &siblings, before) {
@@ -157,6 +181,7 @@ let key = key_history(&mut self.keys, &op.invocation);
             self.report(op, anomaly);
             return;
         }
+
         let mut ops = BTreeSet::new();
         for sibling in &siblings {
             // Every sibling has a writer, or `check_siblings` would have reported it.
@@ -164,19 +189,32 @@ let key = key_history(&mut self.keys, &op.invocation);
             ops.insert(writer);
             key.confirm(op, writer, &sibling.clock);
         }
-        if is_shared(op_key(&op.invocation)) { key.register.on_fail(index); return; }
 
-let response = MvResponse::Siblings(ops.clone());
-if let Err(possible) = key.register.on_ok(index, &response) {
-let anomaly = anomalies::not_linearizable(op, &siblings, &ops, &possible);
-self.report(op, anomaly);
-}}}
+        if is_shared(op_key(&op.invocation)) {
+            key.register.on_fail(index);
+            return;
+        }
+
+        let response = MvResponse::Siblings(ops.clone());
+        if let Err(possible) = key.register.on_ok(index, &response) {
+            let anomaly = anomalies::not_linearizable(op, &siblings, &ops, &possible);
+            self.report(op, anomaly);
+        }
+    }
+}
 
 /// Returns the state of the key of `op`, creating it if necessary.
-fn key_history<'a>(keys: &'a mut BTreeMap<String, KeyHistory>, op: &Invocation) -> &'a mut KeyHistory { keys.entry(op_key(op).to_owned()).or_default() }
+fn key_history<'a>(
+    keys: &'a mut BTreeMap<String, KeyHistory>,
+    op: &Invocation,
+) -> &'a mut KeyHistory {
+    keys.entry(op_key(op).to_owned()).or_default()
+}
 
 impl ConfirmedState {
-fn clocks(&self) -> impl Iterator<Item = &VectorClock> { self.stored.iter().map(|write| &write.clock) }
+    fn clocks(&self) -> impl Iterator<Item = &VectorClock> {
+        self.stored.iter().map(|write| &write.clock)
+    }
 }
 
 impl KeyHistory {
@@ -191,8 +229,12 @@ impl KeyHistory {
         self.last_resolve = (op.f == "kv_resolve").then_some(op.index);
         self.written
             .insert(clock.clone(), (op.index, sibling.value.clone()));
-        //BLANK
-if is_shared(op_key(op)) { self.in_transit.push(WrittenClock { writer: op.index, clock: clock.clone() });
+
+        if is_shared(op_key(op)) {
+            self.in_transit.push(WrittenClock {
+                writer: op.index,
+                clock: clock.clone(),
+            });
         } else if op.f == "kv_put" {
             self.register
                 .on_invoke(op.index, MvRequest::Put(clock.clone()));
@@ -200,6 +242,7 @@ if is_shared(op_key(op)) { self.in_transit.push(WrittenClock { writer: op.index,
             self.register
                 .on_invoke(op.index, MvRequest::Resolve(clock.clone()));
         }
+
         match &mut self.upper_bound {
             Some(upper_bound) => upper_bound.join(&clock),
             None => self.upper_bound = Some(clock),
@@ -228,8 +271,11 @@ if is_shared(op_key(op)) { self.in_transit.push(WrittenClock { writer: op.index,
             .confirmed
             .entry(op.invocation.node.clone())
             .or_default();
-        let write = WrittenClock { writer, clock: clock.clone() };
-insert_sibling(&mut state.stored, write, |sibling| &sibling.clock);
+        let write = WrittenClock {
+            writer,
+            clock: clock.clone(),
+        };
+        insert_sibling(&mut state.stored, write, |sibling| &sibling.clock);
     }
 
     /// Marks the key as resolved on the node if the clock of the resolve dominates all other
@@ -252,72 +298,117 @@ insert_sibling(&mut state.stored, write, |sibling| &sibling.clock);
         before: &ConfirmedState,
     ) -> Result<(), BTreeSet<MvResponse>> {
         let definite: Vec<VectorClock> = before.clocks().cloned().collect();
-let others: Vec<VectorClock> = self.in_transit.iter().filter(|write| write.writer != index).map(|write| write.clock.clone()).collect();
-let is_valid =
+        let others: Vec<VectorClock> = self
+            .in_transit
+            .iter()
+            .filter(|write| write.writer != index)
+            .map(|write| write.clock.clone())
+            .collect();
+        let is_valid =
             |status: &MvResponse| is_valid_put_response(&sibling.clock, status, &definite, &others);
         if is_valid(status) {
             return Ok(());
         }
+
         let max_siblings = (definite.len() + others.len() + 1) as u64;
         let mut candidates = vec![MvResponse::Written, MvResponse::Rejected];
-for count in 2..=max_siblings.min(MAX_LISTED_SIBLING_COUNT) { candidates.push(MvResponse::Conflict(count)); }
-Err(candidates.into_iter().filter(is_valid).collect())
+        for count in 2..=max_siblings.min(MAX_LISTED_SIBLING_COUNT) {
+            candidates.push(MvResponse::Conflict(count));
+        }
+        Err(candidates.into_iter().filter(is_valid).collect())
     }
 
     /// Removes the in-transit clocks that a confirmed clock dominates on every node.
-fn prune(&mut self, nodes: &[String]) {
-let is_dominated_on = |node: &String, clock: &VectorClock| match self.confirmed.get(node) {
-Some(state) => state.clocks().any(|stored| stored.dominates(clock)), None => false };
-self.in_transit.retain(|write| !nodes.iter().all(|node| is_dominated_on(node, &write.clock)));
-}
+    fn prune(&mut self, nodes: &[String]) {
+        let is_dominated_on = |node: &String, clock: &VectorClock| match self.confirmed.get(node) {
+            Some(state) => state.clocks().any(|stored| stored.dominates(clock)),
+            None => false,
+        };
+        self.in_transit
+            .retain(|write| !nodes.iter().all(|node| is_dominated_on(node, &write.clock)));
+    }
 
     /// Returns an anomaly if a sibling list is wrong in every order of the operations.
-fn check_siblings(&self, op: &Operation, list: &[Sibling], before: &ConfirmedState) -> Option<Anomaly> {
-if let Some(resolve) = before.resolved && list.len() > 1 { return Some(anomalies::unresolved_conflict(op, list, resolve)); }
+    fn check_siblings(
+        &self,
+        op: &Operation,
+        list: &[Sibling],
+        before: &ConfirmedState,
+    ) -> Option<Anomaly> {
+        if let Some(resolve) = before.resolved
+            && list.len() > 1
+        {
+            return Some(anomalies::unresolved_conflict(op, list, resolve));
+        }
 
-for (position, sibling) in list.iter().enumerate() {
-if self.writer(sibling).is_none() {
-let same_value = self.find_write_of(&sibling.value);
-return Some(anomalies::unexpected_sibling(op, sibling, same_value));
-}
-if list[..position].contains(sibling) { return Some(anomalies::duplicate_sibling(op, sibling)); }
+        for (position, sibling) in list.iter().enumerate() {
+            if self.writer(sibling).is_none() {
+                let same_value = self.find_write_of(&sibling.value);
+                return Some(anomalies::unexpected_sibling(op, sibling, same_value));
+            }
+            if list[..position].contains(sibling) {
+                return Some(anomalies::duplicate_sibling(op, sibling));
+            }
 
-let is_newer = |clock: &VectorClock| clock.dominates(&sibling.clock);
-if let Some(newer) = before.stored.iter().find(|write| is_newer(&write.clock)) {
-return Some(anomalies::dominated_sibling(op, sibling, Some(newer.writer), &newer.clock));
-}
-if let Some(newer) = list.iter().find(|other| is_newer(&other.clock)) {
-return Some(anomalies::dominated_sibling(op, sibling, self.writer(newer), &newer.clock));
-}
-}
+            let is_newer = |clock: &VectorClock| clock.dominates(&sibling.clock);
+            if let Some(newer) = before.stored.iter().find(|write| is_newer(&write.clock)) {
+                return Some(anomalies::dominated_sibling(
+                    op,
+                    sibling,
+                    Some(newer.writer),
+                    &newer.clock,
+                ));
+            }
+            if let Some(newer) = list.iter().find(|other| is_newer(&other.clock)) {
+                return Some(anomalies::dominated_sibling(
+                    op,
+                    sibling,
+                    self.writer(newer),
+                    &newer.clock,
+                ));
+            }
+        }
 
-for WrittenClock { writer, clock } in &before.stored {
-let is_covered = list.iter().any(|sibling| sibling.clock.compare(clock).is_some_and(Ordering::is_ge));
-if !is_covered { return Some(anomalies::lost_sibling(op, list, *writer, clock)); }
-}
-None
-}
+        for WrittenClock { writer, clock } in &before.stored {
+            let is_covered = list
+                .iter()
+                .any(|sibling| sibling.clock.compare(clock).is_some_and(Ordering::is_ge));
+            if !is_covered {
+                return Some(anomalies::lost_sibling(op, list, *writer, clock));
+            }
+        }
+        None
+    }
 
-/// Returns the operation index and the clock of a write of `value`.
-fn find_write_of(&self, value: &Value) -> Option<(u64, &VectorClock)> {
-for (clock, (writer, written_value)) in self.written.iter().rev() { if written_value == value { return Some((*writer, clock)); } }
-None
-}
+    /// Returns the operation index and the clock of a write of `value`.
+    fn find_write_of(&self, value: &Value) -> Option<(u64, &VectorClock)> {
+        for (clock, (writer, written_value)) in self.written.iter().rev() {
+            if written_value == value {
+                return Some((*writer, clock));
+            }
+        }
+        None
+    }
 }
 
 impl RelationCounts {
-fn record(&mut self, before: &ConfirmedState, clock: &VectorClock) {
-let supersedes_put = |old: &VectorClock| old.compare(clock).is_some_and(Ordering::is_ge);
-if before.stored.is_empty() { self.first += 1; }
-else if before.clocks().any(supersedes_put) { self.dominated += 1; }
-else if before.clocks().all(|old| clock.dominates(old)) { self.dominating += 1; }
-else { self.concurrent += 1; }
+    fn record(&mut self, before: &ConfirmedState, clock: &VectorClock) {
+        let supersedes_put = |old: &VectorClock| old.compare(clock).is_some_and(Ordering::is_ge);
+        if before.stored.is_empty() {
+            self.first += 1;
+        } else if before.clocks().any(supersedes_put) {
+            self.dominated += 1;
+        } else if before.clocks().all(|old| clock.dominates(old)) {
+            self.dominating += 1;
+        } else {
+            self.concurrent += 1;
+        }
+    }
+
+    fn total(&self) -> u64 {
+        self.first + self.dominating + self.dominated + self.concurrent
+    }
 }
-
-fn total(&self) -> u64 { self.first + self.dominating + self.dominated + self.concurrent }
-}
-
-
 
 impl Monitor for SiblingsCheck {
     fn name(&self) -> &'static str {
@@ -343,14 +434,18 @@ impl Monitor for SiblingsCheck {
         }
     }
 
-fn on_complete(&mut self, op: &Operation) {
-let before = self.pending.remove(&op.invocation.process).expect("every operation is invoked before it completes");
-let f = &op.invocation.f;
-match Sibling::from_value(&op.invocation.value) {
-Some(sibling) if f == "kv_resolve" => self.on_resolve(op, &sibling, &before),
-Some(sibling) if f != "kv_get" => self.on_put(op, &sibling, &before),
-_ => self.on_get(op, &before),
-}}
+    fn on_complete(&mut self, op: &Operation) {
+        let before = self
+            .pending
+            .remove(&op.invocation.process)
+            .expect("every operation is invoked before it completes");
+        let f = &op.invocation.f;
+        match Sibling::from_value(&op.invocation.value) {
+            Some(sibling) if f == "kv_resolve" => self.on_resolve(op, &sibling, &before),
+            Some(sibling) if f != "kv_get" => self.on_put(op, &sibling, &before),
+            _ => self.on_get(op, &before),
+        }
+    }
 
     fn is_violated(&self) -> bool {
         !self.anomalies.is_empty()
@@ -366,8 +461,13 @@ _ => self.on_get(op, &before),
             let result = anomalies.into_result(self.name(), &pass_summary);
             return result.require_coverage(self.resolves, "no kv_resolve succeeded");
         }
-        let undecided = self.keys.values().filter(|key| key.register.is_undecided()).count();
-let puts = self.relations.total();
+
+        let undecided = self
+            .keys
+            .values()
+            .filter(|key| key.register.is_undecided())
+            .count();
+        let puts = self.relations.total();
         let result = if anomalies.is_empty() && undecided > 0 {
             let summary = format!(
                 "Could not check {}: too many concurrent operations to try every order.",
@@ -383,6 +483,7 @@ let puts = self.relations.total();
             );
             anomalies.into_result(self.name(), &pass_summary)
         };
+
         result
             .require_coverage(puts, "no kv_put succeeded")
             .with_stat("puts_first", self.relations.first)
@@ -392,5 +493,3 @@ let puts = self.relations.total();
             .with_stat("siblings_max", self.max_siblings)
     }
 }
-
-

@@ -46,19 +46,28 @@ impl std::fmt::Display for Sibling {
 
 /// The clock of a write, with the history index of its invocation.
 #[derive(Debug, Clone)]
-pub(super) struct WrittenClock { pub(super) writer: u64, pub(super) clock: VectorClock }
+pub(super) struct WrittenClock {
+    pub(super) writer: u64,
+    pub(super) clock: VectorClock,
+}
 
 impl std::fmt::Display for WrittenClock {
-fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result { write!(f, "{:?} (op {})", self.clock.0, self.writer + 1) }
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{:?} (op {})", self.clock.0, self.writer + 1)
+    }
 }
 
 /// Returns the siblings that a get returned, which are empty if the key does not exist. Returns
 /// `None` if the get failed.
 pub(super) fn returned_siblings(op: &Operation) -> Option<Vec<Sibling>> {
-if op.is_ok() {
-let values = op.completion.value.as_array()?;
-Some(values.iter().filter_map(Sibling::from_value).collect())
-} else if error_code(op) == Some(KEY_DOES_NOT_EXIST) { Some(Vec::new()) } else { None }
+    if op.is_ok() {
+        let values = op.completion.value.as_array()?;
+        Some(values.iter().filter_map(Sibling::from_value).collect())
+    } else if error_code(op) == Some(KEY_DOES_NOT_EXIST) {
+        Some(Vec::new())
+    } else {
+        None
+    }
 }
 
 /// Returns whether an error with this code rejects a put as stale.
@@ -73,9 +82,11 @@ pub(super) fn put_outcome(op: &Operation) -> Option<MvResponse> {
         let code = error_code(op)?;
         return is_rejection_code(code).then_some(MvResponse::Rejected);
     }
-    if !op.is_ok() { return None; }
+    if !op.is_ok() {
+        return None;
+    }
 
-let status = op.completion.value.get("status")?;
+    let status = op.completion.value.get("status")?;
     match status.as_str()? {
         "written" => Some(MvResponse::Written),
         "conflict" => {
