@@ -5,7 +5,9 @@ mod anomalies;
 mod clocks;
 mod convergence;
 mod generator;
+mod key_history;
 mod keys;
+mod requests;
 mod siblings;
 mod wire;
 
