@@ -72,28 +72,29 @@ impl CommandOutcome {
     ///
     /// Fails if the directory contains no result document, or if the document cannot be read.
     pub fn open(path: &Path) -> Result<Self, RunDirError> {
-        let dir = path
-            .parent()
-            .filter(|_| path.is_file())
-            .unwrap_or(path)
-            .to_owned();
-        if is_present(&dir.join(PLAN_FILE)) {
+        let dir = match path.parent() {
+            Some(parent) if path.is_file() => parent.to_owned(),
+            _ => path.to_owned(),
+        };
+        let has_file = |name: &str| is_present(&dir.join(name));
+
+        if has_file(PLAN_FILE) {
             // Report a run in another format as such, and not as a corrupt verdict.
             RunDir::open(&dir)?;
         }
-        let mut names = [VERDICT_FILE, GRADE_FILE, CLASS_FILE, MANIFEST_FILE].into_iter();
-        let document = match names.find(|name| is_present(&dir.join(name))) {
-            Some(VERDICT_FILE) => ResultDocument::Run(read_verdict(&dir)?.into()),
-            Some(GRADE_FILE) => ResultDocument::Grade(read_grade(&dir)?),
-            Some(CLASS_FILE) => ResultDocument::Class(read_class(&dir)?),
-            Some(_) => {
-                let records = CampaignDir(&dir).read()?;
-                ResultDocument::Campaign(
-                    Box::new(CampaignDocument::from_records(&records)),
-                    records,
-                )
-            }
-            None => return Err(RunDirError::NoResult { path: dir }),
+
+        let document = if has_file(VERDICT_FILE) {
+            ResultDocument::Run(Box::new(read_verdict(&dir)?))
+        } else if has_file(GRADE_FILE) {
+            ResultDocument::Grade(read_grade(&dir)?)
+        } else if has_file(CLASS_FILE) {
+            ResultDocument::Class(read_class(&dir)?)
+        } else if has_file(MANIFEST_FILE) {
+            let records = CampaignDir(&dir).read()?;
+            let campaign = CampaignDocument::from_records(&records);
+            ResultDocument::Campaign(Box::new(campaign), records)
+        } else {
+            return Err(RunDirError::NoResult { path: dir });
         };
         Ok(Self { dir, document })
     }

@@ -11,15 +11,17 @@ pub fn escape_and_truncate_middle(text: &str, max: usize) -> String {
     if count <= max {
         return text.into_owned();
     }
+    if max == 0 {
+        return String::new();
+    }
+
     // Keep two thirds from the start, which identifies the text better than its end.
-    let kept = max.saturating_sub(1);
-    let tail = kept / 3;
-    let head = kept - tail;
-    text.chars()
-        .take(head)
-        .chain((max > 0).then_some('…'))
-        .chain(text.chars().skip(count - tail))
-        .collect()
+    let kept_chars = max - 1;
+    let tail_chars = kept_chars / 3;
+    let mut truncated: String = text.chars().take(kept_chars - tail_chars).collect();
+    truncated.push('…');
+    truncated.extend(text.chars().skip(count - tail_chars));
+    truncated
 }
 
 /// Escapes control characters and truncates `text` to `max` characters by replacing its end with an
@@ -27,14 +29,13 @@ pub fn escape_and_truncate_middle(text: &str, max: usize) -> String {
 #[must_use]
 pub fn escape_and_truncate_end(text: &str, max: usize) -> String {
     let text = escape_control(text);
-    match text.chars().count() <= max {
-        true => text.into_owned(),
-        false => text
-            .chars()
-            .take(max.saturating_sub(1))
-            .chain(['…'])
-            .collect(),
+    if text.chars().count() <= max {
+        return text.into_owned();
     }
+
+    let mut truncated: String = text.chars().take(max.saturating_sub(1)).collect();
+    truncated.push('…');
+    truncated
 }
 
 /// Like [`escape_and_truncate_middle`], but for bytes. Invalid UTF-8 becomes `\u{fffd}`.
@@ -142,16 +143,12 @@ mod tests {
 
     #[test]
     fn shell_words_are_quoted_only_if_necessary() {
-        let quoted = ["partition,kill", "A=é", "", "a b", "$HOME", "it's"].map(shell_quote);
-        let expected = [
-            "partition,kill",
-            "A=é",
-            "''",
-            "'a b'",
-            "'$HOME'",
-            "\"it's\"",
-        ];
-        assert_eq!(quoted, expected);
+        assert_eq!(shell_quote("partition,kill"), "partition,kill");
+        assert_eq!(shell_quote("A=é"), "A=é");
+        assert_eq!(shell_quote(""), "''");
+        assert_eq!(shell_quote("a b"), "'a b'");
+        assert_eq!(shell_quote("$HOME"), "'$HOME'");
+        assert_eq!(shell_quote("it's"), "\"it's\"");
     }
 
     #[test]

@@ -30,26 +30,36 @@ pub fn display(seed: &impl ToString) -> String {
 }
 
 fn display_like(seed: &str, cli_arg: Option<&str>) -> String {
-    let parse_hex = |digits: &str| u64::from_str_radix(digits, 16).ok();
     let Some(number) = seed.strip_prefix("0x").and_then(parse_hex) else {
         return seed.to_owned();
     };
-    let is_decimal = match cli_arg {
-        None => number < MIN_HEX_SEED,
-        Some(text) => {
-            let is_hash = text.len() == 40;
-            let hash = text.get(..HASH_DIGITS).filter(|_| is_hash);
-            let digits = text.strip_prefix("0x").or(hash);
-            if digits.and_then(parse_hex) == Some(number) {
-                return text.to_owned();
-            }
-            digits.is_none()
-        }
-    };
-    match is_decimal {
-        true => number.to_string(),
-        false => seed.to_owned(),
+
+    match cli_arg {
+        None if number < MIN_HEX_SEED => number.to_string(),
+        None => seed.to_owned(),
+        Some(argument) => match hex_digits(argument) {
+            Some(digits) if parse_hex(digits) == Some(number) => argument.to_owned(),
+            Some(_) => seed.to_owned(),
+            None => number.to_string(),
+        },
     }
+}
+
+/// Returns the hex digits of the seed in a `--seed` argument, or `None` if it is decimal.
+fn hex_digits(argument: &str) -> Option<&str> {
+    const COMMIT_HASH_LENGTH: usize = 40;
+
+    if let Some(digits) = argument.strip_prefix("0x") {
+        Some(digits)
+    } else if argument.len() == COMMIT_HASH_LENGTH {
+        argument.get(..HASH_DIGITS)
+    } else {
+        None
+    }
+}
+
+fn parse_hex(digits: &str) -> Option<u64> {
+    u64::from_str_radix(digits, 16).ok()
 }
 
 #[cfg(test)]

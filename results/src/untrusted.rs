@@ -78,8 +78,11 @@ impl UntrustedDir {
     pub fn open_file(&self, name: impl AsRef<Path>, max_bytes: u64) -> io::Result<File> {
         let mut options = OpenOptions::new();
         options.read(true).custom_flags(libc::O_NONBLOCK);
-        let file = self.handle.open_with(name, &options);
-        let file = file.map_err(explain_escape)?.into_std();
+        let file = self
+            .handle
+            .open_with(name, &options)
+            .map_err(explain_escape)?
+            .into_std();
 
         let metadata = file.metadata()?;
         if !metadata.is_file() {

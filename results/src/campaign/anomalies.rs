@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::records::{Cell, RunRecord};
+use crate::quote::escape_control;
 
 /// The seriousness of a failure. More serious categories come first.
 #[derive(
@@ -30,8 +31,10 @@ pub enum Category {
 impl Category {
     /// Classifies the anomaly `kind` of a run that has the given verdict.
     pub(crate) fn new(verdict: Verdict, kind: &str) -> Self {
+        if verdict == Verdict::Unknown {
+            return Self::Inconclusive;
+        }
         match AnomalyKind::from_id(kind).map(AnomalyKind::category) {
-            _ if verdict == Verdict::Unknown => Self::Inconclusive,
             Some(AnomalyCategory::Safety) | None => Self::Safety,
             Some(AnomalyCategory::NodeError) => Self::NodeError,
             Some(AnomalyCategory::Liveness) => Self::Liveness,
@@ -73,12 +76,12 @@ pub struct CellFailure {
 
 impl CellFailure {
     /// Groups the runs of a cell by kind of anomaly. A run counts once for each of its kinds.
-    pub(super) fn from_runs<'a>(runs: &(impl Iterator<Item = &'a RunRecord> + Clone)) -> Vec<Self> {
+    pub(super) fn from_runs(runs: &[&RunRecord]) -> Vec<Self> {
         let mut by_kind = BTreeMap::new();
-        for run in runs.clone() {
+        for run in runs {
             for (kind, summary) in run.findings() {
                 let category = Category::new(run.verdict, kind);
-                let first = || Self {
+                let failure = by_kind.entry((category, kind)).or_insert_with(|| Self {
                     cause: kind.clone(),
                     category,
                     runs: 0,
@@ -87,19 +90,23 @@ impl CellFailure {
                     id: run.id.clone(),
                     summary: summary.clone(),
                     common_faults: run.faults.clone(),
-                };
-                let failure = by_kind.entry((category, kind)).or_insert_with(first);
+                });
                 failure.runs += 1;
-                failure.common_faults.retain(|it| run.faults.contains(it));
+                failure
+                    .common_faults
+                    .retain(|fault| run.faults.contains(fault));
             }
         }
-        let mut all: Vec<Self> = by_kind.into_values().collect();
-        for failure in &mut all {
-            let is_optional = |fault: &String| runs.clone().any(|run| !run.faults.contains(fault));
+
+        // A fault that every run has says nothing about the failure.
+        let is_optional = |fault: &String| runs.iter().any(|run| !run.faults.contains(fault));
+        let mut failures: Vec<Self> = by_kind.into_values().collect();
+        for failure in &mut failures {
             failure.common_faults.retain(is_optional);
         }
-        all.sort_by_key(|it| (it.category, Reverse(it.runs)));
-        all
+
+        failures.sort_by_key(|failure| (failure.category, Reverse(failure.runs)));
+        failures
     }
 }
 
@@ -142,9 +149,14 @@ impl AnomalyCount {
     #[must_use]
     pub fn common_faults_note(&self) -> Option<String> {
         let faults = self.common_faults.join(", ");
-        let faults = crate::quote::escape_control(&faults);
-        (self.runs >= Self::MIN_RUNS_FOR_COMMON_FAULTS && !faults.is_empty())
-            .then(|| format!("Faults in all {} runs: {faults}.", self.runs))
+        if self.runs < Self::MIN_RUNS_FOR_COMMON_FAULTS || faults.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "Faults in all {} runs: {}.",
+            self.runs,
+            escape_control(&faults)
+        ))
     }
 
     /// Sums the failures of all cells. Sorts them by category, then by frequency.
@@ -154,29 +166,35 @@ impl AnomalyCount {
         let mut by_kind = BTreeMap::new();
         for (cell, failures) in cells {
             for failure in failures {
-                let first = || Self {
-                    kind: failure.cause.clone(),
-                    category: failure.category,
-                    runs: 0,
-                    common_faults: failure.common_faults.clone(),
-                    example: ExampleRun {
-                        program: cell.program.clone(),
-                        workload: cell.label(),
-                        seed: failure.seed.clone(),
-                        id: failure.id.clone(),
-                        summary: failure.summary.clone(),
-                    },
-                };
-                let key = (failure.category, &failure.cause);
-                let count = by_kind.entry(key).or_insert_with(first);
+                let count = by_kind
+                    .entry((failure.category, &failure.cause))
+                    .or_insert_with(|| Self::with_example(cell, failure));
                 count.runs += failure.runs;
                 count
                     .common_faults
-                    .retain(|it| failure.common_faults.contains(it));
+                    .retain(|fault| failure.common_faults.contains(fault));
             }
         }
-        let mut all: Vec<Self> = by_kind.into_values().collect();
-        all.sort_by_key(|it| (it.category, Reverse(it.runs)));
-        all
+
+        let mut counts: Vec<Self> = by_kind.into_values().collect();
+        counts.sort_by_key(|count| (count.category, Reverse(count.runs)));
+        counts
+    }
+
+    /// Creates a count of zero, whose example is the first run of `failure`.
+    fn with_example(cell: &Cell, failure: &CellFailure) -> Self {
+        Self {
+            kind: failure.cause.clone(),
+            category: failure.category,
+            runs: 0,
+            common_faults: failure.common_faults.clone(),
+            example: ExampleRun {
+                program: cell.program.clone(),
+                workload: cell.label(),
+                seed: failure.seed.clone(),
+                id: failure.id.clone(),
+                summary: failure.summary.clone(),
+            },
+        }
     }
 }

@@ -1,13 +1,13 @@
 //! Compares the anomalies of two campaigns.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
-use super::anomalies::{Category, CellFailure};
+use super::anomalies::Category;
 use super::document::{CampaignDocument, CellResult};
-use super::records::Origin;
+use super::records::{Cell, Origin};
 
 /// The differences from the previous campaign of the same name, as stored in `changes.json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -62,74 +62,129 @@ impl ChangeStatus {
     }
 }
 
+/// The identity of a cell across campaigns.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct CellName<'a> {
+    program: &'a str,
+    workload: String,
+}
+
+impl<'a> CellName<'a> {
+    fn new(cell: &'a Cell) -> Self {
+        Self {
+            program: &cell.program,
+            workload: cell.label(),
+        }
+    }
+}
+
+/// One kind of anomaly in one cell. The order of the fields is the order in reports.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Finding<'a> {
+    category: Category,
+    kind: &'a str,
+    cell: CellName<'a>,
+}
+
+/// The number of runs that had a finding in each of the two campaigns.
+#[derive(Default)]
+struct RunCounts {
+    before: usize,
+    now: usize,
+}
+
+/// Returns the conclusive findings of a campaign, each with its number of runs.
+fn findings(campaign: &CampaignDocument) -> Vec<(Finding<'_>, usize)> {
+    let mut findings = Vec::new();
+    for result in &campaign.cells {
+        for failure in &result.failures {
+            if failure.category == Category::Inconclusive {
+                continue;
+            }
+            let finding = Finding {
+                category: failure.category,
+                kind: &failure.cause,
+                cell: CellName::new(&result.cell),
+            };
+            findings.push((finding, failure.runs.max(1)));
+        }
+    }
+    findings
+}
+
+/// Returns whether the absence of an anomaly from this cell means that it is fixed.
+fn is_conclusive(result: &CellResult) -> bool {
+    // A program that no longer starts has not fixed its stale reads.
+    let is_blocked = result
+        .failures
+        .iter()
+        .any(|failure| failure.category == Category::NodeError && failure.runs >= result.runs);
+    result.verdict != Verdict::Unknown && !is_blocked
+}
+
 impl Changes {
     /// Compares `now` with the campaign `before`, which started at `previous`.
     #[must_use]
     pub fn new(previous: Origin, before: &CampaignDocument, now: &CampaignDocument) -> Self {
-        let mut counts: BTreeMap<_, [usize; 2]> = BTreeMap::new();
-        for (side, campaign) in [before, now].into_iter().enumerate() {
-            for CellResult { cell, failures, .. } in &campaign.cells {
-                for it in failures
-                    .iter()
-                    .filter(|it| it.category != Category::Inconclusive)
-                {
-                    let key = (it.category, &it.cause, (&cell.program, cell.label()));
-                    counts.entry(key).or_default()[side] += it.runs.max(1);
-                }
+        let mut counts: BTreeMap<Finding<'_>, RunCounts> = BTreeMap::new();
+        for (finding, runs) in findings(before) {
+            counts.entry(finding).or_default().before += runs;
+        }
+        for (finding, runs) in findings(now) {
+            counts.entry(finding).or_default().now += runs;
+        }
+
+        let mut tested_cells = BTreeSet::new();
+        for result in &now.cells {
+            if !now.void && is_conclusive(result) {
+                tested_cells.insert(CellName::new(&result.cell));
             }
         }
-        // A program that no longer starts has not fixed its stale reads.
-        let is_tested = |result: &&CellResult| {
-            let is_blocked = |it: &CellFailure| it.category == Category::NodeError;
-            let mut blocked = result.failures.iter().filter(|it| is_blocked(it));
-            !now.void
-                && result.verdict != Verdict::Unknown
-                && blocked.all(|it| it.runs < result.runs)
-        };
-        let tested = now.cells.iter().filter(is_tested);
-        let tested: std::collections::BTreeSet<_> = tested
-            .map(|result| (&result.cell.program, result.cell.label()))
-            .collect();
-        let changes = counts
-            .into_iter()
-            .map(|((_, kind, cell), [runs_before, runs_now])| Change {
-                status: match (runs_before, runs_now) {
-                    (0, _) => ChangeStatus::New,
-                    (_, 1..) => ChangeStatus::StillFailing,
-                    _ if tested.contains(&cell) => ChangeStatus::Fixed,
-                    _ => ChangeStatus::NotTested,
-                },
-                kind: kind.clone(),
-                program: cell.0.clone(),
-                workload: cell.1,
-                runs_before,
-                runs_now,
+
+        let mut changes = Vec::new();
+        for (finding, runs) in counts {
+            let status = if runs.before == 0 {
+                ChangeStatus::New
+            } else if runs.now > 0 {
+                ChangeStatus::StillFailing
+            } else if tested_cells.contains(&finding.cell) {
+                ChangeStatus::Fixed
+            } else {
+                ChangeStatus::NotTested
+            };
+            changes.push(Change {
+                status,
+                kind: finding.kind.to_owned(),
+                program: finding.cell.program.to_owned(),
+                workload: finding.cell.workload,
+                runs_before: runs.before,
+                runs_now: runs.now,
             });
-        let mut changes: Vec<Change> = changes.collect();
+        }
         changes.sort_by_key(|change| change.status);
+
         Self { previous, changes }
     }
 
     /// Returns one sentence with the number of new, remaining and fixed anomalies.
     #[must_use]
     pub fn summary(&self) -> String {
-        let counts = [
-            ChangeStatus::New,
-            ChangeStatus::StillFailing,
-            ChangeStatus::Fixed,
-        ]
-        .map(|it| {
-            let count = self
-                .changes
-                .iter()
-                .filter(|change| change.status == it)
-                .count();
-            format!("{count} {}", it.label())
-        });
         format!(
-            "Since the previous campaign ({}): {}.",
+            "Since the previous campaign ({}): {}, {}, {}.",
             self.previous,
-            counts.join(", ")
+            self.describe_count(ChangeStatus::New),
+            self.describe_count(ChangeStatus::StillFailing),
+            self.describe_count(ChangeStatus::Fixed)
         )
+    }
+
+    /// Returns a phrase such as `2 fixed`.
+    fn describe_count(&self, status: ChangeStatus) -> String {
+        let count = self
+            .changes
+            .iter()
+            .filter(|change| change.status == status)
+            .count();
+        format!("{count} {}", status.label())
     }
 }

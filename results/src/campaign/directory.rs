@@ -2,7 +2,7 @@
 //! truncated line is ignored, and all other writes are atomic replacements.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
@@ -11,8 +11,8 @@ use super::document::CampaignDocument;
 use super::records::{Manifest, Records, RunRecord};
 use crate::document::VerdictDocument;
 use crate::run_dir::{
-    RunDirError, open_regular_file, read_json, read_line, read_verdict, resolve_subdir,
-    write_atomically, write_json,
+    RunDirError, open_regular_file, read_json, read_line, read_verdict, readable_entries,
+    resolve_subdir, write_atomically, write_json,
 };
 
 /// The maximum size of the records file, enough for about ten million runs.
@@ -91,12 +91,13 @@ impl CampaignDir<'_> {
     /// Fails if a file cannot be written.
     pub fn write(self, records: &Records) -> Result<CampaignDocument, RunDirError> {
         write_json(&self.0.join(MANIFEST_FILE), &records.manifest)?;
+
         let mut lines = Vec::new();
-        records
-            .runs
-            .values()
-            .for_each(|record| lines.extend(to_json_line(record)));
+        for record in records.runs.values() {
+            lines.extend(to_json_line(record));
+        }
         write_atomically(&self.0.join(RECORDS_FILE), &lines)?;
+
         let document = CampaignDocument::from_records(records);
         write_json(&self.0.join(CAMPAIGN_FILE), &document)?;
         Ok(document)
@@ -109,8 +110,10 @@ impl CampaignDir<'_> {
     /// Fails if the file does not exist or cannot be written.
     pub fn append(self, record: &RunRecord) -> Result<(), RunDirError> {
         let path = self.0.join(RECORDS_FILE);
-        let file = File::options().append(true).open(&path);
-        file.and_then(|mut file| file.write_all(&to_json_line(record)))
+        File::options()
+            .append(true)
+            .open(&path)
+            .and_then(|mut file| file.write_all(&to_json_line(record)))
             .map_err(RunDirError::write(&path))
     }
 
@@ -118,18 +121,25 @@ impl CampaignDir<'_> {
     /// and is complete. Searches the sibling directories and `others`.
     #[must_use]
     pub fn find_previous(self, manifest: &Manifest, others: Vec<PathBuf>) -> Option<PathBuf> {
-        let siblings = fs::read_dir(self.0.canonicalize().ok()?.parent()?)
-            .into_iter()
-            .flatten();
-        let candidates = siblings.flatten().map(|entry| entry.path()).chain(others);
-        let earlier = candidates.filter_map(|dir| {
-            let other = CampaignDir(&dir).read_manifest().ok()?;
-            let is_comparable = (&other.name, other.shard) == (&manifest.name, manifest.shard)
+        let own_dir = self.0.canonicalize().ok()?;
+        let siblings = readable_entries(own_dir.parent()?).map(|entry| entry.path());
+
+        let mut earlier = Vec::new();
+        for dir in siblings.chain(others) {
+            let Ok(other) = CampaignDir(&dir).read_manifest() else {
+                continue;
+            };
+            let is_comparable = other.name == manifest.name
+                && other.shard == manifest.shard
                 && other.origin.date < manifest.origin.date
                 && other.missing_shards().is_empty();
-            is_comparable.then_some((other.origin, dir))
-        });
-        earlier.max().map(|(_, dir)| dir)
+            if is_comparable {
+                earlier.push((other.origin, dir));
+            }
+        }
+
+        let (_origin, latest_dir) = earlier.into_iter().max()?;
+        Some(latest_dir)
     }
 
     /// Compares `document` with the campaign in `previous`, and saves the result.

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use checker::Verdict;
+use checker::formatting::truncate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::anomalies::{AnomalyCount, CellFailure};
-use super::records::{Cell, Records, RunRecord, Shard};
+use super::records::{Cell, Manifest, Records, RunRecord, Shard};
 
 /// The result of a campaign, as printed by `campaign --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -89,65 +90,86 @@ impl CampaignDocument {
     #[must_use]
     pub fn from_records(records: &Records) -> Self {
         let manifest = &records.manifest;
-        let all = (0..manifest.cells.len()).map(|cell| CellResult::from_records(records, cell));
-        let (controls, mut cells): (Vec<_>, Vec<_>) =
-            all.partition(|cell| cell.cell.control.is_some());
-        cells.retain(|cell| cell.runs > 0 || !cell.not_done.is_empty());
-        let controls = control_results(&controls);
-        let sum = |count: fn(&CellResult) -> usize| cells.iter().map(count).sum::<usize>();
-        let mut verdict = Verdict::merge(cells.iter().map(|cell| cell.verdict));
-        let mut summary = format!(
-            "{} of {} runs failed",
-            sum(|cell| cell.invalid),
-            sum(|cell| cell.runs)
-        );
-        match sum(|cell| cell.unknown) {
-            0 => summary += ".",
-            unknown => summary += &format!(", {unknown} inconclusive."),
+        let mut cells = Vec::new();
+        let mut control_cells = Vec::new();
+        for index in 0..manifest.cells.len() {
+            let result = CellResult::from_records(records, index);
+            if result.cell.control.is_some() {
+                control_cells.push(result);
+            } else if result.runs > 0 || !result.not_done.is_empty() {
+                cells.push(result);
+            }
         }
+        let controls = control_results(&control_cells);
+
+        let mut verdict = Verdict::merge(cells.iter().map(|cell| cell.verdict));
+        let mut summary = describe_run_counts(&cells);
         if let Some(reason) = incomplete_reason(records, &cells, &controls) {
             verdict = verdict.max(Verdict::Unknown);
             summary += &format!(" {reason}");
         }
-        let misbehaving = controls
+
+        let failed_control = controls
             .iter()
             .find(|control| control.behaves == Some(false));
-        if let Some(ControlResult {
-            program,
-            workload,
-            must_fail,
-            ..
-        }) = misbehaving
-        {
+        if let Some(control) = failed_control {
             verdict = Verdict::Unknown;
-            summary = match must_fail {
-                true => format!(
-                    "Self-check failed: the known-bad node `{program}` did not fail {workload}. \
-                     The runs may be too short or inject too few faults to expose bugs."
-                ),
-                false => format!(
-                    "Self-check failed: the known-good node `{program}` did not pass {workload}. \
-                     Even a correct program may fail with these options or on this machine."
-                ),
-            };
+            summary = describe_failed_control(control);
         }
-        let mut hasher = blake3::Hasher::new();
-        for run in records.runs.values() {
-            hasher.update(format!("{} {} {}\n", run.id, run.verdict, run.journal_hash).as_bytes());
-        }
+
+        let failures = cells.iter().map(|result| (&result.cell, &result.failures));
         Self {
             schema: Self::SCHEMA.to_owned(),
             name: manifest.name.clone(),
             verdict,
             summary,
-            void: misbehaving.is_some(),
+            void: failed_control.is_some(),
             plan_hash: manifest.plan_hash.clone(),
-            results_hash: format!("blake3:{}", hasher.finalize()),
-            anomalies: AnomalyCount::from_cells(cells.iter().map(|it| (&it.cell, &it.failures))),
+            results_hash: hash_results(records),
+            anomalies: AnomalyCount::from_cells(failures),
             cells,
             controls,
         }
     }
+}
+
+/// Returns a sentence with the number of failed and inconclusive runs.
+fn describe_run_counts(cells: &[CellResult]) -> String {
+    let runs: usize = cells.iter().map(|cell| cell.runs).sum();
+    let failed: usize = cells.iter().map(|cell| cell.invalid).sum();
+    let unknown: usize = cells.iter().map(|cell| cell.unknown).sum();
+    if unknown == 0 {
+        format!("{failed} of {runs} runs failed.")
+    } else {
+        format!("{failed} of {runs} runs failed, {unknown} inconclusive.")
+    }
+}
+
+/// Explains why a self-check makes the campaign void.
+fn describe_failed_control(control: &ControlResult) -> String {
+    let program = &control.program;
+    let workload = &control.workload;
+    if control.must_fail {
+        format!(
+            "Self-check failed: the known-bad node `{program}` did not fail {workload}. \
+             The runs may be too short or inject too few faults to expose bugs."
+        )
+    } else {
+        format!(
+            "Self-check failed: the known-good node `{program}` did not pass {workload}. \
+             Even a correct program may fail with these options or on this machine."
+        )
+    }
+}
+
+/// Computes [`CampaignDocument::results_hash`].
+fn hash_results(records: &Records) -> String {
+    let mut hasher = blake3::Hasher::new();
+    for run in records.runs.values() {
+        let line = format!("{} {} {}\n", run.id, run.verdict, run.journal_hash);
+        hasher.update(line.as_bytes());
+    }
+    format!("blake3:{}", hasher.finalize())
 }
 
 /// Returns a message that explains why the campaign is incomplete, or `None` if it is complete.
@@ -156,34 +178,40 @@ fn incomplete_reason(
     cells: &[CellResult],
     controls: &[ControlResult],
 ) -> Option<String> {
-    const MAX_LISTED_SHARDS: usize = 10;
-    let (manifest, missing) = (&records.manifest, records.manifest.missing_shards());
+    let manifest = &records.manifest;
+    let missing = manifest.missing_shards();
     let has_undecided_control =
         manifest.shard == Shard::WHOLE && controls.iter().any(|control| control.behaves.is_none());
     let lacks_runs = |result: &CellResult| result.runs == 0 || !result.not_done.is_empty();
+
     if missing == [manifest.shard] {
         Some("The campaign is incomplete. Run the same command to resume it.".to_owned())
     } else if !missing.is_empty() {
-        let names: Vec<String> = missing
-            .iter()
-            .take(MAX_LISTED_SHARDS)
-            .map(Shard::to_string)
-            .collect();
-        let more = if missing.len() > MAX_LISTED_SHARDS {
-            " and more"
-        } else {
-            ""
-        };
-        Some(format!(
-            "Missing or unfinished shards: {}{more}.",
-            names.join(", ")
-        ))
-    } else if cells.iter().any(|it| it.lacks_faults) {
+        Some(describe_missing_shards(&missing))
+    } else if cells.iter().any(|cell| cell.lacks_faults) {
         Some("No run enabled the requested faults. Use more seeds, or swarm = false.".to_owned())
+    } else if has_undecided_control || cells.iter().any(lacks_runs) {
+        Some("Some runs are missing.".to_owned())
     } else {
-        (has_undecided_control || cells.iter().any(lacks_runs))
-            .then(|| "Some runs are missing.".to_owned())
+        None
     }
+}
+
+/// Returns a sentence that names the first of the `missing` shards.
+fn describe_missing_shards(missing: &[Shard]) -> String {
+    const MAX_LISTED_SHARDS: usize = 10;
+
+    let names: Vec<String> = missing
+        .iter()
+        .take(MAX_LISTED_SHARDS)
+        .map(Shard::to_string)
+        .collect();
+    let more = if missing.len() > MAX_LISTED_SHARDS {
+        " and more"
+    } else {
+        ""
+    };
+    format!("Missing or unfinished shards: {}{more}.", names.join(", "))
 }
 
 /// Evaluates the self-check cells, grouped by workload, expected verdict and program.
@@ -196,139 +224,208 @@ fn control_results(cells: &[CellResult]) -> Vec<ControlResult> {
             .or_default()
             .push(result);
     }
-    let results = groups
-        .into_iter()
-        .map(|((workload, must_fail, program), cells)| {
-            let is_complete = cells
-                .iter()
-                .all(|result| result.runs == result.cell.planned as usize);
-            let has_passed = cells.iter().any(|result| result.runs > result.unknown);
-            let behaves = match cells.iter().any(|result| result.invalid > 0) {
-                true => Some(must_fail),
-                false => is_complete.then_some(has_passed && !must_fail),
-            };
-            ControlResult {
-                program: program.clone(),
-                workload: workload.clone(),
-                must_fail,
-                behaves,
-            }
+
+    let mut controls = Vec::new();
+    for ((workload, must_fail, program), group) in groups {
+        controls.push(ControlResult {
+            program: program.clone(),
+            workload: workload.clone(),
+            must_fail,
+            behaves: control_behaves(&group, must_fail),
         });
-    results.collect()
+    }
+    controls
+}
+
+/// Computes [`ControlResult::behaves`] from the cells of one self-check.
+fn control_behaves(cells: &[&CellResult], must_fail: bool) -> Option<bool> {
+    let has_failed = cells.iter().any(|result| result.invalid > 0);
+    if has_failed {
+        return Some(must_fail);
+    }
+
+    let is_complete = cells
+        .iter()
+        .all(|result| result.runs == result.cell.planned as usize);
+    if !is_complete {
+        return None;
+    }
+
+    let has_passed = cells.iter().any(|result| result.runs > result.unknown);
+    Some(has_passed && !must_fail)
 }
 
 /// Returns whether at least a tenth of a cell's runs reached a verdict. If the cell asks for
 /// faults, only the runs with faults count. Drawn options leave some runs with nothing to check.
-fn has_enough_coverage<'a>(cell: &Cell, runs: impl Iterator<Item = &'a RunRecord> + Clone) -> bool {
-    let runs = runs.filter(|run| !cell.has_faults || !run.faults.is_empty());
-    let decided = runs.clone().filter(|run| run.verdict != Verdict::Unknown);
-    10 * decided.count() >= runs.count().max(1)
+fn has_enough_coverage(cell: &Cell, runs: &[&RunRecord]) -> bool {
+    let mut relevant: usize = 0;
+    let mut decided = 0;
+    for run in runs {
+        if cell.has_faults && run.faults.is_empty() {
+            continue;
+        }
+        relevant += 1;
+        if run.verdict != Verdict::Unknown {
+            decided += 1;
+        }
+    }
+    10 * decided >= relevant.max(1)
 }
 
-fn unsatisfied_assertions<'a>(runs: impl Iterator<Item = &'a RunRecord>) -> Vec<String> {
-    let mut all = BTreeMap::<_, bool>::new();
-    for (message, is_satisfied) in runs.flat_map(|it| &it.assertions) {
-        *all.entry(message).or_default() |= is_satisfied;
+fn unsatisfied_assertions(runs: &[&RunRecord]) -> Vec<String> {
+    let mut assertions: BTreeMap<&String, bool> = BTreeMap::new();
+    for run in runs {
+        for (message, is_satisfied) in &run.assertions {
+            *assertions.entry(message).or_default() |= is_satisfied;
+        }
     }
-    all.into_iter()
-        .filter(|it| !it.1)
-        .map(|it| it.0.clone())
+
+    assertions
+        .into_iter()
+        .filter(|(_, is_satisfied)| !is_satisfied)
+        .map(|(message, _)| message.clone())
         .collect()
+}
+
+/// Computes [`CellResult::not_done`] from the gaps between the completed `runs` of a cell.
+fn missing_runs(manifest: &Manifest, cell_index: usize, runs: &[&RunRecord]) -> Vec<[u32; 2]> {
+    // A time budget decides the number of runs, so none are missing once a cell has started.
+    if manifest.is_timed && !runs.is_empty() {
+        return Vec::new();
+    }
+
+    let mut ranges = Vec::new();
+    let mut add_gap = |numbers| {
+        if let Some(missing) = manifest.shard.select(cell_index, numbers) {
+            ranges.push([missing.first + 1, missing.last + 1]);
+        }
+    };
+
+    let mut next_number = 0;
+    for run in runs {
+        add_gap(next_number..run.number);
+        next_number = run.number + 1;
+    }
+    add_gap(next_number..manifest.cells[cell_index].planned);
+    ranges
+}
+
+/// Returns the number of runs of `cell` that may fail.
+fn allowed_failures(manifest: &Manifest, cell: &Cell, completed_runs: usize) -> usize {
+    const ROUNDING_TOLERANCE: f64 = 1e-9;
+
+    // Apply `max_failure_rate` to all planned runs, so that a shard fails only if the whole
+    // campaign must fail. With a time budget, only the completed runs count.
+    let total = if manifest.is_timed {
+        completed_runs
+    } else {
+        cell.planned as usize
+    };
+    (cell.max_failure_rate * total as f64 + ROUNDING_TOLERANCE) as usize
 }
 
 impl CellResult {
     fn from_records(records: &Records, cell_index: usize) -> Self {
-        let (manifest, all) = (&records.manifest, records.cell_runs(cell_index));
+        let manifest = &records.manifest;
         let cell = manifest.cells[cell_index].clone();
-        let is_covered = has_enough_coverage(&cell, all.clone());
-        let counted = all.clone().filter(|run| !(run.untested && is_covered));
+        let runs: Vec<&RunRecord> = records.cell_runs(cell_index).collect();
+
+        let mut counted = runs.clone();
+        if has_enough_coverage(&cell, &runs) {
+            counted.retain(|run| !run.untested);
+        }
+        let count = |verdict| counted.iter().filter(|run| run.verdict == verdict).count();
+        let invalid = count(Verdict::Invalid);
+        let unknown = count(Verdict::Unknown);
+
         // Another shard may have the runs with faults.
         let lacks_faults = cell.has_faults
             && manifest.shard == Shard::WHOLE
-            && all.clone().all(|run| run.faults.is_empty());
-        let with_verdict = |verdict| counted.clone().filter(move |run| run.verdict == verdict);
-        let (runs, invalid, unknown) = (
-            all.clone().count(),
-            with_verdict(Verdict::Invalid).count(),
-            with_verdict(Verdict::Unknown).count(),
-        );
-        let starts = [0].into_iter().chain(all.clone().map(|run| run.number + 1));
-        let ends = all.clone().map(|run| run.number).chain([cell.planned]);
-        let gaps = starts
-            .zip(ends)
-            .filter_map(|(a, b)| manifest.shard.select(cell_index, a..b));
-        // A time budget decides the number of runs, so none are missing once a cell has started.
-        let not_done: Vec<_> = gaps
-            .filter(|_| !manifest.is_timed || runs == 0)
-            .map(|(range, _)| range.map(|number| number + 1))
-            .collect();
-        let failures = CellFailure::from_runs(&counted);
-        // Apply `max_failure_rate` to all planned runs, so that a shard fails only if the whole
-        // campaign must fail. With a time budget, only the completed runs count.
-        let total = if manifest.is_timed {
-            runs
+            && runs.iter().all(|run| run.faults.is_empty());
+        let not_done = missing_runs(manifest, cell_index, &runs);
+        let is_partial = runs.len() == unknown || !not_done.is_empty() || lacks_faults;
+
+        let allowed = allowed_failures(manifest, &cell, runs.len());
+        let verdict = if invalid > allowed {
+            Verdict::Invalid
+        } else if invalid + unknown > allowed || is_partial {
+            Verdict::Unknown
         } else {
-            cell.planned as usize
+            Verdict::Valid
         };
-        let allowed = (cell.max_failure_rate * total as f64 + 1e-9) as usize;
-        let is_partial = runs == unknown || !not_done.is_empty() || lacks_faults;
-        let verdict = match (invalid > allowed, invalid + unknown > allowed || is_partial) {
-            (true, _) => Verdict::Invalid,
-            (false, true) => Verdict::Unknown,
-            (false, false) => Verdict::Valid,
-        };
+
         Self {
             cell,
             verdict,
-            runs,
+            runs: runs.len(),
             invalid,
             unknown,
-            untested: runs - counted.count(),
-            lacks_faults: lacks_faults && runs > 0,
-            unsatisfied: unsatisfied_assertions(all.clone()),
-            flaky: all.filter(|run| run.flaky).count(),
+            untested: runs.len() - counted.len(),
+            lacks_faults: lacks_faults && !runs.is_empty(),
+            unsatisfied: unsatisfied_assertions(&runs),
+            flaky: runs.iter().filter(|run| run.flaky).count(),
             not_done,
-            failures,
+            failures: CellFailure::from_runs(&counted),
         }
     }
 
     /// Returns a one-line summary of the anomalies, the flaky runs and the missing runs.
     #[must_use]
     pub fn note(&self) -> String {
-        let kinds = self
-            .failures
-            .iter()
-            .map(|it| format!("{} {}", it.runs, it.cause));
-        let first = (!self.failures.is_empty()).then(|| Vec::from_iter(kinds).join(", "));
-        let flaky = (self.flaky > 0).then(|| format!("{} flaky", self.flaky));
-        let ranges = self
-            .not_done
-            .iter()
-            .take(3)
-            .map(|[first, last]| match first == last {
-                true => first.to_string(),
-                false => format!("{first} to {last}"),
-            });
-        let ranges: Vec<String> = ranges
-            .chain(self.not_done.get(3).map(|_| "...".to_owned()))
-            .collect();
-        let not_done = (!ranges.is_empty()).then(|| match self.runs {
-            0 => "no run was completed".to_owned(),
-            _ => format!("missing runs: {}", ranges.join(", ")),
-        });
-        let untested = (self.untested > 0).then(|| format!("{} tested too little", self.untested));
-        let no_faults = self.lacks_faults.then(|| "no run had a fault".to_owned());
-        let names = Vec::from_iter(self.unsatisfied.iter().map(|it| format!("{it:?}")));
-        let unsatisfied = (!names.is_empty()).then(|| {
-            format!(
-                "never satisfied: {}",
-                checker::formatting::truncate(&names.join(", "), 400)
-            )
-        });
-        [first, flaky, untested, no_faults, not_done, unsatisfied]
-            .into_iter()
-            .flatten()
-            .collect::<Vec<_>>()
-            .join("; ")
+        const MAX_ASSERTIONS_CHARS: usize = 400;
+
+        let mut parts = Vec::new();
+        if !self.failures.is_empty() {
+            let kinds: Vec<String> = self
+                .failures
+                .iter()
+                .map(|failure| format!("{} {}", failure.runs, failure.cause))
+                .collect();
+            parts.push(kinds.join(", "));
+        }
+        if self.flaky > 0 {
+            parts.push(format!("{} flaky", self.flaky));
+        }
+        if self.untested > 0 {
+            parts.push(format!("{} tested too little", self.untested));
+        }
+        if self.lacks_faults {
+            parts.push("no run had a fault".to_owned());
+        }
+        if !self.not_done.is_empty() {
+            parts.push(self.describe_missing_runs());
+        }
+        if !self.unsatisfied.is_empty() {
+            let quoted: Vec<String> = self
+                .unsatisfied
+                .iter()
+                .map(|message| format!("{message:?}"))
+                .collect();
+            let list = truncate(&quoted.join(", "), MAX_ASSERTIONS_CHARS);
+            parts.push(format!("never satisfied: {list}"));
+        }
+        parts.join("; ")
+    }
+
+    /// Describes the first ranges of `not_done`.
+    fn describe_missing_runs(&self) -> String {
+        const MAX_LISTED_RANGES: usize = 3;
+
+        if self.runs == 0 {
+            return "no run was completed".to_owned();
+        }
+
+        let mut ranges = Vec::new();
+        for [first, last] in self.not_done.iter().take(MAX_LISTED_RANGES) {
+            if first == last {
+                ranges.push(first.to_string());
+            } else {
+                ranges.push(format!("{first} to {last}"));
+            }
+        }
+        if self.not_done.len() > MAX_LISTED_RANGES {
+            ranges.push("...".to_owned());
+        }
+        format!("missing runs: {}", ranges.join(", "))
     }
 }

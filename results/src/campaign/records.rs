@@ -49,8 +49,10 @@ impl fmt::Display for Origin {
             Ok(time) => write!(f, "{}", time.strftime("%F %R UTC"))?,
             Err(_) => f.write_str("an unknown date")?,
         }
-        let commit = self.commit.as_deref().map(crate::quote::escape_control);
-        commit.map_or(Ok(()), |commit| write!(f, ", commit {commit:.10}"))
+        if let Some(commit) = &self.commit {
+            write!(f, ", commit {:.10}", crate::quote::escape_control(commit))?;
+        }
+        Ok(())
     }
 }
 
@@ -92,6 +94,14 @@ pub struct Shard {
     count: u32,
 }
 
+/// The run numbers within a range that belong to one shard.
+#[derive(Debug, PartialEq)]
+pub(super) struct SelectedRuns {
+    pub(super) first: u32,
+    pub(super) last: u32,
+    pub(super) count: u32,
+}
+
 impl Shard {
     /// The single shard, `1/1`, of an unsharded campaign.
     pub const WHOLE: Self = Self { index: 1, count: 1 };
@@ -104,16 +114,27 @@ impl Shard {
         (cell + number as usize) % self.count as usize == self.index as usize - 1
     }
 
-    /// Returns the first and the last of the run `numbers` of `cell` that belong to this shard, and
-    /// how many do. Takes constant time.
-    pub(super) fn select(self, cell: usize, numbers: Range<u32>) -> Option<([u32; 2], u32)> {
-        let (count, start) = (u64::from(self.count), u64::from(numbers.start));
-        let offset = (u64::from(self.index) - 1 + count - (cell as u64 + start) % count) % count;
-        let first = u32::try_from(start + offset)
-            .ok()
-            .filter(|it| *it < numbers.end)?;
-        let steps = (numbers.end - 1 - first) / self.count;
-        Some(([first, first + steps * self.count], steps + 1))
+    /// Returns those of the run `numbers` of `cell` that belong to this shard, if there are any.
+    /// Takes constant time.
+    pub(super) fn select(self, cell: usize, numbers: Range<u32>) -> Option<SelectedRuns> {
+        let shard_count = u64::from(self.count);
+        let start = u64::from(numbers.start);
+
+        // Skip ahead to this shard's turn in the round-robin order.
+        let own_turn = u64::from(self.index) - 1;
+        let turn_at_start = (cell as u64 + start) % shard_count;
+        let skipped = (own_turn + shard_count - turn_at_start) % shard_count;
+        let first = u32::try_from(start + skipped).ok()?;
+        if first >= numbers.end {
+            return None;
+        }
+
+        let later_rounds = (numbers.end - 1 - first) / self.count;
+        Some(SelectedRuns {
+            first,
+            last: first + later_rounds * self.count,
+            count: later_rounds + 1,
+        })
     }
 }
 
@@ -128,17 +149,17 @@ impl FromStr for Shard {
     type Err = ParseShardError;
 
     fn from_str(text: &str) -> Result<Self, ParseShardError> {
-        match text
-            .split_once('/')
-            .map(|(index, count)| (index.parse(), count.parse()))
-        {
-            Some((Ok(index @ 1..), Ok(count @ ..=Self::MAX_COUNT))) if index <= count => {
-                Ok(Self { index, count })
-            }
-            _ => Err(ParseShardError {
-                text: text.to_owned(),
-            }),
+        let invalid = || ParseShardError {
+            text: text.to_owned(),
+        };
+
+        let (index, count) = text.split_once('/').ok_or_else(invalid)?;
+        let index: u32 = index.parse().map_err(|_| invalid())?;
+        let count: u32 = count.parse().map_err(|_| invalid())?;
+        if index == 0 || index > count || count > Self::MAX_COUNT {
+            return Err(invalid());
         }
+        Ok(Self { index, count })
     }
 }
 
@@ -177,33 +198,40 @@ impl Manifest {
         if self.ended.contains(&self.shard) {
             return Vec::new();
         }
+
         let mut missing_by_count = BTreeMap::new();
         for shard in &self.ended {
-            *missing_by_count.entry(shard.count).or_insert(shard.count) -= 1;
+            let missing = missing_by_count.entry(shard.count).or_insert(shard.count);
+            *missing -= 1;
         }
-        let Some((count, _)) = missing_by_count
+        let best_split = missing_by_count
             .into_iter()
-            .min_by_key(|(_, missing)| *missing)
-        else {
+            .min_by_key(|(_, missing)| *missing);
+        let Some((count, _)) = best_split else {
             return vec![self.shard];
         };
-        let all = (1..=count).map(|index| Shard { index, count });
-        all.filter(|shard| !self.ended.contains(shard)).collect()
+
+        (1..=count)
+            .map(|index| Shard { index, count })
+            .filter(|shard| !self.ended.contains(shard))
+            .collect()
     }
 
     /// Returns the number of runs that this shard plans, excluding self-checks.
     #[must_use]
     pub fn planned_runs(&self) -> u64 {
-        let cells = self
-            .cells
-            .iter()
-            .enumerate()
-            .filter(|(_, cell)| cell.control.is_none());
-        let selected = cells.filter_map(|(index, cell)| self.shard.select(index, 0..cell.planned));
-        selected.map(|(_, count)| u64::from(count)).sum()
+        let mut total = 0;
+        for (index, cell) in self.cells.iter().enumerate() {
+            if cell.control.is_none()
+                && let Some(runs) = self.shard.select(index, 0..cell.planned)
+            {
+                total += u64::from(runs.count);
+            }
+        }
+        total
     }
 
-    /// Returns an error message if no campaign file could have produced this manifest.
+    /// Returns an error if no campaign file could have produced this manifest.
     pub(super) fn validate(&self) -> Result<(), TooManyRunsError> {
         let planned: u64 = self.cells.iter().map(|cell| u64::from(cell.planned)).sum();
         if planned > MAX_PLANNED_RUNS {
@@ -278,17 +306,17 @@ impl Records {
     /// Inserts a record. Ignores it if its ID is not hexadecimal, the run was not planned, or a
     /// greater record for the run exists (see `RunRecord`).
     pub fn insert(&mut self, record: RunRecord) {
-        let (cell, key) = (
-            self.manifest.cells.get(record.cell),
-            (record.cell, record.number),
-        );
         // The ID is used as a directory name, and records from other machines are untrusted.
         let is_valid_id =
             !record.id.is_empty() && record.id.bytes().all(|byte| byte.is_ascii_hexdigit());
-        if is_valid_id
-            && cell.is_some_and(|cell| record.number < cell.planned)
-            && self.runs.get(&key) < Some(&record)
-        {
+        let cell = self.manifest.cells.get(record.cell);
+        let is_planned = cell.is_some_and(|cell| record.number < cell.planned);
+        if !is_valid_id || !is_planned {
+            return;
+        }
+
+        let key = (record.cell, record.number);
+        if self.runs.get(&key).is_none_or(|known| *known < record) {
             self.runs.insert(key, record);
         }
     }
@@ -303,10 +331,9 @@ impl Records {
         self.manifest.shard = Shard::WHOLE;
         self.manifest.ended.extend(other.manifest.ended);
         self.manifest.origin = self.manifest.origin.min(other.manifest.origin);
-        other
-            .runs
-            .into_values()
-            .for_each(|record| self.insert(record));
+        for record in other.runs.into_values() {
+            self.insert(record);
+        }
         Some(self)
     }
 
@@ -319,10 +346,9 @@ impl Records {
 
     /// Returns all runs except self-checks, each with its cell.
     pub fn non_control_runs(&self) -> impl Iterator<Item = (&Cell, &RunRecord)> {
-        let all = self
-            .runs
+        self.runs
             .values()
-            .map(|run| (&self.manifest.cells[run.cell], run));
-        all.filter(|(cell, _)| cell.control.is_none())
+            .map(|run| (&self.manifest.cells[run.cell], run))
+            .filter(|(cell, _)| cell.control.is_none())
     }
 }

@@ -3,13 +3,14 @@
 use checker::Verdict::{self, Invalid, Unknown, Valid};
 use proptest::prelude::*;
 
+use super::records::SelectedRuns;
 use super::*;
 
 /// Builds records for three cells: a program under test, a known-bad control and a known-good
 /// control. Each character is a run: `v` for valid, `u` for unknown, `i` for invalid and `-` for
 /// missing.
 pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
-    let cell = |(program, control): (&str, _)| Cell {
+    let cell = |program: &str, control| Cell {
         program: program.to_owned(),
         workload: "echo".to_owned(),
         variant: String::new(),
@@ -22,33 +23,34 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
         name: "nightly".to_owned(),
         plan_hash: "plan".to_owned(),
         is_timed: false,
-        cells: [
-            ("mine", None),
-            ("bad", Some(Invalid)),
-            ("good", Some(Valid)),
-        ]
-        .map(cell)
-        .into(),
+        cells: vec![
+            cell("mine", None),
+            cell("bad", Some(Invalid)),
+            cell("good", Some(Valid)),
+        ],
         shard: Shard::WHOLE,
         ended: [Shard::WHOLE].into(),
         origin: Origin::default(),
     };
+
     let mut records = Records {
         manifest,
         runs: [].into(),
     };
     for (cell, letters) in verdicts.iter().enumerate() {
         for (number, letter) in (0..).zip(letters.chars()) {
-            let Some(verdict) = "vui".find(letter).map(|at| [Valid, Unknown, Invalid][at]) else {
-                continue;
+            let verdict = match letter {
+                'v' => Valid,
+                'u' => Unknown,
+                'i' => Invalid,
+                _ => continue,
             };
-            let (id, cause) = (format!("{cell}{number}"), "lost-add".to_owned());
             records.insert(RunRecord {
                 cell,
                 number,
-                id,
+                id: format!("{cell}{number}"),
                 verdict,
-                cause,
+                cause: "lost-add".to_owned(),
                 ..RunRecord::default()
             });
         }
@@ -86,51 +88,53 @@ fn verdict_respects_failure_rate_and_time_budget() {
         ("vi--", true, Invalid),
         ("----", true, Unknown),
     ] {
-        let mut all = sample_records([runs, "iiii", "vvvv"]);
-        (
-            all.manifest.cells[0].max_failure_rate,
-            all.manifest.is_timed,
-        ) = (0.25, is_timed);
-        assert_eq!(verdict(&all), expected, "{runs}");
+        let mut records = sample_records([runs, "iiii", "vvvv"]);
+        records.manifest.cells[0].max_failure_rate = 0.25;
+        records.manifest.is_timed = is_timed;
+        assert_eq!(verdict(&records), expected, "{runs}");
     }
-    let note = CampaignDocument::from_records(&sample_records(["-i--", "", ""])).cells[0].note();
-    insta::assert_snapshot!(note, @"1 lost-add; missing runs: 1, 3 to 4");
-    let mut timed = sample_records(["-i--", "", ""]);
-    timed.manifest.is_timed = true;
-    insta::assert_snapshot!(CampaignDocument::from_records(&timed).cells[0].note(), @"1 lost-add");
-    let idle = CampaignDocument::from_records(&sample_records(["----", "", ""]));
-    insta::assert_snapshot!(idle.cells[0].note(), @"no run was completed");
+}
+
+#[test]
+fn note_lists_missing_runs_unless_there_is_a_time_budget() {
+    let note = |records: &Records| CampaignDocument::from_records(records).cells[0].note();
+
+    let mut records = sample_records(["-i--", "", ""]);
+    insta::assert_snapshot!(note(&records), @"1 lost-add; missing runs: 1, 3 to 4");
+
+    records.manifest.is_timed = true;
+    insta::assert_snapshot!(note(&records), @"1 lost-add");
+
+    let idle = sample_records(["----", "", ""]);
+    insta::assert_snapshot!(note(&idle), @"no run was completed");
 }
 
 #[test]
 fn anomaly_names_the_faults_that_only_its_runs_share() {
     let note = |runs: &str| {
-        let mut all = sample_records([runs, "", ""]);
-        for run in all.runs.values_mut() {
-            let own = [
-                (run.verdict == Invalid, "power"),
-                (run.number == 0, "loss"),
-                (true, "kill"),
-            ];
-            run.faults = own
-                .iter()
-                .filter(|it| it.0)
-                .map(|it| it.1.to_owned())
-                .collect();
+        let mut records = sample_records([runs, "", ""]);
+        for run in records.runs.values_mut() {
+            if run.verdict == Invalid {
+                run.faults.push("power".to_owned());
+            }
+            if run.number == 0 {
+                run.faults.push("loss".to_owned());
+            }
+            run.faults.push("kill".to_owned());
         }
-        CampaignDocument::from_records(&all).anomalies[0].common_faults_note()
+        CampaignDocument::from_records(&records).anomalies[0].common_faults_note()
     };
+
     insta::assert_snapshot!(note("iivi").expect("a note"), @"Faults in all 3 runs: power.");
-    assert_eq!((note("ivvi"), note("iiii")), (None, None));
+    assert_eq!(note("ivvi"), None);
+    assert_eq!(note("iiii"), None);
 }
 
 #[test]
 fn truncated_file_keeps_complete_records() {
     let temp_dir = tempfile::tempdir().expect("create a temporary directory");
-    let (dir, file) = (
-        CampaignDir(temp_dir.path()),
-        temp_dir.path().join(RECORDS_FILE),
-    );
+    let dir = CampaignDir(temp_dir.path());
+    let file = temp_dir.path().join(RECORDS_FILE);
     dir.write(&sample_records(["vi", "", ""])).expect("written");
     let whole = std::fs::read_to_string(&file).expect("read");
     for end in 0..=whole.len() {
@@ -154,35 +158,59 @@ fn anomaly_is_fixed_only_if_its_cell_was_tested() {
     ] {
         let changes = Changes::new(Origin::default(), &document(before), &document(now)).changes;
         assert_eq!(
-            changes.first().map(|it| it.status),
+            changes.first().map(|change| change.status),
             expected,
             "{before} {now}"
         );
     }
 }
 
+/// Returns the records of a campaign in which only `shard` has finished.
+fn finished_shard(shard: &str, runs: &str) -> Records {
+    let mut records = sample_records([runs, "", ""]);
+    records.manifest.ended = [shard.parse().expect("a shard")].into();
+    records
+}
+
+fn merge(left: &Records, right: &Records) -> Records {
+    left.clone().merge(right.clone()).expect("one plan")
+}
+
 proptest! {
     #[test]
-    fn shard_selection_matches_enumeration(index in 1..6_u32, cell in 0..9_usize, ends: [u8; 2]) {
+    fn shard_selection_matches_enumeration(
+        index in 1..6_u32,
+        cell in 0..9_usize,
+        start in 0..20_u32,
+        end in 0..20_u32,
+    ) {
         let shard: Shard = format!("{index}/5").parse().expect("a shard");
-        let numbers = u32::from(ends[0] % 20)..u32::from(ends[1] % 20);
-        let all: Vec<u32> = numbers.clone().filter(|it| shard.contains(cell, *it)).collect();
-        let expected = all.first().zip(all.last()).map(|(a, b)| ([*a, *b], all.len() as u32));
-        prop_assert_eq!(shard.select(cell, numbers), expected);
+        let numbers: Vec<u32> = (start..end)
+            .filter(|number| shard.contains(cell, *number))
+            .collect();
+        let expected = numbers.last().map(|&last| SelectedRuns {
+            first: numbers[0],
+            last,
+            count: numbers.len() as u32,
+        });
+
+        prop_assert_eq!(shard.select(cell, start..end), expected);
     }
 
     #[test]
-    fn merging_is_associative_commutative_and_idempotent(runs in prop::array::uniform3("[vui-]{4}")) {
-        let [a, b, c] = [0, 1, 2].map(|at| {
-            let mut part = sample_records([&runs[at], "", ""]);
-            part.manifest.ended = [format!("{}/3", at + 1).parse().expect("a shard")].into();
-            part
-        });
-        let merge = |one: &Records, other: &Records| one.clone().merge(other.clone()).expect("one plan");
+    fn merging_is_associative_commutative_and_idempotent(
+        runs in prop::array::uniform3("[vui-]{4}"),
+    ) {
+        let a = finished_shard("1/3", &runs[0]);
+        let b = finished_shard("2/3", &runs[1]);
+        let c = finished_shard("3/3", &runs[2]);
+
         prop_assert_eq!(merge(&merge(&a, &b), &c), merge(&a, &merge(&b, &c)));
         prop_assert_eq!(merge(&a, &b), merge(&b, &a));
         prop_assert_eq!(&merge(&a, &a), &a);
-        prop_assert_eq!(merge(&a, &b).manifest.missing_shards(), Vec::from_iter(c.manifest.ended));
+
+        let missing = merge(&a, &b).manifest.missing_shards();
+        prop_assert_eq!(missing, Vec::from_iter(c.manifest.ended));
     }
 }
 

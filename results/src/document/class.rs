@@ -60,52 +60,65 @@ impl ClassDocument {
 
     /// Returns the IDs of the suite's top-level items.
     pub fn item_ids(&self) -> impl Iterator<Item = &str> {
-        let items = self
-            .submissions
-            .iter()
-            .take(1)
-            .flat_map(|submission| &submission.grade.items);
-        items.map(|item| item.id.as_str())
+        // Every submission lists the same items.
+        let items = match self.submissions.first() {
+            Some(submission) => submission.grade.items.as_slice(),
+            None => &[],
+        };
+        items.iter().map(|item| item.id.as_str())
     }
 
     /// Returns the scores of the graded submissions in ascending order.
     #[must_use]
     pub fn scores(&self) -> Vec<u32> {
-        let all = self.submissions.iter();
-        let mut scores: Vec<u32> = all.filter_map(|it| it.grade.score()).collect();
+        let mut scores: Vec<u32> = self
+            .submissions
+            .iter()
+            .filter_map(|submission| submission.grade.score())
+            .collect();
         scores.sort_unstable();
         scores
+    }
+
+    /// Returns the submissions that have a score.
+    pub(crate) fn graded(&self) -> impl Iterator<Item = &Submission> {
+        self.submissions
+            .iter()
+            .filter(|submission| submission.grade.score().is_some())
     }
 
     /// Returns the submissions that have no score.
     pub fn not_graded(&self) -> impl Iterator<Item = &Submission> + Clone {
         self.submissions
             .iter()
-            .filter(|it| it.grade.score().is_none())
+            .filter(|submission| submission.grade.score().is_none())
     }
 
     /// Returns a summary with the number of passing submissions and the median score.
     #[must_use]
     pub fn summary(&self) -> String {
-        let (all, scores) = (self.submissions.len(), self.scores());
-        let passed = self.submissions.iter();
-        let passed = passed
-            .filter(|it| it.grade.verdict == Verdict::Valid)
+        let total = self.submissions.len();
+        let passed = self
+            .submissions
+            .iter()
+            .filter(|submission| submission.grade.verdict == Verdict::Valid)
             .count();
-        let mut text = format!("{passed} of {all} submissions passed every item.");
+        let mut text = format!("{passed} of {total} submissions passed every item.");
+
+        let scores = self.scores();
         if let Some(median) = scores.get(scores.len() / 2) {
             text += &format!(" Median score: {median}.");
         }
-        if scores.len() < all {
-            text += &format!(" Not graded: {}.", all - scores.len());
+        if scores.len() < total {
+            text += &format!(" Not graded: {}.", total - scores.len());
         }
-        let is_partial = |submission: &&Submission| {
-            let mut items = submission.grade.items.iter().flat_map(ItemResult::leaves);
-            submission.grade.score().is_some() && items.any(|item| item.verdict == Verdict::Unknown)
-        };
-        let partial = self.submissions.iter().filter(is_partial).count();
-        if partial > 0 {
-            text += &format!(" Partly graded: {partial}.");
+
+        let partly_graded = self
+            .graded()
+            .filter(|submission| submission.first_undecided_item().is_some())
+            .count();
+        if partly_graded > 0 {
+            text += &format!(" Partly graded: {partly_graded}.");
         }
         text
     }
@@ -114,29 +127,24 @@ impl ClassDocument {
     #[must_use]
     pub fn failure_groups(&self) -> Vec<FailureGroup<'_>> {
         let mut by_cause: BTreeMap<&str, FailureGroup<'_>> = BTreeMap::new();
-        let graded = self
-            .submissions
-            .iter()
-            .filter(|it| it.grade.score().is_some());
-        for Submission { name, grade } in graded {
-            let items = grade.items.iter().flat_map(ItemResult::leaves);
-            for example in items.filter(|item| item.verdict != Verdict::Valid) {
-                let empty_group = FailureGroup {
-                    example,
+        for Submission { name, grade } in self.graded() {
+            for item in grade.leaves() {
+                if item.verdict == Verdict::Valid {
+                    continue;
+                }
+                let group = by_cause.entry(item.failure_kind()).or_insert(FailureGroup {
+                    example: item,
                     names: Vec::new(),
-                };
-                let names = &mut by_cause
-                    .entry(example.failure_kind())
-                    .or_insert(empty_group)
-                    .names;
-                if names.last() != Some(&name.as_str()) {
-                    names.push(name);
+                });
+                if group.names.last() != Some(&name.as_str()) {
+                    group.names.push(name);
                 }
             }
         }
-        let mut all: Vec<FailureGroup<'_>> = by_cause.into_values().collect();
-        all.sort_by_key(|group| std::cmp::Reverse(group.names.len()));
-        all
+
+        let mut groups: Vec<FailureGroup<'_>> = by_cause.into_values().collect();
+        groups.sort_by_key(|group| std::cmp::Reverse(group.names.len()));
+        groups
     }
 }
 
@@ -145,19 +153,22 @@ impl Submission {
     /// are special in paths, class paths or placeholders are percent-encoded.
     #[must_use]
     pub fn dir_name(&self) -> String {
-        let encode = |(at, c): (usize, char)| match "#%/:{".contains(c) || (at, c) == (0, '.') {
-            true => format!("%{:02X}", u32::from(c)),
-            false => c.to_string(),
-        };
-        let name: String = self.name.char_indices().map(encode).collect();
+        let mut name = String::new();
+        for (offset, character) in self.name.char_indices() {
+            let is_leading_dot = offset == 0 && character == '.';
+            if is_leading_dot || "#%/:{".contains(character) {
+                name += &format!("%{:02X}", u32::from(character));
+            } else {
+                name.push(character);
+            }
+        }
         if name.len() <= MAX_DIR_NAME_BYTES {
             return name;
         }
+
+        let prefix = &name[..name.floor_char_boundary(MAX_DIR_NAME_BYTES)];
         let hash = blake3::hash(name.as_bytes()).to_hex();
-        format!(
-            "{}-{hash:.8}",
-            &name[..name.floor_char_boundary(MAX_DIR_NAME_BYTES)]
-        )
+        format!("{prefix}-{hash:.8}")
     }
 
     /// Returns whether grading has ended for this submission, with or without a score.
@@ -170,8 +181,7 @@ impl Submission {
     /// empty string if every item passed.
     #[must_use]
     pub fn first_failure(&self) -> String {
-        let mut leaves = self.grade.items.iter().flat_map(ItemResult::leaves);
-        if let Some(item) = leaves.find(|item| item.verdict == Verdict::Unknown) {
+        if let Some(item) = self.first_undecided_item() {
             return match self.grade.score() {
                 Some(_) => format!("{} not graded: {}", item.id, item.note),
                 None => format!("not graded: {}", item.note),
@@ -180,11 +190,22 @@ impl Submission {
         if let Some(start) = &self.grade.start {
             return start.summary.clone();
         }
-        let mut items = self.grade.items.iter();
-        let failed = items.find(|item| item.verdict != Verdict::Valid);
-        failed.map_or_else(String::new, |item| match item.failed_run() {
+
+        let items = &self.grade.items;
+        let Some(item) = items.iter().find(|item| item.verdict != Verdict::Valid) else {
+            return String::new();
+        };
+        match item.failed_run() {
             Some(run) => format!("seed {}: {}", crate::seed::display(&run.seed), run.cause()),
             None => item.note.clone(),
-        })
+        }
+    }
+
+    /// Returns the first leaf item whose verdict is unknown.
+    fn first_undecided_item(&self) -> Option<&ItemResult> {
+        self.grade
+            .leaves()
+            .into_iter()
+            .find(|item| item.verdict == Verdict::Unknown)
     }
 }

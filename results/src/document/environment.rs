@@ -110,15 +110,23 @@ impl EnvironmentDocument {
     /// `current`. Interpreters and libraries are ignored.
     #[must_use]
     pub fn has_program_changed(&self, current: &Self) -> bool {
-        let [old, new] = [self, current].map(|environment| {
-            let files = environment.program.iter();
-            files
-                .filter(|file| file.role != FileRole::Interpreter)
-                .map(|file| &file.hash)
-        });
+        if self.own_file_hashes() != current.own_file_hashes() {
+            return true;
+        }
+
         // A nondeterministic run may open a different set of files.
-        let [changed, added, removed] = compare_files(&self.sources, &current.sources);
-        old.ne(new) || !changed.is_empty() || !added.is_empty() && !removed.is_empty()
+        let sources = compare_files(&self.sources, &current.sources);
+        let has_replaced_files = !sources.added.is_empty() && !sources.removed.is_empty();
+        !sources.changed.is_empty() || has_replaced_files
+    }
+
+    /// Returns the hashes of the program and its file arguments.
+    fn own_file_hashes(&self) -> Vec<&str> {
+        self.program
+            .iter()
+            .filter(|file| file.role != FileRole::Interpreter)
+            .map(|file| file.hash.as_str())
+            .collect()
     }
 
     /// Describes each difference from the environment `current`, as a sentence without a final
@@ -126,24 +134,12 @@ impl EnvironmentDocument {
     #[must_use]
     pub fn diff(&self, current: &Self) -> Vec<String> {
         let mut changes = file_changes(&self.program, &current.program);
-        for (noun, old, new) in [
-            ("source file", &self.sources, &current.sources),
-            ("installed file", &self.libraries, &current.libraries),
-        ] {
-            let groups = compare_files(old, new).into_iter().zip([
-                "changed",
-                "used only now",
-                "no longer used",
-            ]);
-            changes.extend(groups.filter(|it| !it.0.is_empty()).map(|(paths, fate)| {
-                format!(
-                    "{} {fate}: {}",
-                    pluralize(paths.len(), noun),
-                    format_truncated_list(paths.into_iter(), MAX_NAMED_FILES)
-                )
-            }));
-        }
+        let sources = compare_files(&self.sources, &current.sources);
+        changes.extend(sources.describe("source file"));
+        let libraries = compare_files(&self.libraries, &current.libraries);
+        changes.extend(libraries.describe("installed file"));
         changes.extend(variable_changes(&self.variables, &current.variables));
+
         if self.harness != current.harness {
             changes.push(describe_change(
                 "Splitbrain",
@@ -161,16 +157,24 @@ impl EnvironmentDocument {
                 changes.push(describe_change(subject, old, new));
             }
         }
-        let (old, new) = (&self.processor.features, &current.processor.features);
-        changes.extend(describe_difference("the CPU now supports", new, old));
-        changes.extend(describe_difference("the CPU no longer supports", old, new));
+
+        let gained = current.processor.features_missing_from(&self.processor);
+        if !gained.is_empty() {
+            changes.push(format!("the CPU now supports {}", gained.join(" ")));
+        }
+        let lost = self.processor.features_missing_from(&current.processor);
+        if !lost.is_empty() {
+            changes.push(format!("the CPU no longer supports {}", lost.join(" ")));
+        }
+
         if self.visible_cpus != current.visible_cpus {
-            let (old, new) = (self.visible_cpus, current.visible_cpus);
-            let subject = "the number of visible CPUs";
-            changes.push(describe_change(subject, &old.to_string(), &new.to_string()));
+            let old = self.visible_cpus.to_string();
+            let new = current.visible_cpus.to_string();
+            changes.push(describe_change("the number of visible CPUs", &old, &new));
         }
         if self.rights != current.rights {
-            let (old, new) = (self.rights.join(", "), current.rights.join(", "));
+            let old = self.rights.join(", ");
+            let new = current.rights.join(", ");
             changes.push(describe_change("the process privileges", &old, &new));
         }
         changes
@@ -180,6 +184,17 @@ impl EnvironmentDocument {
 impl BuildInfo {
     fn describe(&self) -> String {
         format!("{} ({})", self.version, short_hash(&self.hash))
+    }
+}
+
+impl CpuInfo {
+    /// Returns the features of this CPU that `other` lacks.
+    fn features_missing_from(&self, other: &Self) -> Vec<&str> {
+        self.features
+            .iter()
+            .filter(|feature| !other.features.contains(feature))
+            .map(String::as_str)
+            .collect()
     }
 }
 
@@ -207,82 +222,107 @@ fn short_hash(hash: &str) -> &str {
 fn file_changes(old: &[ProgramFile], new: &[ProgramFile]) -> Vec<String> {
     let mut changes = Vec::new();
     for role in [FileRole::Program, FileRole::Interpreter, FileRole::Argument] {
-        let role_name = role.as_str();
-        let with_role = |files: &[ProgramFile]| -> Vec<ProgramFile> {
-            files.iter().filter(|f| f.role == role).cloned().collect()
-        };
-        let (old, new) = (with_role(old), with_role(new));
-        for i in 0..old.len().max(new.len()) {
-            changes.extend(match (old.get(i), new.get(i)) {
-                (Some(a), Some(b)) if a.hash != b.hash && a.path == b.path => Some(format!(
-                    "the {role_name} changed: {} was {} and is now {}",
-                    a.path,
-                    a.describe(),
-                    b.describe()
-                )),
-                (Some(a), Some(b)) if a.hash != b.hash => Some(format!(
-                    "the {role_name} changed from {} {} to {} {}",
-                    a.path,
-                    a.describe(),
-                    b.path,
-                    b.describe()
-                )),
-                (Some(a), None) => Some(format!("the {role_name} {} is no longer used", a.path)),
-                (None, Some(b)) => Some(format!("the {role_name} {} was added", b.path)),
-                _ => None,
-            });
+        let name = role.as_str();
+        let mut old_files = old.iter().filter(|file| file.role == role);
+        let mut new_files = new.iter().filter(|file| file.role == role);
+        loop {
+            let change = match (old_files.next(), new_files.next()) {
+                (Some(before), Some(after)) if before.hash == after.hash => continue,
+                (Some(before), Some(after)) => describe_file_change(before, after),
+                (Some(before), None) => format!("the {name} {} is no longer used", before.path),
+                (None, Some(after)) => format!("the {name} {} was added", after.path),
+                (None, None) => break,
+            };
+            changes.push(change);
         }
     }
     changes
 }
 
-/// Returns the paths that have changed, those only in `new`, and those only in `old`.
-fn compare_files(
-    old: &BTreeMap<String, String>,
-    new: &BTreeMap<String, String>,
-) -> [Vec<String>; 3] {
-    let mut groups = [const { Vec::new() }; 3];
-    for path in old
-        .keys()
-        .chain(new.keys().filter(|it| !old.contains_key(*it)))
-    {
-        let group = match (old.get(path), new.get(path)) {
-            (before, after) if before == after => continue,
-            (Some(_), Some(_)) => 0,
-            (None, _) => 1,
-            (_, None) => 2,
-        };
-        groups[group].push(escape_control(path).to_string());
+/// Describes two files that have the same role but different contents.
+fn describe_file_change(old: &ProgramFile, new: &ProgramFile) -> String {
+    let role = old.role.as_str();
+    if old.path == new.path {
+        format!(
+            "the {role} changed: {} was {} and is now {}",
+            old.path,
+            old.describe(),
+            new.describe()
+        )
+    } else {
+        format!(
+            "the {role} changed from {} {} to {} {}",
+            old.path,
+            old.describe(),
+            new.path,
+            new.describe()
+        )
     }
-    groups
+}
+
+/// The paths that differ between two sets of files, escaped for display.
+#[derive(Default)]
+struct FileDiff {
+    changed: Vec<String>,
+    added: Vec<String>,
+    removed: Vec<String>,
+}
+
+impl FileDiff {
+    /// Returns one sentence for each kind of difference. `noun` is the word for a file.
+    fn describe(self, noun: &str) -> Vec<String> {
+        let mut sentences = Vec::new();
+        for (paths, status) in [
+            (self.changed, "changed"),
+            (self.added, "used only now"),
+            (self.removed, "no longer used"),
+        ] {
+            if !paths.is_empty() {
+                let count = pluralize(paths.len(), noun);
+                let list = format_truncated_list(paths.into_iter(), MAX_NAMED_FILES);
+                sentences.push(format!("{count} {status}: {list}"));
+            }
+        }
+        sentences
+    }
+}
+
+/// Compares two maps from paths to fingerprints.
+fn compare_files(old: &BTreeMap<String, String>, new: &BTreeMap<String, String>) -> FileDiff {
+    let mut diff = FileDiff::default();
+    for (path, old_fingerprint) in old {
+        match new.get(path) {
+            Some(fingerprint) if fingerprint == old_fingerprint => {}
+            Some(_) => diff.changed.push(escape_control(path).into_owned()),
+            None => diff.removed.push(escape_control(path).into_owned()),
+        }
+    }
+    for path in new.keys() {
+        if !old.contains_key(path) {
+            diff.added.push(escape_control(path).into_owned());
+        }
+    }
+    diff
 }
 
 fn variable_changes(old: &BTreeMap<String, String>, new: &BTreeMap<String, String>) -> Vec<String> {
     let mut names: Vec<&String> = old.keys().chain(new.keys()).collect();
     names.sort();
     names.dedup();
-    let change = |name: &String| match (old.get(name), new.get(name)) {
-        (Some(a), Some(b)) if a != b => Some(describe_change(
-            &format!("the variable {name}"),
-            &format!("`{a}`"),
-            &format!("`{b}`"),
-        )),
-        (Some(_), None) => Some(format!("the variable {name} is no longer set")),
-        (None, Some(b)) => Some(format!("the variable {name} is now set to `{b}`")),
-        _ => None,
-    };
-    names.into_iter().filter_map(change).collect()
-}
 
-/// Lists the elements of `left` that are not in `right`, after `prefix`. Returns `None` if there
-/// are none.
-fn describe_difference(prefix: &str, left: &[String], right: &[String]) -> Option<String> {
-    let more: Vec<&str> = left
-        .iter()
-        .filter(|f| !right.contains(f))
-        .map(String::as_str)
-        .collect();
-    (!more.is_empty()).then(|| format!("{prefix} {}", more.join(" ")))
+    let mut changes = Vec::new();
+    for name in names {
+        let change = match (old.get(name), new.get(name)) {
+            (Some(before), Some(after)) if before != after => {
+                format!("changed from `{before}` to `{after}`")
+            }
+            (Some(_), None) => "is no longer set".to_owned(),
+            (None, Some(after)) => format!("is now set to `{after}`"),
+            _ => continue,
+        };
+        changes.push(format!("the variable {name} {change}"));
+    }
+    changes
 }
 
 #[cfg(test)]
@@ -319,6 +359,7 @@ mod tests {
         now.sources.insert("logic.py".to_owned(), "cd".to_owned());
         now.libraries.clear();
         now.variables = [("LANG".to_owned(), "de_DE.UTF-8".to_owned())].into();
+
         insta::assert_snapshot!(then.diff(&now).join("\n"));
     }
 }

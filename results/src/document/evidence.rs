@@ -125,6 +125,13 @@ pub struct EvidenceOp {
     pub end: Option<EvidenceCompletion>,
 }
 
+impl EvidenceOp {
+    /// Returns the id of the response message, if there is one.
+    pub(crate) fn response_id(&self) -> Option<u64> {
+        self.end.as_ref()?.message
+    }
+}
+
 /// The completion of an operation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct EvidenceCompletion {

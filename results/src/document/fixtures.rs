@@ -92,6 +92,7 @@ pub(crate) fn cluster_verdict() -> VerdictDocument {
         .with_stat("points", 0)
         .with_stat("max_points", 5),
     ];
+
     let node = |id: &str, exit| NodeReport {
         id: id.to_owned(),
         exit,
@@ -103,6 +104,7 @@ pub(crate) fn cluster_verdict() -> VerdictDocument {
         code: Some(0),
         signal: None,
     };
+
     VerdictDocument {
         summary: VerdictDocument::summarize(&checks),
         workload: "static-files".to_owned(),
@@ -276,12 +278,21 @@ pub(crate) fn grade() -> GradeDocument {
         time_s: 0.041,
         ..ItemResult::new("write-read", "Write and read back", Verdict::Valid, 1)
     };
+
+    let expected = concat!(
+        r#"{"src": "n1", "dest": "c1", "body": "#,
+        r#"{"type": "error", "code": 20, "text": "Key not found", "in_reply_to": 2}}"#,
+    );
+    let actual = concat!(
+        r#"{"src": "n1", "dest": "c1", "body": "#,
+        r#"{"type": "kv_read_ok", "value": null, "in_reply_to": 2}}"#,
+    );
     let failed = ItemResult {
         time_s: 5.002,
         note: "Unexpected response to kv_read.".to_owned(),
         mismatches: vec![Mismatch {
-            expected: r#"{"src": "n1", "dest": "c1", "body": {"type": "error", "code": 20, "text": "Key not found", "in_reply_to": 2}}"#.to_owned(),
-            actual: Some(r#"{"src": "n1", "dest": "c1", "body": {"type": "kv_read_ok", "value": null, "in_reply_to": 2}}"#.to_owned()),
+            expected: expected.to_owned(),
+            actual: Some(actual.to_owned()),
             difference: "type is \"kv_read_ok\", expected \"error\"".to_owned(),
         }],
         details: vec![
@@ -289,8 +300,14 @@ pub(crate) fn grade() -> GradeDocument {
             "! body.type \"error\"                \"kv_read_ok\"".to_owned(),
         ],
         stderr_tail: vec!["kv_read of missing".to_owned()],
-        ..ItemResult::new("missing-key", "Reading a missing key is error 20", Verdict::Invalid, 5)
+        ..ItemResult::new(
+            "missing-key",
+            "Reading a missing key is error 20",
+            Verdict::Invalid,
+            5,
+        )
     };
+
     let run = ItemResult {
         time_s: 21.3,
         note: invalid_verdict().summary,
@@ -302,6 +319,7 @@ pub(crate) fn grade() -> GradeDocument {
             20,
         )
     };
+
     GradeDocument {
         replay: "splitbrain grade counter --bin ./node.py --seed 0x2a".to_owned(),
         ..GradeDocument::new(
@@ -321,7 +339,7 @@ pub(crate) fn environment() -> EnvironmentDocument {
         bytes,
         hash: format!("blake3:{}", digits.repeat(32)),
     };
-    let owned = |words: &[&str]| words.iter().map(|&w| w.to_owned()).collect();
+    let owned = |words: &[&str]| words.iter().map(|&word| word.to_owned()).collect();
     EnvironmentDocument {
         parent_dir: None,
         auth_tag: None,

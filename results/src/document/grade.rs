@@ -78,8 +78,14 @@ impl GradeDocument {
     /// Returns whether a problem of the machine kept any item from being decided.
     #[must_use]
     pub fn has_machine_failure(&self) -> bool {
-        let mut leaves = self.items.iter().flat_map(ItemResult::leaves);
-        leaves.any(|item| item.cause == MACHINE_FAILED)
+        self.leaves()
+            .iter()
+            .any(|item| item.cause == MACHINE_FAILED)
+    }
+
+    /// Returns the items, with each nested suite replaced by its leaf items.
+    pub(crate) fn leaves(&self) -> Vec<&ItemResult> {
+        self.items.iter().flat_map(ItemResult::leaves).collect()
     }
 
     /// Returns whether the state of the machine may have kept any item from being decided.
@@ -95,13 +101,17 @@ impl GradeDocument {
     /// must not affect the remaining items.
     #[must_use]
     pub fn score(&self) -> Option<u32> {
-        let leaves = self.items.iter().flat_map(ItemResult::leaves);
-        let attempted = Vec::from_iter(leaves.filter(|item| item.cause != NOT_ATTEMPTED));
+        if self.has_machine_failure() {
+            return None;
+        }
+
+        let mut attempted = self.leaves();
+        attempted.retain(|item| item.cause != NOT_ATTEMPTED);
         let is_decided = attempted.is_empty()
             || attempted
                 .iter()
                 .any(|item| item.verdict != Verdict::Unknown);
-        (is_decided && !self.has_machine_failure()).then_some(self.points)
+        is_decided.then_some(self.points)
     }
 
     /// Returns whether any item must not be shown to students.
@@ -224,17 +234,24 @@ impl ItemResult {
     /// Returns the leaf items of a nested suite, or just this item if it has no children.
     #[must_use]
     pub fn leaves(&self) -> Vec<&Self> {
-        match self.items.is_empty() {
-            true => vec![self],
-            false => self.items.iter().flat_map(Self::leaves).collect(),
+        if self.items.is_empty() {
+            return vec![self];
         }
+        self.items.iter().flat_map(Self::leaves).collect()
     }
 
     /// Returns the first run that did not pass, or `None` if the item as a whole passed.
     #[must_use]
     pub fn failed_run(&self) -> Option<&VerdictDocument> {
-        let failed = self.runs.iter().find(|run| run.verdict != Verdict::Valid);
-        failed.filter(|_| self.verdict != Verdict::Valid)
+        if self.verdict == Verdict::Valid {
+            return None;
+        }
+        self.runs.iter().find(|run| run.verdict != Verdict::Valid)
+    }
+
+    /// Returns the points earned, or `None` if the item is undecided.
+    pub(crate) fn decided_points(&self) -> Option<u32> {
+        (self.verdict != Verdict::Unknown).then_some(self.points)
     }
 
     /// Returns a label for the cause of the failure. It omits program-specific details, so it can
@@ -254,9 +271,22 @@ impl ItemResult {
     /// there are several, returns the one that hides it longest.
     #[must_use]
     pub fn hidden_until(&self) -> Option<&str> {
-        let own = self.visibility.as_deref().filter(|it| *it != "visible");
-        let all = self.items.iter().filter_map(Self::hidden_until).chain(own);
-        all.max_by_key(|it| (*it == "hidden", *it == "after_published"))
+        self.items
+            .iter()
+            .filter_map(Self::hidden_until)
+            .chain(self.own_restriction())
+            .max_by_key(|visibility| match *visibility {
+                "hidden" => 2,
+                "after_published" => 1,
+                _ => 0,
+            })
+    }
+
+    /// Returns the visibility of this item itself, if it keeps the item from students.
+    fn own_restriction(&self) -> Option<&str> {
+        self.visibility
+            .as_deref()
+            .filter(|visibility| *visibility != "visible")
     }
 
     fn has_hidden_items(&self) -> bool {
@@ -270,26 +300,34 @@ impl ItemResult {
         if !self.has_hidden_items() {
             return Some(self.clone());
         }
-        let is_visible = self.visibility.as_deref().is_none_or(|it| it == "visible");
-        let items = self.items.iter().filter(|_| is_visible);
-        let items: Vec<Self> = items.filter_map(Self::without_hidden_items).collect();
-        let total: u64 = self
+        if self.own_restriction().is_some() {
+            return None;
+        }
+
+        let items: Vec<Self> = self
+            .items
+            .iter()
+            .filter_map(Self::without_hidden_items)
+            .collect();
+        let first_failure = items.iter().find(|item| item.verdict != Verdict::Valid);
+        let example = first_failure.or(items.first())?.clone();
+
+        // Convert the points of the nested suite to those of this item.
+        let suite_max: u64 = self
             .items
             .iter()
             .map(|item| u64::from(item.max_points))
             .sum();
-        let share = |field: fn(&Self) -> u32| {
-            let points: u64 = items.iter().map(|item| u64::from(field(item))).sum();
-            (u64::from(self.max_points) * points / total.max(1)) as u32
-        };
-        let failed = items.iter().find(|item| item.verdict != Verdict::Valid);
-        let example = failed.or(items.first())?.clone();
+        let scale = |points: u64| (u64::from(self.max_points) * points / suite_max.max(1)) as u32;
+        let visible_points = items.iter().map(|item| u64::from(item.points)).sum();
+        let visible_max = items.iter().map(|item| u64::from(item.max_points)).sum();
+
         Some(Self {
             id: self.id.clone(),
             title: self.title.clone(),
             verdict: Verdict::merge(items.iter().map(|item| item.verdict)),
-            points: share(|item| item.points),
-            max_points: share(|item| item.max_points),
+            points: scale(visible_points),
+            max_points: scale(visible_max),
             items,
             ..example
         })
@@ -326,9 +364,11 @@ mod tests {
             };
             GradeDocument::new("s", "", &[], vec![hidden, nested]).without_hidden_items()
         };
+
         let grade = visible_grade(Verdict::Invalid);
         assert_eq!(grade, visible_grade(Verdict::Valid));
-        assert_eq!((grade.points, grade.max_points), (5, 5));
+        assert_eq!(grade.points, 5);
+        assert_eq!(grade.max_points, 5);
         assert!(!format!("{grade:?}").contains("secret"));
     }
 
@@ -342,7 +382,8 @@ mod tests {
             };
             GradeDocument::new("s", "", &[], vec![failed.clone(), undecided]).score()
         };
-        assert_eq!([score(""), score(MACHINE_FAILED)], [Some(0), None]);
+        assert_eq!(score(""), Some(0));
+        assert_eq!(score(MACHINE_FAILED), None);
     }
 
     #[test]
@@ -369,7 +410,8 @@ mod tests {
             ItemResult::new("c", "", Verdict::Valid, 2),
         ];
         let grade = GradeDocument::new("s", "", &[], items);
-        assert_eq!((grade.points, grade.max_points), (7, 17));
+        assert_eq!(grade.points, 7);
+        assert_eq!(grade.max_points, 17);
         assert_eq!(grade.verdict, Verdict::Unknown);
     }
 }

@@ -34,9 +34,9 @@ impl fmt::Display for SandboxInfo {
             SandboxLevel::Partial => "partial",
             SandboxLevel::None => "none",
         })?;
-        match self.sandbox_open.is_empty() {
-            true => Ok(()),
-            false => write!(f, " (not isolated: {})", self.sandbox_open.join(", ")),
+        if !self.sandbox_open.is_empty() {
+            write!(f, " (not isolated: {})", self.sandbox_open.join(", "))?;
         }
+        Ok(())
     }
 }

@@ -145,26 +145,30 @@ impl SuiteCheckDocument {
     /// `seeds`, `record` and `exhaustive`.
     #[must_use]
     pub fn new(suite: &str, mut items: Vec<ItemCoverage>, variants: Vec<VariantResult>) -> Self {
-        let with_outcome = |outcome| {
-            variants
-                .iter()
-                .filter(move |variant| variant.outcome == outcome)
-        };
         for item in &mut items {
-            let caught = with_outcome(VariantOutcome::Caught)
-                .filter(|variant| variant.items.contains(&item.id));
-            item.catches = caught.map(|variant| variant.name.clone()).collect();
+            item.catches = variants
+                .iter()
+                .filter(|variant| variant.outcome == VariantOutcome::Caught)
+                .filter(|variant| variant.items.contains(&item.id))
+                .map(|variant| variant.name.clone())
+                .collect();
         }
-        let survivors = with_outcome(VariantOutcome::Survived).map(|variant| variant.name.clone());
-        let verdicts = variants.iter().map(|variant| variant.outcome.verdict());
+        let survivors = variants
+            .iter()
+            .filter(|variant| variant.outcome == VariantOutcome::Survived)
+            .map(|variant| variant.name.clone())
+            .collect();
+
+        let item_verdicts = items.iter().map(|item| item.right);
+        let variant_verdicts = variants.iter().map(|variant| variant.outcome.verdict());
         Self {
             schema: "splitbrain/suite-check/1",
             suite: suite.to_owned(),
-            verdict: Verdict::merge(items.iter().map(|item| item.right).chain(verdicts)),
+            verdict: Verdict::merge(item_verdicts.chain(variant_verdicts)),
             seeds: Vec::new(),
             record: String::new(),
             exhaustive: false,
-            survivors: survivors.collect(),
+            survivors,
             items,
             variants,
         }

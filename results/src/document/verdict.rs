@@ -1,9 +1,10 @@
 //! `splitbrain/verdict/1`: the result of one run.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use checker::Verdict;
-use checker::report::{AnomalyCategory, CheckCategory, CheckResult};
+use checker::report::{Anomaly, AnomalyCategory, CheckCategory, CheckResult};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -84,34 +85,43 @@ impl VerdictDocument {
     /// empty string if the run passed, and `undecided` if no check explains the verdict.
     #[must_use]
     pub fn cause(&self) -> &str {
-        match Self::primary_failure(&self.checks) {
-            _ if self.verdict == Verdict::Valid => "",
-            Some(check) => check
-                .anomalies
-                .first()
-                .map_or(&check.name, |anomaly| anomaly.kind.as_str()),
-            None => "undecided",
+        if self.verdict == Verdict::Valid {
+            return "";
         }
+        let Some(check) = Self::primary_failure(&self.checks) else {
+            return "undecided";
+        };
+        match check.anomalies.first() {
+            Some(anomaly) => anomaly.kind.as_str(),
+            None => &check.name,
+        }
+    }
+
+    /// Returns the first anomaly of the check that `primary_failure` selects.
+    pub(crate) fn primary_anomaly(&self) -> Option<&Anomaly> {
+        Self::primary_failure(&self.checks)?.anomalies.first()
     }
 
     /// Returns the summary of the first anomaly of each kind in the failed checks, by kind. A
     /// failed check without anomalies is listed under its name. Empty unless the run is invalid.
     #[must_use]
-    pub fn anomalies_by_kind(&self) -> std::collections::BTreeMap<&str, &str> {
-        let is_failed =
-            |check: &&CheckResult| [check.verdict, self.verdict] == [Verdict::Invalid; 2];
-        let mut by_kind = std::collections::BTreeMap::new();
-        for check in self.checks.iter().filter(is_failed) {
-            let all = check
-                .anomalies
-                .iter()
-                .map(|it| (it.kind.as_str(), &*it.summary));
-            let whole = check
-                .anomalies
-                .is_empty()
-                .then_some((&*check.name, &*check.summary));
-            for (kind, summary) in all.chain(whole) {
-                by_kind.entry(kind).or_insert(summary);
+    pub fn anomalies_by_kind(&self) -> BTreeMap<&str, &str> {
+        let mut by_kind: BTreeMap<&str, &str> = BTreeMap::new();
+        if self.verdict != Verdict::Invalid {
+            return by_kind;
+        }
+
+        for check in &self.checks {
+            if check.verdict != Verdict::Invalid {
+                continue;
+            }
+            if check.anomalies.is_empty() {
+                by_kind.entry(&check.name).or_insert(&check.summary);
+            }
+            for anomaly in &check.anomalies {
+                by_kind
+                    .entry(anomaly.kind.as_str())
+                    .or_insert(&anomaly.summary);
             }
         }
         by_kind
@@ -119,18 +129,18 @@ impl VerdictDocument {
 
     /// Returns the ids in `nodes`, without adapters and further processes such as `n0.sentinel`.
     pub fn hosts(&self) -> impl Iterator<Item = &str> {
-        let is_adapter = |id: &str| {
-            id.strip_prefix('c')
-                .is_some_and(|it| it.parse::<u32>().is_ok())
-        };
-        let has_host = |id: &str| {
-            id.split_once('.')
-                .is_some_and(|(host, _)| self.nodes.iter().any(|it| it.id == host))
-        };
         self.nodes
             .iter()
-            .map(|it| &*it.id)
-            .filter(move |id| !is_adapter(id) && !has_host(id))
+            .map(|node| node.id.as_str())
+            .filter(|id| !is_adapter(id) && !self.has_host(id))
+    }
+
+    /// Returns whether `id` names a further process of one of the nodes.
+    fn has_host(&self, id: &str) -> bool {
+        let Some((host, _)) = id.split_once('.') else {
+            return false;
+        };
+        self.nodes.iter().any(|node| node.id == host)
     }
 
     /// The value of the `schema` field.
@@ -174,12 +184,14 @@ impl VerdictDocument {
     /// checks passed.
     #[must_use]
     pub fn summarize(checks: &[CheckResult]) -> String {
-        match (Self::primary_failure(checks), checks.len()) {
-            (Some(check), _) => check.summary.clone(),
-            (None, 0) => "nothing was checked".to_owned(),
-            (None, 1) => "1 check passed".to_owned(),
-            (None, 2) => "both checks passed".to_owned(),
-            (None, n) => format!("all {n} checks passed"),
+        if let Some(check) = Self::primary_failure(checks) {
+            return check.summary.clone();
+        }
+        match checks.len() {
+            0 => "nothing was checked".to_owned(),
+            1 => "1 check passed".to_owned(),
+            2 => "both checks passed".to_owned(),
+            count => format!("all {count} checks passed"),
         }
     }
 }
@@ -187,16 +199,25 @@ impl VerdictDocument {
 /// Returns the checks that did not pass, with invalid ones before unknown ones. A crash comes
 /// first, because it causes other violations. A missing or slow response comes after a wrong one.
 fn rank_failures(checks: &[CheckResult]) -> Vec<&CheckResult> {
-    let mut failed = Vec::from_iter(checks.iter().filter(|it| it.verdict != Verdict::Valid));
+    let mut failed: Vec<&CheckResult> = checks
+        .iter()
+        .filter(|check| check.verdict != Verdict::Valid)
+        .collect();
     failed.sort_by_key(|check| {
-        let category = check.anomalies.first().map(|it| it.kind.category());
-        (
-            Reverse(check.verdict),
-            check.category != CheckCategory::Crash,
-            category == Some(AnomalyCategory::Liveness),
-        )
+        let is_crash = check.category == CheckCategory::Crash;
+        let is_liveness = check
+            .anomalies
+            .first()
+            .is_some_and(|anomaly| anomaly.kind.category() == AnomalyCategory::Liveness);
+        (Reverse(check.verdict), Reverse(is_crash), is_liveness)
     });
     failed
+}
+
+/// Returns whether `id` names the adapter of a client, such as `c3`.
+fn is_adapter(id: &str) -> bool {
+    id.strip_prefix('c')
+        .is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
 /// The clock that a run used.
@@ -285,10 +306,7 @@ impl std::fmt::Display for NodeExit {
 
 #[cfg(test)]
 mod tests {
-
     use checker::report::AnomalyKind;
-
-    use checker::report::Anomaly;
 
     use super::*;
 
@@ -332,7 +350,10 @@ mod tests {
             failed("set", AnomalyKind::LostElement),
             failed("crash", AnomalyKind::ExitedEarly).with_category(CheckCategory::Crash),
         ];
-        let names = Vec::from_iter(rank_failures(&checks).into_iter().map(|it| &it.name));
+        let names: Vec<&String> = rank_failures(&checks)
+            .into_iter()
+            .map(|check| &check.name)
+            .collect();
         assert_eq!(names, ["crash", "set", "progress", "rule"]);
     }
 }

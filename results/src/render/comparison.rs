@@ -1,7 +1,8 @@
 //! Compares two results case by case, for `report --compare`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use checker::Verdict;
 use checker::formatting::pluralize;
 use serde::Serialize;
 
@@ -22,41 +23,109 @@ pub struct ReportComparison<'a> {
 #[derive(Debug, Serialize)]
 struct Change<'a> {
     name: &'a str,
-    /// One of `gone`, `new`, `worse`, `better` and `other`.
-    change: &'static str,
+    change: ChangeKind,
     before: Option<&'a ReportCase>,
     after: Option<&'a ReportCase>,
+}
+
+/// The way in which a case differs between two reports.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, strum::Display)]
+#[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
+enum ChangeKind {
+    Gone,
+    New,
+    Worse,
+    Better,
+    /// The case loses the same points for another reason.
+    Other,
+}
+
+/// The extent to which a case has failed. The default is a pass with full points.
+#[derive(Default, PartialEq, PartialOrd)]
+struct Severity {
+    lost_points: u32,
+    verdict: Verdict,
+}
+
+impl Severity {
+    fn new(case: &ReportCase) -> Self {
+        Self {
+            lost_points: case.max_points.saturating_sub(case.points),
+            verdict: case.verdict,
+        }
+    }
+}
+
+/// The cases of two reports that have the same name.
+#[derive(Default)]
+struct CasePair<'a> {
+    before: Option<&'a ReportCase>,
+    after: Option<&'a ReportCase>,
+}
+
+impl CasePair<'_> {
+    /// Classifies the difference, if there is one. A new case that fails counts as worse.
+    fn change(&self) -> Option<ChangeKind> {
+        let Some(after) = self.after else {
+            return Some(ChangeKind::Gone);
+        };
+        let old = self.before.map(Severity::new).unwrap_or_default();
+        let new = Severity::new(after);
+        if new > old {
+            return Some(ChangeKind::Worse);
+        }
+
+        let Some(before) = self.before else {
+            return Some(ChangeKind::New);
+        };
+        if new < old {
+            Some(ChangeKind::Better)
+        } else if new.lost_points > 0 && before.note != after.note {
+            Some(ChangeKind::Other)
+        } else {
+            None
+        }
+    }
+}
+
+/// Formats the points of a case, or its verdict if it has only one point.
+fn format_result(case: Option<&ReportCase>) -> String {
+    match case {
+        None => String::new(),
+        Some(case) if case.max_points == 1 => case.verdict.label().to_owned(),
+        Some(case) => format!("{} / {}", case.points, case.max_points),
+    }
 }
 
 impl<'a> ReportComparison<'a> {
     /// Matches the cases of two reports by name.
     #[must_use]
     pub fn new(before: &'a TestReport, after: &'a TestReport) -> Self {
-        let [before, after] = [before, after]
-            .map(|report| BTreeMap::from_iter(report.cases.iter().map(|it| (&*it.name, it))));
-        let names: BTreeSet<&str> = before.keys().chain(after.keys()).copied().collect();
-        let rank = |case: &ReportCase| (case.max_points.saturating_sub(case.points), case.verdict);
-        let changes = names.iter().filter_map(|name| {
-            let (before, after) = (before.get(name).copied(), after.get(name).copied());
-            let change = match (before, after) {
-                (_, None) => "gone",
-                (_, Some(new)) if rank(new) > before.map(rank).unwrap_or_default() => "worse",
-                (None, _) => "new",
-                (Some(old), Some(new)) if rank(new) < rank(old) => "better",
-                (Some(old), Some(new)) if rank(new).0 > 0 && old.note != new.note => "other",
-                _ => return None,
-            };
-            Some(Change {
-                name,
-                change,
-                before,
-                after,
-            })
-        });
+        let mut pairs: BTreeMap<&str, CasePair<'_>> = BTreeMap::new();
+        for case in &before.cases {
+            pairs.entry(&case.name).or_default().before = Some(case);
+        }
+        for case in &after.cases {
+            pairs.entry(&case.name).or_default().after = Some(case);
+        }
+
+        let mut changes = Vec::new();
+        for (name, pair) in &pairs {
+            if let Some(change) = pair.change() {
+                changes.push(Change {
+                    name,
+                    change,
+                    before: pair.before,
+                    after: pair.after,
+                });
+            }
+        }
+
         Self {
             schema: "splitbrain/comparison/1",
-            changes: changes.collect(),
-            case_count: names.len(),
+            changes,
+            case_count: pairs.len(),
         }
     }
 
@@ -65,7 +134,7 @@ impl<'a> ReportComparison<'a> {
     pub fn regression_count(&self) -> usize {
         self.changes
             .iter()
-            .filter(|it| it.change == "worse")
+            .filter(|case| case.change == ChangeKind::Worse)
             .count()
     }
 
@@ -76,22 +145,22 @@ impl<'a> ReportComparison<'a> {
         if self.changes.is_empty() {
             return format!("No differences in {total}.\n");
         }
-        let result = |case: &ReportCase| match case.max_points {
-            1 => case.verdict.label().to_owned(),
-            max_points => format!("{} / {max_points}", case.points),
-        };
-        let row = |change: &Change<'_>| {
-            vec![
-                change.name.to_owned(),
-                change.change.to_owned(),
-                change.before.map_or_else(String::new, result),
-                change.after.map_or_else(String::new, result),
-                change.after.map_or_else(String::new, |it| it.note.clone()),
-            ]
-        };
-        let rows: Vec<_> = self.changes.iter().map(row).collect();
+
+        let mut rows = Vec::new();
+        for case in &self.changes {
+            let note = case.after.map_or("", |after| &after.note);
+            rows.push(vec![
+                case.name.to_owned(),
+                case.change.to_string(),
+                format_result(case.before),
+                format_result(case.after),
+                note.to_owned(),
+            ]);
+        }
         let table = render_list(&["name", "change", "before", "after", "note"], &rows, style);
-        let (changed, worse) = (self.changes.len(), self.regression_count());
+
+        let changed = self.changes.len();
+        let worse = self.regression_count();
         format!("{table}\n{changed} of {total} changed ({worse} worse).\n")
     }
 }

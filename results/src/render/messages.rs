@@ -17,18 +17,34 @@ const MAX_OPERATION_CHARS: usize = 160;
 /// The column titles of the table of consistency levels.
 pub(super) const LEVEL_COLUMNS: [&str; 3] = ["consistency level", "result", "details"];
 
-/// Returns the headline, and whether it is `check.summary`. Two cases use other text: a read error
+/// The first sentences of a report.
+pub(super) struct Headline {
+    pub(super) text: String,
+    /// Whether `text` is the summary of the whole check.
+    pub(super) is_summary: bool,
+}
+
+/// Returns the headline, which is usually `check.summary`. Two cases use other text: a read error
 /// without violations uses the error, and a violation in a single-object history uses its own
 /// summary.
-pub(super) fn headline_text(check: &CheckDocument) -> (String, bool) {
-    match (&check.broken_off, &check.violations[..]) {
-        (Some(error), []) => (escape_and_truncate_message(error), false),
-        (_, [worst, ..])
-            if check.objects == 1 && (check.violations.len() == 1 || is_transactional(check)) =>
-        {
-            (escape_and_truncate_message(&worst.summary), false)
-        }
-        _ => (check.summary.clone(), true),
+pub(super) fn headline_text(check: &CheckDocument) -> Headline {
+    let has_one_cause =
+        check.objects == 1 && (check.violations.len() == 1 || is_transactional(check));
+    let replacement = match check.violations.first() {
+        Some(worst) if has_one_cause => Some(&worst.summary),
+        Some(_) => None,
+        None => check.broken_off.as_ref(),
+    };
+
+    match replacement {
+        Some(text) => Headline {
+            text: escape_and_truncate_message(text),
+            is_summary: false,
+        },
+        None => Headline {
+            text: check.summary.clone(),
+            is_summary: true,
+        },
     }
 }
 
@@ -45,32 +61,35 @@ pub(super) fn shown_violations(check: &CheckDocument, limit: usize) -> &[Anomaly
 
 /// Describes the violations after the first `shown`, if there are any.
 pub(super) fn describe_omitted(check: &CheckDocument, shown: usize) -> Option<String> {
-    let rest = check
-        .violations
-        .get(shown..)
-        .filter(|rest| !rest.is_empty())?;
-    let mut kinds: Vec<String> = rest.iter().map(|found| found.kind.to_string()).collect();
-    kinds.dedup();
-    let kinds = is_transactional(check).then(|| format!(" ({})", kinds.join(", ")));
-    let more = pluralize(rest.len(), "more violation");
-    Some(format!(
-        "Use --format json to see {more}{}.",
-        kinds.unwrap_or_default()
-    ))
+    if check.violations.len() <= shown {
+        return None;
+    }
+
+    let omitted = &check.violations[shown..];
+    let mut description = pluralize(omitted.len(), "more violation");
+    if is_transactional(check) {
+        let mut kinds: Vec<String> = omitted
+            .iter()
+            .map(|violation| violation.kind.to_string())
+            .collect();
+        kinds.dedup();
+        description += &format!(" ({})", kinds.join(", "));
+    }
+    Some(format!("Use --format json to see {description}."))
 }
 
 /// Returns the steps that explain a violation. Steps beyond `MAX_STEPS` are replaced by a note.
 pub(super) fn explanation_steps(steps: &[impl AsRef<str>]) -> Vec<String> {
-    let more = steps.len().saturating_sub(MAX_STEPS);
-    let steps = steps.iter().take(MAX_STEPS);
-    let mut steps: Vec<String> = steps
+    let mut lines: Vec<String> = steps
+        .iter()
+        .take(MAX_STEPS)
         .map(|step| escape_and_truncate_message(step.as_ref()))
         .collect();
-    if more > 0 {
-        let more = pluralize(more, "more step");
-        steps.push(format!("Use --format json to see {more}."));
+    if steps.len() > MAX_STEPS {
+        let omitted = pluralize(steps.len() - MAX_STEPS, "more step");
+        lines.push(format!("Use --format json to see {omitted}."));
     }
-    steps
+    lines
 }
 
 /// Truncates a message to `MAX_MESSAGE_CHARS` and escapes control characters.
@@ -93,18 +112,29 @@ fn object_name(key: &str) -> String {
 
 /// Returns a suffix such as ` on key "x"`, or an empty string if there is no key.
 pub(super) fn key_suffix(key: Option<&String>) -> String {
-    key.map_or_else(String::new, |key| format!(" on {}", object_name(key)))
+    match key {
+        Some(key) => format!(" on {}", object_name(key)),
+        None => String::new(),
+    }
 }
 
 /// Returns at most `limit` operations: those that the explanation mentions, and then the latest.
 pub(super) fn select_ops(ops: &[WitnessOp], limit: usize) -> Vec<&WitnessOp> {
-    let mut others = 0..limit.saturating_sub(ops.iter().filter(|op| op.is_told).count());
-    let mut selected = Vec::from_iter(
-        ops.iter()
-            .rev()
-            .filter(|op| op.is_told || others.next().is_some())
-            .take(limit),
-    );
+    let mentioned = ops.iter().filter(|op| op.is_told).count();
+    let mut spare_slots = limit.saturating_sub(mentioned);
+
+    let mut selected = Vec::new();
+    for op in ops.iter().rev() {
+        if selected.len() == limit {
+            break;
+        }
+        if op.is_told {
+            selected.push(op);
+        } else if spare_slots > 0 {
+            spare_slots -= 1;
+            selected.push(op);
+        }
+    }
     selected.reverse();
     selected
 }
@@ -116,20 +146,28 @@ pub(super) fn describe_operation(op: &WitnessOp) -> String {
         Some(_) if op.has_failed => " (failed)",
         Some(_) => "",
     };
-    let indices = Vec::from_iter(op.indices.iter().map(i64::to_string)).join(", ");
-    let source = (!indices.is_empty()).then(|| format!(" (:index {indices})"));
-    escape_and_truncate_middle(&op.op, MAX_OPERATION_CHARS) + outcome + &source.unwrap_or_default()
+    let mut text = escape_and_truncate_middle(&op.op, MAX_OPERATION_CHARS) + outcome;
+
+    if !op.indices.is_empty() {
+        let indices: Vec<String> = op.indices.iter().map(i64::to_string).collect();
+        text += &format!(" (:index {})", indices.join(", "));
+    }
+    text
 }
 
 /// Returns one `explain` command for each kind of violation.
 pub(super) fn explain_commands(violations: &[AnomalyView]) -> Vec<String> {
-    let mut kinds: Vec<&str> = violations.iter().map(|found| found.kind.as_str()).collect();
+    let mut kinds: Vec<&str> = violations
+        .iter()
+        .map(|violation| violation.kind.as_str())
+        .collect();
     kinds.sort_unstable();
     kinds.dedup();
-    let commands = kinds
+
+    kinds
         .iter()
-        .map(|kind| format!("splitbrain explain {kind}"));
-    commands.collect()
+        .map(|kind| format!("splitbrain explain {kind}"))
+        .collect()
 }
 
 /// Describes the strongest levels that hold, and the weakest isolation levels that do not.
@@ -155,67 +193,80 @@ fn describe_strongest_levels(check: &CheckDocument) -> String {
     } else {
         "consistency"
     };
-    let meaning = |name: &str| Level::from_name(name).map_or("", Level::description);
+
     match &check.strongest[..] {
         [] => format!("No weaker {noun} level could be confirmed."),
         [only] => format!(
             "The strongest {noun} level that holds is {only}: {}.",
-            meaning(only)
+            level_definition(only)
         ),
         [first, others @ ..] => {
-            let mut all = vec![format!("{first} ({})", meaning(first))];
-            all.extend_from_slice(others);
+            let mut levels = vec![format!("{first} ({})", level_definition(first))];
+            levels.extend_from_slice(others);
             format!(
                 "The strongest {noun} levels that hold are {}.",
-                format_list(&all)
+                format_list(&levels)
             )
         }
     }
 }
 
+/// Returns the definition of a consistency level, or an empty string if the name is unknown.
+fn level_definition(name: &str) -> &'static str {
+    Level::from_name(name).map_or("", Level::description)
+}
+
 /// Returns each consistency level with its table text: the level's definition if it holds, and
 /// otherwise the reason. A repeated reason becomes "same as above".
-pub(super) fn level_rows(check: &CheckDocument) -> impl Iterator<Item = (&LevelVerdict, String)> {
-    let above = std::iter::once(None).chain(check.levels.iter().map(Some));
-    check.levels.iter().zip(above).map(|(row, above)| {
-        let is_same = above.is_some_and(|above| above.reason == row.reason);
-        let details = match row.verdict {
-            Verdict::Valid => Level::from_name(&row.level)
-                .map_or("", Level::description)
-                .to_owned(),
-            _ if is_same => "same as above".to_owned(),
-            _ => escape_and_truncate_message(&row.reason),
+pub(super) fn level_rows(check: &CheckDocument) -> Vec<(&LevelVerdict, String)> {
+    let mut rows = Vec::new();
+    let mut reason_above = None;
+    for result in &check.levels {
+        let details = if result.verdict == Verdict::Valid {
+            level_definition(&result.level).to_owned()
+        } else if reason_above == Some(&result.reason) {
+            "same as above".to_owned()
+        } else {
+            escape_and_truncate_message(&result.reason)
         };
-        (row, details)
-    })
+        rows.push((result, details));
+        reason_above = Some(&result.reason);
+    }
+    rows
 }
 
 /// Describes an undecided object: the limit that was hit, the verified properties, and the
 /// resources needed for a verdict.
 pub(super) fn describe_undecided(undecided: &UndecidedObject) -> String {
-    let text = format!(
+    let mut text = format!(
         "Inconclusive{}: {}. The history is consistent up to line {} of {}.",
         key_suffix(undecided.key.as_ref()),
         undecided.lacking,
         undecided.fits_to_line,
         undecided.last_line
     );
-    let more = undecided.proved.iter().chain(&undecided.needed);
-    more.fold(text, |text, sentence| format!("{text} {sentence}"))
+    for sentence in &undecided.proved {
+        text += &format!(" {sentence}");
+    }
+    if let Some(advice) = &undecided.needed {
+        text += &format!(" {advice}");
+    }
+    text
 }
 
 /// Describes the coverage of a valid history: concurrency, faults, and reads that could have been
 /// stale.
 pub(super) fn describe_coverage(check: &CheckDocument) -> String {
     let coverage = check.coverage;
-    let faults = coverage.during_faults.map(|count| match count {
-        0 => " No operation overlapped a fault.".to_owned(),
-        count => format!(
+    let faults = match coverage.during_faults {
+        None => String::new(),
+        Some(0) => " No operation overlapped a fault.".to_owned(),
+        Some(count) => format!(
             " {} may have overlapped a fault.",
             pluralize(count, "operation")
         ),
-    });
-    let faults = faults.unwrap_or_default();
+    };
+
     if coverage.overlapping == 0 {
         return format!(
             "No operations were concurrent, so this history is unlikely to reveal \
@@ -235,31 +286,26 @@ pub(super) fn describe_coverage(check: &CheckDocument) -> String {
 
 /// Describes the staleness of reads: quorum visibility, lag and inversions.
 pub(super) fn describe_staleness(stale: &StalenessStats) -> String {
-    let visibility = format!(
+    let mut text = format!(
         "Quorum visibility: {} of {} reads returned the latest acknowledged write or a concurrent \
          one.",
         stale.quorum_visible_reads, stale.reads,
     );
-    let lag = match (stale.stale_reads, pluralize(stale.versions_max, "version")) {
-        (0, _) => String::new(),
+
+    if stale.stale_reads > 0 {
+        let mut max_lag = pluralize(stale.versions_max, "version");
+        let mut p99_lag = pluralize(stale.versions_p99, "version");
         // A history need not have timestamps, in which case the lag is only known in versions.
-        (_, versions) if stale.behind_max_ms == 0.0 => {
-            let p99 = pluralize(stale.versions_p99, "version");
-            format!(" Stale reads were at most {versions} behind (p99: {p99}).")
+        if stale.behind_max_ms != 0.0 {
+            max_lag += &format!(" and {:.1} ms", stale.behind_max_ms);
+            p99_lag += &format!(" and {:.1} ms", stale.behind_p99_ms);
         }
-        (_, versions) => format!(
-            " Stale reads were at most {versions} and {:.1} ms behind (p99: {} and {:.1} ms).",
-            stale.behind_max_ms,
-            pluralize(stale.versions_p99, "version"),
-            stale.behind_p99_ms,
-        ),
-    };
-    let inversions = match stale.inversions {
-        0 => String::new(),
-        count => format!(
-            " {} returned an older version than an earlier read.",
-            pluralize(count, "read")
-        ),
-    };
-    visibility + &lag + &inversions
+        text += &format!(" Stale reads were at most {max_lag} behind (p99: {p99_lag}).");
+    }
+
+    if stale.inversions > 0 {
+        let reads = pluralize(stale.inversions, "read");
+        text += &format!(" {reads} returned an older version than an earlier read.");
+    }
+    text
 }

@@ -44,24 +44,25 @@ pub(super) fn create_unique_dir(
 ) -> Result<PathBuf, RunDirError> {
     let parent = root.join(sanitize_file_name(workload));
     fs::create_dir_all(&parent).map_err(RunDirError::create(&parent))?;
+
     let name = format!(
         "{}-{}",
         now.strftime("%Y%m%dT%H%M%S"),
         sanitize_file_name(seed)
     );
+
     let mut path = parent.join(&name);
-    for n in 2.. {
+    let mut suffix = 1;
+    loop {
         match fs::create_dir(&path) {
+            Ok(()) => return Ok(path),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                path = parent.join(format!("{name}-{n}"));
+                suffix += 1;
+                path = parent.join(format!("{name}-{suffix}"));
             }
-            result => {
-                result.map_err(RunDirError::create(&path))?;
-                break;
-            }
+            Err(source) => return Err(RunDirError::Create { path, source }),
         }
     }
-    Ok(path)
 }
 
 /// Atomically points the symlink `<root>/latest` to `path`. Errors are ignored, because the file
@@ -86,6 +87,7 @@ pub(super) fn remove_previous_run(path: &Path) -> Result<(), RunDirError> {
     for entry in fs::read_dir(path).map_err(RunDirError::read(path))? {
         entries.push(entry.map_err(RunDirError::read(path))?.file_name());
     }
+
     let is_run_file = |name: &std::ffi::OsString| RUN_FILES.iter().any(|known| name == known);
     let is_run = entries.iter().any(|name| name == PLAN_FILE) && entries.iter().all(is_run_file);
     if !entries.is_empty() && !is_run {
@@ -93,9 +95,10 @@ pub(super) fn remove_previous_run(path: &Path) -> Result<(), RunDirError> {
             path: path.to_owned(),
         });
     }
+
     for name in RUN_FILES {
-        let path = path.join(name);
-        remove_tree(&path).map_err(RunDirError::write(&path))?;
+        let file = path.join(name);
+        remove_tree(&file).map_err(RunDirError::write(&file))?;
     }
     Ok(())
 }

@@ -86,7 +86,7 @@ pub enum RunDirError {
          use the version of Splitbrain that recorded it",
         path.display(),
         super::FORMAT,
-        format.as_deref().map_or("none".into(), |it| escape_and_truncate_end(it, 40))
+        escape_and_truncate_end(format.as_deref().unwrap_or("none"), 40)
     )]
     UnsupportedFormat {
         /// The directory.

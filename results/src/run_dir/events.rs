@@ -68,14 +68,18 @@ impl EventWriter {
     /// Flushes both files, and returns the journal hash and the first error.
     #[must_use]
     pub fn finish(mut self) -> RecordingSummary {
-        let flushed = self.history.flush();
-        let (journal_hash, hashed) = match self.journal.finish() {
-            Ok(hash) => (hash, Ok(())),
-            Err(error) => (String::new(), Err(error)),
-        };
-        RecordingSummary {
-            journal_hash,
-            first_error: self.first_error.or(flushed.err()).or(hashed.err()),
+        let history_error = self.history.flush().err();
+        let first_error = self.first_error.or(history_error);
+
+        match self.journal.finish() {
+            Ok(journal_hash) => RecordingSummary {
+                journal_hash,
+                first_error,
+            },
+            Err(error) => RecordingSummary {
+                journal_hash: String::new(),
+                first_error: first_error.or(Some(error)),
+            },
         }
     }
 }
@@ -92,8 +96,15 @@ pub struct EventReader {
     next_line: Option<super::JournalLine>,
     /// The pending operation of each process.
     pending: BTreeMap<u64, Invocation>,
-    /// The body and `is_internal` of each message, by ID.
-    sent: BTreeMap<u64, (Arc<RawValue>, bool)>,
+    /// The messages that have been sent, by ID.
+    sent: BTreeMap<u64, SentMessage>,
+}
+
+/// The fields of a message that only its `send` line stores.
+#[derive(Debug)]
+struct SentMessage {
+    body: Arc<RawValue>,
+    is_internal: bool,
 }
 
 impl EventReader {
@@ -117,9 +128,12 @@ impl EventReader {
             self.next_line = self.journal.next_parsed()?;
         }
         let journal_seq = self.next_line.as_ref().map_or(u64::MAX, |line| line.seq);
-        match self.next_op.take_if(|op| op.seq < journal_seq) {
-            Some(op) => self.pair_operation(op).map(Some),
-            None => Ok(self.next_line.take().map(|it| self.restore_body(it.event))),
+        if let Some(op) = self.next_op.take_if(|op| op.seq < journal_seq) {
+            return self.pair_operation(op).map(Some);
+        }
+        match self.next_line.take() {
+            Some(line) => Ok(Some(self.restore_body(line.event))),
+            None => Ok(None),
         }
     }
 
@@ -149,10 +163,14 @@ impl EventReader {
     fn restore_body(&mut self, mut event: Event) -> Event {
         if let Event::Message(message) = &mut event {
             if message.kind == MessageEventKind::Send {
-                let fields = (Arc::clone(&message.body), message.is_internal);
-                self.sent.insert(message.id, fields);
-            } else if let Some(fields) = self.sent.get(&message.id) {
-                (message.body, message.is_internal) = fields.clone();
+                let sent = SentMessage {
+                    body: Arc::clone(&message.body),
+                    is_internal: message.is_internal,
+                };
+                self.sent.insert(message.id, sent);
+            } else if let Some(sent) = self.sent.get(&message.id) {
+                message.body = Arc::clone(&sent.body);
+                message.is_internal = sent.is_internal;
             }
         }
         event

@@ -24,31 +24,61 @@ pub(super) fn stderr_excerpt(
     anomaly: &Anomaly,
     evidence: &Evidence,
 ) -> Option<StderrExcerpt> {
-    let ops = anomaly.ops.iter().filter_map(|op| evidence.op(*op));
-    let (node, time, window) = if let Some(op) = ops.max_by_key(|op| op.index) {
-        let end = op.end.as_ref().map_or(u64::MAX, |end| end.time);
-        let end = end.min(op.time.saturating_add(MAX_HANDLING_NS));
-        (op.node.as_ref()?, op.time, [op.time, end])
-    } else {
-        let message = evidence.message(*anomaly.messages.iter().max()?)?;
-        let time = message.steps.first()?.time;
-        (&message.src, time, [time.saturating_sub(MARGIN_NS), time])
-    };
-    let window_us = window[0] / 1000..=window[1].saturating_add(MARGIN_NS) / 1000;
-    let log = read_timestamped_log(
-        dir,
-        &RunDir::relative_stderr_path(node),
-        MAX_LOG_BYTES,
-        usize::MAX,
-    );
-    let lines = log.into_iter().filter(|(time_us, line)| {
-        window_us.contains(time_us) && !line.is_empty() && !is_message_log(line)
-    });
-    let mut lines: Vec<String> = lines.map(|(_, line)| line).collect();
+    let window = find_window(anomaly, evidence)?;
+    let start_us = window.start_ns / 1000;
+    let end_us = window.end_ns.saturating_add(MARGIN_NS) / 1000;
+
+    let log = RunDir::relative_stderr_path(window.node);
+    let mut lines = Vec::new();
+    for (time_us, line) in read_timestamped_log(dir, &log, MAX_LOG_BYTES, usize::MAX) {
+        if (start_us..=end_us).contains(&time_us) && !line.is_empty() && !is_message_log(&line) {
+            lines.push(line);
+        }
+    }
+    if lines.is_empty() {
+        return None;
+    }
+
     lines.drain(..lines.len().saturating_sub(MAX_LINES));
-    (!lines.is_empty()).then(|| StderrExcerpt {
-        node: node.clone(),
-        time,
+    Some(StderrExcerpt {
+        node: window.node.to_owned(),
+        time: window.event_ns,
         lines,
+    })
+}
+
+/// The period in which a node may have logged something about an event.
+struct LogWindow<'a> {
+    node: &'a str,
+    event_ns: u64,
+    start_ns: u64,
+    end_ns: u64,
+}
+
+/// Returns the window of the anomaly's last operation, or else that of its last message.
+fn find_window<'a>(anomaly: &Anomaly, evidence: &'a Evidence) -> Option<LogWindow<'a>> {
+    let last_op = anomaly
+        .ops
+        .iter()
+        .filter_map(|index| evidence.op(*index))
+        .max_by_key(|op| op.index);
+    if let Some(op) = last_op {
+        let completion_ns = op.end.as_ref().map_or(u64::MAX, |end| end.time);
+        return Some(LogWindow {
+            node: op.node.as_ref()?,
+            event_ns: op.time,
+            start_ns: op.time,
+            end_ns: completion_ns.min(op.time.saturating_add(MAX_HANDLING_NS)),
+        });
+    }
+
+    let last_id = *anomaly.messages.iter().max()?;
+    let message = evidence.message(last_id)?;
+    let sent_ns = message.steps.first()?.time;
+    Some(LogWindow {
+        node: &message.src,
+        event_ns: sent_ns,
+        start_ns: sent_ns.saturating_sub(MARGIN_NS),
+        end_ns: sent_ns,
     })
 }

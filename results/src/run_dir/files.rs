@@ -1,6 +1,6 @@
 //! Size-limited reads and atomic writes of files.
 
-use std::fs::File;
+use std::fs::{self, DirEntry, File};
 use std::io::{self, BufRead, Write};
 use std::path::{Path, PathBuf};
 
@@ -38,6 +38,14 @@ pub(crate) fn read_line(reader: impl BufRead, line: &mut Vec<u8>) -> io::Result<
 /// an error.
 pub(crate) fn is_present(path: &Path) -> bool {
     path.symlink_metadata().is_ok()
+}
+
+/// Lists a directory, and ignores errors. A directory that cannot be read has no entries.
+pub(crate) fn readable_entries(dir: &Path) -> impl Iterator<Item = DirEntry> + use<> {
+    fs::read_dir(dir)
+        .into_iter()
+        .flatten()
+        .filter_map(Result::ok)
 }
 
 /// Reads and deserializes a JSON file.

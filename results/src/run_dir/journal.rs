@@ -140,16 +140,14 @@ impl Read for BoundedDecoder {
         self.decompressed_bytes += read as u64;
         let is_bomb = self.decompressed_bytes > MAX_DECOMPRESSED_BYTES
             && self.decompressed_bytes / MAX_COMPRESSION_RATIO > self.compressed_bytes;
-        match is_bomb {
-            true => Err(io::Error::new(
-                io::ErrorKind::InvalidData,
-                format!(
-                    "its {} bytes decompress to an implausibly large size",
-                    self.compressed_bytes
-                ),
-            )),
-            false => Ok(read),
+        if is_bomb {
+            let message = format!(
+                "its {} bytes decompress to an implausibly large size",
+                self.compressed_bytes
+            );
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
+        Ok(read)
     }
 }
 
@@ -188,11 +186,14 @@ impl JournalReader {
 
     /// Parses the next line, or returns `None` at the end of the journal.
     pub fn next_parsed(&mut self) -> Result<Option<JournalLine>, RunDirError> {
-        let line = self.next_line()?.map(JournalLine::parse);
-        line.transpose().map_err(|source| RunDirError::Parse {
+        let Some(text) = self.next_line()? else {
+            return Ok(None);
+        };
+        let line = JournalLine::parse(text).map_err(|source| RunDirError::Parse {
             path: self.path.clone(),
             source,
-        })
+        })?;
+        Ok(Some(line))
     }
 
     /// Returns the line from the most recent call to `next_line`, if that call produced one.
@@ -220,22 +221,20 @@ impl std::fmt::Debug for JournalReader {
 /// Computes the hash of a journal's uncompressed bytes, as `blake3:...`. A truncated journal is
 /// hashed as far as it can be decompressed.
 pub fn hash_journal(path: &Path) -> Result<String, RunDirError> {
-    let read = || -> io::Result<String> {
-        let mut decoder = BoundedDecoder::open(path)?;
-        let mut hasher = blake3::Hasher::new();
-        let mut block = vec![0; BLOCK_BYTES];
-        loop {
-            match decoder.read(&mut block) {
-                Ok(0) => return Ok(format_hash(&hasher)),
-                Ok(n) => hasher.update(&block[..n]),
-                Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                    return Ok(format_hash(&hasher));
-                }
-                Err(error) => return Err(error),
-            };
-        }
-    };
-    read().map_err(RunDirError::read(path))
+    let mut decoder = BoundedDecoder::open(path).map_err(RunDirError::read(path))?;
+    let mut hasher = blake3::Hasher::new();
+    let mut block = vec![0; BLOCK_BYTES];
+
+    loop {
+        let length = match decoder.read(&mut block) {
+            Ok(0) => break,
+            Ok(length) => length,
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => break,
+            Err(error) => return Err(RunDirError::read(path)(error)),
+        };
+        hasher.update(&block[..length]);
+    }
+    Ok(format_hash(&hasher))
 }
 
 fn format_hash(hasher: &blake3::Hasher) -> String {

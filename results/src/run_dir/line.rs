@@ -99,7 +99,8 @@ impl JournalLine {
     /// Parses a line.
     pub fn parse(line: &[u8]) -> Result<Self, serde_json::Error> {
         let fields: CommonFields<'_> = serde_json::from_slice(line)?;
-        let (seq, time_ns) = (fields.seq, fields.time);
+        let seq = fields.seq;
+        let time_ns = fields.time;
         super::validate::validate_time(time_ns)?;
         let event = match fields.event {
             JournalEvent::Send => fields.into_message(MessageEventKind::Send)?,
@@ -129,26 +130,39 @@ impl JournalLine {
 
 impl CommonFields<'_> {
     fn into_message(self, kind: MessageEventKind) -> serde_json::Result<Event> {
-        let note = match (self.bytes, self.reason) {
-            (Some(bytes), reason) => Some(MessageNote::Closed { reason, bytes }),
-            (None, Some(reason)) => Some(MessageNote::Dropped(reason)),
-            (None, None) => self.current.map(MessageNote::Stale),
+        let Some(id) = self.id else {
+            return Err(serde_json::Error::missing_field("id"));
         };
-        let sender = self.sender.map(|it| MessageNote::WrittenBy(it.into()));
-        let body = self.body.map(|body| body.to_owned().into());
+        let body = match self.body {
+            Some(body) => body.to_owned().into(),
+            None => Arc::clone(&NO_BODY),
+        };
+
+        let note = if let Some(bytes) = self.bytes {
+            Some(MessageNote::Closed {
+                reason: self.reason,
+                bytes,
+            })
+        } else if let Some(reason) = self.reason {
+            Some(MessageNote::Dropped(reason))
+        } else if let Some(current) = self.current {
+            Some(MessageNote::Stale(current))
+        } else if let Some(sender) = self.sender {
+            Some(MessageNote::WrittenBy(sender.into()))
+        } else {
+            self.processes
+                .map(|[src, dest]| MessageNote::Between([src.into(), dest.into()]))
+        };
+
         Ok(Event::Message(MessageEvent {
             time_ns: self.time,
-            id: self
-                .id
-                .ok_or_else(|| serde_json::Error::missing_field("id"))?,
+            id,
             kind,
             src: self.src.into(),
             dest: self.dest.into(),
             is_internal: self.internal,
-            body: body.unwrap_or_else(|| Arc::clone(&NO_BODY)),
-            note: note.or(sender).or(self
-                .processes
-                .map(|it| MessageNote::Between(it.map(Arc::from)))),
+            body,
+            note,
         }))
     }
 }
@@ -203,6 +217,7 @@ fn write_message(out: &mut Vec<u8>, message: &MessageEvent) -> serde_json::Resul
     write_field(out, ",\"event\":", &JournalEvent::from(message.kind))?;
     write_field(out, ",\"src\":", &&*message.src)?;
     write_field(out, ",\"dest\":", &&*message.dest)?;
+
     if message.kind == MessageEventKind::Send {
         if message.is_internal {
             out.extend_from_slice(b",\"internal\":true");
@@ -210,6 +225,7 @@ fn write_message(out: &mut Vec<u8>, message: &MessageEvent) -> serde_json::Resul
         out.extend_from_slice(b",\"body\":");
         write_raw_json(out, message.body.get());
     }
+
     match &message.note {
         None => Ok(()),
         Some(MessageNote::WrittenBy(node)) => write_field(out, ",\"sender\":", &&**node),
@@ -219,16 +235,19 @@ fn write_message(out: &mut Vec<u8>, message: &MessageEvent) -> serde_json::Resul
         Some(MessageNote::Stale(current)) => write_field(out, ",\"current\":", current),
         Some(MessageNote::Dropped(reason)) => write_field(out, ",\"reason\":", reason),
         Some(MessageNote::Closed { reason, bytes }) => {
-            reason.map_or(Ok(()), |it| write_field(out, ",\"reason\":", &it))?;
+            if let Some(reason) = reason {
+                write_field(out, ",\"reason\":", reason)?;
+            }
             write_field(out, ",\"bytes\":", bytes)
         }
     }
 }
 
 fn write_fault(out: &mut Vec<u8>, fault: &FaultEvent) -> serde_json::Result<()> {
-    let state = match fault.is_start {
-        true => FaultState::Start,
-        false => FaultState::End,
+    let state = if fault.is_start {
+        FaultState::Start
+    } else {
+        FaultState::End
     };
     write_field(out, ",\"event\":", &JournalEvent::Fault)?;
     write_field(out, ",\"id\":", &fault.id)?;

@@ -38,6 +38,7 @@ impl DirLock {
     pub fn acquire(path: &Path) -> Result<Self, RunDirError> {
         fs::create_dir_all(path).map_err(RunDirError::create(path))?;
         let directory = File::open(path).map_err(RunDirError::read(path))?;
+
         let mut result = directory.try_lock();
         for _ in 0..MAX_RETRIES {
             // `is_locked` briefly takes a shared lock, which must not be mistaken for a run.
@@ -48,6 +49,7 @@ impl DirLock {
             std::thread::sleep(RETRY_DELAY);
             result = directory.try_lock();
         }
+
         match result {
             Ok(()) => Ok(Self {
                 _directory: Some(Arc::new(directory)),

@@ -52,30 +52,35 @@ impl EvidenceQuery {
             primary_anomaly: primary.and_then(|check| check.anomalies.first().cloned()),
             ..Self::default()
         };
-        let has_exited = |node| {
-            checks
-                .iter()
-                .flat_map(|it| &it.anomalies)
-                .any(|it| it.kind == AnomalyKind::Exited && it.nodes.contains(node))
-        };
-        let failed = checks
-            .iter()
-            .filter(|check| check.verdict != Verdict::Valid);
-        for anomaly in failed.flat_map(|check| check.anomalies.iter().take(MAX_ANOMALIES)) {
-            if matches!(
-                anomaly.kind,
-                AnomalyKind::NoAnswer | AnomalyKind::Stuck | AnomalyKind::Unavailable
-            ) {
-                query
-                    .stuck_nodes
-                    .extend(anomaly.nodes.iter().filter(|it| !has_exited(it)).cloned());
+
+        for check in checks {
+            if check.verdict == Verdict::Valid {
+                continue;
             }
-            query.ops.extend(anomaly.ops.iter().take(MAX_OPS));
-            query
-                .messages
-                .extend(anomaly.messages.iter().take(2 * MAX_OPS));
+            for anomaly in check.anomalies.iter().take(MAX_ANOMALIES) {
+                query.add_anomaly(anomaly, checks);
+            }
         }
         query
+    }
+
+    /// Requests the evidence for an anomaly that one of `checks` found.
+    fn add_anomaly(&mut self, anomaly: &Anomaly, checks: &[CheckResult]) {
+        self.ops.extend(anomaly.ops.iter().take(MAX_OPS));
+        self.messages
+            .extend(anomaly.messages.iter().take(2 * MAX_OPS));
+
+        let lacks_progress = matches!(
+            anomaly.kind,
+            AnomalyKind::NoAnswer | AnomalyKind::Stuck | AnomalyKind::Unavailable
+        );
+        if lacks_progress {
+            for node in &anomaly.nodes {
+                if !has_exited(node, checks) {
+                    self.stuck_nodes.push(node.clone());
+                }
+            }
+        }
     }
 
     /// Returns `true` if no operation or message is requested.
@@ -85,18 +90,32 @@ impl EvidenceQuery {
     }
 }
 
+/// Returns whether any check reports that `node` has exited.
+fn has_exited(node: &String, checks: &[CheckResult]) -> bool {
+    checks
+        .iter()
+        .flat_map(|check| &check.anomalies)
+        .any(|anomaly| anomaly.kind == AnomalyKind::Exited && anomaly.nodes.contains(node))
+}
+
 /// Implements [`RunDir::collect_evidence`].
 pub(super) fn collect_evidence(
     dir: &RunDir,
     query: &EvidenceQuery,
 ) -> Result<Evidence, RunDirError> {
     let ops = collect_ops(dir, query)?;
+
     let mut ids = query.messages.clone();
     for op in &ops {
-        ids.extend(op.message);
-        ids.extend(op.end.as_ref().and_then(|end| end.message));
+        if let Some(request) = op.message {
+            ids.insert(request);
+        }
+        if let Some(response) = op.response_id() {
+            ids.insert(response);
+        }
     }
     let messages = collect_messages(dir, &ids)?;
+
     let mut evidence = Evidence {
         ops,
         messages,
@@ -117,6 +136,7 @@ fn collect_ops(dir: &RunDir, query: &EvidenceQuery) -> Result<Vec<EvidenceOp>, R
     if query.ops.is_empty() {
         return Ok(ops);
     }
+
     let mut history = dir.read_history()?;
     while ops.len() < query.ops.len() || !pending.is_empty() {
         let Some(bytes) = history.next_line()? else {
@@ -126,26 +146,20 @@ fn collect_ops(dir: &RunDir, query: &EvidenceQuery) -> Result<Vec<EvidenceOp>, R
         let Ok(header) = serde_json::from_slice::<LineHeader>(bytes) else {
             continue;
         };
-        let is_invocation = header.kind == EventKind::Invoke;
-        if is_invocation && !query.ops.contains(&header.index) {
-            continue;
-        }
-        let completed = if is_invocation {
-            None
-        } else {
-            pending.remove(&header.process)
-        };
-        if !is_invocation && completed.is_none() {
-            continue;
-        }
-        let Ok(line) = serde_json::from_slice::<HistoryLine>(bytes) else {
-            continue;
-        };
-        match completed.and_then(|position| ops.get_mut(position)) {
-            Some(op) => op.end = Some(to_evidence_completion(&line)),
-            None => {
+
+        if header.kind == EventKind::Invoke {
+            if query.ops.contains(&header.index)
+                && let Ok(line) = serde_json::from_slice(bytes)
+            {
                 pending.insert(header.process, ops.len());
                 ops.push(to_evidence_op(line));
+            }
+        } else {
+            let Some(position) = pending.remove(&header.process) else {
+                continue;
+            };
+            if let Ok(line) = serde_json::from_slice(bytes) {
+                ops[position].end = Some(to_evidence_completion(&line));
             }
         }
     }
@@ -182,14 +196,14 @@ fn format_value(value: &Value) -> String {
 }
 
 fn format_error(error: &OpError) -> String {
-    let name = match error.code {
+    let mut text = match error.code {
         Some(code) => format!("error {code} ({})", error.name),
         None => error.name.clone(),
     };
-    let text = match error.message() {
-        message if message.is_empty() => name,
-        message => format!("{name}: {message}"),
-    };
+    let message = error.message();
+    if !message.is_empty() {
+        text += &format!(": {message}");
+    }
     escape_and_truncate_middle(&text, MAX_EXCERPT_CHARS)
 }
 
@@ -201,6 +215,7 @@ fn collect_messages(
     if ids.is_empty() {
         return Ok(Vec::new());
     }
+
     // Scan the whole journal, because a message may be delivered late or more than once.
     let mut journal = dir.read_journal()?;
     while let Some(bytes) = journal.next_line()? {

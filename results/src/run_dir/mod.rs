@@ -34,7 +34,7 @@ pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
 pub use events::{EventReader, EventWriter, RecordingSummary};
 pub use files::{MAX_LOG_FILE_BYTES, read_text};
-pub(crate) use files::{is_present, read_line};
+pub(crate) use files::{is_present, read_line, readable_entries};
 pub use files::{open_regular_file, read_json, resolve_subdir, write_atomically, write_json};
 pub use history::HistoryReader;
 pub use journal::{JournalReader, hash_journal};

@@ -53,10 +53,11 @@ fn remove_directory(root: &Path) -> io::Result<()> {
 fn move_to_root(directory: &Path, root: &Path, next_suffix: &mut u64) -> io::Result<PathBuf> {
     make_writable(directory);
     loop {
-        let to = root.join(format!(".removed.{next_suffix}"));
+        let target = root.join(format!(".removed.{next_suffix}"));
         *next_suffix += 1;
-        if fs::symlink_metadata(&to).is_err() {
-            return fs::rename(directory, &to).map(|()| to);
+        if fs::symlink_metadata(&target).is_err() {
+            fs::rename(directory, &target)?;
+            return Ok(target);
         }
     }
 }
@@ -88,20 +89,24 @@ mod tests {
     #[test]
     fn removes_deep_read_only_tree_without_following_symlinks() {
         let temp = tempfile::tempdir().expect("create directory");
-        let (top, other) = (temp.path().join("top"), temp.path().join("other"));
+        let top = temp.path().join("top");
+        let other = temp.path().join("other");
         create_deep_tree(&top, 5_000);
         fs::write(&other, "text").expect("write succeeds");
         symlink(&other, top.join("link")).expect("symlink operation succeeds");
         symlink("/dev/zero", top.join("endless")).expect("symlink operation succeeds");
+
         let locked = top.join("locked");
         fs::create_dir_all(locked.join("inner")).expect("create directory");
         fs::write(locked.join("inner/file"), "x").expect("write succeeds");
         for path in [locked.join("inner"), locked] {
             fs::set_permissions(path, Permissions::from_mode(0o500)).expect("read-only");
         }
+
         remove_tree(&top).expect("remove succeeds");
         assert!(!top.exists());
         assert_eq!(fs::read_to_string(&other).expect("still there"), "text");
+
         remove_tree(&top).expect("nothing to remove");
         remove_tree(&other).expect("a file is removed as well");
         assert!(!other.exists());

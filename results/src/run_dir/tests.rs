@@ -14,17 +14,17 @@ fn now() -> jiff::Zoned {
 #[test]
 fn colliding_names_get_numeric_suffix() {
     let root = tempfile::tempdir().expect("create directory");
-    let names: Vec<String> = (0..3)
-        .map(|_| {
-            let dir =
-                RunDir::create(root.path(), "g-counter", &now(), "0x2a").expect("create directory");
-            let path = dir
-                .path()
-                .strip_prefix(root.path())
-                .expect("below the root");
-            path.display().to_string()
-        })
-        .collect();
+    let mut names = Vec::new();
+    for _ in 0..3 {
+        let dir =
+            RunDir::create(root.path(), "g-counter", &now(), "0x2a").expect("create directory");
+        let path = dir
+            .path()
+            .strip_prefix(root.path())
+            .expect("below the root");
+        names.push(path.display().to_string());
+    }
+
     assert_eq!(
         names,
         [
@@ -33,6 +33,7 @@ fn colliding_names_get_numeric_suffix() {
             "g-counter/20261121T031745-0x2a-3"
         ]
     );
+
     let latest =
         std::fs::read_link(root.path().join("latest")).expect("symlink operation succeeds");
     assert_eq!(latest.display().to_string(), names[2]);
@@ -79,6 +80,7 @@ fn verdict_is_written_atomically() {
         .expect("write succeeds");
     dir.write_verdict(&fixtures::valid_verdict())
         .expect("write succeeds");
+
     // The new verdict is a different file, so a reader that has the old one open still sees all of
     // it.
     let mut old = std::fs::File::open(root.path().join(VERDICT_FILE)).expect("open file");
@@ -90,11 +92,13 @@ fn verdict_is_written_atomically() {
         serde_json::from_str::<VerdictDocument>(&text).expect("the old verdict is intact"),
         fixtures::valid_verdict()
     );
+
     let dir = RunDir::open(root.path()).expect("open run directory");
     assert_eq!(
         dir.read_verdict().expect("read verdict").checks,
         fixtures::invalid_verdict().checks
     );
+
     let names: Vec<_> = std::fs::read_dir(root.path())
         .expect("list directory")
         .collect();
@@ -124,9 +128,9 @@ fn open_rejects_other_formats() {
     }
 }
 
-fn line(n: u64, time_ns: u64) -> Vec<u8> {
+fn line(seq: u64, time_ns: u64) -> Vec<u8> {
     let fields = r#""event":"deliver","src":"n0","dest":"n1""#;
-    format!("{{\"seq\":{n},\"time\":{time_ns},\"id\":{n},{fields}}}\n").into_bytes()
+    format!("{{\"seq\":{seq},\"time\":{time_ns},\"id\":{seq},{fields}}}\n").into_bytes()
 }
 
 fn create_journal(dir: &RunDir) -> JournalWriter {
@@ -138,14 +142,24 @@ fn append(journal: &mut JournalWriter, line: &[u8]) {
     journal.write(seq, &event).expect("write succeeds");
 }
 
-/// Returns the complete lines of the journal, and whether it is truncated.
-fn journal_lines(dir: &RunDir) -> (Vec<Vec<u8>>, bool) {
+/// The readable part of a journal.
+#[derive(Debug, PartialEq)]
+struct JournalContents {
+    /// The complete lines, with their newlines.
+    lines: Vec<Vec<u8>>,
+    is_truncated: bool,
+}
+
+fn read_contents(dir: &RunDir) -> JournalContents {
     let mut reader = dir.read_journal().expect("open file");
     let mut lines = Vec::new();
     while let Some(line) = reader.next_line().expect("read succeeds") {
         lines.push([line, b"\n"].concat());
     }
-    (lines, reader.is_truncated())
+    JournalContents {
+        lines,
+        is_truncated: reader.is_truncated(),
+    }
 }
 
 #[test]
@@ -154,19 +168,21 @@ fn hash_covers_uncompressed_journal() {
     let dir = RunDir::create_at(root.path()).expect("create directory");
     let mut journal = create_journal(&dir);
     let mut expected = Vec::new();
-    for n in 0..5000 {
-        expected.extend(line(n, n * 1_000_000));
-        append(&mut journal, &line(n, n * 1_000_000));
+    for seq in 0..5000 {
+        expected.extend(line(seq, seq * 1_000_000));
+        append(&mut journal, &line(seq, seq * 1_000_000));
     }
+
     let hash = journal.finish().expect("finish journal");
     assert_eq!(hash, format!("blake3:{}", blake3::hash(&expected).to_hex()));
     assert_eq!(
         hash,
         hash_journal(&root.path().join(JOURNAL_FILE)).expect("read succeeds")
     );
-    let (lines, truncated) = journal_lines(&dir);
-    assert_eq!(lines.concat(), expected);
-    assert!(!truncated);
+
+    let contents = read_contents(&dir);
+    assert_eq!(contents.lines.concat(), expected);
+    assert!(!contents.is_truncated);
 }
 
 #[test]
@@ -175,22 +191,25 @@ fn truncated_journal_is_readable_up_to_cut() {
     let dir = RunDir::create_at(root.path()).expect("create directory");
     let mut journal = create_journal(&dir);
     let mut expected = Vec::new();
-    for n in 0..200 {
-        expected.extend(line(n, 0));
-        append(&mut journal, &line(n, 0));
-        if n % 50 == 49 {
+    for seq in 0..200 {
+        expected.extend(line(seq, 0));
+        append(&mut journal, &line(seq, 0));
+        if seq % 50 == 49 {
             journal.flush().expect("flush succeeds");
         }
     }
+
     // The journal is not finished yet, so the file looks as if the process had been killed here.
     let path = root.path().join(JOURNAL_FILE);
     let bytes = std::fs::read(&path).expect("read succeeds");
-    let (lines, truncated) = journal_lines(&dir);
-    assert_eq!((lines.len(), truncated), (200, true));
+    let contents = read_contents(&dir);
+    assert_eq!(contents.lines.len(), 200);
+    assert!(contents.is_truncated);
+
     journal.finish().expect("finish journal");
     for cut in 0..bytes.len() {
         std::fs::write(&path, &bytes[..cut]).expect("write succeeds");
-        let lines = journal_lines(&dir).0.concat();
+        let lines = read_contents(&dir).lines.concat();
         assert!(expected.starts_with(&lines), "cut at {cut}");
     }
 }
@@ -201,29 +220,19 @@ fn journal_flushes_after_interval() {
     let dir = RunDir::create_at(root.path()).expect("create directory");
     let mut journal = create_journal(&dir);
     append(&mut journal, &line(1, 1));
-    assert_eq!(journal_lines(&dir).0.len(), 0);
+    assert_eq!(read_contents(&dir).lines.len(), 0);
     append(&mut journal, &line(2, 200_000_001));
-    assert_eq!(journal_lines(&dir).0.len(), 2);
+    assert_eq!(read_contents(&dir).lines.len(), 2);
     drop(journal);
 }
 
 /// Creates a run in which events of the history and the journal have equal times.
 fn sample_run(path: &Path) -> RunDir {
     let dir = RunDir::create_at(path).expect("create directory");
-    let history = [
-        r#"{"seq":0,"index":0,"time":10,"process":0,"type":"invoke","f":"add","value":3,"node":"n0","message":1}"#,
-        r#"{"seq":2,"index":1,"time":10,"process":1,"type":"invoke","f":"read","key":"k","value":null,"node":"n1","message":2}"#,
-        r#"{"seq":4,"index":2,"time":12,"process":1,"type":"info","f":"read","key":"k","value":null,"node":"n1","error":{"name":"timeout"}}"#,
-        r#"{"seq":7,"index":3,"time":30,"process":0,"type":"ok","f":"add","value":3,"node":"n0","message":4}"#,
-    ];
-    std::fs::write(path.join(HISTORY_FILE), history.join("\n") + "\n").expect("write succeeds");
+    let history = include_str!("sample_history.jsonl");
+    std::fs::write(path.join(HISTORY_FILE), history).expect("write succeeds");
     let mut journal = create_journal(&dir);
-    for line in [
-        r#"{"seq":1,"time":10,"id":1,"event":"send","src":"c0","dest":"n0","body":{"type":"add","delta":3}}"#,
-        r#"{"seq":3,"time":12,"id":3,"event":"send","src":"n0","dest":"n1","internal":true,"body":{"x":1}}"#,
-        r#"{"seq":5,"time":12,"id":3,"event":"drop","src":"n0","dest":"n1","reason":"link-cut"}"#,
-        r#"{"seq":6,"time":29,"id":4,"event":"send","src":"n0","dest":"c0","body":{"type":"add_ok"}}"#,
-    ] {
+    for line in include_str!("sample_journal.jsonl").lines() {
         append(&mut journal, line.as_bytes());
     }
     journal.finish().expect("finish journal");
@@ -242,18 +251,18 @@ fn events_are_read_in_the_order_in_which_they_were_written() {
     let workloads::Event::Message(dropped) = &events[5] else {
         panic!("expected the drop: {events:?}");
     };
-    assert_eq!(
-        (dropped.body.get(), dropped.is_internal),
-        (r#"{"x":1}"#, true)
-    );
+    assert_eq!(dropped.body.get(), r#"{"x":1}"#);
+    assert!(dropped.is_internal);
 
     let copy = RunDir::create_at(&root.path().join("copy")).expect("create directory");
     let mut writer = EventWriter::create(&copy).expect("create files");
-    events.iter().for_each(|event| writer.on_event(event));
+    for event in &events {
+        writer.on_event(event);
+    }
     assert!(writer.finish().first_error.is_none());
     let history = |dir: &RunDir| read_text(&dir.path().join(HISTORY_FILE)).expect("read file");
     assert_eq!(history(&copy), history(&original));
-    assert_eq!(journal_lines(&copy), journal_lines(&original));
+    assert_eq!(read_contents(&copy), read_contents(&original));
 }
 
 #[test]

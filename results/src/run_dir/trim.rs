@@ -5,7 +5,7 @@ use std::io::Write;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use super::usage::MIN_ENTRY_BYTES;
+use super::usage::{BLOCK_BYTES, MIN_ENTRY_BYTES};
 use super::{REMOVED_FILE, remove_tree};
 
 /// The depth below which nothing is kept.
@@ -27,33 +27,34 @@ struct Entry {
 /// The entries of each directory share its space by max-min fairness. The largest files therefore
 /// go first, and a folder of many small files cannot displace its neighbors.
 pub fn trim_to_size(dir: &Path, keep: &[&str], max_bytes: u64) {
-    let mut paths = list(dir).unwrap_or_default();
-    paths.retain(|path| {
-        !keep
-            .iter()
-            .chain([&REMOVED_FILE])
-            .any(|name| path.ends_with(name))
-    });
-    let entries = paths.into_iter().map(|path| measure(path, 0)).collect();
+    let mut entries = Vec::new();
+    for path in list(dir).unwrap_or_default() {
+        let is_kept = path.ends_with(REMOVED_FILE) || keep.iter().any(|name| path.ends_with(name));
+        if !is_kept {
+            entries.push(measure(path, 0));
+        }
+    }
     let mut excess = Vec::new();
     share_space(entries, max_bytes, &mut excess);
 
-    excess.retain(|entry| remove_tree(&entry.path).is_ok());
-    excess.sort_by_key(|entry| std::cmp::Reverse(entry.bytes));
-    if !excess.is_empty() {
+    let mut removed = Vec::new();
+    for entry in excess {
+        let result = remove_tree(&entry.path);
+        if result.is_ok() {
+            removed.push(entry);
+        }
+    }
+
+    removed.sort_by_key(|entry| std::cmp::Reverse(entry.bytes));
+    if !removed.is_empty() {
         // Best effort, because the disk may be full.
-        let _ = append_to_list(dir, &excess);
+        let _ = append_to_list(dir, &removed);
     }
 }
 
 fn list(dir: &Path) -> Option<Vec<PathBuf>> {
-    Some(
-        dir.read_dir()
-            .ok()?
-            .flatten()
-            .map(|entry| entry.path())
-            .collect(),
-    )
+    let entries = dir.read_dir().ok()?;
+    Some(entries.flatten().map(|entry| entry.path()).collect())
 }
 
 fn measure(path: PathBuf, depth: usize) -> Entry {
@@ -69,7 +70,7 @@ fn measure(path: PathBuf, depth: usize) -> Entry {
         // A sparse file takes its full length once it is copied.
         entry.bytes = metadata
             .len()
-            .max(metadata.blocks() * 512)
+            .max(metadata.blocks() * BLOCK_BYTES)
             .max(MIN_ENTRY_BYTES);
     } else if depth < MAX_DEPTH
         && let Some(paths) = list(&entry.path)
@@ -89,6 +90,7 @@ fn measure(path: PathBuf, depth: usize) -> Entry {
 fn share_space(mut entries: Vec<Entry>, max_bytes: u64, excess: &mut Vec<Entry>) -> u64 {
     // Small entries come first, and leave the unused part of their share to the others.
     entries.sort_by_key(|entry| entry.bytes);
+
     let count = entries.len();
     let mut used = 0;
     for (index, entry) in entries.into_iter().enumerate() {
@@ -143,9 +145,10 @@ mod tests {
 
         trim_to_size(dir.path(), &["kept"], 100 << 10);
 
-        let exists =
-            ["small", "large", "kept", "sparse"].map(|name| dir.path().join(name).exists());
-        assert_eq!(exists, [true, false, true, false]);
+        assert!(dir.path().join("small").exists());
+        assert!(dir.path().join("kept").exists());
+        assert!(!dir.path().join("large").exists());
+        assert!(!dir.path().join("sparse").exists());
     }
 
     #[test]

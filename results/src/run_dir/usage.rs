@@ -9,14 +9,19 @@ use walkdir::WalkDir;
 /// The minimum size that an entry counts as, so that a size limit also limits the number of files.
 pub(super) const MIN_ENTRY_BYTES: u64 = 4096;
 
+/// The unit of `st_blocks` in stat(2).
+pub(super) const BLOCK_BYTES: u64 = 512;
+
 /// Returns the path and the size in bytes of each entry in the tree.
 pub fn tree_entries(dir: &Path) -> impl Iterator<Item = walkdir::Result<(PathBuf, u64)>> {
-    let all = WalkDir::new(dir).follow_root_links(false).into_iter();
-    all.map(|entry| {
-        let entry = entry?;
-        let bytes = (entry.metadata()?.blocks() * 512).max(MIN_ENTRY_BYTES);
-        Ok((entry.into_path(), bytes))
-    })
+    WalkDir::new(dir)
+        .follow_root_links(false)
+        .into_iter()
+        .map(|entry| {
+            let entry = entry?;
+            let bytes = (entry.metadata()?.blocks() * BLOCK_BYTES).max(MIN_ENTRY_BYTES);
+            Ok((entry.into_path(), bytes))
+        })
 }
 
 /// Returns the disk usage of the tree, in bytes. Unreadable entries are skipped.

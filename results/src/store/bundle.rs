@@ -27,12 +27,13 @@ fn is_bundle_entry(path: &Path) -> bool {
 /// journal.
 #[must_use]
 pub fn is_bundle(file: &Path) -> bool {
+    if !file.is_file() {
+        return false;
+    }
+
     let mut magic = [0; 4];
-    let has_header = file.is_file()
-        && File::open(file)
-            .and_then(|mut file| file.read_exact(&mut magic))
-            .is_ok();
-    has_header && magic == ZSTD_MAGIC && !file.ends_with(JOURNAL_FILE)
+    let read = File::open(file).and_then(|mut file| file.read_exact(&mut magic));
+    read.is_ok() && magic == ZSTD_MAGIC && !file.ends_with(JOURNAL_FILE)
 }
 
 /// Packs the run directory `run` into the bundle `file`.
@@ -42,22 +43,31 @@ pub fn is_bundle(file: &Path) -> bool {
 /// Fails if a file cannot be read or the bundle cannot be written.
 pub fn pack(run: &Path, file: &Path) -> io::Result<()> {
     let source = UntrustedDir::open(run)?;
-    let mut archive = tar::Builder::new(zstd::Encoder::new(File::create(file)?, 0)?);
+    let encoder = zstd::Encoder::new(File::create(file)?, 0)?;
+    let mut archive = tar::Builder::new(encoder);
     archive.mode(tar::HeaderMode::Deterministic);
     archive.sparse(false);
-    for dir in ["", NODES_DIR]
-        .into_iter()
-        .filter(|dir| dir.is_empty() || source.subdir(dir).is_ok())
-    {
-        for entry in fs::read_dir(run.join(dir)).into_iter().flatten() {
+
+    for dir in ["", NODES_DIR] {
+        let is_inside_run = dir.is_empty() || source.subdir(dir).is_ok();
+        if !is_inside_run {
+            continue;
+        }
+        let Ok(entries) = fs::read_dir(run.join(dir)) else {
+            continue;
+        };
+        for entry in entries {
             let entry = entry?;
             let name = Path::new(dir).join(entry.file_name());
             if is_bundle_entry(&name) && entry.file_type()?.is_file() {
-                archive.append_file(&name, &mut source.open_file(&name, MAX_BUNDLE_BYTES)?)?;
+                let mut contents = source.open_file(&name, MAX_BUNDLE_BYTES)?;
+                archive.append_file(&name, &mut contents)?;
             }
         }
     }
-    archive.into_inner()?.finish().map(drop)
+
+    archive.into_inner()?.finish()?;
+    Ok(())
 }
 
 /// Unpacks the bundle `file` into the new directory `run`.
@@ -68,15 +78,16 @@ pub fn pack(run: &Path, file: &Path) -> io::Result<()> {
 ///
 /// Returns `InvalidData` for any other entry or for too many entries. Also fails on I/O errors.
 pub fn unpack(file: &Path, run: &Path) -> io::Result<()> {
-    let mut archive =
-        tar::Archive::new(zstd::Decoder::new(File::open(file)?)?.take(MAX_BUNDLE_BYTES));
+    let decoder = zstd::Decoder::new(File::open(file)?)?;
+    let mut archive = tar::Archive::new(decoder.take(MAX_BUNDLE_BYTES));
     fs::create_dir_all(run.join(NODES_DIR))?;
+
     // Raw mode rejects extension headers, which `tar` would read into memory whatever their size.
     for (number, entry) in archive.entries()?.raw(true).enumerate() {
         let mut entry = entry?;
         let name: PathBuf = entry.path()?.into();
-        if !is_bundle_entry(&name) || !entry.header().entry_type().is_file() || number == MAX_FILES
-        {
+        let is_expected = is_bundle_entry(&name) && entry.header().entry_type().is_file();
+        if !is_expected || number == MAX_FILES {
             let message = format!("unexpected entry {name:?} in the bundle");
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }

@@ -6,14 +6,14 @@
 //! The index is kept outside the store, which may come from someone else. A crafted database could
 //! forge results or make a query run forever.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use checker::Verdict;
-use rusqlite::{Connection, Result, TransactionBehavior, params};
+use rusqlite::{Connection, Result, Row, TransactionBehavior, params};
 use serde::Deserialize;
 
 use super::scan::{IndexedBatch, IndexedRun, Scan, Source};
@@ -97,6 +97,15 @@ pub struct RunPage {
     pub total: u64,
 }
 
+/// The names by which the indexed runs can be filtered.
+#[derive(Debug, Default)]
+pub struct IndexedNames {
+    /// The names of all workloads.
+    pub workloads: BTreeSet<String>,
+    /// All kinds of anomalies.
+    pub anomalies: BTreeSet<String>,
+}
+
 /// Returns the newest `filter.limit` matching runs, oldest first, and the total number of matches.
 /// Refreshes the index first.
 ///
@@ -110,9 +119,14 @@ pub fn list_runs(
 ) -> Result<(Vec<IndexedRun>, u64)> {
     let index = Index::open(root, cache_dir)?;
     index.refresh()?;
-    let mut page = index
-        .runs(filter)
-        .or_else(|_| index.rebuild().and_then(|()| index.runs(filter)))?;
+
+    let mut page = match index.runs(filter) {
+        Ok(page) => page,
+        Err(_) => {
+            index.rebuild()?;
+            index.runs(filter)?
+        }
+    };
     page.runs.reverse();
     Ok((page.runs, page.total))
 }
@@ -126,10 +140,6 @@ pub struct Index {
     /// The database file, if there is a place for one.
     file: Option<PathBuf>,
     db: Mutex<Connection>,
-}
-
-fn initialize(db: Connection) -> Result<Connection> {
-    db.execute_batch(SCHEMA).map(|()| db)
 }
 
 /// Returns the path of the index of the store at `root`, and creates its private directory.
@@ -146,15 +156,100 @@ fn prepare_file(root: &Path, cache_dir: &Path) -> Option<PathBuf> {
     Some(dir.join(format!("{name}.sqlite")))
 }
 
-/// Opens the index file. If `is_fresh` is set, deletes it first.
-fn open_file(file: Option<&Path>, is_fresh: bool) -> Result<Connection> {
-    let Some(file) = file else {
-        return initialize(Connection::open_in_memory()?);
+/// Opens the index in `file`, or an empty one in memory if there is no file.
+fn open_database(file: Option<&Path>) -> Result<Connection> {
+    let db = match file {
+        Some(file) => Connection::open(file)?,
+        None => Connection::open_in_memory()?,
     };
-    if is_fresh {
+    db.execute_batch(SCHEMA)?;
+    Ok(db)
+}
+
+/// Like [`open_database`], but deletes the file first.
+fn recreate_database(file: Option<&Path>) -> Result<Connection> {
+    if let Some(file) = file {
         let _ = fs::remove_file(file);
     }
-    Connection::open(file).and_then(initialize)
+    open_database(file)
+}
+
+/// Deletes the rows of the directory `path`.
+fn delete_source(db: &Connection, path: &str) -> Result<()> {
+    for statement in [
+        "DELETE FROM runs WHERE source = ?1",
+        "DELETE FROM batches WHERE source = ?1",
+        "DELETE FROM sources WHERE path = ?1",
+    ] {
+        db.prepare_cached(statement)?.execute([path])?;
+    }
+    Ok(())
+}
+
+/// Inserts the rows of a directory.
+fn insert_source(db: &Connection, source: &Source) -> Result<()> {
+    db.prepare_cached("INSERT INTO sources VALUES (?1, ?2)")?
+        .execute(params![source.path, source.stamp])?;
+
+    if let Some(batch) = &source.batch
+        && let Ok(json) = serde_json::to_string(batch)
+    {
+        db.execute("INSERT INTO batches VALUES (?1, ?2)", [&source.path, &json])?;
+    }
+
+    let mut insert = db.prepare_cached("INSERT INTO runs VALUES (?,?,?,?,?,?,?,?,?,?)")?;
+    for run in &source.runs {
+        insert.execute(params![
+            source.path,
+            run.path,
+            run.time_ms,
+            run.workload,
+            run.program,
+            run.seed,
+            run.verdict as u8,
+            run.cause,
+            run.anomalies,
+            run.summary
+        ])?;
+    }
+    Ok(())
+}
+
+/// Returns the query for one page of runs, which has the parameters of `FILTER_SQL`.
+fn page_query(filter: &RunFilter, verdict: Option<Verdict>) -> String {
+    let condition = match verdict {
+        Some(verdict) => format!("AND verdict = {}", verdict as u8),
+        None => String::new(),
+    };
+    let direction = if filter.is_ascending { "ASC" } else { "DESC" };
+    let order = if filter.sort == SortKey::Time {
+        format!("time_ms {direction}")
+    } else {
+        let column: &str = filter.sort.into();
+        format!("{column} {direction}, time_ms DESC")
+    };
+
+    format!(
+        "SELECT path, time_ms, workload, program, seed, verdict, cause, anomalies, summary
+         {FILTER_SQL} {condition} ORDER BY {order}, rowid {direction} LIMIT {} OFFSET {}",
+        filter.limit, filter.offset
+    )
+}
+
+/// Converts a row that [`page_query`] selects.
+fn run_from_row(row: &Row<'_>) -> Result<IndexedRun> {
+    let verdict: u8 = row.get(5)?;
+    Ok(IndexedRun {
+        path: row.get(0)?,
+        time_ms: row.get(1)?,
+        workload: row.get(2)?,
+        program: row.get(3)?,
+        seed: row.get(4)?,
+        verdict: VERDICTS[usize::from(verdict) % VERDICTS.len()],
+        cause: row.get(6)?,
+        anomalies: row.get(7)?,
+        summary: row.get(8)?,
+    })
 }
 
 impl Index {
@@ -162,11 +257,13 @@ impl Index {
     /// Without a writable `cache_dir`, the index is kept in memory.
     pub fn open(root: &Path, cache_dir: Option<&Path>) -> Result<Self> {
         let file = cache_dir.and_then(|dir| prepare_file(root, dir));
-        let db = open_file(file.as_deref(), false).or_else(|_| open_file(file.as_deref(), true));
+        let db = open_database(file.as_deref())
+            .or_else(|_| recreate_database(file.as_deref()))
+            .or_else(|_| open_database(None))?;
         Ok(Self {
             root: root.to_owned(),
             file,
-            db: Mutex::new(db.or_else(|_| initialize(Connection::open_in_memory()?))?),
+            db: Mutex::new(db),
         })
     }
 
@@ -182,32 +279,49 @@ impl Index {
 
     /// Discards the index and reads the whole store.
     pub fn rebuild(&self) -> Result<()> {
-        let scan_into = |db: Connection| {
-            *self.db() = db;
-            self.scan()
-        };
-        let on_disk = open_file(self.file.as_deref(), true).and_then(scan_into);
-        on_disk.or_else(|_| scan_into(initialize(Connection::open_in_memory()?)?))
+        self.rebuild_in(self.file.as_deref())
+            .or_else(|_| self.rebuild_in(None))
+    }
+
+    /// Reads the whole store into a new database, which is in memory if there is no `file`.
+    fn rebuild_in(&self, file: Option<&Path>) -> Result<()> {
+        let db = recreate_database(file)?;
+        *self.db() = db;
+        self.scan()
+    }
+
+    /// Returns the stamp of each indexed directory, by path.
+    fn stamps(&self) -> Result<BTreeMap<String, i64>> {
+        let db = self.db();
+        let mut select = db.prepare("SELECT path, stamp FROM sources")?;
+        let mut rows = select.query([])?;
+
+        let mut stamps = BTreeMap::new();
+        while let Some(row) = rows.next()? {
+            stamps.insert(row.get(0)?, row.get(1)?);
+        }
+        Ok(stamps)
     }
 
     fn scan(&self) -> Result<()> {
-        let known = (self.db().prepare("SELECT path, stamp FROM sources")?)
-            .query_map([], |row| row.try_into())?
-            .collect::<Result<Vec<(String, i64)>>>()?;
         let mut changed = Vec::new();
+        let mut on_change = |source: Source| -> Result<()> {
+            let is_batch = source.batch.is_some();
+            changed.push(source);
+            if is_batch || changed.len() == SOURCES_PER_TRANSACTION {
+                self.replace(&changed, &[])?;
+                changed.clear();
+            }
+            Ok(())
+        };
+
         let mut scan = Scan {
             root: &self.root,
-            unseen: known.into_iter().collect(),
-            on_change: &mut |source: Source| {
-                let is_batch = source.batch.is_some();
-                changed.push(source);
-                match is_batch || changed.len() == SOURCES_PER_TRANSACTION {
-                    true => self.replace(&std::mem::take(&mut changed), &[]),
-                    false => Ok(()),
-                }
-            },
+            unseen: self.stamps()?,
+            on_change: &mut on_change,
         };
         scan.visit("", 0, false)?;
+
         let deleted: Vec<String> = scan.unseen.into_keys().collect();
         self.replace(&changed, &deleted)
     }
@@ -215,143 +329,102 @@ impl Index {
     /// Replaces the rows of the `changed` directories and removes those of the `deleted` ones.
     fn replace(&self, changed: &[Source], deleted: &[String]) -> Result<()> {
         let mut db = self.db();
-        let db = db.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        for path in changed.iter().map(|source| &source.path).chain(deleted) {
-            db.prepare_cached("DELETE FROM runs WHERE source = ?1")?
-                .execute([path])?;
-            db.prepare_cached("DELETE FROM batches WHERE source = ?1")?
-                .execute([path])?;
-            db.prepare_cached("DELETE FROM sources WHERE path = ?1")?
-                .execute([path])?;
+        let transaction = db.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        for source in changed {
+            delete_source(&transaction, &source.path)?;
         }
-        for Source {
-            path,
-            stamp,
-            batch,
-            runs,
-        } in changed
-        {
-            db.prepare_cached("INSERT INTO sources VALUES (?1, ?2)")?
-                .execute(params![path, stamp])?;
-            if let Some(json) = batch.as_ref().and_then(|it| serde_json::to_string(it).ok()) {
-                db.execute("INSERT INTO batches VALUES (?1, ?2)", [path, &json])?;
-            }
-            let mut insert = db.prepare_cached("INSERT INTO runs VALUES (?,?,?,?,?,?,?,?,?,?)")?;
-            for run in runs {
-                let IndexedRun {
-                    workload,
-                    program,
-                    seed,
-                    cause,
-                    anomalies,
-                    summary,
-                    ..
-                } = run;
-                let (time_ms, verdict) = (run.time_ms, run.verdict as u8);
-                insert.execute(params![
-                    path, run.path, time_ms, workload, program, seed, verdict, cause, anomalies,
-                    summary
-                ])?;
-            }
+        for path in deleted {
+            delete_source(&transaction, path)?;
         }
-        db.commit()
+        for source in changed {
+            insert_source(&transaction, source)?;
+        }
+        transaction.commit()
     }
 
     /// Returns one page of the runs that match `filter`. Takes time linear in the number of runs.
     pub fn runs(&self, filter: &RunFilter) -> Result<RunPage> {
-        let RunFilter {
-            workload,
-            program,
-            cause,
-            seed,
-            within,
-            text,
-            offset,
-            limit,
-            ..
-        } = filter;
-        let as_seed = text.as_ref().map(|text| match text.parse::<u64>() {
+        let since_ms = filter.since_s.saturating_mul(1000);
+        let text_as_seed = filter.text.as_ref().map(|text| match text.parse::<u64>() {
             Ok(number) => format!("{number:#x}"),
             Err(_) => text.clone(),
         });
-        let since_ms = filter.since_s.saturating_mul(1000);
-        let values = params![
-            since_ms, workload, program, seed, cause, within, text, as_seed
+        let parameters = params![
+            since_ms,
+            filter.workload,
+            filter.program,
+            filter.seed,
+            filter.cause,
+            filter.within,
+            filter.text,
+            text_as_seed
         ];
-        let db = self.db();
-        let sums = "SELECT total(verdict = 0), total(verdict = 1), total(verdict = 2)";
-        let counts: (f64, f64, f64) =
-            db.query_row(&format!("{sums} {FILTER_SQL}"), values, |row| {
-                row.try_into()
-            })?;
-        let counts = <[f64; 3]>::from(counts).map(|count| count as u64);
         let verdict = VERDICTS
-            .iter()
-            .position(|it| filter.verdict.as_deref() == Some(it.as_str()));
-        let condition = verdict.map_or(String::new(), |verdict| format!("AND verdict = {verdict}"));
-        let column = match filter.sort {
-            SortKey::Time => "time_ms",
-            other => other.into(),
+            .into_iter()
+            .find(|verdict| filter.verdict.as_deref() == Some(verdict.as_str()));
+
+        let db = self.db();
+        let count_query = format!(
+            "SELECT total(verdict = 0), total(verdict = 1), total(verdict = 2) {FILTER_SQL}"
+        );
+        let sums: [f64; 3] = db.query_row(&count_query, parameters, |row| {
+            Ok([row.get(0)?, row.get(1)?, row.get(2)?])
+        })?;
+        let counts = sums.map(|sum| sum as u64);
+        let total = match verdict {
+            Some(verdict) => counts[verdict as usize],
+            None => counts.iter().sum(),
         };
-        let direction = if filter.is_ascending { "ASC" } else { "DESC" };
-        let ties = if filter.sort == SortKey::Time {
-            ""
-        } else {
-            "time_ms DESC,"
-        };
-        let mut select = db.prepare(&format!(
-            "SELECT path, time_ms, workload, program, seed, verdict, cause, anomalies, summary
-             {FILTER_SQL} {condition} ORDER BY {column} {direction}, {ties} rowid {direction}
-             LIMIT {limit} OFFSET {offset}"
-        ))?;
-        let rows = select.query_map(values, |row| {
-            Ok(IndexedRun {
-                path: row.get(0)?,
-                time_ms: row.get(1)?,
-                workload: row.get(2)?,
-                program: row.get(3)?,
-                seed: row.get(4)?,
-                verdict: VERDICTS[usize::from(row.get::<_, u8>(5)?) % VERDICTS.len()],
-                cause: row.get(6)?,
-                anomalies: row.get(7)?,
-                summary: row.get(8)?,
-            })
-        });
+
+        let runs = db
+            .prepare(&page_query(filter, verdict))?
+            .query_map(parameters, run_from_row)?
+            .collect::<Result<_>>()?;
         Ok(RunPage {
-            runs: rows?.collect::<Result<_>>()?,
-            total: verdict.map_or(counts.iter().sum(), |verdict| counts[verdict]),
+            runs,
             counts,
+            total,
         })
     }
 
     /// Returns all campaigns, classes and grades, newest first.
     pub fn batches(&self) -> Result<Vec<IndexedBatch>> {
-        let texts = (self.db().prepare("SELECT json FROM batches")?)
+        let texts = self
+            .db()
+            .prepare("SELECT json FROM batches")?
             .query_map([], |row| row.get(0))?
             .collect::<Result<Vec<String>>>()?;
-        let mut all: Vec<IndexedBatch> = texts
+
+        let mut batches: Vec<IndexedBatch> = texts
             .iter()
-            .flat_map(|text| serde_json::from_str(text))
+            .filter_map(|text| serde_json::from_str(text).ok())
             .collect();
-        all.sort_by(|a, b| (b.time_ms, &b.path).cmp(&(a.time_ms, &a.path)));
-        Ok(all)
+        batches.sort_by(|left, right| {
+            right
+                .time_ms
+                .cmp(&left.time_ms)
+                .then_with(|| right.path.cmp(&left.path))
+        });
+        Ok(batches)
     }
 
     /// Returns the names of all workloads, and of all kinds of anomalies.
-    pub fn names(&self) -> Result<[BTreeSet<String>; 2]> {
-        let pairs = (self
+    pub fn names(&self) -> Result<IndexedNames> {
+        let rows = self
             .db()
-            .prepare("SELECT DISTINCT workload, anomalies FROM runs")?)
-        .query_map([], |row| row.try_into())?
-        .collect::<Result<Vec<(String, String)>>>()?;
-        let workloads = pairs
-            .iter()
-            .map(|(name, _)| name)
-            .filter(|name| !name.is_empty());
-        let kinds = pairs.iter().flat_map(|(_, kinds)| kinds.split_whitespace());
-        Ok([
-            workloads.cloned().collect(),
-            kinds.map(str::to_owned).collect(),
-        ])
+            .prepare("SELECT DISTINCT workload, anomalies FROM runs")?
+            .query_map([], |row| row.try_into())?
+            .collect::<Result<Vec<(String, String)>>>()?;
+
+        let mut names = IndexedNames::default();
+        for (workload, anomalies) in rows {
+            if !workload.is_empty() {
+                names.workloads.insert(workload);
+            }
+            for kind in anomalies.split_whitespace() {
+                names.anomalies.insert(kind.to_owned());
+            }
+        }
+        Ok(names)
     }
 }

@@ -1,7 +1,8 @@
 //! Retention policy: decides which results to delete, based on age, count and total size.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+
+use crate::run_dir::readable_entries;
 
 /// The result directory of one command, such as a run, a graded suite or a campaign.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,29 +17,40 @@ pub struct StoreEntry {
 /// names were named by the user and are skipped.
 #[must_use]
 pub fn list_entries(root: &Path) -> Vec<StoreEntry> {
-    let subdirs = |dir: &Path| {
-        let all = fs::read_dir(dir).into_iter().flatten().flatten();
-        all.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
-            .map(|entry| entry.path())
-    };
-    let parse_entry = |path: PathBuf| {
-        let mut parts = path.file_name()?.to_str()?.split('-');
-        let (time, seed) = (parts.next()?, parts.next()?.trim_start_matches("0x"));
-        seed.bytes().all(|b| b.is_ascii_hexdigit()).then_some(())?;
-        let time = jiff::civil::DateTime::strptime("%Y%m%dT%H%M%S", time).ok()?;
-        let time_s = time
-            .to_zoned(jiff::tz::TimeZone::system())
-            .ok()?
-            .timestamp()
-            .as_second();
-        Some(StoreEntry { time_s, path })
-    };
-    let mut all: Vec<StoreEntry> = subdirs(root)
-        .flat_map(|name| subdirs(&name))
-        .filter_map(parse_entry)
-        .collect();
-    all.sort_unstable_by(|a, b| b.cmp(a));
-    all
+    let mut entries = Vec::new();
+    for parent in subdirectories(root) {
+        for path in subdirectories(&parent) {
+            if let Some(time_s) = parse_start_time(&path) {
+                entries.push(StoreEntry { time_s, path });
+            }
+        }
+    }
+
+    entries.sort_unstable();
+    entries.reverse();
+    entries
+}
+
+/// Lists the directories in `dir`, without following symbolic links.
+fn subdirectories(dir: &Path) -> impl Iterator<Item = PathBuf> {
+    readable_entries(dir)
+        .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
+        .map(|entry| entry.path())
+}
+
+/// Returns the time of a directory that is named `TIME-SEED`, in seconds since the Unix epoch.
+fn parse_start_time(dir: &Path) -> Option<i64> {
+    let name = dir.file_name()?.to_str()?;
+    let mut parts = name.split('-');
+    let time = parts.next()?;
+    let seed = parts.next()?.trim_start_matches("0x");
+    if !seed.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        return None;
+    }
+
+    let local_time = jiff::civil::DateTime::strptime("%Y%m%dT%H%M%S", time).ok()?;
+    let zoned_time = local_time.to_zoned(jiff::tz::TimeZone::system()).ok()?;
+    Some(zoned_time.timestamp().as_second())
 }
 
 /// Limits on the contents of a store. Each limit applies independently, and `None` means unlimited.
@@ -60,14 +72,23 @@ impl RetentionPolicy {
         newest_first: &[StoreEntry],
         size: impl Fn(&StoreEntry) -> u64,
     ) -> &[StoreEntry] {
-        let mut total = 0;
-        let kept = newest_first
-            .iter()
-            .take(self.max_count.unwrap_or(usize::MAX))
-            .take_while(|entry| {
-                total += self.max_bytes.map_or(0, |_| size(entry));
-                self.since_s <= Some(entry.time_s) && self.max_bytes.is_none_or(|max| total <= max)
-            });
-        &newest_first[kept.count()..]
+        let mut kept_count = 0;
+        let mut total_bytes = 0;
+        for entry in newest_first {
+            if self.max_count == Some(kept_count) {
+                break;
+            }
+            if let Some(max_bytes) = self.max_bytes {
+                total_bytes += size(entry);
+                if total_bytes > max_bytes {
+                    break;
+                }
+            }
+            if self.since_s.is_some_and(|since_s| entry.time_s < since_s) {
+                break;
+            }
+            kept_count += 1;
+        }
+        &newest_first[kept_count..]
     }
 }

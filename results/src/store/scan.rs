@@ -8,10 +8,15 @@ use std::path::Path;
 use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::{CampaignDocument, Category, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR, Records};
+use crate::campaign::{
+    CampaignDocument, Category, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR, Records, Shard,
+};
+use crate::document::{ClassDocument, GradeDocument};
 use crate::outcome::{CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, SUBMISSIONS_DIR};
 use crate::quote::escape_and_truncate_end;
-use crate::run_dir::{DirLock, PLAN_FILE, PROGRAMS_DIR, VERDICT_FILE, read_verdict};
+use crate::run_dir::{
+    DirLock, PLAN_FILE, PROGRAMS_DIR, VERDICT_FILE, read_verdict, readable_entries,
+};
 
 /// Maximum directory depth to search. The deepest runs are those of nested suites in a class.
 const MAX_DEPTH: usize = 12;
@@ -101,17 +106,84 @@ pub(super) struct Scan<'a, E> {
     pub(super) on_change: &'a mut dyn FnMut(Source) -> Result<(), E>,
 }
 
-/// Returns the modification time of a file in ms, and a fingerprint of that time and its size.
-fn stat(file: &Path) -> Option<(i64, i64)> {
-    let file = fs::symlink_metadata(file).ok()?;
-    let time_ms = file
-        .mtime()
-        .saturating_mul(1000)
-        .saturating_add(file.mtime_nsec() / 1_000_000);
-    Some((
-        time_ms,
-        (file.mtime() << 30 | file.mtime_nsec()).wrapping_add_unsigned(file.len()),
-    ))
+/// The metadata that shows whether a file has changed.
+#[derive(Clone, Copy, Default)]
+struct FileVersion {
+    /// The modification time, in milliseconds since the Unix epoch.
+    time_ms: i64,
+    /// A fingerprint of the modification time and the size.
+    stamp: i64,
+}
+
+/// Returns the version of a file, or `None` if it cannot be accessed.
+fn stat(file: &Path) -> Option<FileVersion> {
+    const NANOSECOND_BITS: u32 = 30;
+
+    let metadata = fs::symlink_metadata(file).ok()?;
+    let seconds = metadata.mtime();
+    let nanoseconds = metadata.mtime_nsec();
+    let packed_time = (seconds << NANOSECOND_BITS) | nanoseconds;
+    Some(FileVersion {
+        time_ms: seconds
+            .saturating_mul(1000)
+            .saturating_add(nanoseconds / 1_000_000),
+        stamp: packed_time.wrapping_add_unsigned(metadata.len()),
+    })
+}
+
+/// The signs that a directory holds a batch.
+struct BatchMarker {
+    /// The kind of result file. It is `None` if a running command has not written one yet.
+    kind: Option<BatchKind>,
+    /// The version of the result file, or else of the directory.
+    version: FileVersion,
+    is_running: bool,
+}
+
+impl BatchMarker {
+    /// Returns `None` unless `dir` has the result file of a batch or is locked.
+    fn find(dir: &Path) -> Option<Self> {
+        for (name, kind) in [
+            (MANIFEST_FILE, BatchKind::Campaign),
+            (CLASS_FILE, BatchKind::Class),
+            (GRADE_FILE, BatchKind::Grade),
+        ] {
+            if let Some(version) = stat(&dir.join(name)) {
+                return Some(Self {
+                    kind: Some(kind),
+                    version,
+                    is_running: DirLock::is_locked(dir),
+                });
+            }
+        }
+
+        if !DirLock::is_locked(dir) {
+            return None;
+        }
+        Some(Self {
+            kind: None,
+            version: stat(dir).unwrap_or_default(),
+            is_running: true,
+        })
+    }
+
+    /// Returns a fingerprint that also changes when a submission, a run or the command finishes.
+    fn stamp(&self, dir: &Path) -> i64 {
+        let mut stamp = self.version.stamp;
+        if self.is_running {
+            stamp ^= 1;
+        }
+
+        for submission in readable_entries(&dir.join(SUBMISSIONS_DIR)) {
+            if let Some(grade) = stat(&submission.path().join(GRADE_FILE)) {
+                stamp = stamp.wrapping_add(grade.stamp);
+            }
+        }
+        if let Some(records) = stat(&dir.join(RECORDS_FILE)) {
+            stamp = stamp.wrapping_add(records.stamp);
+        }
+        stamp
+    }
 }
 
 impl<E> Scan<'_, E> {
@@ -119,79 +191,76 @@ impl<E> Scan<'_, E> {
     /// grade, whose parts are not listed as batches of their own.
     pub(super) fn visit(&mut self, path: &str, depth: usize, is_nested: bool) -> Result<(), E> {
         let dir = self.root.join(path);
-        let find = |names: &[&'static str]| {
-            names
-                .iter()
-                .find_map(|name| Some((*name, stat(&dir.join(name))?)))
-        };
-        if let Some((_, (time_ms, stamp))) = find(&[VERDICT_FILE, PLAN_FILE]) {
-            return self.update(path, stamp, || (None, vec![read_run(&dir, path, time_ms)]));
+        let run_file = stat(&dir.join(VERDICT_FILE)).or_else(|| stat(&dir.join(PLAN_FILE)));
+        if let Some(version) = run_file {
+            return self.update_run(&dir, path, version);
         }
-        let batch = find(&[MANIFEST_FILE, CLASS_FILE, GRADE_FILE]).filter(|_| !is_nested);
-        let is_running = !is_nested && DirLock::is_locked(&dir);
-        if batch.is_some() || is_running {
-            let (file, (time_ms, stamp)) =
-                batch.unwrap_or_else(|| ("", stat(&dir).unwrap_or_default()));
-            let submissions = fs::read_dir(dir.join(SUBMISSIONS_DIR))
-                .into_iter()
-                .flatten()
-                .flatten();
-            let parts = submissions.map(|entry| entry.path().join(GRADE_FILE));
-            let parts = parts
-                .chain([dir.join(RECORDS_FILE)])
-                .filter_map(|file| stat(&file));
-            let stamp = parts.fold(stamp ^ i64::from(is_running), |all, it| {
-                all.wrapping_add(it.1)
-            });
-            self.update(path, stamp, || {
-                read_batch(&dir, path, (file, time_ms), is_running)
-            })?;
-            if file == MANIFEST_FILE {
+
+        let marker = if is_nested {
+            None
+        } else {
+            BatchMarker::find(&dir)
+        };
+        if let Some(marker) = &marker {
+            self.update_batch(&dir, path, marker)?;
+            // The runs of a campaign come from its records.
+            if marker.kind == Some(BatchKind::Campaign) {
                 return Ok(());
             }
         }
-        let is_nested = is_nested || batch.is_some() || is_running;
-        for entry in fs::read_dir(&dir).into_iter().flatten().flatten() {
-            let name = entry.file_name();
-            let name = name
-                .to_str()
-                .filter(|it| !it.starts_with('.') && *it != PROGRAMS_DIR);
-            if let Some(name) = name
-                && depth < MAX_DEPTH
-                && entry.file_type().is_ok_and(|kind| kind.is_dir())
-            {
-                self.visit(
-                    &Path::new(path).join(name).to_string_lossy(),
-                    depth + 1,
-                    is_nested,
-                )?;
+        if depth >= MAX_DEPTH {
+            return Ok(());
+        }
+
+        let is_in_batch = is_nested || marker.is_some();
+        for entry in readable_entries(&dir) {
+            let Ok(name) = entry.file_name().into_string() else {
+                continue;
+            };
+            let is_ignored = name.starts_with('.') || name == PROGRAMS_DIR;
+            if !is_ignored && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                let child = Path::new(path).join(name);
+                self.visit(&child.to_string_lossy(), depth + 1, is_in_batch)?;
             }
         }
         Ok(())
     }
 
-    fn update(
-        &mut self,
-        path: &str,
-        stamp: i64,
-        read: impl FnOnce() -> (Option<IndexedBatch>, Vec<IndexedRun>),
-    ) -> Result<(), E> {
-        if self.unseen.remove(path) == Some(stamp) {
+    /// Marks the run in `dir` as seen, and reports it if it has changed.
+    fn update_run(&mut self, dir: &Path, path: &str, version: FileVersion) -> Result<(), E> {
+        let indexed_stamp = self.unseen.remove(path);
+        if indexed_stamp == Some(version.stamp) {
             return Ok(());
         }
-        let (path, (batch, runs)) = (path.to_owned(), read());
+
         (self.on_change)(Source {
-            path,
+            path: path.to_owned(),
+            stamp: version.stamp,
+            batch: None,
+            runs: vec![read_run(dir, path, version.time_ms)],
+        })
+    }
+
+    /// Marks the batch in `dir` as seen, and reports it if it has changed.
+    fn update_batch(&mut self, dir: &Path, path: &str, marker: &BatchMarker) -> Result<(), E> {
+        let stamp = marker.stamp(dir);
+        let indexed_stamp = self.unseen.remove(path);
+        if indexed_stamp == Some(stamp) {
+            return Ok(());
+        }
+
+        let (batch, runs) = read_batch(dir, path, marker);
+        (self.on_change)(Source {
+            path: path.to_owned(),
             stamp,
-            batch,
+            batch: Some(batch),
             runs,
         })
     }
 }
 
 /// Joins the kinds of a run's anomalies with spaces, most serious first.
-fn join_kinds<'a>(verdict: Verdict, kinds: impl Iterator<Item = &'a str>) -> String {
-    let mut kinds: Vec<&str> = kinds.collect();
+fn join_kinds(verdict: Verdict, mut kinds: Vec<&str>) -> String {
     kinds.sort_by_cached_key(|kind| Category::new(verdict, kind));
     kinds.join(" ")
 }
@@ -206,9 +275,10 @@ fn read_run(dir: &Path, path: &str, time_ms: i64) -> IndexedRun {
     let run = match read_verdict(dir) {
         Ok(run) => run,
         Err(error) => {
-            indexed.summary = match dir.join(VERDICT_FILE).exists() {
-                true => error.to_string(),
-                false => "the run did not finish".to_owned(),
+            indexed.summary = if dir.join(VERDICT_FILE).exists() {
+                error.to_string()
+            } else {
+                "the run did not finish".to_owned()
             };
             return indexed;
         }
@@ -217,7 +287,7 @@ fn read_run(dir: &Path, path: &str, time_ms: i64) -> IndexedRun {
         program: run.bin.join(" "),
         verdict: run.verdict,
         cause: run.cause().to_owned(),
-        anomalies: join_kinds(run.verdict, run.anomalies_by_kind().into_keys()),
+        anomalies: join_kinds(run.verdict, run.anomalies_by_kind().into_keys().collect()),
         summary: escape_and_truncate_end(&run.summary, MAX_SUMMARY_CHARS),
         workload: run.workload,
         seed: run.seed,
@@ -225,93 +295,123 @@ fn read_run(dir: &Path, path: &str, time_ms: i64) -> IndexedRun {
     }
 }
 
-fn count(verdicts: impl Iterator<Item = Verdict>) -> [u64; 3] {
-    verdicts.fold([0; 3], |mut counts, verdict| {
+/// Returns the number of valid, unknown and invalid verdicts.
+fn count_verdicts(verdicts: impl Iterator<Item = Verdict>) -> [u64; 3] {
+    let mut counts = [0; 3];
+    for verdict in verdicts {
         counts[verdict as usize] += 1;
-        counts
-    })
+    }
+    counts
 }
 
-/// Reads a batch, given the name and the time of the file that marks it. Also returns the runs of a
-/// campaign, which are not read from their own directories.
-fn read_batch(
-    dir: &Path,
-    path: &str,
-    (file, time_ms): (&str, i64),
-    is_running: bool,
-) -> (Option<IndexedBatch>, Vec<IndexedRun>) {
+/// Reads a batch. Also returns the runs of a campaign, which are not read from their own
+/// directories.
+fn read_batch(dir: &Path, path: &str, marker: &BatchMarker) -> (IndexedBatch, Vec<IndexedRun>) {
     let mut batch = IndexedBatch {
         path: path.to_owned(),
-        kind: match file {
-            MANIFEST_FILE => BatchKind::Campaign,
-            CLASS_FILE => BatchKind::Class,
-            _ => BatchKind::Grade,
-        },
+        kind: marker.kind.unwrap_or(BatchKind::Grade),
         name: path.to_owned(),
-        time_ms,
+        time_ms: marker.version.time_ms,
         ..IndexedBatch::default()
     };
-    let (mut runs, mut progress) = (Vec::new(), [0, 0]);
+    let mut runs = Vec::new();
+    let mut finished = 0;
+    let mut planned = 0;
+
     match CommandOutcome::open(dir).map(|outcome| outcome.document) {
         Ok(ResultDocument::Campaign(campaign, records)) => {
-            runs = describe_campaign(&mut batch, *campaign, &records);
-            progress = [runs.len() as u64, records.manifest.planned_runs()];
+            describe_campaign(&mut batch, *campaign, &records);
+            // `list runs --since` uses the time at which the records were written.
+            runs = campaign_runs(path, &records, marker.version.time_ms);
+            finished = runs.len();
+            planned = records.manifest.planned_runs();
         }
         Ok(ResultDocument::Class(class)) => {
-            let all = class.submissions.iter();
-            progress =
-                [all.clone().filter(|it| it.is_finished()).count(), all.len()].map(|n| n as u64);
-            batch.counts = count(all.map(|it| it.grade.verdict));
-            (batch.verdict, batch.summary) = (Some(class.verdict()), class.summary());
-            batch.name = class.suite;
+            finished = class
+                .submissions
+                .iter()
+                .filter(|submission| submission.is_finished())
+                .count();
+            planned = class.submissions.len() as u64;
+            describe_class(&mut batch, class);
         }
-        Ok(ResultDocument::Grade(grade)) => {
-            batch.counts = count(grade.items.iter().map(|item| item.verdict));
-            batch.summary = match grade.score() {
-                Some(points) => format!(
-                    "{}: {points} of {} points.",
-                    grade.bin.join(" "),
-                    grade.max_points
-                ),
-                None => "Not graded.".to_owned(),
-            };
-            (batch.verdict, batch.name) = (Some(grade.verdict), grade.suite);
-        }
-        Err(error) if !file.is_empty() => batch.summary = error.to_string(),
+        Ok(ResultDocument::Grade(grade)) => describe_grade(&mut batch, grade),
+        Err(error) if marker.kind.is_some() => batch.summary = error.to_string(),
         Ok(ResultDocument::Run(_)) | Err(_) => {}
     }
-    batch.progress = is_running.then_some(progress);
-    (Some(batch), runs)
+
+    if marker.is_running {
+        batch.progress = Some([finished as u64, planned]);
+    }
+    (batch, runs)
 }
 
-fn describe_campaign(
-    batch: &mut IndexedBatch,
-    campaign: CampaignDocument,
-    records: &Records,
-) -> Vec<IndexedRun> {
+/// Fills in `batch` from the result of a class.
+fn describe_class(batch: &mut IndexedBatch, class: ClassDocument) {
+    let verdicts = class
+        .submissions
+        .iter()
+        .map(|submission| submission.grade.verdict);
+    batch.counts = count_verdicts(verdicts);
+    batch.verdict = Some(class.verdict());
+    batch.summary = class.summary();
+    batch.name = class.suite;
+}
+
+/// Fills in `batch` from the result of a suite.
+fn describe_grade(batch: &mut IndexedBatch, grade: GradeDocument) {
+    batch.counts = count_verdicts(grade.items.iter().map(|item| item.verdict));
+    batch.verdict = Some(grade.verdict);
+    batch.summary = match grade.score() {
+        Some(points) => format!(
+            "{}: {points} of {} points.",
+            grade.bin.join(" "),
+            grade.max_points
+        ),
+        None => "Not graded.".to_owned(),
+    };
+    batch.name = grade.suite;
+}
+
+/// Fills in `batch` from the result of a campaign.
+fn describe_campaign(batch: &mut IndexedBatch, campaign: CampaignDocument, records: &Records) {
     let manifest = &records.manifest;
-    // `list runs --since` uses the time at which the records were written.
-    let time_ms = batch.time_ms;
-    let start = manifest.origin.date.parse::<jiff::Timestamp>();
-    batch.time_ms = start.map_or(time_ms, |start| start.as_millisecond());
+    if let Ok(start) = manifest.origin.date.parse::<jiff::Timestamp>() {
+        batch.time_ms = start.as_millisecond();
+    }
+    if manifest.shard != Shard::WHOLE {
+        batch.shard = Some(manifest.shard.to_string());
+    }
     batch.commit.clone_from(&manifest.origin.commit);
-    batch.shard =
-        (manifest.shard != crate::campaign::Shard::WHOLE).then(|| manifest.shard.to_string());
-    batch.counts = count(records.non_control_runs().map(|(_, run)| run.verdict));
-    batch.anomalies = campaign.anomalies.into_iter().map(|it| it.kind).collect();
-    (batch.name, batch.summary) = (campaign.name, campaign.summary);
+
+    batch.counts = count_verdicts(records.non_control_runs().map(|(_, run)| run.verdict));
+    batch.anomalies = campaign
+        .anomalies
+        .into_iter()
+        .map(|anomaly| anomaly.kind)
+        .collect();
     batch.verdict = Some(campaign.verdict);
-    let runs_dir = Path::new(&batch.path).join(RUNS_DIR);
-    let runs = records.non_control_runs().map(|(cell, run)| IndexedRun {
-        path: format!("{}/{}", runs_dir.display(), run.id),
-        time_ms,
-        workload: cell.workload.clone(),
-        program: cell.program.clone(),
-        seed: run.seed.clone(),
-        verdict: run.verdict,
-        cause: run.cause.clone(),
-        anomalies: join_kinds(run.verdict, run.anomalies.keys().map(String::as_str)),
-        summary: run.summary.clone(),
-    });
-    runs.collect()
+    batch.summary = campaign.summary;
+    batch.name = campaign.name;
+}
+
+/// Returns the runs of the campaign at `path`, except its self-checks.
+fn campaign_runs(path: &str, records: &Records, time_ms: i64) -> Vec<IndexedRun> {
+    let runs_dir = Path::new(path).join(RUNS_DIR);
+    let mut runs = Vec::new();
+    for (cell, run) in records.non_control_runs() {
+        let kinds = run.anomalies.keys().map(String::as_str).collect();
+        runs.push(IndexedRun {
+            path: format!("{}/{}", runs_dir.display(), run.id),
+            time_ms,
+            workload: cell.workload.clone(),
+            program: cell.program.clone(),
+            seed: run.seed.clone(),
+            verdict: run.verdict,
+            cause: run.cause.clone(),
+            anomalies: join_kinds(run.verdict, kinds),
+            summary: run.summary.clone(),
+        });
+    }
+    runs
 }

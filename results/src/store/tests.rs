@@ -1,6 +1,7 @@
 //! Tests of index freshness, retention and untrusted bundles.
 
 use std::fs;
+use std::path::Path;
 
 use super::*;
 use crate::campaign::CampaignDir;
@@ -8,26 +9,29 @@ use crate::campaign::tests::sample_records;
 use crate::document::fixtures;
 use crate::run_dir::write_json;
 
+/// Returns the sorted paths of the failed runs in a store.
+fn list_invalid_runs(store: &Path, cache: &Path) -> Vec<String> {
+    let filter = RunFilter {
+        verdict: Some("invalid".to_owned()),
+        limit: 9,
+        ..RunFilter::default()
+    };
+    let (runs, _) = list_runs(store, Some(cache), &filter).expect("list runs");
+    let mut paths: Vec<_> = runs.into_iter().map(|run| run.path).collect();
+    paths.sort();
+    paths
+}
+
 #[test]
 fn index_tracks_files_and_survives_corruption() {
     let store = tempfile::tempdir().expect("create directory");
     let cache = tempfile::tempdir().expect("create directory");
-    let [run, campaign] = ["a/1", "b/2"].map(|name| store.path().join(name));
-    [&run, &campaign]
-        .iter()
-        .try_for_each(fs::create_dir_all)
-        .expect("create directory");
-    let invalid = || {
-        let filter = RunFilter {
-            verdict: Some("invalid".to_owned()),
-            limit: 9,
-            ..RunFilter::default()
-        };
-        let (runs, _) = list_runs(store.path(), Some(cache.path()), &filter).expect("list runs");
-        let mut paths: Vec<_> = runs.into_iter().map(|run| run.path).collect();
-        paths.sort();
-        paths
-    };
+    let run = store.path().join("a/1");
+    let campaign = store.path().join("b/2");
+    fs::create_dir_all(&run).expect("create directory");
+    fs::create_dir_all(&campaign).expect("create directory");
+    let invalid = || list_invalid_runs(store.path(), cache.path());
+
     write_json(&run.join("verdict.json"), &fixtures::invalid_verdict()).expect("write succeeds");
     CampaignDir(&campaign)
         .write(&sample_records(["vi", "i", "v"]))
@@ -40,7 +44,7 @@ fn index_tracks_files_and_survives_corruption() {
     fs::write(indexes.next().unwrap().unwrap().path(), "no database").expect("write succeeds");
     assert_eq!(invalid(), ["b/2/runs/01"]);
     fs::remove_dir_all(campaign).expect("remove succeeds");
-    assert_eq!(invalid(), [""; 0]);
+    assert_eq!(invalid(), Vec::<String>::new());
 }
 
 #[test]
@@ -55,8 +59,10 @@ fn retention_expires_oldest_and_skips_user_named() {
     ] {
         fs::create_dir_all(store.path().join(name)).expect("create directory");
     }
-    let (all, unlimited) = (list_entries(store.path()), RetentionPolicy::default());
-    assert_eq!(unlimited.expired_entries(&all, |_| 10), []);
+    let entries = list_entries(store.path());
+
+    let unlimited = RetentionPolicy::default();
+    assert_eq!(unlimited.expired_entries(&entries, |_| 10), []);
     for limit in [
         RetentionPolicy {
             max_count: Some(2),
@@ -67,11 +73,11 @@ fn retention_expires_oldest_and_skips_user_named() {
             ..unlimited
         },
         RetentionPolicy {
-            since_s: Some(all[1].time_s),
+            since_s: Some(entries[1].time_s),
             ..unlimited
         },
     ] {
-        let [only] = limit.expired_entries(&all, |_| 10) else {
+        let [only] = limit.expired_entries(&entries, |_| 10) else {
             panic!("{limit:?}")
         };
         assert!(only.path.ends_with("20260101T000000-0x1"));

@@ -1,10 +1,11 @@
 //! Selects what happened before the end of an operation, in the sense of Lamport (1978).
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use checker::history::Invocation;
 use workloads::Event;
-use workloads::event::MessageEventKind::{Deliver, Drop, Send};
+use workloads::event::{FaultEvent, MessageEvent, MessageEventKind};
 
 use super::Entry;
 
@@ -18,38 +19,111 @@ pub fn select_causes(entries: Vec<Entry>, op: &Invocation, from_ns: u64) -> Vec<
     let request = entries
         .iter()
         .filter_map(Entry::message)
-        .rfind(|it| Some(it.id) == op.message);
-    let client = request.map_or(String::new(), |it| it.src.to_string());
-    let mut reached = BTreeSet::from([op.node.clone(), client.clone()]);
-    let (mut delivered, mut peers, mut healed) =
-        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
-    let is_cause = |entry: &Entry| {
-        let is_recent = entry.time_ns() >= from_ns;
-        match entry {
-            Entry::Event(Event::Invoke(it)) => it.index == op.index,
-            Entry::Event(Event::Complete(it)) => it.invocation.index == op.index,
-            Entry::Event(Event::Fault(it)) => is_recent || healed.insert(it.id) && it.is_start,
-            Entry::Event(Event::Message(it)) => match it.kind {
-                Deliver if !is_recent => {
-                    it.is_internal && *it.dest == op.node && peers.insert(it.src.clone())
-                }
-                _ if !is_recent || !it.is_internal && *it.src != client && *it.dest != client => {
-                    false
-                }
-                Deliver => reached
-                    .contains(&*it.dest)
-                    .then(|| delivered.insert(it.id))
-                    .is_some(),
-                Drop => reached.contains(&*it.src) || reached.contains(&*it.dest),
-                Send => {
-                    reached.extend(delivered.contains(&it.id).then(|| entry.place().to_owned()));
-                    reached.contains(entry.place())
-                }
-            },
-            _ => is_recent && reached.contains(entry.place()),
+        .rfind(|message| Some(message.id) == op.message);
+    let client = request.map_or("", |request| &request.src);
+    let mut search = CauseSearch::new(op, client, from_ns);
+
+    let mut causes = Vec::new();
+    for entry in entries.into_iter().rev() {
+        let is_cause = search.visit(&entry);
+        if is_cause {
+            causes.push(entry);
         }
-    };
-    let mut causes = Vec::from_iter(entries.into_iter().rev().filter(is_cause));
+    }
     causes.reverse();
     causes
+}
+
+/// The state of a walk backwards in time from the end of an operation.
+struct CauseSearch<'a> {
+    op: &'a Invocation,
+    /// The client that invoked the operation.
+    client: String,
+    from_ns: u64,
+    /// The processes from which a chain of later messages leads to the operation.
+    reached: BTreeSet<String>,
+    /// The IDs of the messages that were delivered to a process in `reached`.
+    delivered: BTreeSet<u64>,
+    /// The peers whose last message before `from_ns` has been visited.
+    seen_peers: BTreeSet<Arc<str>>,
+    /// The IDs of the faults whose last event before `from_ns` has been visited.
+    seen_faults: BTreeSet<usize>,
+}
+
+impl<'a> CauseSearch<'a> {
+    fn new(op: &'a Invocation, client: &str, from_ns: u64) -> Self {
+        let mut reached = BTreeSet::new();
+        reached.insert(op.node.clone());
+        reached.insert(client.to_owned());
+        Self {
+            op,
+            client: client.to_owned(),
+            from_ns,
+            reached,
+            delivered: BTreeSet::new(),
+            seen_peers: BTreeSet::new(),
+            seen_faults: BTreeSet::new(),
+        }
+    }
+
+    /// Steps back over `entry`, and returns whether it is a cause.
+    fn visit(&mut self, entry: &Entry) -> bool {
+        let is_recent = entry.time_ns() >= self.from_ns;
+        match entry {
+            Entry::Event(Event::Invoke(op)) => op.index == self.op.index,
+            Entry::Event(Event::Complete(op)) => op.invocation.index == self.op.index,
+            Entry::Event(Event::Fault(_)) if is_recent => true,
+            Entry::Event(Event::Fault(fault)) => self.visit_old_fault(fault),
+            Entry::Event(Event::Message(message)) if is_recent => self.visit_message(message),
+            Entry::Event(Event::Message(message)) => self.visit_old_message(message),
+            Entry::Event(Event::Node(_)) | Entry::Output(_) => {
+                is_recent && self.reached.contains(entry.place())
+            }
+        }
+    }
+
+    /// Selects the start of each fault that is still active at `from_ns`.
+    fn visit_old_fault(&mut self, fault: &FaultEvent) -> bool {
+        let is_last_event = self.seen_faults.insert(fault.id);
+        is_last_event && fault.is_start
+    }
+
+    /// Selects the last message that the operation's node received from each peer.
+    fn visit_old_message(&mut self, message: &MessageEvent) -> bool {
+        let is_from_peer = message.kind == MessageEventKind::Deliver
+            && message.is_internal
+            && *message.dest == self.op.node;
+        if !is_from_peer {
+            return false;
+        }
+        self.seen_peers.insert(Arc::clone(&message.src))
+    }
+
+    /// Selects the messages of the reached processes, and follows deliveries to their senders.
+    fn visit_message(&mut self, message: &MessageEvent) -> bool {
+        let involves_client = *message.src == self.client || *message.dest == self.client;
+        if !message.is_internal && !involves_client {
+            return false;
+        }
+
+        match message.kind {
+            MessageEventKind::Deliver => {
+                let is_cause = self.reached.contains(&*message.dest);
+                if is_cause {
+                    self.delivered.insert(message.id);
+                }
+                is_cause
+            }
+            MessageEventKind::Drop => {
+                self.reached.contains(&*message.src) || self.reached.contains(&*message.dest)
+            }
+            MessageEventKind::Send => {
+                let sender = message.actual_sender();
+                if self.delivered.contains(&message.id) {
+                    self.reached.insert(sender.to_owned());
+                }
+                self.reached.contains(sender)
+            }
+        }
+    }
 }

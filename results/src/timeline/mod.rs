@@ -32,7 +32,7 @@ pub enum Entry {
 pub(crate) fn is_part_of(process: &str, name: &str) -> bool {
     process
         .strip_prefix(name)
-        .is_some_and(|it| it.is_empty() || it.starts_with('.'))
+        .is_some_and(|suffix| suffix.is_empty() || suffix.starts_with('.'))
 }
 
 impl Entry {
@@ -60,12 +60,12 @@ impl Entry {
         match self {
             Self::Event(Event::Invoke(op)) => &op.node,
             Self::Event(Event::Complete(op)) => &op.invocation.node,
-            Self::Event(Event::Message(it)) if it.kind == MessageEventKind::Send => {
-                it.actual_sender()
-            }
-            Self::Event(Event::Message(it)) => &it.dest,
+            Self::Event(Event::Message(message)) => match message.kind {
+                MessageEventKind::Send => message.actual_sender(),
+                MessageEventKind::Deliver | MessageEventKind::Drop => &message.dest,
+            },
             Self::Event(Event::Fault(_)) => "",
-            Self::Event(Event::Node(it)) => &it.node,
+            Self::Event(Event::Node(event)) => &event.node,
             Self::Output(line) => &line.process,
         }
     }
@@ -73,17 +73,20 @@ impl Entry {
     /// Returns whether the entry happened at or to a node, a process, a client or a service.
     #[must_use]
     pub fn involves(&self, name: &str) -> bool {
-        is_part_of(self.place(), name)
-            || match self {
-                Self::Event(Event::Message(it)) => {
-                    it.kind == MessageEventKind::Drop && is_part_of(&it.src, name)
-                }
-                Self::Event(Event::Fault(it)) => {
-                    it.spec.nodes.is_empty()
-                        || it.spec.nodes.iter().any(|node| is_part_of(name, node))
-                }
-                _ => false,
+        if is_part_of(self.place(), name) {
+            return true;
+        }
+
+        match self {
+            Self::Event(Event::Message(message)) => {
+                message.kind == MessageEventKind::Drop && is_part_of(&message.src, name)
             }
+            Self::Event(Event::Fault(fault)) => {
+                let targets = &fault.spec.nodes;
+                targets.is_empty() || targets.iter().any(|node| is_part_of(name, node))
+            }
+            _ => false,
+        }
     }
 }
 
@@ -113,22 +116,27 @@ impl Iterator for Timeline {
     fn next(&mut self) -> Option<Self::Item> {
         // At one instant, a process reads its input, logs, and then sends.
         let until_ns = match self.events.peek() {
-            Some(Ok(Event::Message(it))) if it.kind == MessageEventKind::Deliver => {
-                it.time_ns.saturating_sub(1)
+            Some(Ok(Event::Message(message))) if message.kind == MessageEventKind::Deliver => {
+                message.time_ns.saturating_sub(1)
             }
             Some(Ok(event)) => event.time_ns(),
             _ => u64::MAX,
         };
-        if let Some(line) = self.output.pop_front_if(|it| it.time_us * 1000 <= until_ns) {
+        let earlier_line = self
+            .output
+            .pop_front_if(|line| line.time_us * 1000 <= until_ns);
+        if let Some(line) = earlier_line {
             return Some(Ok(Entry::Output(line)));
         }
+
         let mut event = self.events.next()?;
         if let Ok(Event::Message(message)) = &mut event {
             if let Some(MessageNote::Between(ends)) = &message.note {
                 self.processes.insert(message.id, ends.clone());
             }
-            if let Some(ends) = self.processes.get(&message.id) {
-                [message.src, message.dest] = ends.clone();
+            if let Some([src, dest]) = self.processes.get(&message.id) {
+                message.src = Arc::clone(src);
+                message.dest = Arc::clone(dest);
             }
         }
         Some(event.map(Entry::Event))

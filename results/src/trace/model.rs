@@ -89,18 +89,24 @@ pub struct Op {
     pub line: u64,
     /// The history line and the type of the completion, if there is one.
     pub end: Option<(u64, EventKind)>,
-    /// The times of the invocation and the completion, in nanoseconds since the start of the run.
-    pub times_ns: [u64; 2],
-    /// The message IDs of the request and the response.
-    pub messages: [Option<u64>; 2],
+    /// The time of the invocation, in nanoseconds since the start of the run.
+    pub start_ns: u64,
+    /// The time of the completion, in nanoseconds since the start of the run.
+    pub end_ns: u64,
+    /// The message ID of the request.
+    pub request: Option<u64>,
+    /// The message ID of the response.
+    pub response: Option<u64>,
     /// The client process and the node that it contacted, such as `3 on n1`.
     pub process: String,
     /// The key as JSON, or an empty string if there is none.
     pub key: String,
     /// The function name, such as `read` (Jepsen's `:f`).
     pub f: String,
-    /// The argument and the result (or error), as display strings.
-    pub values: [String; 2],
+    /// The argument, as a display string.
+    pub argument: String,
+    /// The result or the error, as a display string.
+    pub result: String,
     /// The 1-based position in the longest partial linearization of the operations on this key. It
     /// is -1 for the operation that cannot be linearized, and 0 if the operation has no position.
     pub order: i32,
@@ -126,28 +132,45 @@ pub(crate) struct Sample {
     pub(crate) end: Option<(u64, EventKind)>,
 }
 
+impl Sample {
+    /// Returns the time of the completion, if there is one.
+    pub(crate) fn end_ns(&self) -> Option<u64> {
+        self.end.map(|(time_ns, _)| time_ns)
+    }
+
+    /// Returns the type of the completion. An operation without one is indeterminate.
+    pub(crate) fn outcome(&self) -> EventKind {
+        self.end.map_or(EventKind::Info, |(_, kind)| kind)
+    }
+}
+
 impl Timings {
     /// Maximum number of distinct function names. Further ones are merged into the last.
     const MAX_FUNCTIONS: usize = 30;
 
     /// Adds an operation, and returns its index. Times are in nanoseconds.
     pub fn push(&mut self, function: &str, start_ns: u64, end: Option<(u64, EventKind)>) -> usize {
-        let known = self.functions.iter().position(|name| name == function);
-        let function = known.unwrap_or_else(|| {
-            match self.functions.len() {
-                Self::MAX_FUNCTIONS => {
-                    self.functions[Self::MAX_FUNCTIONS - 1] = "others".to_owned();
-                }
-                _ => self.functions.push(function.to_owned()),
-            }
-            self.functions.len() - 1
-        });
-        self.samples.push(Sample {
-            function,
+        let sample = Sample {
+            function: self.intern_function(function),
             start_ns,
             end,
-        });
+        };
+        self.samples.push(sample);
         self.samples.len() - 1
+    }
+
+    /// Returns the index of `name` in `functions`, after adding it if it is new.
+    fn intern_function(&mut self, name: &str) -> usize {
+        if let Some(index) = self.functions.iter().position(|known| known == name) {
+            return index;
+        }
+
+        if self.functions.len() == Self::MAX_FUNCTIONS {
+            self.functions[Self::MAX_FUNCTIONS - 1] = "others".to_owned();
+        } else {
+            self.functions.push(name.to_owned());
+        }
+        self.functions.len() - 1
     }
 }
 
@@ -171,19 +194,18 @@ impl Trace {
 impl Op {
     /// Formats the operation on one line, such as `read key="a" → 3`.
     pub(crate) fn describe(&self) -> String {
-        let [argument, result] = &self.values;
-        let key = match &*self.key {
-            "" | "null" => String::new(),
-            key => format!("key={key}"),
+        let is_present = |text: &str| !text.is_empty() && text != "null";
+        let key = if is_present(&self.key) {
+            format!("key={}", self.key)
+        } else {
+            String::new()
         };
-        let words = [&self.f, &key, argument].map(String::as_str);
-        let invocation: Vec<&str> = words
-            .into_iter()
-            .filter(|word| !["", "null"].contains(word))
-            .collect();
-        let shows_result = result != argument || argument == "null";
+        let mut invocation: Vec<&str> = vec![&self.f, &key, &self.argument];
+        invocation.retain(|word| is_present(word));
+
+        let shows_result = self.result != self.argument || self.argument == "null";
         let result = match self.end {
-            Some((_, EventKind::Ok)) if shows_result => result,
+            Some((_, EventKind::Ok)) if shows_result => &self.result,
             Some((_, EventKind::Ok)) => "ok",
             Some((_, EventKind::Fail)) => "failed",
             _ => "?",

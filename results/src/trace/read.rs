@@ -13,8 +13,8 @@ use super::model::{Fault, Message, Op, Trace, TraceEvent};
 use crate::document::VerdictDocument;
 use crate::quote::escape_and_truncate_bytes;
 use crate::run_dir::{
-    BLAME_FILE, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError, read_json,
-    read_output, validate_history_line,
+    BLAME_FILE, HistoryReader, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError,
+    read_json, read_output, validate_history_line,
 };
 use crate::timeline::is_part_of;
 
@@ -23,6 +23,12 @@ const MAX_TOTAL_BODY_BYTES: u64 = 16 << 20;
 /// Maximum size of one message body. Messages that an anomaly refers to get this much regardless of
 /// `MAX_TOTAL_BODY_BYTES`.
 const MAX_BODY_BYTES: usize = 20_000;
+/// The size up to which a message body is kept, however many messages there are.
+const MIN_BODY_BYTES: usize = 100;
+/// Maximum length of the description of an event.
+const MAX_DESCRIPTION_CHARS: usize = 300;
+/// Maximum length of the type of a message.
+const MAX_TYPE_CHARS: usize = 40;
 /// Maximum length of an operation's key or value.
 const MAX_VALUE_CHARS: usize = 60;
 /// Maximum number of messages that are loaded from a long run.
@@ -57,28 +63,31 @@ struct MessageWindows {
 impl MessageWindows {
     fn new(run: &VerdictDocument) -> Self {
         let count = run.stats.messages.all;
-        let anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
-        let centers: BTreeSet<u64> = anomalies
-            .flat_map(|anomaly| anomaly.messages.clone())
-            .chain([0, count])
-            .collect();
+        let mut centers = BTreeSet::new();
+        centers.insert(0);
+        centers.insert(count);
+        for check in &run.checks {
+            for anomaly in &check.anomalies {
+                centers.extend(&anomaly.messages);
+            }
+        }
+
+        let radius = if count <= MAX_MESSAGES {
+            MAX_MESSAGES
+        } else {
+            MAX_MESSAGES / 2 / centers.len() as u64
+        };
+        let bytes_per_message = MAX_TOTAL_BODY_BYTES / count.clamp(1, MAX_MESSAGES);
         Self {
-            radius: if count <= MAX_MESSAGES {
-                MAX_MESSAGES
-            } else {
-                MAX_MESSAGES / 2 / centers.len() as u64
-            },
-            max_body_bytes: ((MAX_TOTAL_BODY_BYTES / count.clamp(1, MAX_MESSAGES)) as usize)
-                .clamp(100, MAX_BODY_BYTES),
             centers,
+            radius,
+            max_body_bytes: (bytes_per_message as usize).clamp(MIN_BODY_BYTES, MAX_BODY_BYTES),
         }
     }
 
     fn contains(&self, id: u64) -> bool {
-        self.centers
-            .range(id.saturating_sub(self.radius)..=id.saturating_add(self.radius))
-            .next()
-            .is_some()
+        let nearby = id.saturating_sub(self.radius)..=id.saturating_add(self.radius);
+        self.centers.range(nearby).next().is_some()
     }
 }
 
@@ -89,10 +98,11 @@ impl Trace {
     ///
     /// Fails if the journal cannot be opened, or if reading the journal or the history fails.
     pub fn read(dir: &RunDir, run: &VerdictDocument) -> Result<Self, RunDirError> {
-        let windows = MessageWindows::new(run);
-        let ids = Vec::from_iter(run.nodes.iter().map(|node| node.id.clone()));
-        let processes = |host| ids.iter().filter(move |it| is_part_of(it, host)).cloned();
-        let names = Vec::from_iter(run.hosts().flat_map(processes));
+        let ids: Vec<String> = run.nodes.iter().map(|node| node.id.clone()).collect();
+        let mut names = Vec::new();
+        for host in run.hosts() {
+            names.extend(ids.iter().filter(|id| is_part_of(id, host)).cloned());
+        }
         let mut trace = Self {
             blame: read_json(&dir.path().join(BLAME_FILE)).ok(),
             logs: read_output(dir, &ids, MAX_TOTAL_LOG_BYTES),
@@ -100,90 +110,129 @@ impl Trace {
             names,
             ..Self::default()
         };
+
+        let windows = MessageWindows::new(run);
+        trace.load_journal(dir, &windows)?;
+        let loaded_messages = trace.messages.len() as u64;
+        trace.omitted_messages = run.stats.messages.all.saturating_sub(loaded_messages);
+
+        // A cluster run has no history if the harness provided no clients.
+        if let Ok(history) = dir.read_history() {
+            trace.load_history(history, &windows)?;
+        }
+
+        for check in run.failed_checks() {
+            trace.anomalies.extend_from_slice(&check.anomalies);
+        }
+        Ok(trace)
+    }
+
+    /// Adds the faults, the node events, and the messages within `windows`.
+    fn load_journal(&mut self, dir: &RunDir, windows: &MessageWindows) -> Result<(), RunDirError> {
         let mut journal = dir.read_journal()?;
         while let Some(text) = journal.next_line()? {
-            let id = JournalLine::peek_message_id(text);
-            let is_kept = id.is_none_or(|id| windows.contains(id));
-            if is_kept && let Ok(line) = JournalLine::parse(text) {
-                let max_body_bytes = match id.is_some_and(|id| windows.centers.contains(&id)) {
-                    true => MAX_BODY_BYTES,
-                    false => windows.max_body_bytes,
-                };
-                trace.push_event(&line.event, max_body_bytes);
+            let max_body_bytes = match JournalLine::peek_message_id(text) {
+                Some(id) if !windows.contains(id) => continue,
+                Some(id) if windows.centers.contains(&id) => MAX_BODY_BYTES,
+                _ => windows.max_body_bytes,
+            };
+            if let Ok(line) = JournalLine::parse(text) {
+                self.push_event(&line.event, max_body_bytes);
             }
         }
-        trace.omitted_messages = run
-            .stats
-            .messages
-            .all
-            .saturating_sub(trace.messages.len() as u64);
-        // A cluster run has no history if the harness provided no clients.
-        if let Ok(mut history) = dir.read_history() {
-            let (mut pending, mut timed) = (BTreeMap::new(), BTreeMap::new());
-            for position in 0.. {
-                let Some(text) = history.next_line()? else {
-                    break;
-                };
-                if let Ok(line) = serde_json::from_slice::<RawOpLine>(text) {
-                    if let Err(error) = validate_history_line(position, line.index, line.time) {
-                        return Err(history.parse_error(error));
-                    }
-                    if line.kind == EventKind::Invoke {
-                        timed.insert(line.process, trace.timings.push(&line.f, line.time, None));
-                    } else if let Some(at) = timed.remove(&line.process) {
-                        trace.timings.samples[at].end = Some((line.time, line.kind));
-                    }
-                    trace.push_history_line(line, &mut pending, &windows);
+        Ok(())
+    }
+
+    /// Adds the timing of every operation, and the details of those within `windows`.
+    fn load_history(
+        &mut self,
+        mut history: HistoryReader,
+        windows: &MessageWindows,
+    ) -> Result<(), RunDirError> {
+        // These map each process to the index of its pending operation.
+        let mut pending_samples = BTreeMap::new();
+        let mut pending_ops = BTreeMap::new();
+
+        for position in 0.. {
+            let Some(text) = history.next_line()? else {
+                break;
+            };
+            let Ok(line) = serde_json::from_slice::<RawOpLine>(text) else {
+                continue;
+            };
+            if let Err(error) = validate_history_line(position, line.index, line.time) {
+                return Err(history.parse_error(error));
+            }
+
+            if line.kind == EventKind::Invoke {
+                let sample = self.timings.push(&line.f, line.time, None);
+                pending_samples.insert(line.process, sample);
+                if line.message.is_none_or(|id| windows.contains(id)) {
+                    pending_ops.insert(line.process, self.ops.len());
+                    self.ops.push(start_op(line));
+                }
+            } else {
+                if let Some(index) = pending_samples.remove(&line.process) {
+                    self.timings.samples[index].end = Some((line.time, line.kind));
+                }
+                if let Some(index) = pending_ops.remove(&line.process) {
+                    complete_op(&mut self.ops[index], &line);
                 }
             }
         }
-        let failed = run.failed_checks().into_iter();
-        trace.anomalies = failed.flat_map(|check| check.anomalies.clone()).collect();
-        Ok(trace)
+        Ok(())
     }
 
     /// Returns the indices in `events` of the node events that report `anomaly`.
     pub(crate) fn find_node_events(&self, anomaly: &Anomaly) -> Vec<usize> {
         // An anomaly describes the first occurrence of a problem.
-        let problem = anomaly.kind;
-        let nodes = anomaly
+        anomaly
             .nodes
             .iter()
-            .filter_map(|node| self.name_indices.get(node));
-        let events = nodes.filter_map(|node| self.first_problems.get(&(*node, problem)));
-        events.copied().collect()
+            .filter_map(|name| self.name_indices.get(name))
+            .filter_map(|node| self.first_problems.get(&(*node, anomaly.kind)))
+            .copied()
+            .collect()
     }
 
     fn intern_name(&mut self, name: &str) -> usize {
         if self.name_indices.is_empty() {
-            self.name_indices
-                .extend(self.names.iter().cloned().zip(0..));
+            for (index, node) in self.names.iter().enumerate() {
+                self.name_indices.insert(node.clone(), index);
+            }
         }
-        self.name_indices.get(name).copied().unwrap_or_else(|| {
-            self.name_indices.insert(name.to_owned(), self.names.len());
-            self.names.push(name.to_owned());
-            self.names.len() - 1
-        })
+        if let Some(&index) = self.name_indices.get(name) {
+            return index;
+        }
+
+        let index = self.names.len();
+        self.name_indices.insert(name.to_owned(), index);
+        self.names.push(name.to_owned());
+        index
     }
 
     /// Appends an event of the journal, truncating a message body to `max_body_bytes`. Returns
     /// `None` if the event is skipped because it refers to an unknown message or fault.
     pub(super) fn push_event(&mut self, event: &Event, max_body_bytes: usize) -> Option<()> {
         let (kind, subject, description) = match event {
-            Event::Message(message) => (
-                message.kind.into(),
-                self.push_message(message, max_body_bytes)?,
-                message.describe_note().unwrap_or_default(),
-            ),
-            Event::Node(it) => {
-                let node = self.intern_name(&it.node);
-                if let NodeEventKind::Problem(problem) = &it.kind {
-                    let first = self.first_problems.entry((node, problem.problem.kind()));
-                    first.or_insert(self.events.len());
-                }
-                (JournalEvent::Node, node, it.describe())
+            Event::Message(message) => {
+                let index = self.push_message(message, max_body_bytes)?;
+                let note = message.describe_note().unwrap_or_default();
+                (message.kind.into(), index, note)
             }
-            Event::Fault(it) => (JournalEvent::Fault, self.push_fault(it)?, event.to_string()),
+            Event::Node(node_event) => {
+                let node = self.intern_name(&node_event.node);
+                if let NodeEventKind::Problem(problem) = &node_event.kind {
+                    self.first_problems
+                        .entry((node, problem.problem.kind()))
+                        .or_insert(self.events.len());
+                }
+                (JournalEvent::Node, node, node_event.describe())
+            }
+            Event::Fault(fault) => {
+                let index = self.push_fault(fault)?;
+                (JournalEvent::Fault, index, event.to_string())
+            }
             Event::Invoke(_) | Event::Complete(_) => return None,
         };
         self.events.push(TraceEvent {
@@ -198,17 +247,24 @@ impl Trace {
     /// Adds a message that is sent, and returns the index of the event's message.
     fn push_message(&mut self, event: &MessageEvent, max_body_bytes: usize) -> Option<usize> {
         if event.kind != MessageEventKind::Send {
-            let position = self.messages.binary_search_by_key(&event.id, |it| it.id);
-            return position.ok();
+            return self
+                .messages
+                .binary_search_by_key(&event.id, |message| message.id)
+                .ok();
         }
         let body = event.body.get();
         let mut kept = body[..body.floor_char_boundary(max_body_bytes)].to_owned();
-        kept.extend((kept.len() < body.len()).then_some('…'));
-        let ends = match &event.note {
-            Some(MessageNote::Between(ends)) => ends.each_ref(),
-            _ => [&event.src, &event.dest],
+        if kept.len() < body.len() {
+            kept.push('…');
+        }
+
+        let (sender, recipient) = match &event.note {
+            Some(MessageNote::Between([sender, recipient])) => (sender, recipient),
+            _ => (&event.src, &event.dest),
         };
-        let [src, dest] = ends.map(|it| self.intern_name(it));
+        let src = self.intern_name(sender);
+        let dest = self.intern_name(recipient);
+
         self.messages.push(Message {
             id: event.id,
             src,
@@ -223,9 +279,9 @@ impl Trace {
     fn push_fault(&mut self, event: &FaultEvent) -> Option<usize> {
         let time_us = event.time_ns / 1000;
         if !event.is_start {
-            let at = self.faults.iter().rposition(|fault| fault.id == event.id)?;
-            self.faults[at].end_us = Some(time_us);
-            return Some(at);
+            let index = self.faults.iter().rposition(|fault| fault.id == event.id)?;
+            self.faults[index].end_us = Some(time_us);
+            return Some(index);
         }
         self.faults.push(Fault {
             id: event.id,
@@ -242,51 +298,49 @@ impl Trace {
 
     /// Returns all processes of `nodes`, or those from the `[[process]]` with this name.
     fn processes_on(&self, nodes: &[String], name: Option<&str>) -> Vec<String> {
-        let select = |node: &String| match name.map(|it| format!("{node}.{it}")) {
-            Some(id) if self.names.contains(&id) => vec![id],
-            Some(_) => vec![node.clone()],
-            None => self
-                .names
-                .iter()
-                .filter(|it| is_part_of(it, node))
-                .cloned()
-                .collect(),
-        };
-        nodes.iter().flat_map(select).collect()
-    }
-
-    fn push_history_line(
-        &mut self,
-        line: RawOpLine<'_>,
-        pending: &mut BTreeMap<u64, usize>,
-        windows: &MessageWindows,
-    ) {
-        let abbreviate =
-            |value: &RawValue| escape_and_truncate_bytes(value.get().as_bytes(), MAX_VALUE_CHARS);
-        if line.kind != EventKind::Invoke {
-            if let Some(op) = pending.remove(&line.process).map(|at| &mut self.ops[at]) {
-                op.end = Some((line.index + 1, line.kind));
-                (op.times_ns[1], op.messages[1], op.values[1]) =
-                    (line.time, line.message, abbreviate(line.value));
+        let mut processes = Vec::new();
+        for node in nodes {
+            if let Some(name) = name {
+                let id = format!("{node}.{name}");
+                let has_own_id = self.names.contains(&id);
+                processes.push(if has_own_id { id } else { node.clone() });
+            } else {
+                processes.extend(self.names.iter().filter(|id| is_part_of(id, node)).cloned());
             }
-        } else if line.message.is_none_or(|id| windows.contains(id)) {
-            pending.insert(line.process, self.ops.len());
-            self.ops.push(Op {
-                line: line.index + 1,
-                times_ns: [line.time; 2],
-                messages: [line.message, None],
-                process: format!("{} on {}", line.process, line.node.unwrap_or_default()),
-                key: line.key.map(abbreviate).unwrap_or_default(),
-                f: line.f,
-                values: [abbreviate(line.value), String::new()],
-                ..Op::default()
-            });
         }
+        processes
     }
 }
 
+/// Creates a pending operation from its invocation.
+fn start_op(line: RawOpLine<'_>) -> Op {
+    Op {
+        line: line.index + 1,
+        start_ns: line.time,
+        end_ns: line.time,
+        request: line.message,
+        process: format!("{} on {}", line.process, line.node.unwrap_or_default()),
+        key: line.key.map(abbreviate_value).unwrap_or_default(),
+        f: line.f,
+        argument: abbreviate_value(line.value),
+        ..Op::default()
+    }
+}
+
+/// Adds the completion in `line` to a pending operation.
+fn complete_op(op: &mut Op, line: &RawOpLine<'_>) {
+    op.end = Some((line.index + 1, line.kind));
+    op.end_ns = line.time;
+    op.response = line.message;
+    op.result = abbreviate_value(line.value);
+}
+
+fn abbreviate_value(value: &RawValue) -> String {
+    escape_and_truncate_bytes(value.get().as_bytes(), MAX_VALUE_CHARS)
+}
+
 fn abbreviate_description(description: &str) -> String {
-    escape_and_truncate_bytes(description.as_bytes(), 300)
+    escape_and_truncate_bytes(description.as_bytes(), MAX_DESCRIPTION_CHARS)
 }
 
 fn parse_message_type(body: &str) -> String {
@@ -294,8 +348,9 @@ fn parse_message_type(body: &str) -> String {
     struct BodyHeader {
         r#type: String,
     }
-    serde_json::from_str::<BodyHeader>(body).map_or_else(
-        |_| "?".to_owned(),
-        |head| escape_and_truncate_bytes(head.r#type.as_bytes(), 40),
-    )
+
+    match serde_json::from_str::<BodyHeader>(body) {
+        Ok(header) => escape_and_truncate_bytes(header.r#type.as_bytes(), MAX_TYPE_CHARS),
+        Err(_) => "?".to_owned(),
+    }
 }

@@ -7,7 +7,8 @@ use super::*;
 use crate::run_dir::JournalLine;
 
 fn push_line(trace: &mut Trace, time_ns: usize, mut line: serde_json::Value) {
-    (line["seq"], line["time"]) = (trace.events.len().into(), time_ns.into());
+    line["seq"] = trace.events.len().into();
+    line["time"] = time_ns.into();
     let line = JournalLine::parse(line.to_string().as_bytes()).expect("valid journal line");
     assert_eq!(trace.push_event(&line.event, 100), Some(()));
 }
@@ -19,6 +20,7 @@ fn sample_trace() -> Trace {
         node_count: 3,
         ..Trace::default()
     };
+
     let messages = [
         ("c1", "n0", json!({"type": "add", "v": 43}), "deliver"),
         ("n0", "n1", json!({"v": [43]}), "drop"),
@@ -33,10 +35,12 @@ fn sample_trace() -> Trace {
             push_line(&mut trace, id, line);
         }
     }
+
     trace.ops.push(Op {
         line: 1,
-        values: ["43", "43"].map(String::from),
-        messages: [Some(0), None],
+        argument: "43".to_owned(),
+        result: "43".to_owned(),
+        request: Some(0),
         ..Op::default()
     });
     trace
@@ -48,20 +52,25 @@ fn faults_and_node_events_are_indexed_by_their_fields() {
     let first = trace.events.len();
     let kill =
         |state| json!({"event": "fault", "id": 3, "state": state, "kind": "kill", "nodes": ["n1"]});
-    let problem = json!({"problem": "not-reading", "symptom": "not-reading"});
-    let problem = json!({"event": "node", "node": "n2", "problem": problem});
+    let problem = json!({
+        "event": "node",
+        "node": "n2",
+        "problem": {"problem": "not-reading", "symptom": "not-reading"},
+    });
+
     push_line(&mut trace, 7000, kill("start"));
     push_line(&mut trace, 8000, problem.clone());
     push_line(&mut trace, 8000, problem);
     push_line(&mut trace, 9000, kill("end"));
+
     let [fault] = &trace.faults[..] else {
         panic!("expected one fault: {:?}", trace.faults);
     };
-    assert_eq!(
-        (&*fault.kind, fault.begin_us, fault.end_us),
-        ("kill", 7, Some(9))
-    );
+    assert_eq!(fault.kind, "kill");
+    assert_eq!(fault.begin_us, 7);
+    assert_eq!(fault.end_us, Some(9));
     assert_eq!(fault.nodes, ["n1"]);
+
     let find = |kind, node: &str| {
         trace.find_node_events(&Anomaly {
             nodes: vec![node.to_owned()],
@@ -69,10 +78,8 @@ fn faults_and_node_events_are_indexed_by_their_fields() {
         })
     };
     assert_eq!(find(AnomalyKind::NotReading, "n2"), [first + 1]);
-    assert!(
-        find(AnomalyKind::NotReading, "n1").is_empty()
-            && find(AnomalyKind::Exited, "n2").is_empty()
-    );
+    assert!(find(AnomalyKind::NotReading, "n1").is_empty());
+    assert!(find(AnomalyKind::Exited, "n2").is_empty());
 }
 
 #[test]
@@ -82,5 +89,6 @@ fn traces_value_propagation() {
         ..Anomaly::new(AnomalyKind::LostElement, "")
     };
     let messages = sample_trace().evidence_messages(&anomaly);
-    assert_eq!(messages, (vec![0], vec![3, 4]));
+    assert_eq!(messages.direct, [0]);
+    assert_eq!(messages.related, [3, 4]);
 }

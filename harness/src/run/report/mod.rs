@@ -133,11 +133,13 @@ pub fn render_history_html(
     trace.ops.extend(near.map(|(_, op)| Op {
         line: op.call_line.into(),
         end: (op.ret_line > 0).then_some((op.ret_line.into(), op.outcome)),
-        times_ns: [op.call_ns, op.ret_ns],
+        start_ns: op.call_ns,
+        end_ns: op.ret_ns,
         process: show(history.processes[op.process as usize]),
         key: show(op.key),
         f: history.functions[usize::from(op.function)].to_string(),
-        values: [op.argument, op.response].map(show),
+        argument: show(op.argument),
+        result: show(op.response),
         ..Op::default()
     }));
     for op in history.ops() {

@@ -3,41 +3,55 @@
 use checker::Verdict;
 use serde_json::json;
 
-use super::report::TestReport;
+use super::report::{ReportCase, TestReport};
 use crate::quote::escape_and_truncate_middle;
 
 /// The number of annotations of one kind that GitHub shows per step.
 const MAX_ANNOTATIONS: usize = 10;
+/// Maximum length of an annotation's title.
+const MAX_TITLE_CHARS: usize = 200;
+/// Maximum length of the note that starts an annotation.
+const MAX_NOTE_CHARS: usize = 1000;
 
 /// Neutralizes workflow commands in `text`, so that no line starts with `::` or contains `##[`. If
 /// `text` is JSON, its parsed value is unchanged.
 #[must_use]
 pub fn escape_workflow_commands(text: &str) -> String {
-    let marker = if text.starts_with(['{', '[']) {
-        "#\\u0023["
-    } else {
-        "## ["
-    };
-    let lines =
-        text.split_inclusive(['\n', '\r'])
-            .map(|line| match line.trim_start().starts_with("::") {
-                true => line.replacen("::", ": :", 1),
-                false => line.to_owned(),
-            });
-    lines.collect::<String>().replace("##[", marker)
+    let mut escaped = String::new();
+    for line in text.split_inclusive(['\n', '\r']) {
+        if line.trim_start().starts_with("::") {
+            escaped += &line.replacen("::", ": :", 1);
+        } else {
+            escaped += line;
+        }
+    }
+
+    let is_json = text.starts_with(['{', '[']);
+    let replacement = if is_json { "#\\u0023[" } else { "## [" };
+    escaped.replace("##[", replacement)
 }
 
 fn workflow_command(kind: &str, title: &str, message: &str) -> String {
-    let escape_data = |text: &str| {
-        text.replace('%', "%25")
-            .replace('\r', "%0D")
-            .replace('\n', "%0A")
-            .replace("##[", "## [")
-    };
-    let title = escape_data(&escape_and_truncate_middle(title, 200))
+    let title = escape_data(&escape_and_truncate_middle(title, MAX_TITLE_CHARS))
         .replace(':', "%3A")
         .replace(',', "%2C");
     format!("::{kind} title={title}::{}\n", escape_data(message))
+}
+
+/// Escapes text so that it stays within one workflow command.
+fn escape_data(text: &str) -> String {
+    text.replace('%', "%25")
+        .replace('\r', "%0D")
+        .replace('\n', "%0A")
+        .replace("##[", "## [")
+}
+
+/// Returns the note, the steps and the replay command of a case.
+fn annotation_message(case: &ReportCase) -> String {
+    let mut lines = vec![escape_and_truncate_middle(&case.note, MAX_NOTE_CHARS)];
+    lines.extend_from_slice(&case.steps);
+    lines.push(case.replay.clone());
+    lines.join("\n").trim_end().to_owned()
 }
 
 impl TestReport {
@@ -47,20 +61,10 @@ impl TestReport {
     pub fn to_annotations(&self) -> String {
         let mut text = String::new();
         for (kind, verdict) in [("error", Verdict::Invalid), ("warning", Verdict::Unknown)] {
-            for case in self
-                .cases
-                .iter()
-                .filter(|case| case.verdict == verdict)
-                .take(MAX_ANNOTATIONS)
-            {
-                let note = [escape_and_truncate_middle(&case.note, 1000)];
-                let lines = [&note[..], &case.steps].concat().join("\n");
-                let message = format!("{lines}\n{}", case.replay);
-                text += &workflow_command(
-                    kind,
-                    &format!("{}: {}", self.name, case.name),
-                    message.trim_end(),
-                );
+            let cases = self.cases.iter().filter(|case| case.verdict == verdict);
+            for case in cases.take(MAX_ANNOTATIONS) {
+                let title = format!("{}: {}", self.name, case.name);
+                text += &workflow_command(kind, &title, &annotation_message(case));
             }
         }
         text
@@ -69,12 +73,12 @@ impl TestReport {
     /// Renders the two notices from which GitHub Classroom reads the score.
     #[must_use]
     pub fn to_classroom(&self) -> String {
-        let [points, max_points] = self.points();
+        let points = self.points();
+        let max_points = self.max_points();
+        let summary = format!("Points {points}/{max_points}");
         let report = json!({"totalPoints": points, "maxPoints": max_points}).to_string();
-        workflow_command(
-            "notice",
-            "Autograding complete",
-            &format!("Points {points}/{max_points}"),
-        ) + &workflow_command("notice", "Autograding report", &report)
+
+        workflow_command("notice", "Autograding complete", &summary)
+            + &workflow_command("notice", "Autograding report", &report)
     }
 }

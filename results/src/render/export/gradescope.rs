@@ -12,11 +12,13 @@ use crate::document::{GradeDocument, ItemResult};
 /// autograder error instead of recording zero points.
 #[must_use]
 pub fn grade_to_gradescope(grade: &GradeDocument) -> String {
-    let is_unknown = |item: &ItemResult| item.verdict == Verdict::Unknown;
     if grade.score().is_none() {
         let visible = grade.without_hidden_items();
-        let reason = visible.items.iter().find(|item| is_unknown(item));
-        let reason = reason.map_or("the autograder could not finish", |item| &item.note);
+        let reason = visible
+            .items
+            .iter()
+            .find(|item| item.verdict == Verdict::Unknown)
+            .map_or("the autograder could not finish", |item| &item.note);
         let document = json!({
             "output": format!("Not graded: {reason}"),
             "output_format": "text",
@@ -38,13 +40,34 @@ fn split_by_visibility(item: &ItemResult) -> Vec<ItemResult> {
         visibility: Some(visibility.to_owned()),
         ..item.clone()
     };
-    let visible = item.without_hidden_items();
-    if let Some(visible) = &visible {
-        hidden.id += " (hidden items)";
-        hidden.points = item.points.saturating_sub(visible.points);
-        hidden.max_points = item.max_points.saturating_sub(visible.max_points);
-    }
-    visible.into_iter().chain([hidden]).collect()
+    let Some(visible) = item.without_hidden_items() else {
+        return vec![hidden];
+    };
+
+    hidden.id += " (hidden items)";
+    hidden.points = item.points.saturating_sub(visible.points);
+    hidden.max_points = item.max_points.saturating_sub(visible.max_points);
+    vec![visible, hidden]
+}
+
+/// Returns the entry of `tests` for a case. `number` counts from 1.
+fn test_entry(case: &ReportCase, number: usize) -> Value {
+    let output = format!(
+        "{}: {}\n\n{}",
+        case.verdict.label(),
+        case.note,
+        case.details
+    );
+    json!({
+        "name": case.name,
+        "number": number.to_string(),
+        "score": case.points,
+        "max_score": case.max_points,
+        "status": if case.verdict == Verdict::Valid { "passed" } else { "failed" },
+        "output": output.trim_end(),
+        "visibility": case.visibility.as_deref().unwrap_or("visible"),
+        "extra_data": {"verdict": case.verdict, "replay": case.replay},
+    })
 }
 
 impl TestReport {
@@ -52,32 +75,20 @@ impl TestReport {
     /// test appears only in that test's entry.
     #[must_use]
     pub fn to_gradescope(&self) -> String {
-        let test = |(case, number): (&ReportCase, u32)| {
-            let output = format!(
-                "{}: {}\n\n{}",
-                case.verdict.label(),
-                case.note,
-                case.details
-            );
-            json!({
-                "name": case.name,
-                "number": number.to_string(),
-                "score": case.points,
-                "max_score": case.max_points,
-                "status": if case.verdict == Verdict::Valid { "passed" } else { "failed" },
-                "output": output.trim_end(),
-                "visibility": case.visibility.as_deref().unwrap_or("visible"),
-                "extra_data": {"verdict": case.verdict, "replay": case.replay},
-            })
-        };
+        let tests: Value = self
+            .cases
+            .iter()
+            .enumerate()
+            .map(|(index, case)| test_entry(case, index + 1))
+            .collect();
         let time_s: f64 = self.cases.iter().map(|case| case.time_s).sum();
         let document = json!({
-            "score": self.points()[0],
+            "score": self.points(),
             "execution_time": time_s.ceil() as u64,
             "test_output_format": "text",
             "test_name_format": "text",
             "stdout_visibility": "hidden",
-            "tests": self.cases.iter().zip(1..).map(test).collect::<Value>(),
+            "tests": tests,
         });
         format!("{document:#}\n")
     }

@@ -101,27 +101,17 @@ fn check_text(check: &CheckResult, evidence: &Evidence) -> String {
 
 fn item_case(item: &ItemResult, grade: &GradeDocument) -> TestCase {
     let failed = item.runs.iter().find(|run| run.verdict != Verdict::Valid);
-    let mut text = format!("{}\n{}\n", item.note, item.details.join("\n"));
-    let mut kind = "mismatch";
-    if let Some(run) = failed {
-        let report = failure_report(run, STYLE);
-        text = format!(
-            "{}\n\n{report}\nseed {}\n{}\n",
-            item.note,
-            crate::seed::display(&run.seed),
-            run.replay
-        );
-        kind = first_anomaly_kind(run);
-    }
-    let status = status(item.verdict, &item.note, kind, &text);
+    let status = item_status(item, failed);
     let name = if item.title.is_empty() {
         &item.id
     } else {
         &item.title
     };
+
     let mut case = TestCase::new(name.as_str(), status);
     case.set_classname(format!("{}.{}", grade.suite, item.id));
     case.set_time(duration(item.time_s));
+
     if let Some(run) = failed.or(item.runs.first()) {
         case.add_property(("seed", run.seed.as_str()));
         case.add_property(("node_count", run.nodes.len().to_string().as_str()));
@@ -134,11 +124,24 @@ fn item_case(item: &ItemResult, grade: &GradeDocument) -> TestCase {
 }
 
 fn first_anomaly_kind(run: &VerdictDocument) -> &str {
-    let failed = run.failed_checks().into_iter();
-    let mut anomalies = failed.flat_map(|check| &check.anomalies);
-    anomalies
-        .next()
+    run.failed_checks()
+        .into_iter()
+        .find_map(|check| check.anomalies.first())
         .map_or("undecided", |anomaly| anomaly.kind.as_str())
+}
+
+/// Returns the status of an item, with the evidence of its failed run or else of its transcript.
+fn item_status(item: &ItemResult, failed_run: Option<&VerdictDocument>) -> TestCaseStatus {
+    let note = &item.note;
+    let Some(run) = failed_run else {
+        let text = format!("{note}\n{}\n", item.details.join("\n"));
+        return status(item.verdict, note, "mismatch", &text);
+    };
+
+    let report = failure_report(run, STYLE);
+    let seed = crate::seed::display(&run.seed);
+    let text = format!("{note}\n\n{report}\nseed {seed}\n{}\n", run.replay);
+    status(item.verdict, note, first_anomaly_kind(run), &text)
 }
 
 fn status(verdict: Verdict, message: &str, kind: &str, text: &str) -> TestCaseStatus {

@@ -6,7 +6,9 @@ use checker::report::CheckResult;
 use serde::Serialize;
 
 use crate::campaign::{CampaignDir, CampaignDocument, CellResult, Records};
-use crate::document::{ClassDocument, EvidenceMessage, GradeDocument, ItemResult, VerdictDocument};
+use crate::document::{
+    ClassDocument, EvidenceMessage, GradeDocument, ItemResult, Submission, VerdictDocument,
+};
 use crate::outcome::{CommandOutcome, ResultDocument};
 use crate::render::messages::explanation_steps;
 use crate::render::terminal::style::Style;
@@ -76,16 +78,11 @@ pub struct ReportCase {
 
 impl ReportCase {
     fn new(name: &str, verdict: Verdict, note: &str) -> Self {
-        let (name, note, points) = (
-            name.to_owned(),
-            note.to_owned(),
-            u32::from(verdict == Verdict::Valid),
-        );
         Self {
-            name,
+            name: name.to_owned(),
             verdict,
-            note,
-            points,
+            note: note.to_owned(),
+            points: if verdict == Verdict::Valid { 1 } else { 0 },
             max_points: 1,
             ..Self::default()
         }
@@ -99,37 +96,68 @@ impl ReportCase {
 
     /// Like `with_evidence`, but prefers the check that found an anomaly of the given kind.
     fn with_evidence_of(mut self, run: Option<&VerdictDocument>, kind: Option<&str>) -> Self {
-        let Some(run) = run.filter(|_| self.verdict != Verdict::Valid) else {
+        let Some(run) = run else {
             return self;
         };
-        let same_name = run
-            .failed_checks()
-            .into_iter()
-            .find(|check| check.name == self.name);
-        let has_kind = |check: &&CheckResult| {
-            check
-                .anomalies
-                .iter()
-                .any(|it| Some(it.kind.as_str()) == kind)
+        if self.verdict == Verdict::Valid {
+            return self;
+        }
+
+        self.replay = run.replay.clone();
+        let Some(check) = find_explaining_check(run, &self.name, kind) else {
+            return self;
         };
-        let same_name = same_name.or_else(|| run.checks.iter().find(has_kind));
-        if let Some(check) = same_name.or(VerdictDocument::primary_failure(&run.checks)) {
-            let first = check.anomalies.first();
-            self.steps = first.map_or_else(Vec::new, |anomaly| explanation_steps(&anomaly.steps));
-            let ids = first.map_or(&[][..], |anomaly| &anomaly.messages);
+
+        self.details = render_evidence(check, &run.evidence, STYLE);
+        if let Some(anomaly) = check.anomalies.first() {
+            self.steps = explanation_steps(&anomaly.steps);
             self.witness = run
                 .evidence
                 .messages
                 .iter()
-                .filter(|message| ids.contains(&message.id))
+                .filter(|message| anomaly.messages.contains(&message.id))
                 .cloned()
                 .collect();
-            self.details = render_evidence(check, &run.evidence, STYLE);
         }
-        Self {
-            replay: run.replay.clone(),
-            ..self
+        self
+    }
+
+    /// Returns the points earned, or `None` for a submission without a score.
+    pub(super) fn score(&self) -> Option<u32> {
+        if self.not_graded {
+            None
+        } else {
+            Some(self.points)
         }
+    }
+
+    /// Creates the case for a submission of a class.
+    fn from_submission(submission: &Submission) -> Self {
+        let grade = &submission.grade;
+        let case = Self {
+            points: grade.points,
+            max_points: grade.max_points,
+            time_s: grade.items.iter().map(|item| item.time_s).sum(),
+            parts: grade.items.iter().map(ItemResult::decided_points).collect(),
+            not_graded: grade.score().is_none(),
+            ..Self::new(&submission.name, grade.verdict, &submission.first_failure())
+        };
+        case.with_evidence(grade.items.iter().find_map(ItemResult::failed_run))
+    }
+
+    /// Creates the case for a cell of `campaign`, with only its name, verdict and note.
+    fn from_cell(result: &CellResult, campaign: &CampaignDocument) -> Self {
+        let name = format!("{}: {}", result.cell.program, result.cell.label());
+        if campaign.void {
+            return Self::new(&name, Verdict::Unknown, &campaign.summary);
+        }
+
+        let mut note = format!("{} of {} runs failed", result.invalid, result.runs);
+        let details = result.note();
+        if !details.is_empty() {
+            note += &format!(": {details}");
+        }
+        Self::new(&name, result.verdict, &note)
     }
 
     fn from_item(item: &ItemResult) -> Self {
@@ -147,6 +175,30 @@ impl ReportCase {
             ..Self::new(&item.id, item.verdict, note).with_evidence(item.failed_run())
         }
     }
+}
+
+/// Returns the failed check called `name`, or else the check that found an anomaly of `kind`, or
+/// else the primary failure.
+fn find_explaining_check<'a>(
+    run: &'a VerdictDocument,
+    name: &str,
+    kind: Option<&str>,
+) -> Option<&'a CheckResult> {
+    for check in run.failed_checks() {
+        if check.name == name {
+            return Some(check);
+        }
+    }
+    for check in &run.checks {
+        let has_kind = check
+            .anomalies
+            .iter()
+            .any(|anomaly| Some(anomaly.kind.as_str()) == kind);
+        if has_kind {
+            return Some(check);
+        }
+    }
+    VerdictDocument::primary_failure(&run.checks)
 }
 
 impl TestReport {
@@ -173,26 +225,27 @@ impl TestReport {
         report
     }
 
-    /// Returns the total points earned and the total maximum, in that order.
+    /// Returns the total points earned.
     #[must_use]
-    pub fn points(&self) -> [u64; 2] {
-        let sum = |field: fn(&ReportCase) -> u32| {
-            self.cases.iter().map(|case| u64::from(field(case))).sum()
-        };
-        [sum(|case| case.points), sum(|case| case.max_points)]
+    pub fn points(&self) -> u64 {
+        self.cases.iter().map(|case| u64::from(case.points)).sum()
     }
 
-    fn new(
-        name: &str,
-        verdict: Verdict,
-        summary: &str,
-        cases: impl Iterator<Item = ReportCase>,
-    ) -> Self {
+    /// Returns the total points that can be earned.
+    #[must_use]
+    pub fn max_points(&self) -> u64 {
+        self.cases
+            .iter()
+            .map(|case| u64::from(case.max_points))
+            .sum()
+    }
+
+    fn new(name: &str, verdict: Verdict, summary: &str, cases: Vec<ReportCase>) -> Self {
         Self {
             name: name.to_owned(),
             verdict,
             summary: summary.to_owned(),
-            cases: cases.collect(),
+            cases,
             item_ids: None,
         }
     }
@@ -202,7 +255,7 @@ impl TestReport {
             time_s: run.stats.wall_s / run.checks.len() as f64,
             ..ReportCase::new(&check.name, check.verdict, &check.summary).with_evidence(Some(run))
         });
-        Self::new(&run.workload, run.verdict, &run.summary, cases)
+        Self::new(&run.workload, run.verdict, &run.summary, cases.collect())
     }
 
     /// Converts a grade to a report with one case per item.
@@ -213,92 +266,56 @@ impl TestReport {
             &grade.suite,
             grade.verdict,
             &summary,
-            grade.items.iter().map(ReportCase::from_item),
+            grade.items.iter().map(ReportCase::from_item).collect(),
         )
     }
 
     fn from_class(class: &ClassDocument) -> Self {
-        let cases = class.submissions.iter().map(|submission| ReportCase {
-            points: submission.grade.points,
-            max_points: submission.grade.max_points,
-            time_s: submission.grade.items.iter().map(|item| item.time_s).sum(),
-            parts: submission
-                .grade
-                .items
-                .iter()
-                .map(|item| (item.verdict != Verdict::Unknown).then_some(item.points))
-                .collect(),
-            not_graded: submission.grade.score().is_none(),
-            ..ReportCase::new(
-                &submission.name,
-                submission.grade.verdict,
-                &submission.first_failure(),
-            )
-            .with_evidence(
-                submission
-                    .grade
-                    .items
-                    .iter()
-                    .find_map(ItemResult::failed_run),
-            )
-        });
-        let ids = Some(class.item_ids().map(str::to_owned).collect());
+        let cases = class
+            .submissions
+            .iter()
+            .map(ReportCase::from_submission)
+            .collect();
         Self {
-            item_ids: ids,
+            item_ids: Some(class.item_ids().map(str::to_owned).collect()),
             ..Self::new(&class.suite, class.verdict(), &class.summary(), cases)
         }
     }
 
     fn from_campaign(campaign: &CampaignDocument, records: &Records, dir: CampaignDir<'_>) -> Self {
-        let (mut opened, mut numbered) = (0, records.manifest.cells.iter().enumerate());
-        let case = |result: &CellResult| {
-            let first = result.failures.first();
-            opened += usize::from(first.is_some());
-            let path = first.map(|first| dir.run_path(&first.id));
-            let run = first
-                .filter(|_| opened <= MAX_LOADED_RUNS)
-                .and_then(|first| dir.read_verdict(&first.id).ok());
-            let runs = numbered
-                .find(|(_, cell)| **cell == result.cell)
-                .map(|(number, _)| records.cell_runs(number));
-            let mut note = format!("{} of {} runs failed", result.invalid, result.runs);
-            let details = result.note();
-            if !details.is_empty() {
-                note = format!("{note}: {details}");
+        let mut summary = campaign.summary.clone();
+        if let Some(changes) = dir.read_changes() {
+            summary += &format!(" {}", changes.summary());
+        }
+
+        // The results are in the order of the manifest, so each search continues the previous one.
+        let mut planned_cells = records.manifest.cells.iter().enumerate();
+        let mut loaded_runs = 0;
+        let mut cases = Vec::new();
+        for result in &campaign.cells {
+            let mut case = ReportCase::from_cell(result, campaign);
+            case.flaky = result.flaky > 0;
+
+            if let Some(failure) = result.failures.first() {
+                if loaded_runs < MAX_LOADED_RUNS {
+                    loaded_runs += 1;
+                    let run = dir.read_verdict(&failure.id).ok();
+                    case = case.with_evidence_of(run.as_ref(), Some(&failure.cause));
+                }
+                case.replay = replay_command(&dir.run_path(&failure.id));
             }
-            let verdict = if campaign.void {
-                Verdict::Unknown
-            } else {
-                result.verdict
-            };
-            let note = if campaign.void {
-                &campaign.summary
-            } else {
-                &note
-            };
-            ReportCase {
-                flaky: result.flaky > 0,
-                time_s: runs
-                    .into_iter()
-                    .flatten()
-                    .map(|run| run.wall_ms as f64)
-                    .fold(0.0, |total, ms| total + ms)
-                    / 1e3,
-                replay: path.as_deref().map(replay_command).unwrap_or_default(),
-                ..ReportCase::new(
-                    &format!("{}: {}", result.cell.program, result.cell.label()),
-                    verdict,
-                    note,
-                )
-                .with_evidence_of(run.as_ref(), first.map(|it| &*it.cause))
+
+            let planned = planned_cells.find(|(_, cell)| **cell == result.cell);
+            if let Some((index, _)) = planned {
+                let mut wall_ms = 0.0;
+                for run in records.cell_runs(index) {
+                    wall_ms += run.wall_ms as f64;
+                }
+                case.time_s = wall_ms / 1e3;
             }
-        };
-        let changes = dir.read_changes().map(|it| format!(" {}", it.summary()));
-        Self::new(
-            &campaign.name,
-            campaign.verdict,
-            &(campaign.summary.clone() + &changes.unwrap_or_default()),
-            campaign.cells.iter().map(case),
-        )
+            cases.push(case);
+        }
+
+        Self::new(&campaign.name, campaign.verdict, &summary, cases)
     }
 }

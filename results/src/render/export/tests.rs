@@ -17,7 +17,11 @@ fn hostile_report(count: usize) -> TestReport {
         .find(|case| !case.witness.is_empty())
         .expect("a case has evidence")
         .clone();
-    [case.name, case.note, case.details, case.witness[0].body] = [HOSTILE; 4].map(String::from);
+    case.name = HOSTILE.to_owned();
+    case.note = HOSTILE.to_owned();
+    case.details = HOSTILE.to_owned();
+    case.witness[0].body = HOSTILE.to_owned();
+
     report.cases = vec![case; count];
     report
 }
@@ -36,15 +40,27 @@ fn gradescope_report_has_scores_and_visibility() {
         dir: "".into(),
         document: ResultDocument::Grade(grade.clone()),
     });
-    let test = json!({"additionalProperties": false, "required": ["score", "max_score"], "properties": {
-        "score": {"type": "number"}, "max_score": {"type": "number"}, "status": {"enum": ["passed", "failed"]},
-        "name": {"type": "string"}, "number": {"type": "string"}, "output": {"type": "string"}, "extra_data": {},
-        "visibility": {"enum": ["hidden", "after_due_date", "after_published", "visible"]},
-    }});
+
+    let test = json!({
+        "additionalProperties": false,
+        "required": ["score", "max_score"],
+        "properties": {
+            "score": {"type": "number"},
+            "max_score": {"type": "number"},
+            "status": {"enum": ["passed", "failed"]},
+            "name": {"type": "string"},
+            "number": {"type": "string"},
+            "output": {"type": "string"},
+            "extra_data": {},
+            "visibility": {"enum": ["hidden", "after_due_date", "after_published", "visible"]},
+        },
+    });
     let schema = json!({"properties": {"tests": {"items": test}, "output": false}});
+
     let document = assert_valid(&report.to_gradescope(), &schema);
     assert_eq!(document["score"], grade.points);
     assert_eq!(document["tests"][0]["visibility"], "after_due_date");
+
     let points = format!(
         r#"{{"maxPoints":{},"totalPoints":{}}}"#,
         grade.max_points, grade.points
@@ -82,12 +98,13 @@ fn program_output_cannot_inject_workflow_commands() {
         .trim_start_matches("::error title=")
         .split_once("::")
         .expect("the line is a workflow command");
-    assert!(title.ends_with("%250A") && !title.contains([':', ',']) && message.starts_with("=1"));
+    assert!(title.ends_with("%250A"));
+    assert!(!title.contains([':', ',']));
+    assert!(message.starts_with("=1"));
+
     let escaped = escape_workflow_commands(HOSTILE);
-    assert!(
-        !escaped.contains("##[") && !escaped.contains("  ::"),
-        "{escaped}"
-    );
+    assert!(!escaped.contains("##["), "{escaped}");
+    assert!(!escaped.contains("  ::"), "{escaped}");
     let json = escape_workflow_commands(&json!([HOSTILE]).to_string());
     assert!(!json.contains("##["));
     assert_eq!(
@@ -98,11 +115,14 @@ fn program_output_cannot_inject_workflow_commands() {
 
 #[test]
 fn csv_escapes_hostile_text() {
-    let rows: Result<Vec<_>, _> = csv::Reader::from_reader(&hostile_report(2).to_csv()[..])
+    let csv = hostile_report(2).to_csv();
+    let rows = csv::Reader::from_reader(&csv[..])
         .records()
-        .collect();
-    let rows = rows.expect("all rows have the same length");
-    assert!(rows.len() == 2 && rows[0][0].starts_with("'=1,\"x\""));
+        .collect::<Result<Vec<_>, _>>()
+        .expect("all rows have the same length");
+
+    assert_eq!(rows.len(), 2);
+    assert!(rows[0][0].starts_with("'=1,\"x\""));
 }
 
 /// The submissions in an edited class file may have different numbers of items.
@@ -126,10 +146,9 @@ fn markdown_is_escaped_and_size_limited() {
         .lines()
         .filter(|line| !line.starts_with("    "))
         .collect();
-    assert!(
-        markup.matches("```").count() == 2 && !markup.contains("<img>"),
-        "{text}"
-    );
+    assert_eq!(markup.matches("```").count(), 2, "{text}");
+    assert!(!markup.contains("<img>"), "{text}");
+
     insta::assert_snapshot!(
         TestReport::from_outcome(&CommandOutcome::from_run(&fixtures::invalid_verdict()))
             .to_markdown(usize::MAX)

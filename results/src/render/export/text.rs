@@ -20,44 +20,35 @@ impl TestReport {
             .comment(Some(b';'))
             .flexible(true)
             .from_writer(Vec::new());
-        let mut write = |first: [&str; 4], rest: Vec<String>| {
-            let cells = first.into_iter().chain(rest.iter().map(String::as_str));
-            let cells = cells.enumerate().map(|(column, cell)| match column {
-                0 => escape_formula(cell),
-                // A spreadsheet that splits at semicolons honors only quotes that start a line.
-                _ => Vec::from_iter(cell.split(';').map(escape_formula)).join(";"),
-            });
-            writer
-                .write_record(cells)
-                .expect("writing to memory cannot fail");
-        };
+
+        write_csv_row(&mut writer, &self.csv_header());
+        for case in &self.cases {
+            let mut row = vec![
+                case.name.clone(),
+                format_points(case.score()),
+                case.max_points.to_string(),
+                case.verdict.as_str().to_owned(),
+            ];
+            row.extend(case.parts.iter().copied().map(format_points));
+            row.push(case.note.clone());
+            write_csv_row(&mut writer, &row);
+        }
+        writer.into_inner().expect("writing to memory cannot fail")
+    }
+
+    /// Returns the titles of the CSV columns.
+    fn csv_header(&self) -> Vec<String> {
         let name = if self.item_ids.is_some() {
             "submission"
         } else {
             "name"
         };
-        write(
-            [name, "points", "max_points", "verdict"],
-            [
-                self.item_ids.clone().unwrap_or_default(),
-                vec!["note".to_owned()],
-            ]
-            .concat(),
-        );
-        for case in &self.cases {
-            let parts = case.parts.iter().map(|points| format_points(*points));
-            let rest = parts.chain([case.note.clone()]).collect();
-            write(
-                [
-                    &case.name,
-                    &format_points((!case.not_graded).then_some(case.points)),
-                    &case.max_points.to_string(),
-                    case.verdict.as_str(),
-                ],
-                rest,
-            );
+        let mut header = Vec::from([name, "points", "max_points", "verdict"].map(String::from));
+        if let Some(ids) = &self.item_ids {
+            header.extend_from_slice(ids);
         }
-        writer.into_inner().expect("writing to memory cannot fail")
+        header.push("note".to_owned());
+        header
     }
 
     /// Renders a Markdown table of the cases, followed by the first failures with sequence
@@ -65,38 +56,28 @@ impl TestReport {
     #[must_use]
     pub fn to_markdown(&self, max_bytes: usize) -> String {
         const TRUNCATION_NOTICE: &str = "\nOutput truncated.\n\n";
-        let (name, summary) = (escape_markdown(&self.name), escape_markdown(&self.summary));
-        let head = format!(
-            "## {name}: {}\n\n{summary}\n\n| name | result | points | note |\n|---|---|--:|---|\n",
-            self.verdict.label()
+        let fits = |bytes: usize| bytes + TRUNCATION_NOTICE.len() <= max_bytes;
+
+        let mut text = format!(
+            "## {}: {}\n\n{}\n\n| name | result | points | note |\n|---|---|--:|---|\n",
+            escape_markdown(&self.name),
+            self.verdict.label(),
+            escape_markdown(&self.summary)
         );
-        let rows = self.cases.iter().map(|case| {
-            let (verdict, max_points) = (case.verdict, case.max_points);
-            let points = format_points((!case.not_graded).then_some(case.points));
-            format!(
-                "| {} | {} | {points} / {max_points} | {} |\n",
-                escape_markdown(&case.name),
-                verdict.label(),
-                escape_markdown(&case.note)
-            )
-        });
+        if !fits(text.len()) {
+            return String::new();
+        }
+
+        let rows = self.cases.iter().map(markdown_row);
         let failures = self
             .cases
             .iter()
             .filter(|case| !case.details.is_empty())
-            .take(MAX_DETAILED_FAILURES);
-        let mut text = String::new();
-        for part in [head]
-            .into_iter()
-            .chain(rows)
-            .chain(failures.map(failure_section))
-        {
-            if text.len() + part.len() + TRUNCATION_NOTICE.len() > max_bytes {
-                return if text.is_empty() {
-                    text
-                } else {
-                    text + TRUNCATION_NOTICE
-                };
+            .take(MAX_DETAILED_FAILURES)
+            .map(failure_section);
+        for part in rows.chain(failures) {
+            if !fits(text.len() + part.len()) {
+                return text + TRUNCATION_NOTICE;
             }
             text += &part;
         }
@@ -110,23 +91,53 @@ fn format_points(points: Option<u32>) -> String {
 
 /// Prevents CSV injection: spreadsheets evaluate a cell that starts like a formula.
 fn escape_formula(cell: &str) -> String {
-    match cell
+    let is_formula = cell
         .trim_start_matches([' ', '\t', '"'])
-        .starts_with(['=', '+', '-', '@'])
-    {
-        true => format!("'{}", escape_control(cell)),
-        false => escape_control(cell).into_owned(),
+        .starts_with(['=', '+', '-', '@']);
+    if is_formula {
+        format!("'{}", escape_control(cell))
+    } else {
+        escape_control(cell).into_owned()
     }
+}
+
+/// Writes a row whose cells cannot be taken for formulas.
+fn write_csv_row(writer: &mut csv::Writer<Vec<u8>>, cells: &[String]) {
+    let mut escaped = vec![escape_formula(&cells[0])];
+    // A spreadsheet that splits at semicolons honors only quotes that start a line.
+    for cell in &cells[1..] {
+        let parts: Vec<String> = cell.split(';').map(escape_formula).collect();
+        escaped.push(parts.join(";"));
+    }
+    writer
+        .write_record(escaped)
+        .expect("writing to memory cannot fail");
 }
 
 /// Truncates `text` to a single line and escapes Markdown syntax.
 fn escape_markdown(text: &str) -> String {
+    const MAX_CHARS: usize = 400;
+
     let mut line = String::new();
-    for c in escape_and_truncate_middle(text, 400).chars() {
-        line.extend("\\`*_[]<>|~&#$@!".contains(c).then_some('\\'));
-        line.push(c);
+    for character in escape_and_truncate_middle(text, MAX_CHARS).chars() {
+        if "\\`*_[]<>|~&#$@!".contains(character) {
+            line.push('\\');
+        }
+        line.push(character);
     }
     line
+}
+
+/// Renders the row of a case in the Markdown table.
+fn markdown_row(case: &ReportCase) -> String {
+    format!(
+        "| {} | {} | {} / {} | {} |\n",
+        escape_markdown(&case.name),
+        case.verdict.label(),
+        format_points(case.score()),
+        case.max_points,
+        escape_markdown(&case.note)
+    )
 }
 
 fn failure_section(case: &ReportCase) -> String {
@@ -143,43 +154,54 @@ fn failure_section(case: &ReportCase) -> String {
     )
 }
 
-/// Renders messages as a Mermaid sequence diagram. Characters other than ASCII letters, digits and
-/// spaces become numeric entities.
+/// Renders the last messages of `witness` as a Mermaid sequence diagram.
 fn sequence_diagram(witness: &[EvidenceMessage]) -> String {
-    let escape = |text: &str| -> String {
-        let escape_char = |c: char| {
-            if c.is_ascii_alphanumeric() || c == ' ' {
-                c.to_string()
-            } else {
-                format!("#{};", u32::from(c))
-            }
-        };
-        escape_and_truncate_middle(text, 70)
-            .chars()
-            .map(escape_char)
-            .collect()
-    };
-    let (mut names, mut head, mut arrows) = (Vec::new(), String::new(), String::new());
-    for message in &witness[witness.len().saturating_sub(MAX_DIAGRAM_MESSAGES)..] {
-        let [src, dest] = [&message.src, &message.dest].map(|name| {
-            names
-                .iter()
-                .position(|known| *known == name)
-                .unwrap_or_else(|| {
-                    head += &format!("  participant p{} as {}\n", names.len(), escape(name));
-                    names.push(name);
-                    names.len() - 1
-                })
-        });
-        let arrow = if message.steps.iter().any(|step| step.event == "drop") {
-            "--x"
+    if witness.is_empty() {
+        return String::new();
+    }
+
+    let skipped = witness.len().saturating_sub(MAX_DIAGRAM_MESSAGES);
+    let mut participants = Vec::new();
+    let mut arrows = String::new();
+    for message in &witness[skipped..] {
+        let src = intern(&mut participants, &message.src);
+        let dest = intern(&mut participants, &message.dest);
+        let is_dropped = message.steps.iter().any(|step| step.event == "drop");
+        let arrow = if is_dropped { "--x" } else { "->>" };
+        arrows += &format!(
+            "  p{src}{arrow}p{dest}: {}\n",
+            escape_mermaid(&message.body)
+        );
+    }
+
+    let mut declarations = String::new();
+    for (index, name) in participants.iter().enumerate() {
+        declarations += &format!("  participant p{index} as {}\n", escape_mermaid(name));
+    }
+    format!("```mermaid\nsequenceDiagram\n{declarations}{arrows}```\n\n")
+}
+
+/// Returns the index of `name` in `names`, after adding it if it is new.
+fn intern<'a>(names: &mut Vec<&'a str>, name: &'a str) -> usize {
+    if let Some(index) = names.iter().position(|known| *known == name) {
+        return index;
+    }
+    names.push(name);
+    names.len() - 1
+}
+
+/// Truncates a label. Characters other than ASCII letters, digits and spaces become numeric
+/// entities.
+fn escape_mermaid(text: &str) -> String {
+    const MAX_CHARS: usize = 70;
+
+    let mut label = String::new();
+    for character in escape_and_truncate_middle(text, MAX_CHARS).chars() {
+        if character.is_ascii_alphanumeric() || character == ' ' {
+            label.push(character);
         } else {
-            "->>"
-        };
-        arrows += &format!("  p{src}{arrow}p{dest}: {}\n", escape(&message.body));
+            label += &format!("#{};", u32::from(character));
+        }
     }
-    match witness {
-        [] => String::new(),
-        _ => format!("```mermaid\nsequenceDiagram\n{head}{arrows}```\n\n"),
-    }
+    label
 }

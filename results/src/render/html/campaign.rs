@@ -8,7 +8,9 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 use maud::{Markup, html};
 
-use super::layout::{LinkBase, badge, encode, headline, page, render_code_spans, tiles};
+use super::layout::{
+    LinkBase, badge, encode, headline, page, render_code_spans, split_first_sentence,
+};
 use super::table::{Cell, table_script, titled_table};
 use crate::campaign::{
     CampaignDocument, Category, CellResult, ChangeStatus, Changes, RUNS_DIR, Records,
@@ -26,63 +28,75 @@ pub fn campaign_page(
     changes: Option<&Changes>,
     links: &LinkBase,
 ) -> String {
-    let programs: BTreeSet<&String> = campaign.cells.iter().map(|one| &one.cell.program).collect();
+    let mut programs = BTreeSet::new();
+    for result in &campaign.cells {
+        programs.insert(result.cell.program.as_str());
+    }
     let about = [
         campaign.name.clone(),
         records.manifest.origin.to_string(),
         pluralize(programs.len(), "program"),
     ];
-    let sum = |count: fn(&CellResult) -> usize| campaign.cells.iter().map(count).sum::<usize>();
-    let (failed, unknown) = (sum(|it| it.invalid), sum(|it| it.unknown + it.untested));
-    let figures = [
-        (
-            (sum(|it| it.runs) - failed - unknown).to_string(),
-            "passed",
-            "valid",
-        ),
-        (
-            failed.to_string(),
-            "failed",
-            if failed > 0 { "invalid" } else { "soft" },
-        ),
-        (
-            unknown.to_string(),
-            "inconclusive",
-            if unknown > 0 { "unknown" } else { "soft" },
-        ),
-        (sum(|it| it.flaky).to_string(), "flaky", "soft"),
-    ];
-    let controls = campaign.controls.iter().map(|control| {
-        vec![
-            Cell::new(&control.program),
-            Cell::new(&control.workload),
-            Cell::new(if control.must_fail { "FAIL" } else { "PASS" }),
-            Cell::new(
-                control
-                    .behaves
-                    .map_or("undecided", |did| if did { "yes" } else { "no" }),
-            ),
-        ]
-    });
-    let (headline, rest) = headline(&about, campaign.verdict, &campaign.summary);
+    let (_, notice) = split_first_sentence(&campaign.summary);
+
     let body = html! {
         div.text {
-            (headline)
-            @if !rest.is_empty() { p.notice { (render_code_spans(rest)) } }
-            (tiles(&figures))
+            (headline(&about, campaign.verdict, &campaign.summary))
+            @if !notice.is_empty() { p.notice { (render_code_spans(notice)) } }
+            (run_count_tiles(&campaign.cells))
             (anomaly_table(campaign, links))
             @if let Some(changes) = changes { (changes_section(changes)) }
             (cell_table(campaign, links))
             (fault_matrix(records))
-            (flaky_and_slow_tables(campaign, records))
-            (titled_table("Self-checks", &["program", "workload", "expected", "as expected"], controls))
+            (flaky_cells_table(campaign))
+            (slowest_runs_table(records))
+            (control_table(campaign))
         }
         (table_script())
     };
-    page(
-        &format!("{}: {}", campaign.verdict.label(), campaign.name),
-        &body,
-    )
+    let title = format!("{}: {}", campaign.verdict.label(), campaign.name);
+    page(&title, &body)
+}
+
+/// Renders the number of runs with each outcome, as a row of large numbers.
+fn run_count_tiles(cells: &[CellResult]) -> Markup {
+    let runs: usize = cells.iter().map(|cell| cell.runs).sum();
+    let failed: usize = cells.iter().map(|cell| cell.invalid).sum();
+    let unknown: usize = cells.iter().map(|cell| cell.unknown + cell.untested).sum();
+    let flaky: usize = cells.iter().map(|cell| cell.flaky).sum();
+
+    let failed_class = if failed > 0 { "invalid" } else { "soft" };
+    let unknown_class = if unknown > 0 { "unknown" } else { "soft" };
+    html! {
+        div.tiles {
+            div { b.valid { (runs - failed - unknown) } "passed" }
+            div { b class=(failed_class) { (failed) } "failed" }
+            div { b class=(unknown_class) { (unknown) } "inconclusive" }
+            div { b.soft { (flaky) } "flaky" }
+        }
+    }
+}
+
+/// Renders the result of each self-check.
+fn control_table(campaign: &CampaignDocument) -> Markup {
+    let mut rows = Vec::new();
+    for control in &campaign.controls {
+        let expected = if control.must_fail { "FAIL" } else { "PASS" };
+        let as_expected = match control.behaves {
+            Some(true) => "yes",
+            Some(false) => "no",
+            None => "undecided",
+        };
+        rows.push(vec![
+            Cell::new(&control.program),
+            Cell::new(&control.workload),
+            Cell::new(expected),
+            Cell::new(as_expected),
+        ]);
+    }
+
+    let head = ["program", "workload", "expected", "as expected"];
+    titled_table("Self-checks", &head, &rows)
 }
 
 /// Returns the URL that opens the run `id` at its first anomaly of the given kind.
@@ -95,49 +109,56 @@ fn anomaly_url(links: &LinkBase, id: &str, kind: &str) -> String {
 }
 
 fn anomaly_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
-    let rows = campaign.anomalies.iter().map(|anomaly| {
-        let (example, category) = (&anomaly.example, anomaly.category);
-        let class = if category == Category::Safety { "invalid" } else { "unknown" };
+    let mut rows = Vec::new();
+    for anomaly in &campaign.anomalies {
+        let class = if anomaly.category == Category::Safety {
+            "invalid"
+        } else {
+            "unknown"
+        };
+        let category = html! { span class=(class) { (anomaly.category.label()) } };
+
+        let example = &anomaly.example;
         let description = html! {
             a href=(anomaly_url(links, &example.id, &anomaly.kind)) {
-                (example.program) ", " (example.workload) ", seed " (crate::seed::display(&example.seed))
+                (example.program) ", " (example.workload)
+                ", seed " (crate::seed::display(&example.seed))
             }
             div.soft { (render_code_spans(&example.summary)) }
             @if let Some(note) = anomaly.common_faults_note() { div.soft { (note) } }
         };
-        vec![
-            Cell::number(&anomaly.kind, 0),
-            Cell::number(html! { span class=(class) { (category.label()) } }, category as u8),
+
+        rows.push(vec![
+            Cell::unbroken(&anomaly.kind),
+            Cell::number(category, anomaly.category as u8),
             Cell::number(anomaly.runs, anomaly.runs),
             Cell::wide(description),
-        ]
-    });
-    titled_table(
-        "Anomalies",
-        &["anomaly", "category", "runs", "example"],
-        rows,
-    )
+        ]);
+    }
+
+    let head = ["anomaly", "category", "runs", "example"];
+    titled_table("Anomalies", &head, &rows)
 }
 
 fn changes_section(changes: &Changes) -> Markup {
-    let rows = changes.changes.iter().map(|change| {
+    let mut rows = Vec::new();
+    for change in &changes.changes {
         let class = match change.status {
             ChangeStatus::New => "invalid",
             ChangeStatus::Fixed => "valid",
             ChangeStatus::StillFailing | ChangeStatus::NotTested => "unknown",
         };
-        vec![
-            Cell::number(
-                html! { span class=(class) { (change.status.label()) } },
-                change.status as u8,
-            ),
+        let status = html! { span class=(class) { (change.status.label()) } };
+        rows.push(vec![
+            Cell::number(status, change.status as u8),
             Cell::new(&change.kind),
             Cell::new(&change.program),
             Cell::new(&change.workload),
             Cell::number(change.runs_before, change.runs_before),
             Cell::number(change.runs_now, change.runs_now),
-        ]
-    });
+        ]);
+    }
+
     let head = [
         "change",
         "anomaly",
@@ -146,97 +167,141 @@ fn changes_section(changes: &Changes) -> Markup {
         "runs before",
         "runs now",
     ];
-    html! { (titled_table("Changes", &head, rows)) p.soft { (changes.summary()) } }
+    html! {
+        (titled_table("Changes", &head, &rows))
+        p.soft { (changes.summary()) }
+    }
 }
 
 fn cell_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
-    let rows = campaign.cells.iter().map(|one| {
+    let mut rows = Vec::new();
+    for result in &campaign.cells {
+        let needs_note = result.flaky > 0 || result.untested > 0 || !result.not_done.is_empty();
         let examples = html! {
-            @for it in &one.failures {
-                a href=(anomaly_url(links, &it.id, &it.cause)) { (it.runs) " " (it.cause) } " "
+            @for failure in &result.failures {
+                @let url = anomaly_url(links, &failure.id, &failure.cause);
+                a href=(url) { (failure.runs) " " (failure.cause) } " "
             }
-            @if one.flaky + one.untested > 0 || !one.not_done.is_empty() {
-                div.soft { (one.note()) }
-            }
+            @if needs_note { div.soft { (result.note()) } }
         };
-        vec![
-            Cell::new(&one.cell.program),
-            Cell::new(one.cell.label()),
-            Cell::number(badge(one.verdict), one.verdict as u8),
-            Cell::number(format!("{} / {}", one.invalid, one.runs), one.invalid),
+        let failed = format!("{} / {}", result.invalid, result.runs);
+        rows.push(vec![
+            Cell::new(&result.cell.program),
+            Cell::new(result.cell.label()),
+            Cell::number(badge(result.verdict), result.verdict as u8),
+            Cell::number(failed, result.invalid),
             Cell::wide(examples),
-        ]
-    });
-    titled_table(
-        "Programs",
-        &["program", "workload", "result", "failed", "anomalies"],
-        rows,
-    )
+        ]);
+    }
+
+    let head = ["program", "workload", "result", "failed", "anomalies"];
+    titled_table("Programs", &head, &rows)
+}
+
+/// The share of some runs that failed.
+#[derive(Default)]
+struct FailureRate {
+    failed: u32,
+    total: u32,
+}
+
+impl FailureRate {
+    fn add(&mut self, verdict: Verdict) {
+        self.total += 1;
+        if verdict == Verdict::Invalid {
+            self.failed += 1;
+        }
+    }
+
+    fn render(&self) -> Markup {
+        let percent = (100 * self.failed).div_ceil(self.total);
+        html! {
+            span.rate style={ "--rate:" (percent) } {
+                b { (percent) "%" } " " (self.failed) "/" (self.total)
+            }
+        }
+    }
 }
 
 /// Renders a table of failure rates by workload and enabled fault.
 fn fault_matrix(records: &Records) -> Markup {
-    let mut counts: BTreeMap<&str, BTreeMap<&str, [u32; 2]>> = BTreeMap::new();
+    // This key sorts before the name of every fault.
+    const NO_FAULT: &str = "";
+
+    let mut by_workload: BTreeMap<&str, BTreeMap<&str, FailureRate>> = BTreeMap::new();
     for (cell, run) in records.non_control_runs() {
-        let row = counts.entry(&cell.workload).or_default();
-        for fault in run
-            .faults
-            .iter()
-            .map(String::as_str)
-            .chain(run.faults.is_empty().then_some(""))
-        {
-            let [failed, all] = row.entry(fault).or_default();
-            (*failed, *all) = (
-                *failed + u32::from(run.verdict == Verdict::Invalid),
-                *all + 1,
-            );
+        let rates = by_workload.entry(&cell.workload).or_default();
+        if run.faults.is_empty() {
+            rates.entry(NO_FAULT).or_default().add(run.verdict);
+        }
+        for fault in &run.faults {
+            rates.entry(fault).or_default().add(run.verdict);
         }
     }
-    let faults: BTreeSet<&str> = counts.values().flat_map(BTreeMap::keys).copied().collect();
-    let names = faults
-        .iter()
-        .map(|fault| if fault.is_empty() { "no fault" } else { fault });
-    let head: Vec<&str> = ["workload"].into_iter().chain(names).collect();
-    let rows = counts.iter().map(|(workload, row)| {
-        let rates = faults.iter().map(|fault| match row.get(fault) {
-            Some([failed, all]) => {
-                let percent = (100 * failed).div_ceil(*all);
-                let rate = html! {
-                    span.rate style={ "--rate:" (percent) } { b { (percent) "%" } " " (failed) "/" (all) }
-                };
-                Cell::new(rate)
-            }
-            None => Cell::new(html! { span.soft { "not run" } }),
-        });
-        [Cell::new(workload)].into_iter().chain(rates).collect()
-    });
-    titled_table("Failure rate by fault", &head, rows)
+
+    let mut faults: BTreeSet<&str> = BTreeSet::new();
+    for rates in by_workload.values() {
+        faults.extend(rates.keys());
+    }
+    let mut head = vec!["workload"];
+    for &fault in &faults {
+        head.push(if fault == NO_FAULT { "no fault" } else { fault });
+    }
+
+    let mut rows = Vec::new();
+    for (workload, rates) in &by_workload {
+        let mut row = vec![Cell::new(workload)];
+        for fault in &faults {
+            let content = match rates.get(fault) {
+                Some(rate) => rate.render(),
+                None => html! { span.soft { "not run" } },
+            };
+            row.push(Cell::new(content));
+        }
+        rows.push(row);
+    }
+    titled_table("Failure rate by fault", &head, &rows)
 }
 
-fn flaky_and_slow_tables(campaign: &CampaignDocument, records: &Records) -> Markup {
-    let mut flaky: Vec<&CellResult> = campaign.cells.iter().filter(|one| one.flaky > 0).collect();
-    flaky.sort_by_key(|one| Reverse(1000 * one.flaky / one.runs));
-    let flaky = flaky.iter().take(MAX_RANKED_ROWS).map(|one| {
-        let count = Cell::number(format!("{} of {}", one.flaky, one.invalid), one.flaky);
-        vec![
-            Cell::new(&one.cell.program),
-            Cell::new(one.cell.label()),
-            count,
-        ]
-    });
-    let mut slow: Vec<_> = records.non_control_runs().collect();
-    slow.sort_by_key(|(_, run)| Reverse(run.wall_ms));
-    let slow = slow.iter().take(MAX_RANKED_ROWS).map(|(cell, run)| {
-        vec![
+/// Renders the cells with the largest share of flaky runs.
+fn flaky_cells_table(campaign: &CampaignDocument) -> Markup {
+    let mut results: Vec<&CellResult> = campaign
+        .cells
+        .iter()
+        .filter(|result| result.flaky > 0)
+        .collect();
+    results.sort_by_key(|result| Reverse(1000 * result.flaky / result.runs));
+
+    let mut rows = Vec::new();
+    for result in results.iter().take(MAX_RANKED_ROWS) {
+        let share = format!("{} of {}", result.flaky, result.invalid);
+        rows.push(vec![
+            Cell::new(&result.cell.program),
+            Cell::new(result.cell.label()),
+            Cell::number(share, result.flaky),
+        ]);
+    }
+
+    let head = ["program", "workload", "not reproduced on retry"];
+    titled_table("Flaky failures", &head, &rows)
+}
+
+/// Renders the runs that took the most wall-clock time.
+fn slowest_runs_table(records: &Records) -> Markup {
+    let mut runs: Vec<_> = records.non_control_runs().collect();
+    runs.sort_by_key(|(_, run)| Reverse(run.wall_ms));
+
+    let mut rows = Vec::new();
+    for (cell, run) in runs.iter().take(MAX_RANKED_ROWS) {
+        rows.push(vec![
             Cell::new(&cell.program),
             Cell::new(cell.label()),
             Cell::new(crate::seed::display(&run.seed)),
             Cell::new(run.faults.join(", ")),
             Cell::number(format!("{} ms", run.wall_ms), run.wall_ms),
-        ]
-    });
-    html! {
-        (titled_table("Flaky failures", &["program", "workload", "not reproduced on retry"], flaky))
-        (titled_table("Slowest runs", &["program", "workload", "seed", "faults", "time"], slow))
+        ]);
     }
+
+    let head = ["program", "workload", "seed", "faults", "time"];
+    titled_table("Slowest runs", &head, &rows)
 }

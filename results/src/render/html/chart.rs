@@ -27,7 +27,13 @@ const SIZE: (u32, u32) = (600, 270);
 /// a scatter plot, and keeps every outlier.
 const POINT_CELL: i32 = 3;
 const SPAN_OPACITY: f64 = 0.17;
+const GRID_OPACITY: f64 = 0.25;
+/// The factor by which a linear axis extends beyond the largest value.
+const HEADROOM: f64 = 1.1;
+/// Maximum number of labels on an axis.
+const MAX_LABELS: usize = 7;
 
+type Area<'a> = DrawingArea<SVGBackend<'a>, Shift>;
 type DrawResult = Result<(), DrawingAreaErrorKind<std::io::Error>>;
 
 /// A named set of `(seconds, value)` points.
@@ -58,81 +64,100 @@ pub(super) struct TimeChart<'a> {
 impl TimeChart<'_> {
     /// Renders the chart with a linear axis that starts at zero.
     pub(super) fn linear(&self) -> Markup {
-        let top = self.values().fold(1.0, f64::max);
-        self.figure(|area| self.draw(area, 0.0..top * 1.1, 0.0..top * 1.1))
+        let range = 0.0..self.max_value() * HEADROOM;
+        let svg = render_svg(|area| self.draw(area, range.clone(), range));
+        figure(self.title, &svg, &self.legend())
     }
 
     /// Renders the chart with a logarithmic axis over `range`, whose ends must be positive.
     pub(super) fn logarithmic(&self, range: Range<f64>) -> Markup {
-        self.figure(|area| self.draw(area, range.clone().log_scale(), range))
+        let svg = render_svg(|area| self.draw(area, range.clone().log_scale(), range));
+        figure(self.title, &svg, &self.legend())
     }
 
-    fn values(&self) -> impl Iterator<Item = f64> {
-        let points = self
-            .series
-            .iter()
-            .flat_map(|series| series.runs.iter().flatten());
-        points.map(|(_, value)| *value)
+    /// Returns the largest value of any series, but at least 1.
+    fn max_value(&self) -> f64 {
+        let mut max: f64 = 1.0;
+        for series in &self.series {
+            for (_, value) in series.runs.iter().flatten() {
+                max = max.max(*value);
+            }
+        }
+        max
     }
 
-    fn figure(
-        &self,
-        draw: impl FnOnce(&DrawingArea<SVGBackend<'_>, Shift>) -> DrawResult,
-    ) -> Markup {
-        let series = self.series.iter().map(|it| (&*it.name, it.colour, 1.0));
-        let spans = self
-            .spans
-            .iter()
-            .map(|it| (&*it.name, it.colour, 2.0 * SPAN_OPACITY));
-        figure(self.title, series.chain(spans), draw)
+    fn legend(&self) -> Markup {
+        html! {
+            @for series in &self.series {
+                (legend_entry(&series.name, series.colour, 1.0))
+            }
+            @for spans in self.spans {
+                (legend_entry(&spans.name, spans.colour, 2.0 * SPAN_OPACITY))
+            }
+        }
     }
 
-    fn draw<Y>(
-        &self,
-        area: &DrawingArea<SVGBackend<'_>, Shift>,
-        y: Y,
-        ends: Range<f64>,
-    ) -> DrawResult
+    fn draw<Y>(&self, area: &Area<'_>, y_axis: Y, y_range: Range<f64>) -> DrawResult
     where
         Y: AsRangedCoord<Value = f64, CoordDescType: ValueFormatter<f64>>,
     {
-        let mut chart = builder(area).build_cartesian_2d(self.seconds.clone(), y)?;
-        for Spans { colour, ranges, .. } in self.spans {
-            let style = colour.mix(SPAN_OPACITY).filled();
-            let corners = ranges
-                .iter()
-                .map(|it| [(it.start, ends.start), (it.end, ends.end)]);
-            chart.draw_series(corners.map(|corners| Rectangle::new(corners, style)))?;
+        let mut chart = builder(area).build_cartesian_2d(self.seconds.clone(), y_axis)?;
+
+        for spans in self.spans {
+            let style = spans.colour.mix(SPAN_OPACITY).filled();
+            for span in &spans.ranges {
+                let corners = [(span.start, y_range.start), (span.end, y_range.end)];
+                chart.draw_series([Rectangle::new(corners, style)])?;
+            }
         }
-        let mut mesh = chart.configure_mesh();
-        mesh.x_labels(7)
-            .y_labels(7)
+
+        chart
+            .configure_mesh()
+            .x_labels(MAX_LABELS)
+            .y_labels(MAX_LABELS)
             .x_desc("time (s)")
-            .y_desc(self.y_label);
-        mesh.x_label_formatter(&format_tick)
-            .y_label_formatter(&format_tick);
-        mesh.max_light_lines(0)
-            .bold_line_style(GREY.mix(0.25))
+            .y_desc(self.y_label)
+            .x_label_formatter(&format_tick)
+            .y_label_formatter(&format_tick)
+            .max_light_lines(0)
+            .bold_line_style(GREY.mix(GRID_OPACITY))
             .axis_style(GREY)
             .draw()?;
-        for Series { colour, runs, .. } in &self.series {
-            for run in runs.iter().filter(|_| self.has_lines) {
-                chart.draw_series(LineSeries::new(run.iter().copied(), colour.stroke_width(2)))?;
+
+        for series in &self.series {
+            if self.has_lines {
+                let style = series.colour.stroke_width(2);
+                for run in &series.runs {
+                    chart.draw_series(LineSeries::new(run.iter().copied(), style))?;
+                }
             }
-            let mut occupied = BTreeSet::new();
-            let is_alone = |point: &&(f64, f64)| {
-                let (x, y) = chart.backend_coord(point);
-                occupied.insert((x / POINT_CELL, y / POINT_CELL))
-            };
-            let marked = runs.iter().filter(|run| !self.has_lines || run.len() == 1);
-            let points: Vec<_> = marked.flatten().filter(is_alone).collect();
-            chart.draw_series(
-                points
-                    .iter()
-                    .map(|at| Circle::new(**at, 2, colour.filled())),
-            )?;
+            let dots = self.dots(series, &|point| chart.backend_coord(&point));
+            chart.draw_series(dots)?;
         }
         Ok(())
+    }
+
+    /// Returns the dots for the points that are not part of a line, at most one per `POINT_CELL`.
+    fn dots(
+        &self,
+        series: &Series,
+        to_pixel: &dyn Fn((f64, f64)) -> (i32, i32),
+    ) -> Vec<Circle<(f64, f64), i32>> {
+        let mut occupied_cells = BTreeSet::new();
+        let mut dots = Vec::new();
+        for run in &series.runs {
+            if self.has_lines && run.len() > 1 {
+                continue;
+            }
+            for &point in run {
+                let (x, y) = to_pixel(point);
+                let is_first_in_cell = occupied_cells.insert((x / POINT_CELL, y / POINT_CELL));
+                if is_first_in_cell {
+                    dots.push(Circle::new(point, 2, series.colour.filled()));
+                }
+            }
+        }
+        dots
     }
 }
 
@@ -145,66 +170,90 @@ pub(super) fn verdict_colour(verdict: Verdict) -> Colour {
     }
 }
 
-/// Renders a bar chart. Each bar has a label and one count for each of `layers`, which are stacked
-/// from the bottom. `axes` holds the descriptions of the x and the y axis.
-pub(super) fn bar_chart(
-    title: &str,
-    axes: [&str; 2],
-    layers: &[(&str, Colour)],
-    bars: &[(String, Vec<u64>)],
-) -> Markup {
-    const MAX_LABELS: usize = 7;
-    let legend = layers.iter().filter(|_| layers.len() > 1);
-    figure(
-        title,
-        legend.map(|(name, colour)| (*name, *colour, 1.0)),
-        |area| {
-            let top = bars
-                .iter()
-                .map(|(_, counts)| counts.iter().sum())
-                .fold(1, u64::max);
-            // Integer axes of `plotters` overflow if there are no minor grid lines.
-            let x = -0.6..bars.len() as f64 - 0.4;
-            let mut chart = builder(area).build_cartesian_2d(x, 0.0..top as f64 * 1.1)?;
-            let label = |x: &f64| match bars
-                .get(*x as usize)
-                .filter(|_| *x >= 0.0 && x.fract() == 0.0)
-            {
-                Some((label, _)) => label.clone(),
-                None => String::new(),
-            };
-            let mut mesh = chart.configure_mesh();
-            mesh.disable_x_mesh()
-                .x_labels(MAX_LABELS.min(bars.len() + 1))
-                .x_label_formatter(&label);
-            mesh.y_labels(top.min(5) as usize + 1)
-                .y_label_formatter(&format_tick)
-                .x_desc(axes[0])
-                .y_desc(axes[1]);
-            mesh.max_light_lines(0)
-                .bold_line_style(GREY.mix(0.25))
-                .axis_style(GREY)
-                .draw()?;
-            for (x, (_, counts)) in (0_u32..).zip(bars) {
-                let (x, mut bottom) = (f64::from(x), 0.0);
-                let stack = counts.iter().zip(layers).filter(|(count, _)| **count > 0);
-                chart.draw_series(stack.map(|(count, (_, colour))| {
-                    let count = *count as f64;
-                    bottom += count;
-                    Rectangle::new(
-                        [(x - 0.4, bottom - count), (x + 0.4, bottom)],
-                        colour.filled(),
-                    )
-                }))?;
-            }
-            Ok(())
-        },
-    )
+/// A chart of stacked bars.
+pub(super) struct BarChart<'a> {
+    pub(super) title: &'a str,
+    pub(super) x_label: &'a str,
+    pub(super) y_label: &'a str,
+    /// The name and the colour of each layer, starting at the bottom.
+    pub(super) layers: &'a [(&'a str, Colour)],
+    pub(super) bars: Vec<Bar>,
 }
 
-fn builder<'a, 'b>(
-    area: &'a DrawingArea<SVGBackend<'b>, Shift>,
-) -> ChartBuilder<'a, 'a, SVGBackend<'b>> {
+/// One bar of a [`BarChart`].
+pub(super) struct Bar {
+    pub(super) label: String,
+    /// The height of each layer.
+    pub(super) counts: Vec<u64>,
+}
+
+impl BarChart<'_> {
+    /// Renders the chart. It has a legend only if there are several layers.
+    pub(super) fn render(&self) -> Markup {
+        let svg = render_svg(|area| self.draw(area));
+        let legend = html! {
+            @if self.layers.len() > 1 {
+                @for (name, colour) in self.layers { (legend_entry(name, *colour, 1.0)) }
+            }
+        };
+        figure(self.title, &svg, &legend)
+    }
+
+    fn draw(&self, area: &Area<'_>) -> DrawResult {
+        const HALF_WIDTH: f64 = 0.4;
+        const MAX_Y_STEPS: u64 = 5;
+
+        let max_height = self
+            .bars
+            .iter()
+            .map(|bar| bar.counts.iter().sum())
+            .fold(1, u64::max);
+        // Integer axes of `plotters` overflow if there are no minor grid lines.
+        let x_range = -0.6..self.bars.len() as f64 - 0.4;
+        let y_range = 0.0..max_height as f64 * HEADROOM;
+        let mut chart = builder(area).build_cartesian_2d(x_range, y_range)?;
+
+        chart
+            .configure_mesh()
+            .disable_x_mesh()
+            .x_labels(MAX_LABELS.min(self.bars.len() + 1))
+            .x_label_formatter(&|position| self.label_at(*position))
+            .y_labels(max_height.min(MAX_Y_STEPS) as usize + 1)
+            .y_label_formatter(&format_tick)
+            .x_desc(self.x_label)
+            .y_desc(self.y_label)
+            .max_light_lines(0)
+            .bold_line_style(GREY.mix(GRID_OPACITY))
+            .axis_style(GREY)
+            .draw()?;
+
+        for (index, bar) in self.bars.iter().enumerate() {
+            let center = index as f64;
+            let mut bottom = 0.0;
+            for (&count, (_, colour)) in bar.counts.iter().zip(self.layers) {
+                if count == 0 {
+                    continue;
+                }
+                let top = bottom + count as f64;
+                let corners = [(center - HALF_WIDTH, bottom), (center + HALF_WIDTH, top)];
+                chart.draw_series([Rectangle::new(corners, colour.filled())])?;
+                bottom = top;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the label of the bar that is centered at `position`, or an empty string.
+    fn label_at(&self, position: f64) -> String {
+        let is_index = position >= 0.0 && position.fract() == 0.0;
+        match self.bars.get(position as usize) {
+            Some(bar) if is_index => bar.label.clone(),
+            _ => String::new(),
+        }
+    }
+}
+
+fn builder<'a, 'b>(area: &'a Area<'b>) -> ChartBuilder<'a, 'a, SVGBackend<'b>> {
     let mut builder = ChartBuilder::on(area);
     builder.margin(2).margin_top(10).margin_right(22);
     builder.x_label_area_size(48).y_label_area_size(78);
@@ -225,27 +274,34 @@ fn format_tick(value: &f64) -> String {
     )
 }
 
-/// Renders a titled SVG with a legend, whose entries are a name, a colour and an opacity.
-fn figure<'a>(
-    title: &str,
-    legend: impl Iterator<Item = (&'a str, Colour, f64)>,
-    draw: impl FnOnce(&DrawingArea<SVGBackend<'_>, Shift>) -> DrawResult,
-) -> Markup {
+/// Returns the SVG document that `draw` fills.
+fn render_svg(draw: impl FnOnce(&Area<'_>) -> DrawResult) -> String {
     let mut svg = String::new();
     // Drawing into a string cannot fail. The document is complete once the area is dropped.
     let _ = draw(&SVGBackend::with_string(&mut svg, SIZE).into_drawing_area());
+    svg
+}
+
+/// Renders a titled SVG with a legend.
+fn figure(title: &str, svg: &str, legend: &Markup) -> Markup {
     html! {
         figure.chart {
             figcaption { (title) }
             div role="img" aria-label=(title) { (PreEscaped(svg)) }
-            p.legend {
-                @for (name, RGBColor(red, green, blue), opacity) in legend {
-                    span {
-                        i style=(format!("background:rgb({red} {green} {blue} / {opacity})")) {}
-                        (escape_and_truncate_end(name, 30))
-                    }
-                }
-            }
+            p.legend { (legend) }
+        }
+    }
+}
+
+/// Renders a sample of a colour, followed by its meaning.
+fn legend_entry(name: &str, colour: Colour, opacity: f64) -> Markup {
+    const MAX_NAME_CHARS: usize = 30;
+
+    let RGBColor(red, green, blue) = colour;
+    html! {
+        span {
+            i style=(format!("background:rgb({red} {green} {blue} / {opacity})")) {}
+            (escape_and_truncate_end(name, MAX_NAME_CHARS))
         }
     }
 }

@@ -8,29 +8,38 @@ use checker::formatting::pluralize;
 use checker::report::AnomalyKind;
 use maud::{Markup, html};
 
-use super::chart::{BLUE, bar_chart};
-use super::layout::{LinkBase, VERDICTS, about_line, page, render_code_spans, verdict_bar};
+use super::chart::{BLUE, Bar, BarChart};
+use super::layout::{LinkBase, about_line, page, render_code_spans, verdict_bar};
 use super::table::{Cell, Controls, table, table_script};
-use crate::document::{ClassDocument, FailureGroup, Submission};
+use crate::document::{ClassDocument, FailureGroup, ItemResult, Submission};
 use crate::outcome::{STAFF_REPORT_FILE, submission_dir};
 use crate::quote::escape_and_truncate_end;
 use crate::run_dir::REPORT_FILE;
 
 /// The number of equal ranges in the histogram. A perfect score has an extra bar.
 const HISTOGRAM_RANGES: u64 = 10;
+/// Maximum length of the first failure in the row of a submission.
+const MAX_NOTE_CHARS: usize = 140;
+/// Maximum length of the example of a common mistake.
+const MAX_EXAMPLE_CHARS: usize = 300;
 
 /// Renders the HTML report of a class. It is for the staff, so it includes hidden items.
 #[must_use]
 pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
-    let rows = class.submissions.iter().map(|it| submission_row(it, links));
+    let rows: Vec<_> = class
+        .submissions
+        .iter()
+        .map(|submission| submission_row(submission, links))
+        .collect();
     let head = ["submission", "points", "items", "first failure"];
     let groups = class.failure_groups();
+
     let body = html! {
         div.text.broad {
             (about_line(&[class.suite.clone(), pluralize(class.submissions.len(), "submission")]))
             h1 { (class.summary()) }
             div.with-aside {
-                section { (table("submissions", &head, Controls::SortAndSearch, rows)) }
+                section { (table("submissions", &head, Controls::SortAndSearch, &rows)) }
                 aside { (histogram(class)) (pass_rates(class)) }
             }
             @if !groups.is_empty() { h2 #mistakes { "Common mistakes" } }
@@ -43,9 +52,10 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
 
 /// Renders the name of a submission, as a link to its complete report if that exists.
 fn submission_link(submission: &Submission, links: &LinkBase) -> Markup {
-    let file = match submission.grade.has_hidden_items() {
-        true => STAFF_REPORT_FILE,
-        false => REPORT_FILE,
+    let file = if submission.grade.has_hidden_items() {
+        STAFF_REPORT_FILE
+    } else {
+        REPORT_FILE
     };
     let url = links.url(submission_dir(Path::new(""), submission).join(file));
     html! {
@@ -63,69 +73,95 @@ fn submission_row(submission: &Submission, links: &LinkBase) -> Vec<Cell> {
         }
     };
     let items = html! {
-        span.chips { @for (number, item) in (1..).zip(&grade.items) {
-            @let (label, points) = (item.verdict.label(), (item.points, item.max_points));
-            span class=(item.verdict) title=(format!("{}: {label}, {} / {}", item.id, points.0, points.1)) {
-                (number)
-            }
-        } }
+        span.chips {
+            @for (index, item) in grade.items.iter().enumerate() { (item_chip(index + 1, item)) }
+        }
     };
-    let passed = grade
+
+    let passed_items = grade
         .items
         .iter()
-        .filter(|item| item.verdict == Verdict::Valid);
-    let note = submission.first_failure();
-    let note = escape_and_truncate_end(note.trim_start_matches("not graded: "), 140);
+        .filter(|item| item.verdict == Verdict::Valid)
+        .count();
+    let failure = submission.first_failure();
+    let note = escape_and_truncate_end(failure.trim_start_matches("not graded: "), MAX_NOTE_CHARS);
+
     vec![
         Cell::new(submission_link(submission, links)),
         Cell::number(points, grade.score().map_or(-1, i64::from)),
-        Cell::number(items, passed.count()),
+        Cell::number(items, passed_items),
         Cell::wide(html! { @if !note.is_empty() { span.soft { (render_code_spans(&note)) } } }),
     ]
 }
 
+/// Renders the number of an item in the colour of its verdict.
+fn item_chip(number: usize, item: &ItemResult) -> Markup {
+    let tooltip = format!(
+        "{}: {}, {} / {}",
+        item.id,
+        item.verdict.label(),
+        item.points,
+        item.max_points
+    );
+    html! { span class=(item.verdict) title=(tooltip) { (number) } }
+}
+
 fn histogram(class: &ClassDocument) -> Markup {
+    let mut bars = Vec::new();
+    for range in 0..=HISTOGRAM_RANGES {
+        let percent = 100 * range / HISTOGRAM_RANGES;
+        bars.push(Bar {
+            label: percent.to_string(),
+            counts: vec![0],
+        });
+    }
+
     let max_points = class
         .submissions
         .first()
-        .map_or(0, |it| it.grade.max_points);
-    let mut bars: Vec<(String, Vec<u64>)> = (0..=HISTOGRAM_RANGES)
-        .map(|at| ((100 * at / HISTOGRAM_RANGES).to_string(), vec![0]))
-        .collect();
+        .map_or(0, |submission| submission.grade.max_points);
     for score in class.scores() {
-        let at = HISTOGRAM_RANGES * u64::from(score) / u64::from(max_points.max(1));
-        bars[at.min(HISTOGRAM_RANGES) as usize].1[0] += 1;
+        let range = HISTOGRAM_RANGES * u64::from(score) / u64::from(max_points.max(1));
+        let bar = &mut bars[range.min(HISTOGRAM_RANGES) as usize];
+        bar.counts[0] += 1;
     }
-    bar_chart(
-        "Scores",
-        ["score (%, rounded down)", "submissions"],
-        &[("", BLUE)],
-        &bars,
-    )
+
+    let chart = BarChart {
+        title: "Scores",
+        x_label: "score (%, rounded down)",
+        y_label: "submissions",
+        layers: &[("", BLUE)],
+        bars,
+    };
+    chart.render()
 }
 
 /// Renders the share of graded submissions that passed each item.
 fn pass_rates(class: &ClassDocument) -> Markup {
-    let graded = || {
-        class
-            .submissions
-            .iter()
-            .filter(|it| it.grade.score().is_some())
-    };
     html! {
         h3 { "Pass rate of each item" }
         ol.rates {
-            @for (at, id) in class.item_ids().enumerate() {
-                @let items = || graded().filter_map(|it| it.grade.items.get(at));
-                @let count = |verdict| items().filter(|it| it.verdict == verdict).count() as u64;
-                @let counts = VERDICTS.map(count);
-                @let percent = (100 * counts[0]).checked_div(counts.iter().sum());
-                li {
-                    span { span.soft { (at + 1) } " " (id) }
-                    (verdict_bar(counts))
-                    span.number { @if let Some(percent) = percent { (percent) "%" } }
-                }
-            }
+            @for (index, id) in class.item_ids().enumerate() { (pass_rate(class, index, id)) }
+        }
+    }
+}
+
+/// Renders the pass rate of the item at `index`.
+fn pass_rate(class: &ClassDocument, index: usize, id: &str) -> Markup {
+    let mut counts = [0_u64; 3];
+    for submission in class.graded() {
+        if let Some(item) = submission.grade.items.get(index) {
+            counts[item.verdict as usize] += 1;
+        }
+    }
+    let passed = counts[Verdict::Valid as usize];
+    let percent = (100 * passed).checked_div(counts.iter().sum());
+
+    html! {
+        li {
+            span { span.soft { (index + 1) } " " (id) }
+            (verdict_bar(counts))
+            span.number { @if let Some(percent) = percent { (percent) "%" } }
         }
     }
 }
@@ -135,7 +171,9 @@ fn mistake_card(class: &ClassDocument, group: &FailureGroup<'_>, links: &LinkBas
     let affected = class
         .submissions
         .iter()
-        .filter(|it| group.names.contains(&&*it.name));
+        .filter(|submission| group.names.contains(&submission.name.as_str()));
+    let example = escape_and_truncate_end(&group.example.note, MAX_EXAMPLE_CHARS);
+
     html! {
         section.card {
             h3 { (pluralize(group.names.len(), "submission")) ": " (kind) }
@@ -144,7 +182,7 @@ fn mistake_card(class: &ClassDocument, group: &FailureGroup<'_>, links: &LinkBas
             }
             p.soft {
                 "Example from " (group.names[0]) ": "
-                (render_code_spans(&escape_and_truncate_end(&group.example.note, 300)))
+                (render_code_spans(&example))
             }
             p.names { @for submission in affected { (submission_link(submission, links)) " " } }
         }

@@ -11,24 +11,30 @@ const MAX_EDGES: usize = 24;
 /// Returns whether the edges of an explanation lead back to their start.
 pub(super) fn is_cycle(edges: impl Iterator<Item = Edge>) -> bool {
     let edges: Vec<Edge> = edges.collect();
-    let mut pairs = edges.iter().zip(edges.iter().cycle().skip(1));
-    edges.len() > 1 && pairs.all(|(edge, next)| edge.to == next.from)
+    if edges.len() < 2 {
+        return false;
+    }
+
+    let is_path = edges.windows(2).all(|pair| pair[0].to == pair[1].from);
+    let is_closed = edges[edges.len() - 1].to == edges[0].from;
+    is_path && is_closed
 }
 
 /// Draws the steps of an explanation whose edges form a cycle. A step without an edge adds to the
 /// one before it. `describe` renders an operation.
-pub(super) fn render_cycle<'a>(
-    steps: impl Iterator<Item = (&'a str, Option<Edge>)>,
-    describe: impl Fn(u64) -> Markup,
+pub(super) fn render_cycle(
+    steps: &[(&str, Option<Edge>)],
+    describe: &dyn Fn(u64) -> Markup,
 ) -> Markup {
     let mut edges: Vec<(Edge, Vec<&str>)> = Vec::new();
-    for (text, edge) in steps {
-        edges.extend(edge.map(|edge| (edge, Vec::new())));
-        edges
-            .last_mut()
-            .into_iter()
-            .for_each(|(_, texts)| texts.push(text));
+    for &(text, edge) in steps {
+        if let Some(edge) = edge {
+            edges.push((edge, vec![text]));
+        } else if let Some((_, texts)) = edges.last_mut() {
+            texts.push(text);
+        }
     }
+
     html! {
         ol.cycle aria-label="Dependency cycle" {
             @for (edge, texts) in edges.iter().take(MAX_EDGES) {

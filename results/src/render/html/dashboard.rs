@@ -9,12 +9,14 @@ use checker::formatting::pluralize;
 use maud::{Markup, html};
 use serde::Deserialize;
 
-use super::chart::{bar_chart, verdict_colour};
-use super::layout::{LinkBase, VERDICTS, badge, encode, page, verdict_bar};
-use super::table::{Cell, Controls, table, table_script};
+use super::chart::{Bar, BarChart, verdict_colour};
+use super::layout::{LinkBase, badge, encode, page, verdict_bar};
+use super::table::{Cell, Controls, SortLink, table, table_script};
 use crate::outcome::{STAFF_REPORT_FILE, SUBMISSIONS_DIR};
 use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle};
-use crate::store::{BatchKind, IndexedBatch, IndexedRun, RunFilter, RunPage, SortKey};
+use crate::store::{
+    BatchKind, IndexedBatch, IndexedNames, IndexedRun, RunFilter, RunPage, SortKey,
+};
 
 const RUNS_PER_PAGE: u32 = 50;
 /// Number of batches on the overview, and of campaign names with a card.
@@ -25,6 +27,8 @@ const MAX_CARD_HISTORY: usize = 14;
 const MAX_CHART_HISTORY: usize = 60;
 /// Number of rows in a full table of batches.
 const MAX_BATCHES: usize = 1000;
+/// The order of the verdicts in tiles and charts.
+const WORST_FIRST: [Verdict; 3] = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid];
 
 /// The query string of a dashboard page. Empty strings mean that a parameter is absent.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -61,14 +65,13 @@ impl DashboardQuery {
     /// Returns the filter for the runs on this page.
     #[must_use]
     pub fn to_filter(&self) -> RunFilter {
-        let given = |text: &String| Some(text.trim().to_owned()).filter(|it| !it.is_empty());
         RunFilter {
             since_s: i64::MIN,
-            text: given(&self.q),
-            verdict: given(&self.verdict),
-            workload: given(&self.workload),
-            cause: given(&self.anomaly),
-            within: Some(self.within.clone()).filter(|path| !path.is_empty()),
+            text: non_empty(self.q.trim()),
+            verdict: non_empty(self.verdict.trim()),
+            workload: non_empty(self.workload.trim()),
+            cause: non_empty(self.anomaly.trim()),
+            within: non_empty(&self.within),
             sort: self.sort,
             is_ascending: self.ascending,
             offset: self.page.saturating_mul(RUNS_PER_PAGE),
@@ -77,37 +80,56 @@ impl DashboardQuery {
         }
     }
 
-    /// Returns the URL of the first page of runs, after applying `change` to this query.
-    fn url(&self, change: impl FnOnce(&mut Self)) -> String {
-        let mut next = Self {
-            page: 0,
-            ..self.clone()
+    /// Returns the URL of a page of the runs that match this query.
+    fn page_url(&self, page: u32) -> String {
+        let mut url = "/?view=runs".to_owned();
+        for (name, text) in [
+            ("q", &self.q),
+            ("verdict", &self.verdict),
+            ("workload", &self.workload),
+            ("anomaly", &self.anomaly),
+            ("within", &self.within),
+        ] {
+            if !text.is_empty() {
+                url += &format!("&{name}={}", encode(text));
+            }
+        }
+
+        let sort: &str = self.sort.into();
+        format!("{url}&sort={sort}&ascending={}&page={page}", self.ascending)
+    }
+
+    /// Returns the link that sorts the runs by `key`, or reverses them if they are sorted by it.
+    fn sort_link(&self, key: SortKey) -> SortLink {
+        let is_current = self.sort == key;
+        let order = if !is_current {
+            "none"
+        } else if self.ascending {
+            "ascending"
+        } else {
+            "descending"
         };
-        change(&mut next);
-        let Self {
-            q,
-            verdict,
-            workload,
-            anomaly,
-            within,
-            sort,
-            ascending,
-            page,
-            ..
-        } = &next;
-        let texts = [
-            ("q", q),
-            ("verdict", verdict),
-            ("workload", workload),
-            ("anomaly", anomaly),
-            ("within", within),
-        ];
-        let given = texts.iter().filter(|(_, text)| !text.is_empty());
-        let given: String = given
-            .map(|(name, text)| format!("&{name}={}", encode(text)))
-            .collect();
-        let sort: &str = sort.into();
-        format!("/?view=runs{given}&sort={sort}&ascending={ascending}&page={page}")
+
+        let mut target = self.clone();
+        target.sort = key;
+        target.ascending = if is_current {
+            !self.ascending
+        } else {
+            matches!(key, SortKey::Workload | SortKey::Program)
+        };
+        SortLink {
+            url: target.page_url(0),
+            order,
+        }
+    }
+}
+
+/// Returns the value of a query parameter, or `None` if it is absent.
+fn non_empty(text: &str) -> Option<String> {
+    if text.is_empty() {
+        None
+    } else {
+        Some(text.to_owned())
     }
 }
 
@@ -121,7 +143,7 @@ pub struct Dashboard {
     /// All campaigns, classes and grades, newest first.
     pub batches: Vec<IndexedBatch>,
     /// The names of all workloads and all kinds of anomalies.
-    pub names: [BTreeSet<String>; 2],
+    pub names: IndexedNames,
     /// Whether the index is still being updated, so that results may be missing.
     pub is_indexing: bool,
 }
@@ -130,21 +152,27 @@ impl Dashboard {
     /// Renders the page.
     #[must_use]
     pub fn render(&self) -> String {
-        let (view, campaign) = (&*self.query.view, &self.query.campaign);
+        let query = &self.query;
         let body = html! {
             div.text.broad {
-                @if self.is_indexing { p.notice { "Reading the results. Some may still be missing." } }
-                @if !campaign.is_empty() { (self.history(campaign)) }
-                @else if view == "results" {
+                @if self.is_indexing {
+                    p.notice { "Reading the results. Some may still be missing." }
+                }
+                @if !query.campaign.is_empty() {
+                    (self.history(&query.campaign))
+                } @else if query.view == "results" {
                     h1 { "Campaigns, classes and grades" }
                     (batch_table(self.batches.iter().take(MAX_BATCHES), Controls::SortAndSearch))
-                } @else if view == "runs" {
+                } @else if query.view == "runs" {
                     h1 {
                         "Runs"
-                        @if !self.query.within.is_empty() { " in " (self.query.within) }
+                        @if !query.within.is_empty() { " in " (query.within) }
                     }
-                    (self.verdict_tiles()) (self.run_list())
-                } @else { (self.overview()) }
+                    (self.verdict_tiles())
+                    (self.run_list())
+                } @else {
+                    (self.overview())
+                }
             }
             (table_script())
         };
@@ -155,8 +183,11 @@ impl Dashboard {
         let mut names: Vec<&str> = Vec::new();
         let mut by_name: BTreeMap<&str, Vec<&IndexedBatch>> = BTreeMap::new();
         for batch in self.campaigns() {
-            names.extend((!by_name.contains_key(&*batch.name)).then_some(&*batch.name));
-            by_name.entry(&batch.name).or_default().push(batch);
+            let history = by_name.entry(&batch.name).or_default();
+            if history.is_empty() {
+                names.push(&batch.name);
+            }
+            history.push(batch);
         }
         html! {
             h1 { "Results" }
@@ -177,109 +208,136 @@ impl Dashboard {
     }
 
     /// Returns the readable campaigns that are not shards, newest first.
-    fn campaigns(&self) -> impl Iterator<Item = &IndexedBatch> + Clone {
-        let campaigns = self
-            .batches
-            .iter()
-            .filter(|it| it.kind == BatchKind::Campaign);
-        campaigns.filter(|it| it.verdict.is_some() && it.shard.is_none())
+    fn campaigns(&self) -> impl Iterator<Item = &IndexedBatch> {
+        self.batches.iter().filter(|batch| {
+            batch.kind == BatchKind::Campaign && batch.verdict.is_some() && batch.shard.is_none()
+        })
     }
 
     fn history(&self, name: &str) -> Markup {
-        let all = self.campaigns().filter(|batch| batch.name == name);
+        let campaigns: Vec<&IndexedBatch> = self
+            .campaigns()
+            .filter(|batch| batch.name == name)
+            .collect();
+
         // Failures are at the bottom of each bar, where they are easiest to compare.
-        let bar = |it: &IndexedBatch| {
-            (
-                format_time(it.time_ms, "%b %-d"),
-                it.counts.into_iter().rev().collect(),
-            )
+        let layers = WORST_FIRST.map(|verdict| (verdict.label(), verdict_colour(verdict)));
+        let mut bars = Vec::new();
+        for campaign in campaigns.iter().take(MAX_CHART_HISTORY).rev() {
+            let counts = WORST_FIRST.map(|verdict| campaign.counts[verdict as usize]);
+            bars.push(Bar {
+                label: format_time(campaign.time_ms, "%b %-d"),
+                counts: counts.to_vec(),
+            });
+        }
+        let chart = BarChart {
+            title: "Runs in each campaign",
+            x_label: "date",
+            y_label: "runs",
+            layers: &layers,
+            bars,
         };
-        let mut bars: Vec<_> = all.clone().take(MAX_CHART_HISTORY).map(bar).collect();
-        bars.reverse();
-        let mut layers = VERDICTS.map(|it| (it.label(), verdict_colour(it)));
-        layers.reverse();
+
         html! {
             h1 { "History of " (name) }
-            (bar_chart("Runs in each campaign", ["date", "runs"], &layers, &bars))
-            (batch_table(all.take(MAX_BATCHES), Controls::SortAndSearch))
+            (chart.render())
+            (batch_table(campaigns.into_iter().take(MAX_BATCHES), Controls::SortAndSearch))
         }
     }
 
     /// Renders the number of runs with each verdict, as links that filter by it.
     fn verdict_tiles(&self) -> Markup {
-        let (counts, query) = (self.runs.counts, &self.query);
-        let by_verdict = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid]
-            .map(|it| (it.as_str(), it.label(), counts[it as usize]));
+        let counts = self.runs.counts;
         html! {
             div.tiles {
-                @for (verdict, label, count) in [("", "runs", counts.iter().sum())].into_iter().chain(by_verdict) {
-                    @let is_current = !verdict.is_empty() && query.verdict == verdict;
-                    a href=(query.url(|it| verdict.clone_into(&mut it.verdict))) aria-current=[is_current.then_some("true")] {
-                        b class=(if count > 0 { verdict } else { "" }) { (count) } (label)
+                (self.verdict_tile("", "runs", counts.iter().sum()))
+                @for verdict in WORST_FIRST {
+                    (self.verdict_tile(verdict.as_str(), verdict.label(), counts[verdict as usize]))
+                }
+            }
+        }
+    }
+
+    /// Renders a link to the runs with `verdict`, or to all runs if it is empty.
+    fn verdict_tile(&self, verdict: &str, label: &str, count: u64) -> Markup {
+        let target = DashboardQuery {
+            verdict: verdict.to_owned(),
+            ..self.query.clone()
+        };
+        let is_current = !verdict.is_empty() && self.query.verdict == verdict;
+        let class = if count > 0 { verdict } else { "" };
+
+        html! {
+            a href=(target.page_url(0)) aria-current=[is_current.then_some("true")] {
+                b class=(class) { (count) } (label)
+            }
+        }
+    }
+
+    fn run_list(&self) -> Markup {
+        let head = ["run", "result", "program", "time", "anomalies"];
+        let sort_keys = [
+            SortKey::Workload,
+            SortKey::Verdict,
+            SortKey::Program,
+            SortKey::Time,
+            SortKey::Anomalies,
+        ];
+        let links = sort_keys.map(|key| self.query.sort_link(key));
+        let rows: Vec<_> = self.runs.runs.iter().map(run_row).collect();
+
+        html! {
+            (self.filter_form())
+            (table("Runs", &head, Controls::Links(&links), &rows))
+            (self.pagination())
+        }
+    }
+
+    /// Renders the links to the adjacent pages of runs, and the range of this page.
+    fn pagination(&self) -> Markup {
+        let query = &self.query;
+        let total = self.runs.total;
+        let skipped = u64::from(query.page) * u64::from(RUNS_PER_PAGE);
+        let last = skipped + self.runs.runs.len() as u64;
+
+        html! {
+            p.names {
+                @if query.page > 0 { a href=(query.page_url(query.page - 1)) { "Previous" } }
+                @if last < total { a href=(query.page_url(query.page + 1)) { "Next" } }
+                span.soft {
+                    @if self.runs.runs.is_empty() {
+                        "No runs match."
+                    } @else {
+                        (skipped + 1) " to " (last) " of " (pluralize(total, "run"))
                     }
                 }
             }
         }
     }
 
-    fn run_list(&self) -> Markup {
-        use SortKey::{Anomalies, Program, Time, Verdict, Workload};
-        let (query, total) = (&self.query, self.runs.total);
-        let link = |key: SortKey| {
-            let is_current = query.sort == key;
-            let ascending = if is_current {
-                !query.ascending
-            } else {
-                matches!(key, Workload | Program)
-            };
-            let order = match (is_current, query.ascending) {
-                (false, _) => "none",
-                (true, true) => "ascending",
-                (true, false) => "descending",
-            };
-            (
-                query.url(|it| (it.sort, it.ascending) = (key, ascending)),
-                order,
-            )
-        };
-        let links = [Workload, Verdict, Program, Time, Anomalies].map(|key| Some(link(key)));
-        let head = ["run", "result", "program", "time", "anomalies"];
-        let skipped = u64::from(query.page) * u64::from(RUNS_PER_PAGE);
-        let shown = skipped + self.runs.runs.len() as u64;
+    fn filter_form(&self) -> Markup {
+        let query = &self.query;
         html! {
-            (self.filter_form())
-            (table("Runs", &head, Controls::Links(&links), self.runs.runs.iter().map(run_row)))
-            p.names {
-                @if query.page > 0 { a href=(query.url(|it| it.page = query.page - 1)) { "Previous" } }
-                @if shown < total { a href=(query.url(|it| it.page = query.page + 1)) { "Next" } }
-                span.soft {
-                    @if shown == skipped { "No runs match." }
-                    @else { (skipped + 1) " to " (shown) " of " (pluralize(total, "run")) }
-                }
+            form.filters action="/" role="search" {
+                input type="hidden" name="view" value="runs";
+                input type="hidden" name="verdict" value=(query.verdict);
+                input type="hidden" name="within" value=(query.within);
+                input type="search" name="q" value=(query.q)
+                    placeholder="Search" aria-label="Search runs";
+                (dropdown("workload", "all workloads", &query.workload, &self.names.workloads))
+                (dropdown("anomaly", "all anomalies", &query.anomaly, &self.names.anomalies))
+                button { "Search" }
             }
         }
     }
+}
 
-    fn filter_form(&self) -> Markup {
-        let (query, [workloads, anomalies]) = (&self.query, &self.names);
-        let select = |name: &str, any: &str, chosen: &String, options: &BTreeSet<String>| {
-            html! {
-                select name=(name) aria-label=(name) onchange="form.submit()" {
-                    option value="" { (any) }
-                    @for it in options { option selected[it == chosen] { (it) } }
-                }
-            }
-        };
-        html! {
-            form.filters action="/" role="search" {
-                @for (name, value) in [("view", "runs"), ("verdict", &query.verdict), ("within", &query.within)] {
-                    input type="hidden" name=(name) value=(value);
-                }
-                input type="search" name="q" value=(query.q) placeholder="Search" aria-label="Search runs";
-                (select("workload", "all workloads", &query.workload, workloads))
-                (select("anomaly", "all anomalies", &query.anomaly, anomalies))
-                button { "Search" }
-            }
+/// Renders a filter that submits its form when it changes. `any_label` stands for no filter.
+fn dropdown(name: &str, any_label: &str, current: &str, choices: &BTreeSet<String>) -> Markup {
+    html! {
+        select name=(name) aria-label=(name) onchange="form.submit()" {
+            option value="" { (any_label) }
+            @for choice in choices { option selected[choice == current] { (choice) } }
         }
     }
 }
@@ -306,30 +364,45 @@ fn campaign_card(history: &[&IndexedBatch]) -> Markup {
         section.card {
             h3 { (status(latest)) " " a href=(batch_url(latest)) { (latest.name) } }
             p { (latest.summary) " " span.soft { (list_anomalies(latest)) } }
-            span.chips { @for batch in history.iter().take(MAX_CARD_HISTORY).rev() {
-                @let verdict = batch.verdict.unwrap_or(Verdict::Unknown);
-                @let title = format!("{}: {}", format_time(batch.time_ms, "%F %R"), batch.summary);
-                a class=(verdict) href=(batch_url(batch)) title=(title) aria-label=(title) {
-                    (["✓", "?", "✕"][verdict as usize])
-                }
-            } }
+            span.chips {
+                @for batch in history.iter().take(MAX_CARD_HISTORY).rev() { (campaign_chip(batch)) }
+            }
             p { a href=(DashboardQuery::history_url(&latest.name)) { "History" } }
         }
     }
 }
 
+/// Renders a link to a campaign as the symbol of its verdict.
+fn campaign_chip(batch: &IndexedBatch) -> Markup {
+    let verdict = batch.verdict.unwrap_or(Verdict::Unknown);
+    let symbol = match verdict {
+        Verdict::Valid => "✓",
+        Verdict::Unknown => "?",
+        Verdict::Invalid => "✕",
+    };
+    let title = format!("{}: {}", format_time(batch.time_ms, "%F %R"), batch.summary);
+    html! {
+        a class=(verdict) href=(batch_url(batch)) title=(title) aria-label=(title) { (symbol) }
+    }
+}
+
 fn list_anomalies(batch: &IndexedBatch) -> String {
-    checker::formatting::format_truncated_list(batch.anomalies.iter().cloned(), 4)
+    const MAX_LISTED: usize = 4;
+    checker::formatting::format_truncated_list(batch.anomalies.iter().cloned(), MAX_LISTED)
 }
 
 /// Renders the verdict of a batch, or its progress if it is still running.
 fn status(batch: &IndexedBatch) -> Markup {
     html! {
-        @match (batch.progress, batch.verdict) {
-            (Some([_, 0]), _) => span.tag { "running" },
-            (Some([done, all]), _) => span.tag { "running: " (done) " of " (all) },
-            (None, Some(verdict)) => (badge(verdict)),
-            (None, None) => span.badge.unknown { "damaged" },
+        @if let Some([done, planned]) = batch.progress {
+            span.tag {
+                "running"
+                @if planned > 0 { ": " (done) " of " (planned) }
+            }
+        } @else if let Some(verdict) = batch.verdict {
+            (badge(verdict))
+        } @else {
+            span.badge.unknown { "damaged" }
         }
     }
 }
@@ -338,38 +411,43 @@ fn batch_table<'a>(
     batches: impl Iterator<Item = &'a IndexedBatch>,
     controls: Controls<'_>,
 ) -> Markup {
-    let rows = batches.map(|batch| {
-        let kind: &str = batch.kind.into();
-        let name = html! {
-            @if batch.verdict.is_some() { a href=(batch_url(batch)) { (batch.name) } }
-            @else { (batch.name) }
-            " " span.tag { (kind) @if let Some(shard) = &batch.shard { " " (shard) } }
-        };
-        let summary = html! {
-            (escape_and_truncate_end(&batch.summary, 300)) " " span.soft { (list_anomalies(batch)) }
-        };
-        let commit = batch.commit.as_ref().map(|commit| format!("{commit:.10}"));
-        vec![
-            Cell::new(name),
-            Cell::number(
-                status(batch),
-                batch.verdict.unwrap_or(Verdict::Unknown) as u8,
-            ),
-            Cell::number(
-                verdict_bar(batch.counts),
-                batch.counts[Verdict::Invalid as usize],
-            ),
-            Cell::number(format_time(batch.time_ms, "%F %R"), batch.time_ms),
-            Cell::new(html! { @if let Some(commit) = commit { code { (commit) } } }),
-            Cell::wide(summary),
-        ]
-    });
-    table(
-        "results",
-        &["name", "result", "failed", "time", "commit", "summary"],
-        controls,
-        rows,
-    )
+    let head = ["name", "result", "failed", "time", "commit", "summary"];
+    let rows: Vec<_> = batches.map(batch_row).collect();
+    table("results", &head, controls, &rows)
+}
+
+/// Returns the cells of a campaign, a class or a grade.
+fn batch_row(batch: &IndexedBatch) -> Vec<Cell> {
+    const MAX_SUMMARY_CHARS: usize = 300;
+
+    let kind: &str = batch.kind.into();
+    let name = html! {
+        @if batch.verdict.is_some() {
+            a href=(batch_url(batch)) { (batch.name) }
+        } @else {
+            (batch.name)
+        }
+        " "
+        span.tag { (kind) @if let Some(shard) = &batch.shard { " " (shard) } }
+    };
+    let commit = html! {
+        @if let Some(commit) = &batch.commit { code { (format!("{commit:.10}")) } }
+    };
+    let summary = html! {
+        (escape_and_truncate_end(&batch.summary, MAX_SUMMARY_CHARS)) " "
+        span.soft { (list_anomalies(batch)) }
+    };
+
+    let verdict = batch.verdict.unwrap_or(Verdict::Unknown);
+    let failed = batch.counts[Verdict::Invalid as usize];
+    vec![
+        Cell::new(name),
+        Cell::number(status(batch), verdict as u8),
+        Cell::number(verdict_bar(batch.counts), failed),
+        Cell::number(format_time(batch.time_ms, "%F %R"), batch.time_ms),
+        Cell::new(commit),
+        Cell::wide(summary),
+    ]
 }
 
 fn run_row(run: &IndexedRun) -> Vec<Cell> {
@@ -389,10 +467,10 @@ fn run_row(run: &IndexedRun) -> Vec<Cell> {
         }
     };
     vec![
-        Cell::number(name, 0),
-        Cell::number(badge(run.verdict), 0),
+        Cell::unbroken(name),
+        Cell::unbroken(badge(run.verdict)),
         Cell::new(html! { span.path title=(run.program) { (describe_program(run)) } }),
-        Cell::number(format_time(run.time_ms, "%F %R"), 0),
+        Cell::unbroken(format_time(run.time_ms, "%F %R")),
         Cell::wide(summary),
     ]
 }
@@ -400,11 +478,16 @@ fn run_row(run: &IndexedRun) -> Vec<Cell> {
 /// Returns the submission and the item that a run belongs to, or else its command without
 /// directories.
 fn describe_program(run: &IndexedRun) -> String {
-    let in_class = run.path.rsplit_once(&format!("{SUBMISSIONS_DIR}/"));
-    let words = run
+    const MAX_CHARS: usize = 44;
+
+    if let Some((_, path_in_class)) = run.path.rsplit_once(&format!("{SUBMISSIONS_DIR}/")) {
+        return escape_and_truncate_middle(path_in_class, MAX_CHARS);
+    }
+
+    let words: Vec<&str> = run
         .program
         .split(' ')
-        .filter_map(|word| word.rsplit('/').next());
-    let command = Vec::from_iter(words).join(" ");
-    escape_and_truncate_middle(in_class.map_or(&command, |(_, rest)| rest), 44)
+        .filter_map(|word| word.rsplit('/').next())
+        .collect();
+    escape_and_truncate_middle(&words.join(" "), MAX_CHARS)
 }

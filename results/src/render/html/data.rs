@@ -17,123 +17,141 @@ use crate::trace::{Op, Trace};
 
 /// A writer that appends fields to a JSON object. Most fields are columns, which are arrays with
 /// one value per message, event or operation.
-struct ColumnWriter(Vec<u8>);
+struct ColumnWriter {
+    json: Vec<u8>,
+}
 
 impl ColumnWriter {
     fn write_field(&mut self, name: &str, value: &impl Serialize) {
-        self.0.extend(format!(",\"{name}\":").as_bytes());
+        self.json.extend(format!(",\"{name}\":").as_bytes());
         // Writing to memory cannot fail.
-        let _ = serde_json::to_writer(&mut self.0, value);
+        let _ = serde_json::to_writer(&mut self.json, value);
     }
 
-    fn write_plain<T: Serialize>(&mut self, name: &str, values: impl Iterator<Item = T>) {
-        self.write_field(name, &values.collect::<Vec<T>>());
+    /// Writes one `field` of each row.
+    fn write_plain<'a, R, T: Serialize>(
+        &mut self,
+        name: &str,
+        rows: &'a [R],
+        field: fn(&'a R) -> T,
+    ) {
+        let values: Vec<T> = rows.iter().map(field).collect();
+        self.write_field(name, &values);
     }
 
-    fn write_deltas(&mut self, name: &str, values: impl Iterator<Item = u64>) {
-        let mut last = 0;
-        self.write_plain(
-            name,
-            values.map(|value| {
-                value
-                    .wrapping_sub(std::mem::replace(&mut last, value))
-                    .cast_signed()
-            }),
-        );
+    /// Writes the difference between the `field` of each row and that of the row before it.
+    fn write_deltas<R>(&mut self, name: &str, rows: &[R], field: fn(&R) -> u64) {
+        let mut deltas = Vec::with_capacity(rows.len());
+        let mut previous = 0;
+        for row in rows {
+            let value = field(row);
+            deltas.push(value.wrapping_sub(previous).cast_signed());
+            previous = value;
+        }
+        self.write_field(name, &deltas);
     }
 
     /// Writes a dictionary-encoded column: the distinct strings, then each value's index among
     /// them.
-    fn write_dictionary<'a>(&mut self, name: &str, values: impl Iterator<Item = &'a String>) {
-        let (mut strings, mut indexes) = (Vec::new(), BTreeMap::new());
-        let values = values.map(|text| {
-            *indexes.entry(text).or_insert_with(|| {
+    fn write_dictionary<R>(&mut self, name: &str, rows: &[R], field: fn(&R) -> &str) {
+        let mut strings = Vec::new();
+        let mut index_by_string = BTreeMap::new();
+        let mut indexes = Vec::with_capacity(rows.len());
+        for row in rows {
+            let text = field(row);
+            let index = *index_by_string.entry(text).or_insert(strings.len());
+            if index == strings.len() {
                 strings.push(text);
-                strings.len() - 1
-            })
-        });
-        let values: Vec<usize> = values.collect();
-        self.write_field(name, &(strings, values));
+            }
+            indexes.push(index);
+        }
+        self.write_field(name, &(strings, indexes));
     }
 }
 
 /// Returns the fields of an anomaly that the viewer script reads.
 fn viewer_entry(trace: &Trace, anomaly: &Anomaly) -> Value {
-    let (messages, related) = trace.evidence_messages(anomaly);
+    let messages = trace.evidence_messages(anomaly);
+    let lines: Vec<u64> = anomaly.ops.iter().map(|index| index + 1).collect();
     json!({
         "kind": anomaly.kind,
         "summary": anomaly.summary,
         "steps": explanation_steps(&anomaly.steps),
         "meaning": anomaly.kind.meaning(),
-        "lines": Vec::from_iter(anomaly.ops.iter().map(|index| index + 1)),
-        "messages": messages,
-        "related": related,
+        "lines": lines,
+        "messages": messages.direct,
+        "related": messages.related,
         "node_events": trace.find_node_events(anomaly),
     })
 }
 
 /// Encodes `trace` as base64 of gzipped, columnar JSON. `script/model.js` contains the decoder.
 pub(super) fn encode_trace(trace: &Trace) -> String {
-    let (messages, steps, ops) = (
-        || trace.messages.iter(),
-        || trace.events.iter(),
-        || trace.ops.iter(),
-    );
-    let mut out = ColumnWriter(br#"{"version":1"#.to_vec());
+    let mut bytes = to_columnar_json(trace);
+    for message in &trace.messages {
+        bytes.push(b'\n');
+        bytes.extend(message.body.as_bytes());
+    }
+
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::new(2));
+    encoder
+        .write_all(&bytes)
+        .expect("writing to memory cannot fail");
+    let compressed = encoder.finish().expect("writing to memory cannot fail");
+    BASE64_STANDARD.encode(compressed)
+}
+
+/// Returns everything but the message bodies as one JSON object. Times are in microseconds.
+fn to_columnar_json(trace: &Trace) -> Vec<u8> {
+    const NO_MESSAGE: u64 = u64::MAX;
+
+    let mut out = ColumnWriter {
+        json: br#"{"version":1"#.to_vec(),
+    };
     out.write_field("names", &trace.names);
     out.write_field("nodeCount", &trace.node_count);
     out.write_field("faults", &trace.faults);
-    let anomalies = trace.anomalies.iter();
-    out.write_plain(
-        "findings",
-        anomalies.map(|anomaly| viewer_entry(trace, anomaly)),
-    );
-    out.write_deltas("logTime", trace.logs.iter().map(|it| it.time_us));
-    out.write_plain("log", trace.logs.iter().map(|it| (&*it.process, &it.text)));
-    out.write_deltas("id", messages().map(|message| message.id));
-    out.write_plain("src", messages().map(|message| message.src));
-    out.write_plain("dest", messages().map(|message| message.dest));
-    out.write_dictionary("kind", messages().map(|message| &message.kind));
-    out.write_deltas("time", steps().map(|step| step.time_ns / 1000));
-    out.write_plain("event", steps().map(|step| step.event as u8));
-    out.write_deltas("about", steps().map(|step| step.subject as u64));
-    out.write_dictionary("description", steps().map(|step| &step.description));
-    out.write_deltas("line", ops().map(|op| op.line));
-    out.write_deltas(
-        "endLine",
-        ops().map(|op| op.end.map_or(0, |(line, _)| line)),
-    );
-    out.write_plain("outcome", ops().map(|op| op.end.map(|(_, kind)| kind)));
-    out.write_deltas("begin", ops().map(|op| op.times_ns[0] / 1000));
-    out.write_plain(
-        "latency",
-        ops().map(|op| op.times_ns[1].saturating_sub(op.times_ns[0]) / 1000),
-    );
-    out.write_deltas(
-        "request",
-        ops().map(|op| op.messages[0].unwrap_or(u64::MAX)),
-    );
-    out.write_deltas(
-        "response",
-        ops().map(|op| op.messages[1].unwrap_or(u64::MAX)),
-    );
-    out.write_dictionary("process", ops().map(|op| &op.process));
-    out.write_dictionary("key", ops().map(|op| &op.key));
-    out.write_plain("text", ops().map(Op::describe));
-    out.write_plain("order", ops().map(|op| op.order));
-    out.write_dictionary("state", ops().map(|op| &op.state));
-    out.0.push(b'}');
-    for message in messages() {
-        out.0.push(b'\n');
-        out.0.extend(message.body.as_bytes());
-    }
-    let mut zipped = GzEncoder::new(Vec::new(), Compression::new(2));
-    BASE64_STANDARD.encode(
-        zipped
-            .write_all(&out.0)
-            .and_then(|()| zipped.finish())
-            .expect("writing to memory cannot fail"),
-    )
+
+    let findings: Vec<Value> = trace
+        .anomalies
+        .iter()
+        .map(|anomaly| viewer_entry(trace, anomaly))
+        .collect();
+    out.write_field("findings", &findings);
+
+    out.write_deltas("logTime", &trace.logs, |line| line.time_us);
+    out.write_plain("log", &trace.logs, |line| (&*line.process, &line.text));
+
+    let messages = &trace.messages;
+    out.write_deltas("id", messages, |message| message.id);
+    out.write_plain("src", messages, |message| message.src);
+    out.write_plain("dest", messages, |message| message.dest);
+    out.write_dictionary("kind", messages, |message| &message.kind);
+
+    let events = &trace.events;
+    out.write_deltas("time", events, |event| event.time_ns / 1000);
+    out.write_plain("event", events, |event| event.event as u8);
+    out.write_deltas("about", events, |event| event.subject as u64);
+    out.write_dictionary("description", events, |event| &event.description);
+
+    let ops = &trace.ops;
+    out.write_deltas("line", ops, |op| op.line);
+    out.write_deltas("endLine", ops, |op| op.end.map_or(0, |(line, _)| line));
+    out.write_plain("outcome", ops, |op| op.end.map(|(_, kind)| kind));
+    out.write_deltas("begin", ops, |op| op.start_ns / 1000);
+    out.write_plain("latency", ops, |op| {
+        op.end_ns.saturating_sub(op.start_ns) / 1000
+    });
+    out.write_deltas("request", ops, |op| op.request.unwrap_or(NO_MESSAGE));
+    out.write_deltas("response", ops, |op| op.response.unwrap_or(NO_MESSAGE));
+    out.write_dictionary("process", ops, |op| &op.process);
+    out.write_dictionary("key", ops, |op| &op.key);
+    out.write_plain("text", ops, Op::describe);
+    out.write_plain("order", ops, |op| op.order);
+    out.write_dictionary("state", ops, |op| &op.state);
+
+    out.json.push(b'}');
+    out.json
 }
 
 #[cfg(test)]

@@ -13,10 +13,10 @@ use super::layout::{
 };
 use super::run::node_state;
 use super::table::{Cell, Controls, table};
-use crate::document::{GradeDocument, ItemResult, VerdictDocument};
+use crate::document::{GradeDocument, ItemResult, Mismatch, VerdictDocument};
 use crate::quote::{escape_and_truncate_end, escape_control, is_message_log};
 use crate::render::messages::explanation_steps;
-use crate::render::terminal::{evidence_rows, group_by_cause, stderr_title};
+use crate::render::terminal::{cause_number, evidence_rows, group_by_cause, stderr_title};
 
 /// Maximum number of mismatched transcript lines shown for one cause.
 const MAX_MISMATCHES: usize = 5;
@@ -51,49 +51,21 @@ fn grade_page(grade: &GradeDocument, notice: Option<&str>, links: &LinkBase) -> 
         grade.suite.clone(),
         grade.title.clone(),
     ];
+
     let causes = group_by_cause(grade);
-    let rows = grade.items.iter().map(|item| {
-        let cause = causes
-            .iter()
-            .position(|cause| cause.iter().any(|it| it.id == item.id));
-        let description = html! {
-            (item.title)
-            @if item.hidden_until().is_some() { " " span.tag { "hidden" } }
-            @if let Some(at) = cause {
-                " · " a href={ "#cause-" (at + 1) } { (item.failure_kind()) }
-            } @else if !item.note.is_empty() { div.soft { (render_code_spans(&item.note)) } }
-            @if !item.program.is_empty() { div.soft { code { (escape_control(&item.program)) } } }
-        };
-        let points = match item.verdict {
-            Verdict::Unknown => "–".to_owned(),
-            _ => item.points.to_string(),
-        };
-        vec![
-            Cell::new(&item.id),
-            Cell::new(badge(item.verdict)),
-            Cell::number(format!("{points} / {}", item.max_points), item.points),
-            Cell::wide(description),
-            Cell::new(run_links(item, Path::new(""), links)),
-        ]
-    });
-    let undecided = grade
+    let rows: Vec<_> = grade
         .items
         .iter()
-        .filter(|item| item.verdict == Verdict::Unknown);
-    let undecided: u32 = undecided
-        .map(|item| item.max_points.saturating_sub(item.points))
-        .sum();
-    let lost = grade
-        .max_points
-        .saturating_sub(grade.points)
-        .saturating_sub(undecided);
+        .map(|item| item_row(item, &causes, links))
+        .collect();
     let head = ["item", "result", "points", "description", "runs"];
+
     let body = html! {
         div.text {
-            (headline(&about, grade.verdict, &score).0)
-            (verdict_bar([grade.points, undecided, lost].map(u64::from)))
+            (headline(&about, grade.verdict, &score))
+            (points_bar(grade))
             @if let Some(notice) = notice { p.notice { (notice) } }
-            (table("Items", &head, Controls::None, rows))
+            (table("Items", &head, Controls::None, &rows))
             @for (number, cause) in (1..).zip(&causes) {
                 (cause_section(number, cause, grade.start.as_deref(), links))
             }
@@ -107,6 +79,47 @@ fn grade_page(grade: &GradeDocument, notice: Option<&str>, links: &LinkBase) -> 
     page(&format!("{}: {score}", grade.suite), &body)
 }
 
+/// Renders the shares of earned, undecided and lost points.
+fn points_bar(grade: &GradeDocument) -> Markup {
+    let undecided: u32 = grade
+        .items
+        .iter()
+        .filter(|item| item.verdict == Verdict::Unknown)
+        .map(|item| item.max_points.saturating_sub(item.points))
+        .sum();
+    let lost = grade
+        .max_points
+        .saturating_sub(grade.points)
+        .saturating_sub(undecided);
+    verdict_bar([grade.points, undecided, lost].map(u64::from))
+}
+
+/// Returns the cells of an item. A failed item links to its entry in `causes`.
+fn item_row(item: &ItemResult, causes: &[Vec<&ItemResult>], links: &LinkBase) -> Vec<Cell> {
+    let description = html! {
+        (item.title)
+        @if item.hidden_until().is_some() { " " span.tag { "hidden" } }
+        @if let Some(number) = cause_number(causes, item) {
+            " · " a href={ "#cause-" (number) } { (item.failure_kind()) }
+        } @else if !item.note.is_empty() {
+            div.soft { (render_code_spans(&item.note)) }
+        }
+        @if !item.program.is_empty() { div.soft { code { (escape_control(&item.program)) } } }
+    };
+    let points = match item.decided_points() {
+        Some(points) => points.to_string(),
+        None => "–".to_owned(),
+    };
+
+    vec![
+        Cell::new(&item.id),
+        Cell::new(badge(item.verdict)),
+        Cell::number(format!("{points} / {}", item.max_points), item.points),
+        Cell::wide(description),
+        Cell::new(run_links(item, Path::new(""), links)),
+    ]
+}
+
 /// Renders the points lost to `cause`, a non-empty group of items that failed for the same reason,
 /// with the evidence of the first item. `start` is the failed startup check, if there is one.
 fn cause_section(
@@ -116,7 +129,8 @@ fn cause_section(
     links: &LinkBase,
 ) -> Markup {
     let item = cause[0];
-    let points: u64 = (cause.iter())
+    let points: u64 = cause
+        .iter()
         .map(|item| u64::from(item.max_points.saturating_sub(item.points)))
         .sum();
     let ids: Vec<&str> = cause.iter().map(|item| item.id.as_str()).collect();
@@ -126,23 +140,14 @@ fn cause_section(
         " lost: "
     };
     let mismatches = item.mismatches.iter().take(MAX_MISMATCHES);
+
     html! {
         section.card id={ "cause-" (number) } {
             h2 { (pluralize(points, "point")) (outcome) (item.failure_kind()) }
             p.soft { "Items: " (ids.join(", ")) }
             p { (render_code_spans(&item.note)) }
             (log_block("Last requests", &item.requests))
-            @for mismatch in mismatches {
-                dl.diff {
-                    dt { "Expected" } dd { code { (escape_control(&mismatch.expected)) } }
-                    dt { "Actual" }
-                    dd {
-                        @if let Some(line) = &mismatch.actual { code { (escape_control(line)) } }
-                        @else { "no matching line" }
-                    }
-                    @if !mismatch.difference.is_empty() { dt { "Difference" } dd { (mismatch.difference) } }
-                }
-            }
+            @for mismatch in mismatches { (render_mismatch(mismatch)) }
             (log_block(stderr_title(item), &item.stderr_tail))
             @if let Some(run) = item.failed_run().or(start) {
                 (run_evidence(run))
@@ -159,39 +164,74 @@ fn cause_section(
 
 /// Renders the first anomaly of a failed run, and the stderr that is most likely to explain it.
 fn run_evidence(run: &VerdictDocument) -> Markup {
-    let check = VerdictDocument::primary_failure(&run.checks);
-    let crashed = run.nodes.iter().find(|node| node.exit.is_some());
-    let crashed = crashed.map(|node| (&node.id, &node.stderr_tail));
-    let stderr = crashed.or(run.evidence.stderr.as_ref().map(|it| (&it.node, &it.lines)));
+    let state: Vec<String> = node_state(run).lines().map(str::to_owned).collect();
+    let crashed_node = run.nodes.iter().find(|node| node.exit.is_some());
+
     html! {
-        @if let Some(anomaly) = check.and_then(|check| check.anomalies.first()) {
-            (anomaly_evidence(anomaly, run))
+        @if let Some(anomaly) = run.primary_anomaly() { (anomaly_evidence(anomaly, run)) }
+        (log_block("Node state", &state))
+        @if let Some(node) = crashed_node {
+            (stderr_block(&node.id, &node.stderr_tail))
+        } @else if let Some(excerpt) = &run.evidence.stderr {
+            (stderr_block(&excerpt.node, &excerpt.lines))
         }
-        (log_block("Node state", &Vec::from_iter(node_state(run).lines().map(str::to_owned))))
-        @if let Some((node, lines)) = stderr {
-            @let lines = Vec::from_iter(lines.iter().filter(|it| !is_message_log(it)).cloned());
-            @let skipped = lines.len().saturating_sub(MAX_STDERR_LINES);
-            (log_block(&format!("Stderr of {node}"), &lines[skipped..]))
+    }
+}
+
+/// Renders the last lines of a node's stderr, except those that only log a message.
+fn stderr_block(node: &str, stderr: &[String]) -> Markup {
+    let mut lines = stderr.to_vec();
+    lines.retain(|line| !is_message_log(line));
+    let skipped = lines.len().saturating_sub(MAX_STDERR_LINES);
+    log_block(&format!("Stderr of {node}"), &lines[skipped..])
+}
+
+/// Renders an expected line of a transcript next to the actual one.
+fn render_mismatch(mismatch: &Mismatch) -> Markup {
+    html! {
+        dl.diff {
+            dt { "Expected" }
+            dd { code { (escape_control(&mismatch.expected)) } }
+            dt { "Actual" }
+            dd {
+                @if let Some(line) = &mismatch.actual {
+                    code { (escape_control(line)) }
+                } @else {
+                    "no matching line"
+                }
+            }
+            @if !mismatch.difference.is_empty() {
+                dt { "Difference" }
+                dd { (mismatch.difference) }
+            }
         }
     }
 }
 
 fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument) -> Markup {
-    let rows = evidence_rows(anomaly, &run.evidence)
-        .into_iter()
-        .map(|row| {
-            vec![
-                Cell::number(row.format_time(), 0),
-                Cell::number(&row.op, 0),
-                Cell::number(&row.route, 0),
-                Cell::wide(html! { code { (escape_and_truncate_end(&row.message, 400)) } }),
-            ]
-        });
+    const MAX_MESSAGE_CHARS: usize = 400;
+
+    let mut rows = Vec::new();
+    for row in evidence_rows(anomaly, &run.evidence) {
+        let message = escape_and_truncate_end(&row.message, MAX_MESSAGE_CHARS);
+        rows.push(vec![
+            Cell::unbroken(row.format_time()),
+            Cell::unbroken(&row.op),
+            Cell::unbroken(&row.route),
+            Cell::wide(html! { code { (message) } }),
+        ]);
+    }
+
     let steps = explanation_steps(&anomaly.steps);
     html! {
-        @if !steps.is_empty() { ol { @for step in steps { li { (step) } } } }
-        (table("Messages", &["time", "op", "from → to", "message"], Controls::None, rows))
-        details { summary { "About " (anomaly.kind) } p { (render_code_spans(anomaly.kind.meaning())) } }
+        @if !steps.is_empty() {
+            ol { @for step in steps { li { (step) } } }
+        }
+        (table("Messages", &["time", "op", "from → to", "message"], Controls::None, &rows))
+        details {
+            summary { "About " (anomaly.kind) }
+            p { (render_code_spans(anomaly.kind.meaning())) }
+        }
     }
 }
 
@@ -204,22 +244,29 @@ fn log_block(title: &str, lines: &[String]) -> Markup {
     }
 }
 
-/// Renders a link to each run of an item. A run is stored in the item's directory, or in a
-/// subdirectory named after its seed.
+/// Renders a link to each run of an item, or of the items of a nested suite.
 fn run_links(item: &ItemResult, parent: &Path, links: &LinkBase) -> Markup {
     let dir = parent.join(&item.id);
-    let run_path = |run: &VerdictDocument| match run.run_dir.ends_with(&format!("/{}", run.seed)) {
-        true => dir.join(&run.seed),
-        false => dir.clone(),
+    html! {
+        @if item.items.is_empty() {
+            @for run in &item.runs { (run_link(run, &dir, links)) " " }
+        } @else {
+            @for inner in &item.items { (run_links(inner, &dir, links)) }
+        }
+    }
+}
+
+/// Renders a link to a run. It is stored in the item's directory, or in a subdirectory named after
+/// its seed.
+fn run_link(run: &VerdictDocument, item_dir: &Path, links: &LinkBase) -> Markup {
+    let url = if run.run_dir.ends_with(&format!("/{}", run.seed)) {
+        links.report_url(item_dir.join(&run.seed))
+    } else {
+        links.report_url(item_dir)
     };
     html! {
-        @for inner in &item.items { (run_links(inner, &dir, links)) }
-        @for run in item.runs.iter().filter(|_| item.items.is_empty()) {
-            @let url = links.report_url(run_path(run));
-            a class={ "badge " (run.verdict) } href=(url) title=(run.verdict.label()) {
-                "seed " (crate::seed::display(&run.seed))
-            }
-            " "
+        a class={ "badge " (run.verdict) } href=(url) title=(run.verdict.label()) {
+            "seed " (crate::seed::display(&run.seed))
         }
     }
 }

@@ -5,7 +5,7 @@ use checker::formatting::pluralize;
 use maud::{Markup, html};
 
 use super::cycle::{is_cycle, render_cycle};
-use super::layout::{badge, headline, page, render_code_spans};
+use super::layout::{badge, headline, page, render_code_spans, split_first_sentence};
 use super::performance::render_performance;
 use super::table::{Cell, Controls, table};
 use super::viewer::render_viewer;
@@ -27,6 +27,8 @@ const MAX_EXPLANATION_BYTES: usize = 150_000;
 const MAX_OPS: usize = 24;
 /// Maximum length of the file name in the title, in characters.
 const MAX_TITLE_CHARS: usize = 160;
+/// Maximum length of the sentences that follow the headline.
+const MAX_INTRO_CHARS: usize = 400;
 
 /// Renders the HTML report for a history, with a step-by-step explanation of the violations and, if
 /// `trace` is given, the interactive viewer and the plots. Apart from those, the page is at most
@@ -34,47 +36,50 @@ const MAX_TITLE_CHARS: usize = 160;
 #[must_use]
 pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
     // Limit the size after escaping, which can expand a string sixfold (`"` becomes `&quot;`).
-    let full = Some(render_explanation(check, MAX_OBJECTS))
-        .filter(|text| text.0.len() <= MAX_EXPLANATION_BYTES);
+    let mut explanation = render_explanation(check, MAX_OBJECTS);
+    if explanation.0.len() > MAX_EXPLANATION_BYTES {
+        explanation = render_explanation(check, 1);
+    }
+
     let about = [
         check.file.clone(),
         format!("model: {}", check.model),
         pluralize(check.operations, "operation"),
         pluralize(check.objects, "object"),
     ];
-    let (text, _) = headline_text(check);
-    let (headline, rest) = headline(&about, check.verdict, &text);
-    let rest = escape_and_truncate_middle(rest, 400);
+    let text = headline_text(check).text;
+    let (_, later_sentences) = split_first_sentence(&text);
+    let intro = escape_and_truncate_middle(later_sentences, MAX_INTRO_CHARS);
+
     let body = html! {
         div.screen[trace.is_some()].short {
-            header.compact { (headline) }
+            header.compact { (headline(&about, check.verdict, &text)) }
             @if let Some(trace) = trace { (render_viewer(trace)) }
         }
         div.text {
-            @if !rest.is_empty() { p { (render_code_spans(&rest)) } }
-            (full.unwrap_or_else(|| render_explanation(check, 1)))
+            @if !intro.is_empty() { p { (render_code_spans(&intro)) } }
+            (explanation)
             @if let Some(trace) = trace { (render_performance(trace)) }
         }
     };
-    page(
-        &format!(
-            "{}: {}",
-            check.verdict.label(),
-            escape_and_truncate_middle(&check.file, MAX_TITLE_CHARS)
-        ),
-        &body,
-    )
+    let file = escape_and_truncate_middle(&check.file, MAX_TITLE_CHARS);
+    page(&format!("{}: {file}", check.verdict.label()), &body)
 }
 
 /// Renders at most `limit` violations, followed by the undecided objects and the consistency
 /// levels.
 fn render_explanation(check: &CheckDocument, limit: usize) -> Markup {
     let shown = shown_violations(check, limit);
-    let (_, headline_is_summary) = headline_text(check);
+    let headline_is_summary = headline_text(check).is_summary;
     html! {
         @if !headline_is_summary { p { (check.summary) } }
-        @if let (Some(error), Verdict::Invalid) = (&check.broken_off, check.verdict) {
-            p { "Only part of the file was checked: " (render_code_spans(&escape_and_truncate_message(error))) }
+        @if check.verdict == Verdict::Invalid {
+            @if let Some(error) = &check.broken_off {
+                p {
+                    "Only part of the file was checked: "
+                    (render_code_spans(&escape_and_truncate_message(error)))
+                }
+            }
         }
         @for violation in shown { (render_violation(violation, headline_is_summary)) }
         @if let Some(omitted) = describe_omitted(check, shown.len()) { p.soft { (omitted) } }
@@ -96,20 +101,22 @@ fn omission_note(count: usize, noun: &str) -> Markup {
 }
 
 fn render_levels(check: &CheckDocument) -> Markup {
-    let rows = level_rows(check).map(|(row, details)| {
-        vec![
-            Cell::new(&row.level),
-            Cell::new(badge(row.verdict)),
+    let mut rows = Vec::new();
+    for (result, details) in level_rows(check) {
+        rows.push(vec![
+            Cell::new(&result.level),
+            Cell::new(badge(result.verdict)),
             Cell::wide(details),
-        ]
-    });
+        ]);
+    }
+
     html! {
         section {
             h2 { "Consistency levels" }
             p { (describe_levels(check)) }
             details {
                 summary { "Show all consistency levels" }
-                (table("Consistency levels", &LEVEL_COLUMNS, Controls::None, rows))
+                (table("Consistency levels", &LEVEL_COLUMNS, Controls::None, &rows))
                 @if let Some(stale) = &check.staleness { p { (describe_staleness(stale)) } }
             }
         }
@@ -117,7 +124,12 @@ fn render_levels(check: &CheckDocument) -> Markup {
 }
 
 fn render_violation(violation: &AnomalyView, show_summary: bool) -> Markup {
-    let steps = violation.steps.iter().map(String::as_str);
+    let steps: Vec<_> = violation
+        .steps
+        .iter()
+        .map(String::as_str)
+        .zip(violation.edges.iter().copied())
+        .collect();
     let describe = |line| {
         let op = violation.ops.iter().find(|op| u64::from(op.line) == line);
         html! { b { "op " (line) } " " (op.map(describe_operation).unwrap_or_default()) }
@@ -127,7 +139,7 @@ fn render_violation(violation: &AnomalyView, show_summary: bool) -> Markup {
             h2 { (violation.kind) (key_suffix(violation.key.as_ref())) }
             @if show_summary { p { (escape_and_truncate_message(&violation.summary)) } }
             @if is_cycle(violation.edges.iter().flatten().copied()) {
-                (render_cycle(steps.zip(violation.edges.iter().copied()), describe))
+                (render_cycle(&steps, &describe))
             } @else {
                 ol { @for step in explanation_steps(&violation.steps) { li { (step) } } }
             }
@@ -138,16 +150,18 @@ fn render_violation(violation: &AnomalyView, show_summary: bool) -> Markup {
 
 fn operations_table(violation: &AnomalyView) -> Markup {
     let hidden = violation.ops.len().saturating_sub(MAX_OPS);
-    let rows = select_ops(&violation.ops, MAX_OPS).into_iter().map(|op| {
+    let mut rows = Vec::new();
+    for op in select_ops(&violation.ops, MAX_OPS) {
         let text = describe_operation(op);
-        vec![
+        rows.push(vec![
             Cell::number(format!("op {}", op.line), op.line),
             Cell::new(&op.process),
             Cell::wide(html! { @if op.is_told { b { (text) } } @else { (text) } }),
-        ]
-    });
+        ]);
+    }
+
     html! {
         @if hidden > 0 { (omission_note(hidden, "other operation")) }
-        (table("Operations", &["op", "process", "operation"], Controls::None, rows))
+        (table("Operations", &["op", "process", "operation"], Controls::None, &rows))
     }
 }

@@ -11,7 +11,8 @@ use crate::run_dir::REPORT_FILE;
 
 const STYLE: &str = include_str!("page.css");
 /// Blocks all external resources, even if program output manages to inject markup.
-const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:; form-action 'self'";
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; \
+    script-src 'unsafe-inline'; img-src data:; form-action 'self'";
 /// Reloads the page every few seconds, unless the reader is filling in a form.
 const RELOAD_SCRIPT: &str =
     "setInterval(() => document.activeElement.matches('input, select') || location.reload(), 3000)";
@@ -59,18 +60,29 @@ impl Navigation {
     /// Inserts the bar into a page that this module's siblings rendered.
     #[must_use]
     pub fn add_to(&self, page: &str) -> String {
-        let link = |(label, url): &(String, String)| {
-            html! { a href=(url) { (escape_and_truncate_middle(label, 40)) } }
-        };
         let bar = html! {
             nav.bar aria-label="Site" data-live[self.is_live] {
-                span.trail { a href="/" { b { "Splitbrain" } } @for it in &self.trail { (link(it)) } }
-                span { @for it in &self.related { (link(it)) } }
+                span.trail {
+                    a href="/" { b { "Splitbrain" } }
+                    (navigation_links(&self.trail))
+                }
+                span { (navigation_links(&self.related)) }
             }
             @if self.is_live { script { (PreEscaped(RELOAD_SCRIPT)) } }
         };
+
         // Everything before the tag is a constant or escaped.
-        page.replacen("<main>", &format!("{}<main>", bar.0), 1)
+        page.replacen("<main>", &format!("{}<main>", bar.into_string()), 1)
+    }
+}
+
+/// Renders a link for each label and URL.
+fn navigation_links(links: &[(String, String)]) -> Markup {
+    const MAX_LABEL_CHARS: usize = 40;
+    html! {
+        @for (label, url) in links {
+            a href=(url) { (escape_and_truncate_middle(label, MAX_LABEL_CHARS)) }
+        }
     }
 }
 
@@ -103,30 +115,37 @@ pub(super) fn page(title: &str, body: &Markup) -> String {
 }
 
 /// Renders the page header: a line of metadata from `about`, such as the workload and seed, then
-/// the verdict with the first sentence of `text`. Returns the header and the remaining sentences.
-pub(super) fn headline<'a>(about: &[String], verdict: Verdict, text: &'a str) -> (Markup, &'a str) {
-    let (first, rest) = text.split_at(text.find(". ").map_or(text.len(), |at| at + 1));
-    let header = html! {
+/// the verdict with the first sentence of `text`.
+pub(super) fn headline(about: &[String], verdict: Verdict, text: &str) -> Markup {
+    const MAX_TITLE_CHARS: usize = 300;
+
+    let (first_sentence, _) = split_first_sentence(text);
+    let title = escape_and_truncate_end(first_sentence, MAX_TITLE_CHARS);
+    html! {
         (about_line(about))
-        h1 title=(escape_and_truncate_end(first, 300)) {
+        h1 title=(title) {
             span class=(verdict.as_str()) { (verdict.label()) ": " }
-            (render_code_spans(&escape_and_truncate_end(first, 300)))
+            (render_code_spans(&title))
         }
-    };
-    (header, rest.trim_start())
+    }
+}
+
+/// Splits `text` into its first sentence and the remaining ones.
+pub(super) fn split_first_sentence(text: &str) -> (&str, &str) {
+    let end = text.find(". ").map_or(text.len(), |period| period + 1);
+    (&text[..end], text[end..].trim_start())
 }
 
 /// Renders a line of metadata. The first fact is emphasized.
 pub(super) fn about_line(about: &[String]) -> Markup {
-    let facts = about.iter().filter(|fact| !fact.is_empty());
-    html! { p.about { @for fact in facts { span { (escape_and_truncate_middle(fact, 80)) } " " } } }
-}
+    const MAX_FACT_CHARS: usize = 80;
 
-/// Renders a row of large numbers. Each has a label and a CSS class for its colour.
-pub(super) fn tiles(figures: &[(String, &str, &str)]) -> Markup {
+    let facts = about.iter().filter(|fact| !fact.is_empty());
     html! {
-        div.tiles {
-            @for (figure, label, class) in figures { div { b class=(class) { (figure) } (label) } }
+        p.about {
+            @for fact in facts {
+                span { (escape_and_truncate_middle(fact, MAX_FACT_CHARS)) } " "
+            }
         }
     }
 }
@@ -137,8 +156,8 @@ pub(super) fn verdict_bar(counts: [u64; 3]) -> Markup {
     let label = format!("{passed} passed, {failed} failed, {unknown} unknown");
     html! {
         span.meter role="img" aria-label=(label) title=(label) {
-            @for (count, verdict) in counts.iter().zip(VERDICTS).filter(|(count, _)| **count > 0) {
-                span class=(verdict) style={ "flex-grow:" (count) } {}
+            @for (count, verdict) in counts.iter().zip(VERDICTS) {
+                @if *count > 0 { span class=(verdict) style={ "flex-grow:" (count) } {} }
             }
         }
     }
@@ -160,8 +179,8 @@ pub(super) fn badge(verdict: Verdict) -> Markup {
 /// Renders `text`, converting spans between backticks to `<code>` elements.
 pub(super) fn render_code_spans(text: &str) -> Markup {
     html! {
-        @for (n, part) in text.split('`').enumerate() {
-            @if n % 2 == 1 { code { (part) } } @else { (part) }
+        @for (index, part) in text.split('`').enumerate() {
+            @if index % 2 == 1 { code { (part) } } @else { (part) }
         }
     }
 }

@@ -10,7 +10,7 @@ use super::chart::{BLUE, Colour, GREEN, GREY, ORANGE, PURPLE, RED, Series, Spans
 use super::table::{Cell, Controls, table};
 use crate::quote::escape_and_truncate_end;
 use crate::render::terminal::text::format_duration_ms;
-use crate::trace::{Sample, Trace};
+use crate::trace::{Sample, Timings, Trace};
 
 const OUTCOMES: [(EventKind, &str, Colour); 3] = [
     (EventKind::Ok, "ok", BLUE),
@@ -47,60 +47,87 @@ struct Point {
 /// completed or the history has no times.
 pub(super) fn render_performance(trace: &Trace) -> Markup {
     let samples = &trace.timings.samples;
-    let first_ns = samples.iter().map(|it| it.start_ns).min().unwrap_or(0);
-    let last_ns = samples
+    let first_ns = samples
         .iter()
-        .filter_map(|it| Some(it.end?.0))
-        .max()
+        .map(|sample| sample.start_ns)
+        .min()
         .unwrap_or(0);
+    let last_ns = samples.iter().filter_map(Sample::end_ns).max().unwrap_or(0);
     if last_ns <= first_ns {
         return html! {};
     }
+
     // A history may use wall-clock timestamps. Its axis then starts at the first operation.
-    let origin_ns = if first_ns / 10 > last_ns - first_ns {
-        first_ns
-    } else {
-        0
-    };
-    let seconds = |ns: u64| ns.saturating_sub(origin_ns) as f64 / 1e9;
-    let to_point = |sample: &Sample| {
-        let (end_ns, outcome) = sample.end?;
-        Some(Point {
-            // In an edited history, a later start could lie far outside the chart.
-            start_s: seconds(sample.start_ns.min(end_ns)),
-            end_s: seconds(end_ns),
-            latency_ms: latency_ms(sample)?.max(MIN_LATENCY_MS),
-            outcome,
-        })
-    };
-    let points: Vec<Point> = samples.iter().filter_map(to_point).collect();
-    let (end_s, spans) = (seconds(last_ns), &fault_spans(trace, seconds, last_ns));
+    let starts_late = first_ns / 10 > last_ns - first_ns;
+    let origin_ns = if starts_late { first_ns } else { 0 };
+    let end_s = seconds_since(origin_ns, last_ns);
+
+    let points: Vec<Point> = samples
+        .iter()
+        .filter_map(|sample| to_point(sample, origin_ns))
+        .collect();
     let windows = Windows::new(end_s, points.len());
-    let chart = |title, y_label, series, has_lines| TimeChart {
-        title,
-        y_label,
+    let spans = &fault_spans(trace, origin_ns, last_ns);
+    let axis = latency_axis(&points);
+
+    let scatter_chart = TimeChart {
+        title: "Latency of each operation",
+        y_label: "latency (ms)",
         seconds: 0.0..end_s,
         spans,
-        series,
-        has_lines,
+        series: scatter(&points),
+        has_lines: false,
     };
-    let (axis, unit) = (latency_axis(&points), "latency (ms)");
-    let rates = throughput(&points, windows);
+    let quantile_chart = TimeChart {
+        title: "Latency quantiles",
+        y_label: "latency (ms)",
+        seconds: 0.0..end_s,
+        spans,
+        series: quantiles(&points, windows),
+        has_lines: true,
+    };
+    let throughput_chart = TimeChart {
+        title: "Throughput",
+        y_label: "operations per second",
+        seconds: 0.0..end_s,
+        spans,
+        series: throughput(&points, windows),
+        has_lines: true,
+    };
+
     html! {
         section #plots {
             h2 { "Latency and throughput" }
             div.charts {
-                (chart("Latency of each operation", unit, scatter(&points), false).logarithmic(axis.clone()))
-                (chart("Latency quantiles", unit, quantiles(&points, windows), true).logarithmic(axis))
-                (chart("Throughput", "operations per second", rates, true).linear())
+                (scatter_chart.logarithmic(axis.clone()))
+                (quantile_chart.logarithmic(axis))
+                (throughput_chart.linear())
                 div { (function_table(trace)) }
             }
         }
     }
 }
 
+/// Returns the position of `time_ns` on an axis that starts at `origin_ns`.
+fn seconds_since(origin_ns: u64, time_ns: u64) -> f64 {
+    time_ns.saturating_sub(origin_ns) as f64 / 1e9
+}
+
+/// Returns the point for an operation, or `None` if it never completed.
+fn to_point(sample: &Sample, origin_ns: u64) -> Option<Point> {
+    let (end_ns, outcome) = sample.end?;
+    Some(Point {
+        // In an edited history, a later start could lie far outside the chart.
+        start_s: seconds_since(origin_ns, sample.start_ns.min(end_ns)),
+        end_s: seconds_since(origin_ns, end_ns),
+        latency_ms: latency_ms(sample)?.max(MIN_LATENCY_MS),
+        outcome,
+    })
+}
+
 fn latency_ms(sample: &Sample) -> Option<f64> {
-    Some(sample.end?.0.saturating_sub(sample.start_ns) as f64 / 1e6)
+    let latency_ns = sample.end_ns()?.saturating_sub(sample.start_ns);
+    Some(latency_ns as f64 / 1e6)
 }
 
 /// Returns the range between powers of ten that contains all latencies.
@@ -112,12 +139,18 @@ fn latency_axis(points: &[Point]) -> Range<f64> {
     0.9 * 10_f64.powf(low)..1.1 * 10_f64.powf(high)
 }
 
-/// Returns the intervals of each kind of fault up to `last_ns`.
-pub(super) fn fault_spans(trace: &Trace, seconds: impl Fn(u64) -> f64, last_ns: u64) -> Vec<Spans> {
+/// Returns the intervals of each kind of fault up to `last_ns`, in seconds since `origin_ns`.
+pub(super) fn fault_spans(trace: &Trace, origin_ns: u64, last_ns: u64) -> Vec<Spans> {
+    const MAX_KINDS: usize = 2 * FAULT_COLOURS.len();
+    let to_seconds = |time_us: u64| {
+        let time_ns = time_us.saturating_mul(1000).min(last_ns);
+        seconds_since(origin_ns, time_ns)
+    };
+
     let mut by_kind: BTreeMap<&str, Vec<Range<f64>>> = BTreeMap::new();
     for fault in &trace.faults {
-        let [start, end] = [fault.begin_us, fault.end_us.unwrap_or(u64::MAX)]
-            .map(|us| seconds(us.saturating_mul(1000).min(last_ns)));
+        let start = to_seconds(fault.begin_us);
+        let end = to_seconds(fault.end_us.unwrap_or(u64::MAX));
         let ranges = by_kind.entry(&fault.kind).or_default();
         let is_full = ranges.len() == MAX_SPANS;
         match ranges.last_mut() {
@@ -125,19 +158,16 @@ pub(super) fn fault_spans(trace: &Trace, seconds: impl Fn(u64) -> f64, last_ns: 
             _ => ranges.push(start..end),
         }
     }
-    let colours = FAULT_COLOURS
-        .into_iter()
-        .cycle()
-        .take(2 * FAULT_COLOURS.len());
-    let spans = by_kind
-        .into_iter()
-        .zip(colours)
-        .map(|((kind, ranges), colour)| Spans {
+
+    let mut spans = Vec::new();
+    for (index, (kind, ranges)) in by_kind.into_iter().take(MAX_KINDS).enumerate() {
+        spans.push(Spans {
             name: kind.to_owned(),
-            colour,
+            colour: FAULT_COLOURS[index % FAULT_COLOURS.len()],
             ranges,
         });
-    spans.collect()
+    }
+    spans
 }
 
 /// A division of the time axis into equal windows.
@@ -154,46 +184,55 @@ impl Windows {
         Self { count, width_s }
     }
 
-    /// Groups `(seconds, value)` pairs by window. Returns the center and the values of each window.
-    fn group(self, pairs: impl Iterator<Item = (f64, f64)>) -> Vec<(f64, Vec<f64>)> {
-        let center = |at: usize| ((at as f64 + 0.5) * self.width_s, Vec::new());
-        let mut all: Vec<(f64, Vec<f64>)> = (0..self.count).map(center).collect();
-        for (time_s, value) in pairs {
-            all[((time_s / self.width_s) as usize).min(self.count - 1)]
-                .1
-                .push(value);
-        }
-        all
+    /// Returns the index of the window that contains `time_s`.
+    fn index_of(self, time_s: f64) -> usize {
+        let index = (time_s / self.width_s) as usize;
+        index.min(self.count - 1)
+    }
+
+    /// Returns the time in the middle of a window.
+    fn center_s(self, index: usize) -> f64 {
+        (index as f64 + 0.5) * self.width_s
     }
 }
 
-/// Returns one series for each outcome that occurs. `runs` converts the operations that had it.
-fn by_outcome(points: &[Point], runs: impl Fn(Vec<&Point>) -> Vec<(f64, f64)>) -> Vec<Series> {
-    let series = OUTCOMES.iter().filter_map(|(outcome, name, colour)| {
-        let matching: Vec<&Point> = points.iter().filter(|it| it.outcome == *outcome).collect();
-        (!matching.is_empty()).then(|| Series {
-            name: (*name).to_owned(),
-            colour: *colour,
-            runs: vec![runs(matching)],
-        })
-    });
-    series.collect()
+/// Returns one series for each outcome that occurs. `plot` converts the operations that had it.
+fn by_outcome(points: &[Point], plot: impl Fn(&[&Point]) -> Vec<(f64, f64)>) -> Vec<Series> {
+    let mut series = Vec::new();
+    for (outcome, name, colour) in OUTCOMES {
+        let ops: Vec<&Point> = points
+            .iter()
+            .filter(|point| point.outcome == outcome)
+            .collect();
+        if !ops.is_empty() {
+            series.push(Series {
+                name: name.to_owned(),
+                colour,
+                runs: vec![plot(&ops)],
+            });
+        }
+    }
+    series
 }
 
 fn scatter(points: &[Point]) -> Vec<Series> {
-    by_outcome(points, |all| {
-        all.iter().map(|it| (it.start_s, it.latency_ms)).collect()
+    by_outcome(points, |ops| {
+        ops.iter().map(|op| (op.start_s, op.latency_ms)).collect()
     })
 }
 
 /// Returns the completions per second in each window.
 fn throughput(points: &[Point], windows: Windows) -> Vec<Series> {
-    by_outcome(points, |all| {
-        let groups = windows
-            .group(all.iter().map(|it| (it.end_s, 0.0)))
-            .into_iter();
-        groups
-            .map(|(center, ops)| (center, ops.len() as f64 / windows.width_s))
+    by_outcome(points, |ops| {
+        let mut completions = vec![0_usize; windows.count];
+        for op in ops {
+            completions[windows.index_of(op.end_s)] += 1;
+        }
+
+        completions
+            .into_iter()
+            .enumerate()
+            .map(|(index, count)| (windows.center_s(index), count as f64 / windows.width_s))
             .collect()
     })
 }
@@ -201,24 +240,32 @@ fn throughput(points: &[Point], windows: Windows) -> Vec<Series> {
 /// Returns the quantiles of all operations that start in each window. An empty window breaks the
 /// line.
 fn quantiles(points: &[Point], windows: Windows) -> Vec<Series> {
-    let mut groups = windows.group(points.iter().map(|it| (it.start_s, it.latency_ms)));
-    groups
-        .iter_mut()
-        .for_each(|(_, values)| values.sort_unstable_by(f64::total_cmp));
-    let series = QUANTILES.iter().map(|(rank, name, colour)| {
-        let runs = groups.split(|(_, values)| values.is_empty()).map(|run| {
-            let points = run
-                .iter()
-                .map(|(center, values)| Some((*center, quantile(values, *rank)?)));
-            points.flatten().collect()
-        });
-        Series {
-            name: (*name).to_owned(),
-            colour: *colour,
-            runs: runs.collect(),
+    let mut by_window = vec![Vec::new(); windows.count];
+    for point in points {
+        by_window[windows.index_of(point.start_s)].push(point.latency_ms);
+    }
+    for latencies in &mut by_window {
+        latencies.sort_unstable_by(f64::total_cmp);
+    }
+
+    let mut series = Vec::new();
+    for (rank, name, colour) in QUANTILES {
+        let mut runs = Vec::new();
+        let mut current_run = Vec::new();
+        for (index, latencies) in by_window.iter().enumerate() {
+            match quantile(latencies, rank) {
+                Some(latency_ms) => current_run.push((windows.center_s(index), latency_ms)),
+                None => runs.push(std::mem::take(&mut current_run)),
+            }
         }
-    });
-    series.collect()
+        runs.push(current_run);
+        series.push(Series {
+            name: name.to_owned(),
+            colour,
+            runs,
+        });
+    }
+    series
 }
 
 /// Returns the nearest-rank quantile of sorted values.
@@ -229,31 +276,6 @@ fn quantile(sorted: &[f64], rank: f64) -> Option<f64> {
 
 /// Renders the outcomes of each function, and the latencies of its successful operations.
 fn function_table(trace: &Trace) -> Markup {
-    let timings = &trace.timings;
-    let rows = timings
-        .functions
-        .iter()
-        .enumerate()
-        .map(|(function, name)| {
-            let all = || {
-                timings
-                    .samples
-                    .iter()
-                    .filter(move |it| it.function == function)
-            };
-            let outcome = |sample: &Sample| sample.end.map_or(EventKind::Info, |(_, kind)| kind);
-            let counts = OUTCOMES.map(|(kind, ..)| all().filter(|it| outcome(it) == kind).count());
-            let succeeded = all().filter(|it| outcome(it) == EventKind::Ok);
-            let mut latencies: Vec<f64> = succeeded.filter_map(latency_ms).collect();
-            latencies.sort_unstable_by(f64::total_cmp);
-            let latencies = [0.5, 0.99, 1.0].map(|rank| match quantile(&latencies, rank) {
-                Some(..0.1) => Cell::number("< 0.1 ms", 0),
-                ms => Cell::number(ms.map(format_duration_ms).unwrap_or_default(), 0),
-            });
-            let counts = counts.map(|count| Cell::number(count, count));
-            let name = Cell::new(escape_and_truncate_end(name, 30));
-            [name].into_iter().chain(counts).chain(latencies).collect()
-        });
     let head = [
         "function",
         "ok",
@@ -263,7 +285,40 @@ fn function_table(trace: &Trace) -> Markup {
         "p99",
         "max",
     ];
-    table("Operations by function", &head, Controls::None, rows)
+    let rows: Vec<_> = (0..trace.timings.functions.len())
+        .map(|function| function_row(&trace.timings, function))
+        .collect();
+    table("Operations by function", &head, Controls::None, &rows)
+}
+
+/// Returns the cells for the function with the given index.
+fn function_row(timings: &Timings, function: usize) -> Vec<Cell> {
+    const MAX_NAME_CHARS: usize = 30;
+    let samples_with = |outcome: EventKind| {
+        timings
+            .samples
+            .iter()
+            .filter(move |sample| sample.function == function && sample.outcome() == outcome)
+    };
+
+    let name = escape_and_truncate_end(&timings.functions[function], MAX_NAME_CHARS);
+    let mut row = vec![Cell::new(name)];
+    for (outcome, ..) in OUTCOMES {
+        let count = samples_with(outcome).count();
+        row.push(Cell::number(count, count));
+    }
+
+    let mut latencies: Vec<f64> = samples_with(EventKind::Ok).filter_map(latency_ms).collect();
+    latencies.sort_unstable_by(f64::total_cmp);
+    for rank in [0.5, 0.99, 1.0] {
+        let text = match quantile(&latencies, rank) {
+            Some(ms) if ms < 0.1 => "< 0.1 ms".to_owned(),
+            Some(ms) => format_duration_ms(ms),
+            None => String::new(),
+        };
+        row.push(Cell::unbroken(text));
+    }
+    row
 }
 
 #[cfg(test)]
@@ -290,11 +345,13 @@ mod tests {
         };
         let points: Vec<Point> = (1..=100).rev().map(point).collect();
         let windows = Windows::new(20.0, points.len());
+
         let first_points = quantiles(&points, windows)
             .into_iter()
-            .map(|it| it.runs[0][0]);
+            .map(|series| series.runs[0][0]);
         let expected = [100.0, 99.0, 95.0, 50.0].map(|ms| (1.0, ms));
         assert_eq!(Vec::from_iter(first_points), expected);
+
         let rates = &throughput(&points, windows)[0].runs[0];
         assert_eq!(rates[..3], [(1.0, 0.0), (3.0, 50.0), (5.0, 0.0)]);
     }
@@ -312,8 +369,9 @@ mod tests {
 
     #[test]
     fn extreme_times_are_plotted_and_missing_times_are_not() {
-        for op in [(0, u64::MAX), (u64::MAX - 1, u64::MAX), (7, 8)] {
-            let page = render_performance(&trace([op, (op.1, op.0)].into_iter()));
+        for (start_ns, end_ns) in [(0, u64::MAX), (u64::MAX - 1, u64::MAX), (7, 8)] {
+            let ops = [(start_ns, end_ns), (end_ns, start_ns)];
+            let page = render_performance(&trace(ops.into_iter()));
             assert_eq!(page.0.matches("</svg>").count(), 3);
         }
         assert_eq!(render_performance(&trace([(0, 0)].into_iter())).0, "");

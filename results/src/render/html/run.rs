@@ -1,8 +1,7 @@
 //! The HTML report of a run: the verdict, the checks, and the viewer opened at the point of
 //! failure.
 
-use std::collections::BTreeSet;
-
+use checker::Verdict;
 use checker::formatting::pluralize;
 use checker::report::CheckResult;
 use maud::{Markup, html};
@@ -31,13 +30,15 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
         seed.clone(),
         pluralize(run.stats.ops.invoked, "operation"),
     ];
-    let (headline, _) = headline(&about, run.verdict, &run.summary);
-    let (plots, has_viewer) = (render_performance(trace), !trace.events.is_empty());
+
+    let plots = render_performance(trace);
+    let has_viewer = !trace.events.is_empty();
     let cycle = render_first_cycle(run, trace);
     let state = node_state(run);
+
     let header = html! {
         header.compact {
-            (headline)
+            (headline(&about, run.verdict, &run.summary))
             div.actions {
                 (command_block(&run.replay))
                 nav aria-label="Sections" {
@@ -51,6 +52,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
             }
         }
     };
+
     let details = html! {
         div.text {
             @if !state.is_empty() {
@@ -61,6 +63,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
             (plots) (render_checks(run))
         }
     };
+
     let body = html! {
         @if !has_viewer {
             (header)
@@ -80,20 +83,34 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
 
 /// Draws the first anomaly that is a dependency cycle.
 fn render_first_cycle(run: &VerdictDocument, trace: &Trace) -> Option<Markup> {
-    let mut anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
-    let anomaly = anomalies.find(|it| is_cycle(it.steps.iter().filter_map(|step| step.edge)))?;
-    let steps = anomaly
+    let anomaly = run
+        .checks
+        .iter()
+        .flat_map(|check| &check.anomalies)
+        .find(|anomaly| is_cycle(anomaly.steps.iter().filter_map(|step| step.edge)))?;
+    let steps: Vec<_> = anomaly
         .steps
         .iter()
-        .map(|step| (step.text.as_str(), step.edge));
-    let describe = |index: u64| {
-        let op = trace.ops.iter().find(|op| op.line == index + 1);
-        let value = op.and_then(|op| op.values.iter().rfind(|value| !value.is_empty()));
-        html! { b { "op " (index + 1) } " " (value.map_or("", String::as_str)) }
+        .map(|step| (step.text.as_str(), step.edge))
+        .collect();
+
+    Some(html! {
+        section #cycle {
+            h2 { "Dependency cycle: " (anomaly.kind) }
+            (render_cycle(&steps, &|index| render_transaction(trace, index)))
+        }
+    })
+}
+
+/// Renders the operation at a history index, with its result or else its argument.
+fn render_transaction(trace: &Trace, index: u64) -> Markup {
+    let line = index + 1;
+    let value = match trace.ops.iter().find(|op| op.line == line) {
+        Some(op) if op.result.is_empty() => &op.argument,
+        Some(op) => &op.result,
+        None => "",
     };
-    Some(
-        html! { section #cycle { h2 { "Dependency cycle: " (anomaly.kind) } (render_cycle(steps, describe)) } },
-    )
+    html! { b { "op " (line) } " " (value) }
 }
 
 /// Renders the result of each check, followed by the statistics of the run.
@@ -113,21 +130,17 @@ fn render_checks(run: &VerdictDocument) -> Markup {
         format!("determinism: {}", run.level.as_str()),
         format!("sandbox: {}", run.confinement),
     ];
-    let mut checks: Vec<&CheckResult> = run.checks.iter().collect();
-    checks.sort_by_key(|check| std::cmp::Reverse(check.verdict));
-    let rows = checks.iter().map(|check| {
-        let summary = escape_and_truncate_end(&check.summary, 1000);
-        let summary = html! { b { (anomaly_kinds(check)) } " " (render_code_spans(&summary)) };
-        vec![
-            Cell::new(&check.name),
-            Cell::new(badge(check.verdict)),
-            Cell::wide(summary),
-        ]
-    });
+
+    let mut rows = Vec::new();
+    for verdict in [Verdict::Invalid, Verdict::Unknown, Verdict::Valid] {
+        let checks = run.checks.iter().filter(|check| check.verdict == verdict);
+        rows.extend(checks.map(check_row));
+    }
+
     html! {
         section #checks {
             h2 { "Checks" }
-            (table("Checks", &["check", "result", "summary"], Controls::None, rows))
+            (table("Checks", &["check", "result", "summary"], Controls::None, &rows))
             @for warning in &run.warnings { p { "Note: " (escape_and_truncate_end(warning, 400)) } }
             p.soft { (facts.join(" · ")) }
         }
@@ -136,8 +149,27 @@ fn render_checks(run: &VerdictDocument) -> Markup {
 
 /// Returns the distinct kinds of anomalies that a check found.
 fn anomaly_kinds(check: &CheckResult) -> String {
-    let kinds = check.anomalies.iter().map(|anomaly| anomaly.kind.as_str());
-    Vec::from_iter(kinds.collect::<BTreeSet<_>>()).join(", ")
+    let mut kinds: Vec<&str> = check
+        .anomalies
+        .iter()
+        .map(|anomaly| anomaly.kind.as_str())
+        .collect();
+    kinds.sort_unstable();
+    kinds.dedup();
+    kinds.join(", ")
+}
+
+/// Returns the cells of a check.
+fn check_row(check: &CheckResult) -> Vec<Cell> {
+    const MAX_SUMMARY_CHARS: usize = 1000;
+
+    let summary = escape_and_truncate_end(&check.summary, MAX_SUMMARY_CHARS);
+    let details = html! { b { (anomaly_kinds(check)) } " " (render_code_spans(&summary)) };
+    vec![
+        Cell::new(&check.name),
+        Cell::new(badge(check.verdict)),
+        Cell::wide(details),
+    ]
 }
 
 /// Returns the stacks and the traffic of a crashed or stuck node, as plain text.

@@ -36,6 +36,11 @@ impl Cell {
         }
     }
 
+    /// Creates a cell that never wraps. All such cells are equal when they are sorted.
+    pub(super) fn unbroken(content: impl Render) -> Self {
+        Self::number(content, 0)
+    }
+
     /// Creates a cell for sentences, which gets a line of its own on a narrow screen.
     pub(super) fn wide(content: impl Render) -> Self {
         Self {
@@ -53,8 +58,21 @@ pub(super) enum Controls<'a> {
     Sort,
     /// Sorting and a search box in the browser.
     SortAndSearch,
-    /// Sorting on the server. Holds the URL and the `aria-sort` value for each sortable column.
-    Links(&'a [Option<(String, &'static str)>]),
+    /// Sorting on the server, with one link for each column.
+    Links(&'a [SortLink]),
+}
+
+/// A column title that sorts the table on the server.
+pub(super) struct SortLink {
+    pub(super) url: String,
+    /// The current order of the column, as a value of `aria-sort`.
+    pub(super) order: &'static str,
+}
+
+impl Controls<'_> {
+    fn sorts_in_browser(self) -> bool {
+        matches!(self, Self::Sort | Self::SortAndSearch)
+    }
 }
 
 /// Renders a table, or nothing if there are no rows. The first cell of a row is its header.
@@ -62,40 +80,64 @@ pub(super) fn table(
     label: &str,
     head: &[&str],
     controls: Controls<'_>,
-    rows: impl Iterator<Item = Vec<Cell>>,
+    rows: &[Vec<Cell>],
 ) -> Markup {
-    let rows: Vec<Vec<Cell>> = rows.collect();
-    let is_sortable = matches!(controls, Controls::Sort | Controls::SortAndSearch);
-    let link = |column: usize| match controls {
-        Controls::Links(links) => links.get(column)?.as_ref(),
+    if rows.is_empty() {
+        return html! {};
+    }
+
+    html! {
+        @if matches!(controls, Controls::SortAndSearch) {
+            input.search type="search" placeholder="Search" aria-label={ "Search " (label) };
+        }
+        table.cards.sortable[controls.sorts_in_browser()] aria-label=(label) {
+            thead {
+                tr {
+                    @for (column, name) in head.iter().enumerate() {
+                        (column_title(column, name, controls))
+                    }
+                }
+            }
+            tbody {
+                @for row in rows { (table_row(row, head)) }
+            }
+        }
+    }
+}
+
+/// Renders the title of a column, with the control that sorts by it.
+fn column_title(column: usize, name: &str, controls: Controls<'_>) -> Markup {
+    let link = match controls {
+        Controls::Links(links) => links.get(column),
         _ => None,
     };
     html! {
-        @if !rows.is_empty() {
-            @if matches!(controls, Controls::SortAndSearch) {
-                input.search type="search" placeholder="Search" aria-label={ "Search " (label) };
+        th scope="col" aria-sort=[link.map(|link| link.order)] {
+            @if let Some(link) = link {
+                a href=(link.url) { (name) }
+            } @else if controls.sorts_in_browser() {
+                button { (name) }
+            } @else {
+                span { (name) }
             }
-            table.cards.sortable[is_sortable] aria-label=(label) {
-                thead { tr { @for (column, name) in head.iter().enumerate() {
-                    th scope="col" aria-sort=[link(column).map(|(_, order)| order)] {
-                        @if let Some((url, _)) = link(column) { a href=(url) { (name) } }
-                        @else if is_sortable { button { (name) } }
-                        @else { span { (name) } }
+        }
+    }
+}
+
+/// Renders a row. The column titles in `head` label its cells on a narrow screen.
+fn table_row(cells: &[Cell], head: &[&str]) -> Markup {
+    html! {
+        tr {
+            @for (column, (cell, name)) in cells.iter().zip(head).enumerate() {
+                @if column == 0 {
+                    th scope="row" class=(cell.class) data-sort=[&cell.sort_key] {
+                        (cell.content)
                     }
-                } } }
-                tbody { @for row in &rows { tr {
-                    @for (column, (cell, name)) in row.iter().zip(head).enumerate() {
-                        @if column == 0 {
-                            th scope="row" class=(cell.class) data-sort=[&cell.sort_key] {
-                                (cell.content)
-                            }
-                        } @else {
-                            td class=(cell.class) data-label=(name) data-sort=[&cell.sort_key] {
-                                (cell.content)
-                            }
-                        }
+                } @else {
+                    td class=(cell.class) data-label=(name) data-sort=[&cell.sort_key] {
+                        (cell.content)
                     }
-                } } }
+                }
             }
         }
     }
@@ -103,18 +145,14 @@ pub(super) fn table(
 
 /// Renders a sortable table below a heading, or nothing if there are no rows. A long table can also
 /// be searched.
-pub(super) fn titled_table(
-    title: &str,
-    head: &[&str],
-    rows: impl Iterator<Item = Vec<Cell>>,
-) -> Markup {
+pub(super) fn titled_table(title: &str, head: &[&str], rows: &[Vec<Cell>]) -> Markup {
     const MAX_ROWS_WITHOUT_SEARCH: usize = 15;
-    let rows: Vec<Vec<Cell>> = rows.collect();
+
     let controls = match rows.len() {
         0 => return html! {},
         1 => Controls::None,
         2..=MAX_ROWS_WITHOUT_SEARCH => Controls::Sort,
         _ => Controls::SortAndSearch,
     };
-    html! { h2 { (title) } (table(title, head, controls, rows.into_iter())) }
+    html! { h2 { (title) } (table(title, head, controls, rows)) }
 }

@@ -17,9 +17,9 @@ const SCRIPT: &str = concat!(
     include_str!("script/panel.js"),
     include_str!("script/main.js"),
 );
-const KEYBOARD_HELP: &str = "Keyboard: arrow keys to move, Enter to expand, n for the next anomaly, \
-                    a for all messages, o for operations, / to search. To zoom the timeline, \
-                    drag across it or press + and −.";
+const KEYBOARD_HELP: &str = "Keyboard: arrow keys to move, Enter to expand, \
+    n for the next anomaly, a for all messages, o for operations, / to search. \
+    To zoom the timeline, drag across it or press + and −.";
 
 /// Renders the viewer, with its styles, script and encoded trace inlined.
 pub(super) fn render_viewer(trace: &Trace) -> Markup {

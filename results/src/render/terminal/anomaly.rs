@@ -8,7 +8,7 @@ use super::grid::{Cell, Grid};
 use super::message_body::format_body;
 use super::style::{Style, Tone};
 use super::text::{format_paragraph, join_sections};
-use crate::document::{Evidence, EvidenceMessage, EvidenceOp};
+use crate::document::{Evidence, EvidenceCompletion, EvidenceMessage, EvidenceOp};
 use crate::quote::escape_and_truncate_middle;
 use crate::render::messages::explanation_steps;
 
@@ -33,12 +33,13 @@ pub(in crate::render) fn render_evidence(
     evidence: &Evidence,
     style: Style,
 ) -> String {
-    let section = |anomaly: &Anomaly| {
+    let mut sections = Vec::new();
+    for anomaly in check.anomalies.iter().take(MAX_ANOMALIES) {
         let table = render_table(anomaly_rows(anomaly, evidence), MAX_FULL_ROWS, style);
-        render_section(check, anomaly, &table, style)
-    };
-    let sections = check.anomalies.iter().take(MAX_ANOMALIES).map(section);
-    let mut text = join_sections(sections.collect());
+        sections.push(render_section(check, anomaly, &table, style));
+    }
+    let mut text = join_sections(sections);
+
     let more = check.anomalies.len().saturating_sub(MAX_ANOMALIES);
     if more > 0 && !text.is_empty() {
         let noun = if more == 1 { "anomaly" } else { "anomalies" };
@@ -57,9 +58,11 @@ pub(super) fn render_first_anomaly(
     let Some(anomaly) = check.anomalies.first() else {
         return String::new();
     };
+
     let mut rows = anomaly_rows(anomaly, evidence);
     let render = |rows: &[Row]| render_table(rows.to_vec(), MAX_SHORT_ROWS, style);
     let is_long = |rows: &[Row]| render(rows).lines().count() > SHORT_TABLE_LINES;
+
     if rows.len() > MAX_SHORT_ROWS || is_long(&rows) {
         rows.retain(|row| !row.is_redundant);
     }
@@ -74,10 +77,10 @@ pub(super) fn render_first_anomaly(
 /// Renders an anomaly's title, summary, steps and table. Returns an empty string if they add
 /// nothing to the check's summary.
 fn render_section(check: &CheckResult, anomaly: &Anomaly, table: &str, style: Style) -> String {
-    let mut explanation = match check.summary.starts_with(&anomaly.summary) {
-        true => String::new(),
-        false => format_paragraph(&anomaly.summary, 2, style.columns()),
-    };
+    let mut explanation = String::new();
+    if !check.summary.starts_with(&anomaly.summary) {
+        explanation += &format_paragraph(&anomaly.summary, 2, style.columns());
+    }
     for step in explanation_steps(&anomaly.steps) {
         explanation += &format_paragraph(&step, 2, style.columns());
     }
@@ -133,20 +136,26 @@ fn anomaly_rows(anomaly: &Anomaly, evidence: &Evidence) -> Vec<Row> {
     let ops: Vec<&EvidenceOp> = anomaly
         .ops
         .iter()
-        .filter_map(|op| evidence.op(*op))
+        .filter_map(|index| evidence.op(*index))
         .collect();
-    let mut rows: Vec<Row> = ops.iter().flat_map(|op| op_rows(op, evidence)).collect();
-    let belongs_to_op = |id: u64| {
-        let end = |op: &EvidenceOp| op.end.as_ref().and_then(|end| end.message);
-        ops.iter()
-            .any(|op| op.message == Some(id) || end(op) == Some(id))
-    };
-    let others = anomaly.messages.iter().filter(|id| !belongs_to_op(**id));
-    rows.extend(
-        others
-            .filter_map(|id| evidence.message(*id))
-            .filter_map(message_row),
-    );
+
+    let mut rows = Vec::new();
+    for op in &ops {
+        rows.push(invocation_row(op, evidence));
+        if let Some(end) = &op.end {
+            rows.push(completion_row(op, end, evidence));
+        }
+    }
+
+    for &id in &anomaly.messages {
+        let belongs_to_op = ops
+            .iter()
+            .any(|op| op.message == Some(id) || op.response_id() == Some(id));
+        if !belongs_to_op && let Some(row) = evidence.message(id).and_then(message_row) {
+            rows.push(row);
+        }
+    }
+
     rows.sort_by_key(|row| row.time);
     rows
 }
@@ -167,7 +176,9 @@ fn omit_middle(rows: &mut Vec<Row>, max_rows: usize) {
     if rows.len() <= max_rows {
         return;
     }
-    let (first, omitted) = (max_rows / 2, rows.len() - max_rows + 1);
+
+    let first = max_rows / 2;
+    let omitted = rows.len() - max_rows + 1;
     let gap = Row {
         time: 0,
         op: GAP.to_owned(),
@@ -179,61 +190,83 @@ fn omit_middle(rows: &mut Vec<Row>, max_rows: usize) {
     rows.splice(first..first + omitted, [gap]);
 }
 
-/// Returns the rows for an operation's invocation and completion, using the actual messages if they
-/// are available.
-fn op_rows(op: &EvidenceOp, evidence: &Evidence) -> Vec<Row> {
-    let node = op.node.as_deref().unwrap_or("?");
-    let find_message = |id: Option<u64>| id.and_then(|id| evidence.message(id));
-    let request = find_message(op.message);
-    let client = request.map_or("client", |message| message.src.as_str());
-    let ok = op.end.as_ref().filter(|end| end.kind == EventKind::Ok);
-    let has_argument = op.value != "null";
-    let label = match op.is_final {
-        true => format!("{} final", op.index + 1),
-        false => format!("{}", op.index + 1),
+/// Returns the row for an operation's invocation, using the actual request if it is available.
+fn invocation_row(op: &EvidenceOp, evidence: &Evidence) -> Row {
+    let (client, node) = client_and_node(op, evidence);
+    let message = match op.message.and_then(|id| evidence.message(id)) {
+        Some(request) => format_body(&request.body),
+        None => invocation_text(op),
     };
-    let mut rows = vec![Row {
+    let is_ok = op.end.as_ref().is_some_and(|end| end.kind == EventKind::Ok);
+
+    Row {
         time: op.time,
-        op: label.clone(),
+        op: op_label(op),
         route: format!("{client} → {node}"),
-        message: request.map_or_else(|| invocation_text(op), |message| format_body(&message.body)),
+        message,
         tone: Tone::Plain,
-        is_redundant: ok.is_some() && !has_argument && op.key.is_none(),
-    }];
-    let Some(end) = &op.end else { return rows };
-    let reply = find_message(end.message);
-    let value = || format!("{}: {}", completion_label(end.kind), end.value);
-    rows.push(Row {
+        is_redundant: is_ok && !has_argument(op) && op.key.is_none(),
+    }
+}
+
+/// Returns the row for an operation's completion, using the actual response if it is available.
+fn completion_row(op: &EvidenceOp, end: &EvidenceCompletion, evidence: &Evidence) -> Row {
+    let (client, node) = client_and_node(op, evidence);
+    let response = end.message.and_then(|id| evidence.message(id));
+    let route = if response.is_some() {
+        format!("{node} → {client}")
+    } else {
+        String::new()
+    };
+    let message = if let Some(response) = response {
+        format_body(&response.body)
+    } else {
+        let result = end.error.as_ref().unwrap_or(&end.value);
+        format!("{}: {result}", completion_label(end.kind))
+    };
+    let is_ok = end.kind == EventKind::Ok;
+
+    Row {
         time: end.time,
-        op: label,
-        route: reply.map_or_else(String::new, |_| format!("{node} → {client}")),
-        message: match (reply, &end.error) {
-            (Some(message), _) => format_body(&message.body),
-            (None, Some(error)) => format!("{}: {error}", completion_label(end.kind)),
-            (None, None) => value(),
-        },
-        tone: if end.kind == EventKind::Ok {
-            Tone::Plain
-        } else {
-            Tone::Warning
-        },
-        is_redundant: ok.is_some() && has_argument && end.value == op.value,
-    });
-    rows
+        op: op_label(op),
+        route,
+        message,
+        tone: if is_ok { Tone::Plain } else { Tone::Warning },
+        is_redundant: is_ok && has_argument(op) && end.value == op.value,
+    }
+}
+
+/// Returns the names of the two parties of an operation, with placeholders for unknown ones.
+fn client_and_node<'a>(op: &'a EvidenceOp, evidence: &'a Evidence) -> (&'a str, &'a str) {
+    let request = op.message.and_then(|id| evidence.message(id));
+    let client = request.map_or("client", |request| &request.src);
+    let node = op.node.as_deref().unwrap_or("?");
+    (client, node)
+}
+
+/// Returns the text for the `op` column.
+fn op_label(op: &EvidenceOp) -> String {
+    let number = op.index + 1;
+    if op.is_final {
+        format!("{number} final")
+    } else {
+        number.to_string()
+    }
+}
+
+fn has_argument(op: &EvidenceOp) -> bool {
+    op.value != "null"
 }
 
 fn invocation_text(op: &EvidenceOp) -> String {
-    let key = op
-        .key
-        .as_ref()
-        .map(|key| format!(" {key}"))
-        .unwrap_or_default();
-    let value = if op.value == "null" {
-        String::new()
-    } else {
-        format!(" {}", op.value)
-    };
-    format!("{}{key}{value}", op.f)
+    let mut text = op.f.clone();
+    if let Some(key) = &op.key {
+        text += &format!(" {key}");
+    }
+    if has_argument(op) {
+        text += &format!(" {}", op.value);
+    }
+    text
 }
 
 /// Returns the label for a completion type.
@@ -248,16 +281,26 @@ fn completion_label(kind: EventKind) -> &'static str {
 /// Returns the row for a message that is not part of a listed operation, marked if it was dropped
 /// or duplicated.
 fn message_row(message: &EvidenceMessage) -> Option<Row> {
-    let steps = |event: &'static str| message.steps.iter().filter(move |step| step.event == event);
-    let body = format_body(&message.body);
-    let (text, tone) = match (steps("deliver").count(), steps("drop").next()) {
-        (0, Some(drop)) => {
-            let reason = drop.note.as_deref().unwrap_or("lost");
-            (format!("{body} DROPPED: {reason}"), Tone::Warning)
-        }
-        (2.., _) => (format!("{body} DUPLICATED"), Tone::Warning),
-        _ => (body, Tone::Plain),
-    };
+    let deliveries = message
+        .steps
+        .iter()
+        .filter(|step| step.event == "deliver")
+        .count();
+    let first_drop = message.steps.iter().find(|step| step.event == "drop");
+
+    let mut text = format_body(&message.body);
+    let mut tone = Tone::Plain;
+    if deliveries == 0
+        && let Some(drop) = first_drop
+    {
+        let reason = drop.note.as_deref().unwrap_or("lost");
+        text += &format!(" DROPPED: {reason}");
+        tone = Tone::Warning;
+    } else if deliveries > 1 {
+        text += " DUPLICATED";
+        tone = Tone::Warning;
+    }
+
     Some(Row {
         time: message.steps.first()?.time,
         op: String::new(),
@@ -282,7 +325,9 @@ mod tests {
             ..Anomaly::new(AnomalyKind::StaleRead, "The summary.")
         };
         let check = CheckResult::from_anomalies("kv", vec![anomaly], "");
-        let (evidence, style) = (Evidence::default(), Style::default());
+        let evidence = Evidence::default();
+        let style = Style::default();
+
         let full = render_evidence(&check, &evidence, style);
         assert_eq!(render_first_anomaly(&check, &evidence, style), full);
         insta::assert_snapshot!(full, @r"

@@ -18,12 +18,22 @@ pub fn campaign_report(
     dir: CampaignDir<'_>,
     style: Style,
 ) -> String {
-    let anomalies = campaign.anomalies.iter();
-    let mut parts: Vec<String> = anomalies.map(|it| render_anomaly(it, dir, style)).collect();
-    parts.extend(
-        dir.read_changes()
-            .map(|changes| render_changes(&changes, style)),
-    );
+    let mut sections = Vec::new();
+    for anomaly in &campaign.anomalies {
+        sections.push(render_anomaly(anomaly, dir, style));
+    }
+    if let Some(changes) = dir.read_changes() {
+        sections.push(render_changes(&changes, style));
+    }
+    sections.push(render_cells(campaign, style));
+
+    let started = footer_line("Started:", &origin.to_string(), style);
+    sections.push(render_verdict(campaign, style) + &started);
+    join_sections(sections)
+}
+
+/// Renders a table with one row per cell.
+fn render_cells(campaign: &CampaignDocument, style: Style) -> String {
     let mut grid = Grid::new(&["program", "workload", "result", "failed", "note"]).align_right(3);
     for result in &campaign.cells {
         grid.push(vec![
@@ -34,28 +44,28 @@ pub fn campaign_report(
             result.note().into(),
         ]);
     }
-    let mut verdict = format!("{}: {}", campaign.verdict.label(), campaign.summary);
-    if !campaign.controls.is_empty() {
-        let passed = campaign
-            .controls
+    grid.render(style, 0)
+}
+
+/// Renders the verdict, the summary and the number of self-checks that passed.
+fn render_verdict(campaign: &CampaignDocument, style: Style) -> String {
+    let mut text = format!("{}: {}", campaign.verdict.label(), campaign.summary);
+    let controls = &campaign.controls;
+    if !controls.is_empty() {
+        let passed = controls
             .iter()
-            .filter(|it| it.behaves == Some(true))
+            .filter(|control| control.behaves == Some(true))
             .count();
-        verdict += &format!(
-            " {passed} of {} self-checks passed.",
-            campaign.controls.len()
-        );
+        text += &format!(" {passed} of {} self-checks passed.", controls.len());
     }
-    let started = footer_line("Started:", &origin.to_string(), style);
-    parts.extend([
-        grid.render(style, 0),
-        wrap_to_terminal(&verdict, style) + &started,
-    ]);
-    join_sections(parts)
+    wrap_to_terminal(&text, style)
 }
 
 fn render_anomaly(anomaly: &AnomalyCount, dir: CampaignDir<'_>, style: Style) -> String {
-    let (kind, example) = (escape_control(&anomaly.kind), &anomaly.example);
+    const MAX_SUMMARY_CHARS: usize = 300;
+
+    let kind = escape_control(&anomaly.kind);
+    let example = &anomaly.example;
     let title = format!(
         "{kind}: {} ({})",
         pluralize(anomaly.runs, "run"),
@@ -65,16 +75,16 @@ fn render_anomaly(anomaly: &AnomalyCount, dir: CampaignDir<'_>, style: Style) ->
         "{}, seed {}: {}",
         example.program,
         crate::seed::display(&example.seed),
-        escape_and_truncate_end(&example.summary, 300)
+        escape_and_truncate_end(&example.summary, MAX_SUMMARY_CHARS)
     );
-    let faults = anomaly.common_faults_note();
-    let path = dir.run_path(&example.id);
-    let replay = replay_command(&path);
-    style.paint(Tone::Strong, &title)
-        + "\n"
-        + &wrap_to_terminal(&description, style)
-        + &faults.map_or_else(String::new, |note| wrap_to_terminal(&note, style))
-        + &footer_line("Replay:", &replay, style)
+    let replay = replay_command(&dir.run_path(&example.id));
+
+    let mut text = style.paint(Tone::Strong, &title) + "\n";
+    text += &wrap_to_terminal(&description, style);
+    if let Some(note) = anomaly.common_faults_note() {
+        text += &wrap_to_terminal(&note, style);
+    }
+    text + &footer_line("Replay:", &replay, style)
 }
 
 fn render_changes(changes: &Changes, style: Style) -> String {

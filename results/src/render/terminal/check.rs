@@ -5,7 +5,7 @@ use checker::formatting::pluralize;
 
 use super::grid::{Cell, Grid};
 use super::style::{Style, Tone};
-use super::text::{footer_line, format_paragraph};
+use super::text::{footer_line, format_paragraph, verdict_paragraph, wrap_to_terminal};
 use super::timeline::render_ascii;
 use crate::document::CheckDocument;
 use crate::document::check::AnomalyView;
@@ -25,33 +25,38 @@ const MAX_OPS: usize = 20;
 /// the coverage. `verbose` adds a table of all levels and the checking methods that were used.
 #[must_use]
 pub fn history_report(check: &CheckDocument, style: Style, verbose: bool) -> String {
-    let wrapped = |text: &str| format_paragraph(text, 0, style.columns());
-    let label = check.verdict.label();
-    let (headline, headline_is_summary) = headline_text(check);
-    let painted = style.paint(Tone::from_verdict(check.verdict), label);
-    let mut text = wrapped(&format!("{label}: {headline}")).replacen(label, &painted, 1);
-    let shown = shown_violations(check, MAX_OBJECTS);
-    for violation in shown {
+    let headline = headline_text(check);
+    let mut text = verdict_paragraph(check.verdict, &headline.text, style);
+
+    let violations = shown_violations(check, MAX_OBJECTS);
+    for violation in violations {
         // If the headline describes the only violation, its details follow without a blank line.
-        text += if headline_is_summary { "\n" } else { "" };
-        text += &render_violation(violation, headline_is_summary, style);
+        if headline.is_summary {
+            text.push('\n');
+            text += &wrap_to_terminal(&escape_and_truncate_message(&violation.summary), style);
+        }
+        text += &render_violation(violation, style);
     }
-    if let Some(omitted) = describe_omitted(check, shown.len()) {
-        text += &wrapped(&format!("\n{omitted}"));
+    if let Some(omitted) = describe_omitted(check, violations.len()) {
+        text += &wrap_to_terminal(&format!("\n{omitted}"), style);
     }
-    let commands = explain_commands(shown);
-    text += if commands.is_empty() { "" } else { "\n" };
+
+    let commands = explain_commands(violations);
+    if !commands.is_empty() {
+        text.push('\n');
+    }
     for command in commands {
         text += &footer_line("Explain:", &command, style);
     }
+
     for object in check.undecided.iter().take(MAX_OBJECTS) {
-        text += &format!("\n{}", wrapped(&describe_undecided(object)));
+        text.push('\n');
+        text += &wrap_to_terminal(&describe_undecided(object), style);
     }
-    text += &format!(
-        "\n{}",
-        render_summary(check, headline_is_summary, verbose, style)
-    );
-    text + &wrapped(&render_stats(check, verbose))
+
+    text.push('\n');
+    text += &render_summary(check, headline.is_summary, verbose, style);
+    text + &wrap_to_terminal(&render_stats(check, verbose), style)
 }
 
 /// Renders the summary, the consistency levels that hold, and the coverage.
@@ -61,20 +66,26 @@ fn render_summary(
     verbose: bool,
     style: Style,
 ) -> String {
-    let wrapped = |text: &str| format_paragraph(text, 0, style.columns());
+    let shows_level_table = verbose && !check.levels.is_empty();
+    let all_levels_hold = check
+        .levels
+        .iter()
+        .all(|level| level.verdict == Verdict::Valid);
+
     let mut sentences = Vec::new();
     if !headline_is_summary {
         sentences.push(check.summary.clone());
     }
     // A history that satisfies the strongest level needs no words on the others.
-    if check.levels.iter().any(|row| row.verdict != Verdict::Valid)
-        || verbose && !check.levels.is_empty()
-    {
+    if !all_levels_hold || shows_level_table {
         sentences.push(describe_levels(check));
-        let more = "Use `-v` to see all levels.".to_owned();
-        sentences.extend((!verbose && !check.strongest.is_empty()).then_some(more));
+        if !verbose && !check.strongest.is_empty() {
+            sentences.push("Use `-v` to see all levels.".to_owned());
+        }
     }
-    if let (Some(error), Verdict::Invalid) = (&check.broken_off, check.verdict) {
+    if check.verdict == Verdict::Invalid
+        && let Some(error) = &check.broken_off
+    {
         let error = escape_and_truncate_message(error);
         sentences.push(format!("Only part of the file was checked: {error}"));
     }
@@ -82,12 +93,12 @@ fn render_summary(
         sentences.push(describe_coverage(check));
     }
     sentences.extend(check.notes.iter().cloned());
-    let mut text = if sentences.is_empty() {
-        String::new()
-    } else {
-        wrapped(&sentences.join(" "))
-    };
-    if verbose && !check.levels.is_empty() {
+
+    let mut text = String::new();
+    if !sentences.is_empty() {
+        text += &wrap_to_terminal(&sentences.join(" "), style);
+    }
+    if shows_level_table {
         text += &render_levels(check, style);
     }
     text
@@ -103,38 +114,32 @@ fn render_levels(check: &CheckDocument, style: Style) -> String {
             Cell::new(Tone::Plain, details),
         ]);
     }
-    let text = grid.render(style, 2);
-    let stale = check.staleness.as_ref().map(describe_staleness);
-    text + &stale.map_or_else(String::new, |stale| {
-        format_paragraph(&stale, 0, style.columns())
-    })
+
+    let mut text = grid.render(style, 2);
+    if let Some(staleness) = &check.staleness {
+        text += &wrap_to_terminal(&describe_staleness(staleness), style);
+    }
+    text
 }
 
-fn render_violation(violation: &AnomalyView, show_summary: bool, style: Style) -> String {
+fn render_violation(violation: &AnomalyView, style: Style) -> String {
     let mut text = String::new();
-    if show_summary {
-        text += &format_paragraph(
-            &escape_and_truncate_message(&violation.summary),
-            0,
-            style.columns(),
-        );
-    }
     for step in explanation_steps(&violation.steps) {
         text += &format_paragraph(&step, 2, style.columns());
     }
     text += &render_operations(violation, style);
+
     // Without invocations, or with all events on one line, the lines say nothing about time.
     if violation.ops.iter().any(|op| op.end_line == Some(op.line)) {
         return text;
     }
+
     let picture = render_ascii(&violation.ops, style.columns().saturating_sub(2));
     text += "\n";
-    text.extend(
-        picture
-            .lines
-            .lines()
-            .map(|line| format!("  {line}").trim_end().to_owned() + "\n"),
-    );
+    for line in picture.lines.lines() {
+        text += format!("  {line}").trim_end();
+        text.push('\n');
+    }
     if !picture.legend.is_empty() {
         text += &format_paragraph(&picture.legend, 2, style.columns());
     }
@@ -150,6 +155,7 @@ fn render_operations(violation: &AnomalyView, style: Style) -> String {
         let more = format!("Use --format json to see {earlier}.");
         text += &format_paragraph(&more, 2, style.columns());
     }
+
     for op in select_ops(&violation.ops, MAX_OPS) {
         let tone = if op.is_told { Tone::Plain } else { Tone::Faint };
         grid.push(vec![
@@ -162,16 +168,19 @@ fn render_operations(violation: &AnomalyView, style: Style) -> String {
 }
 
 fn render_stats(check: &CheckDocument, verbose: bool) -> String {
-    let methods = check.methods.iter();
-    let methods = methods.map(|(method, objects)| format!("{objects} by {method}"));
-    let methods = methods.collect::<Vec<_>>().join(", ");
-    let methods = (verbose && !methods.is_empty()).then(|| format!(" ({methods})"));
+    let operations = pluralize(check.operations, "operation");
+    let mut objects = pluralize(check.objects, "object");
+    if verbose && !check.methods.is_empty() {
+        let methods: Vec<String> = check
+            .methods
+            .iter()
+            .map(|(method, count)| format!("{count} by {method}"))
+            .collect();
+        objects += &format!(" ({})", methods.join(", "));
+    }
+
     format!(
-        "{} on {}{}, read in {:.2} s, checked in {:.3} s",
-        pluralize(check.operations, "operation"),
-        pluralize(check.objects, "object"),
-        methods.unwrap_or_default(),
-        check.read_s,
-        check.check_s
+        "{operations} on {objects}, read in {:.2} s, checked in {:.3} s",
+        check.read_s, check.check_s
     )
 }

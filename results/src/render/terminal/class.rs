@@ -1,9 +1,8 @@
 //! The terminal report of a class: failures grouped by cause, then a row per submission.
 
-use checker::Verdict;
 use checker::formatting::pluralize;
 
-use super::grid::{Cell, Grid};
+use super::grid::{COLUMN_GAP, Cell, Grid};
 use super::style::{Style, Tone};
 use super::text::{format_paragraph, join_sections, wrap_to_terminal};
 use crate::document::{ClassDocument, FailureGroup};
@@ -17,124 +16,131 @@ const RESERVED_WIDTH: usize = 50;
 /// The maximum length of a name in the table. Exported names start with the student and end with
 /// IDs.
 const MAX_NAME_CHARS: usize = 32;
+/// The maximum length of the label for a cause of failure.
+const MAX_KIND_CHARS: usize = 60;
+/// The maximum length of the note that explains a failure.
+const MAX_NOTE_CHARS: usize = 220;
 
 /// Renders the report of `grade --all`. If the table is too wide, item IDs are replaced by numbers
 /// or the item columns are omitted.
 #[must_use]
 pub fn class_report(class: &ClassDocument, style: Style) -> String {
-    let mut parts: Vec<String> = class
-        .failure_groups()
-        .iter()
-        .take(MAX_LISTED)
-        .map(|group| render_failure_group(group, style))
-        .collect();
-    parts.push(render_not_graded(class, style));
-    let mut items: Vec<String> = class.item_ids().map(str::to_owned).collect();
-    let is_too_wide = |items: &[String]| {
-        items.iter().map(|id| id.len().max(2) + 2).sum::<usize>() + RESERVED_WIDTH > style.columns()
-    };
-    if is_too_wide(&items) {
-        let legend: Vec<String> = (1..)
-            .zip(&items)
-            .map(|(number, id)| format!("{number} {id}"))
-            .collect();
-        items = (1..=items.len()).map(|number| number.to_string()).collect();
-        if is_too_wide(&items) {
-            items.clear();
-        }
-        parts.push(wrap_to_terminal(
-            &match items.len() {
-                0 => "For each item's score, see the HTML report or use --csv FILE.".to_owned(),
-                _ => format!("Items: {}.", legend.join(", ")),
-            },
-            style,
-        ));
+    let mut sections = Vec::new();
+    for group in class.failure_groups().iter().take(MAX_LISTED) {
+        sections.push(render_failure_group(group, style));
     }
-    let head: Vec<&str> = ["submission", "points"]
-        .into_iter()
-        .chain(items.iter().map(String::as_str))
-        .chain(["first failure"])
+    sections.push(render_not_graded(class, style));
+
+    let ids: Vec<String> = class.item_ids().map(str::to_owned).collect();
+    let numbers: Vec<String> = (1..=ids.len()).map(|number| number.to_string()).collect();
+    if item_columns_fit(&ids, style) {
+        sections.push(render_submissions(class, &ids, style));
+    } else if item_columns_fit(&numbers, style) {
+        sections.push(render_item_legend(&ids, style));
+        sections.push(render_submissions(class, &numbers, style));
+    } else {
+        let hint = "For each item's score, see the HTML report or use --csv FILE.";
+        sections.push(wrap_to_terminal(hint, style));
+        sections.push(render_submissions(class, &[], style));
+    }
+
+    sections.push(wrap_to_terminal(&class.summary(), style));
+    join_sections(sections)
+}
+
+/// Returns whether the table fits the terminal if its item columns have these titles.
+fn item_columns_fit(titles: &[String], style: Style) -> bool {
+    const MIN_COLUMN_WIDTH: usize = 2;
+
+    let width: usize = titles
+        .iter()
+        .map(|title| title.len().max(MIN_COLUMN_WIDTH) + COLUMN_GAP)
+        .sum();
+    width + RESERVED_WIDTH <= style.columns()
+}
+
+/// Renders the number that stands for each item in the table.
+fn render_item_legend(ids: &[String], style: Style) -> String {
+    let entries: Vec<String> = ids
+        .iter()
+        .enumerate()
+        .map(|(index, id)| format!("{} {id}", index + 1))
         .collect();
-    let mut grid = (1..head.len() - 1).fold(Grid::new(&head).truncate_rows(), Grid::align_right);
+    wrap_to_terminal(&format!("Items: {}.", entries.join(", ")), style)
+}
+
+/// Renders a row per submission, with a column for each of `item_titles`.
+fn render_submissions(class: &ClassDocument, item_titles: &[String], style: Style) -> String {
+    let mut head = vec!["submission", "points"];
+    head.extend(item_titles.iter().map(String::as_str));
+    head.push("first failure");
+
+    let mut grid = Grid::new(&head).truncate_rows();
+    for column in 1..head.len() - 1 {
+        grid = grid.align_right(column);
+    }
+
     for submission in &class.submissions {
+        let grade = &submission.grade;
         let mut row = vec![
             escape_and_truncate_end(&submission.name, MAX_NAME_CHARS).into(),
             Cell::new(
-                Tone::from_verdict(submission.grade.verdict),
-                format_points(submission.grade.score()),
+                Tone::from_verdict(grade.verdict),
+                format_points(grade.score()),
             ),
         ];
-        row.extend(
-            submission
-                .grade
-                .items
-                .iter()
-                .take(items.len())
-                .map(|item| (item.verdict != Verdict::Unknown).then_some(item.points))
-                .map(|points| format_points(points).into()),
-        );
+        for item in grade.items.iter().take(item_titles.len()) {
+            row.push(format_points(item.decided_points()).into());
+        }
         row.push(submission.first_failure().into());
         grid.push(row);
     }
-    parts.extend([
-        grid.render(style, 0),
-        wrap_to_terminal(&class.summary(), style),
-    ]);
-    join_sections(parts)
+    grid.render(style, 0)
 }
 
 fn format_points(points: Option<u32>) -> String {
-    points.map_or_else(|| "-".to_owned(), |points| points.to_string())
+    match points {
+        Some(points) => points.to_string(),
+        None => "-".to_owned(),
+    }
 }
 
 /// Renders the full reason for each of the first submissions that have no score.
 fn render_not_graded(class: &ClassDocument, style: Style) -> String {
+    let count = class.not_graded().count();
+    if count == 0 {
+        return String::new();
+    }
+
+    let title = format!("{}: not graded", pluralize(count, "submission"));
+    let mut text = style.paint(Tone::Strong, &title) + "\n";
+
     let finished = class
         .not_graded()
         .filter(|submission| submission.is_finished());
-    let lines = finished.take(MAX_LISTED).map(|submission| {
-        let reason = escape_and_truncate_end(&submission.first_failure(), 220);
-        format_paragraph(
-            &format!("{}: {reason}", submission.name),
-            2,
-            style.columns(),
-        )
-    });
-    match class.not_graded().count() {
-        0 => String::new(),
-        count => {
-            let title = format!("{}: not graded", pluralize(count, "submission"));
-            style.paint(Tone::Strong, &title) + "\n" + &lines.collect::<String>()
-        }
+    for submission in finished.take(MAX_LISTED) {
+        let reason = escape_and_truncate_end(&submission.first_failure(), MAX_NOTE_CHARS);
+        let line = format!("{}: {reason}", submission.name);
+        text += &format_paragraph(&line, 2, style.columns());
     }
+    text
 }
 
-fn render_failure_group(
-    FailureGroup { example, names }: &FailureGroup<'_>,
-    style: Style,
-) -> String {
-    let title = format!(
-        "{}: {}",
-        pluralize(names.len(), "submission"),
-        escape_and_truncate_middle(example.failure_kind(), 60)
-    );
-    let more = if names.len() > MAX_LISTED {
-        ", ..."
-    } else {
-        ""
-    };
-    let name_list = names[..names.len().min(MAX_LISTED)].join(", ") + more;
-    let example = format!(
-        "{}: {}",
-        names[0],
-        escape_and_truncate_end(&example.note, 220)
-    );
-    let lines = [name_list, example]
-        .into_iter()
-        .skip(usize::from(names.len() == 1));
-    style.paint(Tone::Strong, &title)
-        + "\n"
-        + &lines
-            .map(|text| format_paragraph(&text, 2, style.columns()))
-            .collect::<String>()
+fn render_failure_group(group: &FailureGroup<'_>, style: Style) -> String {
+    let FailureGroup { example, names } = group;
+    let kind = escape_and_truncate_middle(example.failure_kind(), MAX_KIND_CHARS);
+    let title = format!("{}: {kind}", pluralize(names.len(), "submission"));
+    let mut text = style.paint(Tone::Strong, &title) + "\n";
+
+    // The example below already shows the first name.
+    if names.len() > 1 {
+        let mut list = names[..names.len().min(MAX_LISTED)].join(", ");
+        if names.len() > MAX_LISTED {
+            list += ", ...";
+        }
+        text += &format_paragraph(&list, 2, style.columns());
+    }
+
+    let note = escape_and_truncate_end(&example.note, MAX_NOTE_CHARS);
+    text + &format_paragraph(&format!("{}: {note}", names[0]), 2, style.columns())
 }

@@ -27,12 +27,14 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
     if let Some(start) = &grade.start {
         return render_start_failure(grade, start, style);
     }
+
     let causes = group_by_cause(grade);
     let sandbox = sandbox_warning(&grade.confinement, grade.verdict, style);
     let mut parts = vec![render_header(grade, style) + &sandbox];
-    for (n, cause) in causes.iter().enumerate() {
-        parts.push(render_cause_section(n, cause, style));
+    for (index, cause) in causes.iter().enumerate() {
+        parts.push(render_cause_section(index, cause, style));
     }
+
     if !causes.is_empty() {
         let mut text = render_replay_command(grade, style);
         text += &style.paint(
@@ -41,6 +43,7 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
         );
         parts.push(text + "\n");
     }
+
     parts.push(render_programs(grade, style));
     parts.push(render_score_table(grade, &causes, style));
     join_sections(parts)
@@ -67,25 +70,28 @@ pub fn full_grade_report(grade: &GradeDocument, style: Style) -> String {
 /// Renders the report for a program that failed to start.
 fn render_start_failure(grade: &GradeDocument, start: &VerdictDocument, style: Style) -> String {
     const MAX_STDERR_LINES: usize = 3;
-    let stderr = start
-        .nodes
-        .iter()
-        .flat_map(|n| last_lines(&n.stderr_tail, MAX_STDERR_LINES));
-    let columns = style.columns() - 2;
-    let stderr = stderr.filter_map(|line| wrap(&line, columns).into_iter().next());
+
+    let mut stderr = Vec::new();
+    for node in &start.nodes {
+        for line in last_lines(&node.stderr_tail, MAX_STDERR_LINES) {
+            let mut rows = wrap(&line, style.columns() - 2);
+            rows.truncate(1);
+            stderr.extend(rows);
+        }
+    }
+
     let points = format!(
         "{} of {} points. No items were run because of this error.",
         grade.points, grade.max_points,
     );
     // Show only the first anomaly, since the others are its consequences.
-    let failed_check = VerdictDocument::primary_failure(&start.checks);
-    let first = failed_check.and_then(|check| check.anomalies.first());
-    let reason = first.map_or(&start.summary, |anomaly| &anomaly.summary);
+    let reason = start
+        .primary_anomaly()
+        .map_or(&start.summary, |anomaly| &anomaly.summary);
     let run_line = footer_line("Run:", &start.run_dir, style);
     join_sections(vec![
         render_header(grade, style),
-        format_paragraph(reason, 0, style.columns())
-            + &indent_lines(&stderr.collect::<Vec<_>>(), 2),
+        format_paragraph(reason, 0, style.columns()) + &indent_lines(&stderr, 2),
         render_node_state(&start.evidence, SHORT, style),
         points + "\n" + &run_line,
     ])
@@ -101,12 +107,10 @@ pub(in crate::render) fn group_by_cause(grade: &GradeDocument) -> Vec<ItemGroup<
         if item.verdict == Verdict::Valid {
             continue;
         }
-        let same = |cause: &&mut ItemGroup<'_>| {
-            !item.cause.is_empty()
-                && cause[0].cause == item.cause
-                && (cause[0].program == item.program || cause[0].note == item.note)
-        };
-        match causes.iter_mut().find(same) {
+        match causes
+            .iter_mut()
+            .find(|cause| have_same_cause(cause[0], item))
+        {
             Some(cause) => cause.push(item),
             None => causes.push(vec![item]),
         }
@@ -114,32 +118,59 @@ pub(in crate::render) fn group_by_cause(grade: &GradeDocument) -> Vec<ItemGroup<
     causes
 }
 
-/// Renders the cause with 0-based index `n`, with its items and lost points. Only the first
+/// Returns whether two items failed for the same known reason.
+fn have_same_cause(first: &ItemResult, second: &ItemResult) -> bool {
+    !first.cause.is_empty()
+        && first.cause == second.cause
+        && (first.program == second.program || first.note == second.note)
+}
+
+/// Returns the 1-based number of the cause for which `item` failed.
+pub(in crate::render) fn cause_number(
+    causes: &[ItemGroup<'_>],
+    item: &ItemResult,
+) -> Option<usize> {
+    let index = causes
+        .iter()
+        .position(|cause| cause.iter().any(|member| member.id == item.id))?;
+    Some(index + 1)
+}
+
+/// Renders the cause at the 0-based `index`, with its items and lost points. Only the first
 /// `MAX_DETAILED_CAUSES` causes include evidence.
-fn render_cause_section(n: usize, cause: &ItemGroup<'_>, style: Style) -> String {
+fn render_cause_section(index: usize, cause: &ItemGroup<'_>, style: Style) -> String {
     const MAX_LISTED_ITEMS: usize = 4;
+
     let ids: Vec<&str> = cause.iter().map(|item| item.id.as_str()).collect();
-    let items = match ids.len() {
-        0..=MAX_LISTED_ITEMS => ids.join(", "),
-        n => format!("{n} items"),
+    let items = if ids.len() <= MAX_LISTED_ITEMS {
+        ids.join(", ")
+    } else {
+        format!("{} items", ids.len())
     };
+
     let lost: u32 = cause.iter().map(|item| item.max_points - item.points).sum();
     let item = cause[0];
-    let fate = if item.verdict == Verdict::Unknown {
+    let outcome = if item.verdict == Verdict::Unknown {
         "undecided"
     } else {
         "lost"
     };
-    let title = format!("{}. {} {fate}: {items}", n + 1, pluralize(lost, "point"));
+    let title = format!(
+        "{}. {} {outcome}: {items}",
+        index + 1,
+        pluralize(lost, "point")
+    );
+
     let mut head = render_heading(&title, style);
     // A difference from a transcript does not say which requirement it violates.
     if !item.kind.is_empty() && item.title != item.id {
         head += &format_paragraph(&format!("Test: {}", item.title), 0, style.columns());
     }
     head += &format_paragraph(&item.note, 0, style.columns());
-    if n >= MAX_DETAILED_CAUSES {
+    if index >= MAX_DETAILED_CAUSES {
         return head;
     }
+
     let footer = item.failed_run().map(|run| render_footer(run, style));
     join_sections(vec![
         head,
@@ -160,27 +191,36 @@ pub(in crate::render) fn item_details(item: &ItemResult, style: Style) -> String
 
 /// Renders the expected and actual output of a transcript, followed by the end of stderr.
 fn render_transcript_diff(item: &ItemResult, style: Style) -> String {
-    const MAX_STDERR_LINES: usize = 10;
     // The lines are already formatted, so only escape control characters.
-    let lines = item.details.iter().map(|line| escape_control(line).into());
-    let lines: Vec<String> = lines.collect();
-    let mut parts = vec![indent_lines(&lines, 0)];
-    if !item.stderr_tail.is_empty() {
-        let columns = style.columns() - 2;
-        // A compiler reports the most useful error first.
-        let shown = match is_build_output(item) {
-            true => &item.stderr_tail[..item.stderr_tail.len().min(MAX_STDERR_LINES)],
-            false => &item.stderr_tail,
-        };
-        let lines = last_lines(shown, MAX_STDERR_LINES).flat_map(|line| wrap(&line, columns));
-        let lines: Vec<String> = lines.collect();
-        parts.push(format!(
-            "{}:\n{}",
-            stderr_title(item),
-            indent_lines(&lines, 2)
-        ));
+    let diff: Vec<String> = item
+        .details
+        .iter()
+        .map(|line| escape_control(line).into_owned())
+        .collect();
+    join_sections(vec![
+        indent_lines(&diff, 0),
+        render_item_stderr(item, style),
+    ])
+}
+
+/// Renders the `stderr_tail` of an item, or an empty string if it has none.
+fn render_item_stderr(item: &ItemResult, style: Style) -> String {
+    const MAX_STDERR_LINES: usize = 10;
+
+    let mut stderr = item.stderr_tail.as_slice();
+    if stderr.is_empty() {
+        return String::new();
     }
-    join_sections(parts)
+    // A compiler reports the most useful error first.
+    if is_build_output(item) && stderr.len() > MAX_STDERR_LINES {
+        stderr = &stderr[..MAX_STDERR_LINES];
+    }
+
+    let mut text = format!("{}:\n", stderr_title(item));
+    for line in last_lines(stderr, MAX_STDERR_LINES) {
+        text += &format_paragraph(&line, 2, style.columns());
+    }
+    text
 }
 
 /// Returns whether the item's `stderr_tail` is from a build. Failed transcripts have a `kind`.
@@ -192,9 +232,10 @@ fn is_build_output(item: &ItemResult) -> bool {
 
 /// Returns the heading for the `stderr_tail` of an item.
 pub(in crate::render) fn stderr_title(item: &ItemResult) -> &'static str {
-    match is_build_output(item) {
-        true => "Build output",
-        false => "Last lines of stderr",
+    if is_build_output(item) {
+        "Build output"
+    } else {
+        "Last lines of stderr"
     }
 }
 
@@ -220,14 +261,14 @@ fn render_header(grade: &GradeDocument, style: Style) -> String {
 
 /// Renders the program of each item, if the items have their own.
 fn render_programs(grade: &GradeDocument, style: Style) -> String {
-    let mut items = Vec::from_iter(grade.items.iter().flat_map(ItemResult::leaves));
+    let mut items = grade.leaves();
     items.retain(|item| !item.program.is_empty());
     if items.is_empty() {
         return String::new();
     }
     let mut grid = Grid::new(&["items", "program"]);
-    for group in items.chunk_by(|a, b| a.program == b.program) {
-        let ids = Vec::from_iter(group.iter().map(|item| item.id.as_str()));
+    for group in items.chunk_by(|item, next| item.program == next.program) {
+        let ids: Vec<&str> = group.iter().map(|item| item.id.as_str()).collect();
         grid.push(vec![
             ids.join(", ").into(),
             escape_control(&group[0].program).into(),
@@ -244,10 +285,10 @@ fn render_score_table(grade: &GradeDocument, causes: &[ItemGroup<'_>], style: St
     if !causes.is_empty() {
         grid = grid.truncate_rows();
     }
+
     for item in &grade.items {
-        let contains_item = |cause: &ItemGroup<'_>| cause.iter().any(|other| other.id == item.id);
-        let note = match causes.iter().position(contains_item) {
-            Some(n) => format!("{}. {}", n + 1, item_note(item)),
+        let note = match cause_number(causes, item) {
+            Some(number) => format!("{number}. {}", item_note(item)),
             None => item_note(item).to_owned(),
         };
         let mark = if item.weak { WEAK_MARKER } else { "" };
@@ -260,6 +301,7 @@ fn render_score_table(grade: &GradeDocument, causes: &[ItemGroup<'_>], style: St
             note.into(),
         ]);
     }
+
     let time_s: f64 = grade.items.iter().map(|item| item.time_s).sum();
     grid.push_footer(vec![
         Cell::new(Tone::Strong, "total"),
@@ -268,6 +310,7 @@ fn render_score_table(grade: &GradeDocument, causes: &[ItemGroup<'_>], style: St
         format_seconds(time_s).into(),
         total_note(grade).into(),
     ]);
+
     let mut text = grid.render(style, 0);
     if grade.items.iter().any(|item| item.weak) {
         let legend = format!(
@@ -299,14 +342,16 @@ fn item_note(item: &ItemResult) -> &str {
 }
 
 fn total_note(grade: &GradeDocument) -> String {
-    let is_valid = |item: &&ItemResult| item.verdict == Verdict::Valid;
-    let passed = grade.items.iter().filter(is_valid).count();
-    let all = grade.items.len();
-    let stopped = match grade.interrupted {
-        true => " (interrupted)",
-        false => "",
-    };
-    format!("{passed} of {all} items passed{stopped}")
+    let passed = grade
+        .items
+        .iter()
+        .filter(|item| item.verdict == Verdict::Valid)
+        .count();
+    let mut note = format!("{passed} of {} items passed", grade.items.len());
+    if grade.interrupted {
+        note += " (interrupted)";
+    }
+    note
 }
 
 fn render_failed_item(item: &ItemResult, style: Style) -> String {
@@ -329,11 +374,14 @@ fn render_item_header(item: &ItemResult, run: Option<&VerdictDocument>, style: S
         title => format!("{}: {title}", item.id),
     };
     let mut head = render_heading(&title, style);
+
     // The summary of a run is already in the table of its checks.
     if !item.note.is_empty() && run.is_none_or(|run| run.summary != item.note) {
         head += &format_paragraph(&item.note, 0, style.columns());
     }
-    if let Some(run) = run.filter(|_| item.runs.len() > 1) {
+    if let Some(run) = run
+        && item.runs.len() > 1
+    {
         head += &describe_pass_count(&item.runs, run);
     }
     head
@@ -342,19 +390,22 @@ fn render_item_header(item: &ItemResult, run: Option<&VerdictDocument>, style: S
 /// Renders a title followed by a horizontal rule that extends to the right margin.
 fn render_heading(title: &str, style: Style) -> String {
     let lines = wrap(title, style.columns() - 4);
-    let last = lines.last().map_or(0, |line| display_width(line));
-    let line = "─".repeat(style.columns().saturating_sub(last + 1));
-    let title = style.paint(Tone::Strong, &lines.join("\n"));
-    format!("{title} {}\n", style.paint(Tone::Faint, &line))
+    let last_width = lines.last().map_or(0, |line| display_width(line));
+    let rule = "─".repeat(style.columns().saturating_sub(last_width + 1));
+    format!(
+        "{} {}\n",
+        style.paint(Tone::Strong, &lines.join("\n")),
+        style.paint(Tone::Faint, &rule)
+    )
 }
 
 /// Describes how many runs passed, and names the seed of the run whose details follow.
 fn describe_pass_count(runs: &[VerdictDocument], shown: &VerdictDocument) -> String {
-    let is_valid = |run: &&VerdictDocument| run.verdict == Verdict::Valid;
-    let passed = runs.iter().filter(is_valid).count();
-    let all = runs.len();
-    format!(
-        "{passed} of {all} runs passed. The details below are for seed {}.\n",
-        crate::seed::display(&shown.seed)
-    )
+    let passed = runs
+        .iter()
+        .filter(|run| run.verdict == Verdict::Valid)
+        .count();
+    let total = runs.len();
+    let seed = crate::seed::display(&shown.seed);
+    format!("{passed} of {total} runs passed. The details below are for seed {seed}.\n")
 }

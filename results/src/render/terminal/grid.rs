@@ -2,7 +2,7 @@
 //! columns. The last column takes the remaining width and wraps.
 
 use tabled::builder::Builder;
-use tabled::settings::object::{Cell as At, Columns, Object, Rows};
+use tabled::settings::object::{Cell as Position, Columns, Object, Rows};
 use tabled::settings::style::HorizontalLine;
 use tabled::settings::themes::Theme;
 use tabled::settings::{Alignment, Color, Padding, Style as Frame};
@@ -16,7 +16,8 @@ const MAX_COLUMN_WIDTH: usize = 28;
 /// Minimum width to which the last table column is wrapped, in terminal columns.
 const MIN_LAST_WIDTH: usize = 20;
 
-const COLUMN_GAP: usize = 2;
+/// The number of spaces between two table columns.
+pub(super) const COLUMN_GAP: usize = 2;
 
 /// A table cell: its text and the tone that determines its colour.
 #[derive(Debug, Clone, Default)]
@@ -93,39 +94,37 @@ impl Grid {
     /// Renders the table, indented by `indent` columns and with a newline after every line. Returns
     /// an empty string if there are no data rows.
     pub(super) fn render(&self, style: Style, indent: usize) -> String {
-        if self.rows.len() <= usize::from(self.has_header) {
+        let header_rows = if self.has_header { 1 } else { 0 };
+        if self.rows.len() <= header_rows {
             return String::new();
         }
+
         let widths = self.column_widths(style.columns().saturating_sub(indent));
         let mut builder = Builder::default();
         for row in &self.rows {
-            let cells = row.iter().zip(&widths);
-            builder.push_record(cells.map(|(cell, width)| self.fit_to_width(&cell.text, *width)));
+            let texts = row
+                .iter()
+                .zip(&widths)
+                .map(|(cell, width)| self.fit_to_width(&cell.text, *width));
+            builder.push_record(texts);
         }
+
         let mut table = builder.build();
-        let last = widths.len().saturating_sub(1);
-        let mut theme = Theme::from_style(Frame::empty());
-        for row in self.rule_positions() {
-            theme.insert_horizontal_line(
-                row,
-                HorizontalLine::inherit(Frame::empty().horizontal('─')),
-            );
-        }
-        table.with(theme);
+        let last_column = widths.len().saturating_sub(1);
         table
+            .with(self.theme())
             .modify(Columns::new(..), Padding::new(0, COLUMN_GAP, 0, 0))
-            .modify(Columns::one(last), Padding::zero());
+            .modify(Columns::one(last_column), Padding::zero());
         for column in &self.right_aligned {
-            table.modify(
-                Columns::one(*column).intersect(Rows::new(..)),
-                Alignment::right(),
-            );
+            let cells = Columns::one(*column).intersect(Rows::new(..));
+            table.modify(cells, Alignment::right());
         }
         if style.colour {
             self.apply_colours(&mut table);
         }
-        let rendered = table.to_string();
-        rendered
+
+        table
+            .to_string()
             .lines()
             .map(|line| format!("{:indent$}{}\n", "", line.trim_end()))
             .collect()
@@ -143,38 +142,46 @@ impl Grid {
 
     fn column_widths(&self, columns: usize) -> Vec<usize> {
         let count = self.rows.iter().map(Vec::len).max().unwrap_or(0);
-        let longest = |column: usize| {
-            let cells = self.rows.iter().filter_map(|row| row.get(column));
-            let lines = cells.flat_map(|cell| cell.text.split('\n'));
-            lines.map(display_width).max().unwrap_or(0)
-        };
-        let mut widths: Vec<usize> = (0..count).map(longest).collect();
+        let mut widths = vec![0; count];
+        for row in &self.rows {
+            for (column, cell) in row.iter().enumerate() {
+                for line in cell.text.split('\n') {
+                    widths[column] = display_width(line).max(widths[column]);
+                }
+            }
+        }
+
         if let Some((last, others)) = widths.split_last_mut() {
             for width in others.iter_mut() {
                 *width = (*width).min(MAX_COLUMN_WIDTH);
             }
             let taken: usize = others.iter().map(|width| width + COLUMN_GAP).sum();
-            *last = (*last).min(columns.saturating_sub(taken).max(MIN_LAST_WIDTH));
+            let available = columns.saturating_sub(taken).max(MIN_LAST_WIDTH);
+            *last = available.min(*last);
         }
         widths
     }
 
-    /// Returns the indexes of the rows that have a horizontal rule above them.
-    fn rule_positions(&self) -> impl Iterator<Item = usize> {
-        let head = self.has_header.then_some(1);
-        let footer = self.has_footer.then(|| self.rows.len().saturating_sub(1));
-        head.into_iter().chain(footer)
+    /// Returns a theme whose only lines are the rules below the header and above the footer.
+    fn theme(&self) -> Theme {
+        let rule = || HorizontalLine::inherit(Frame::empty().horizontal('─'));
+        let mut theme = Theme::from_style(Frame::empty());
+        if self.has_header {
+            theme.insert_horizontal_line(1, rule());
+        }
+        if self.has_footer {
+            theme.insert_horizontal_line(self.rows.len().saturating_sub(1), rule());
+        }
+        theme
     }
 
     fn apply_colours(&self, table: &mut tabled::Table) {
-        for (y, row) in self.rows.iter().enumerate() {
-            for (x, cell) in row
-                .iter()
-                .enumerate()
-                .filter(|(_, cell)| cell.tone != Tone::Plain)
-            {
-                let colour = Color::new(cell.tone.start_code(), cell.tone.end_code());
-                table.modify(At::new(y, x), colour);
+        for (row, cells) in self.rows.iter().enumerate() {
+            for (column, cell) in cells.iter().enumerate() {
+                if cell.tone != Tone::Plain {
+                    let colour = Color::new(cell.tone.start_code(), cell.tone.end_code());
+                    table.modify(Position::new(row, column), colour);
+                }
             }
         }
     }

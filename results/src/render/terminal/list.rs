@@ -9,11 +9,16 @@ use super::style::{Style, Tone};
 pub fn render_list<S: AsRef<str>>(header: &[&str], rows: &[Vec<S>], style: Style) -> String {
     let mut grid = Grid::new(header);
     for row in rows {
-        let cell = |(n, text): (usize, &S)| {
-            let tone = if n == 0 { Tone::Strong } else { Tone::Plain };
-            Cell::new(tone, text.as_ref())
-        };
-        grid.push(row.iter().enumerate().map(cell).collect());
+        let mut cells = Vec::new();
+        for (column, text) in row.iter().enumerate() {
+            let tone = if column == 0 {
+                Tone::Strong
+            } else {
+                Tone::Plain
+            };
+            cells.push(Cell::new(tone, text.as_ref()));
+        }
+        grid.push(cells);
     }
     grid.render(style, 0)
 }

@@ -23,33 +23,37 @@ const MAX_ROWS_PER_LINE: usize = 2;
 /// the lines written at the time of the anomaly. If the anomaly refers to no operation or message,
 /// and so has no time, uses the last lines of a node that it names.
 pub(super) fn render_relevant_stderr(run: &VerdictDocument, style: Style) -> String {
+    let has_time = run
+        .primary_anomaly()
+        .is_some_and(|anomaly| !anomaly.ops.is_empty() || !anomaly.messages.is_empty());
+    let has_log = |node: &NodeReport| node.stderr_tail.iter().any(|line| !is_message_log(line));
+
     let groups = group_nodes(run);
-    let first =
-        VerdictDocument::primary_failure(&run.checks).and_then(|check| check.anomalies.first());
-    let has_time = first.is_some_and(|first| first.ops.len() + first.messages.len() > 0);
-    let has_log = |node: &NodeReport| !node.stderr_tail.iter().all(|line| is_message_log(line));
-    let crashed = groups.iter().find(|group| group[0].exit.is_some());
-    let named = groups.iter().find(|group| !has_time && has_log(group[0]));
-    match (crashed.or(named), &run.evidence.stderr) {
-        (Some(group), _) => {
-            let mut tail = group[0].stderr_tail.clone();
-            tail.retain(|line| !is_message_log(line));
-            render_group(group, &tail, run, style)
-        }
-        (None, Some(StderrExcerpt { node, time, lines })) => {
-            let head = format!("Stderr of {node} at {}:\n", format_seconds(*time));
-            head + &render_log_lines(lines, true, style)
-        }
-        (None, None) => String::new(),
+    let mut relevant_group = groups.iter().find(|group| group[0].exit.is_some());
+    if relevant_group.is_none() && !has_time {
+        relevant_group = groups.iter().find(|group| has_log(group[0]));
+    }
+
+    if let Some(group) = relevant_group {
+        let mut tail = group[0].stderr_tail.clone();
+        tail.retain(|line| !is_message_log(line));
+        render_group(group, &tail, run, style)
+    } else if let Some(StderrExcerpt { node, time, lines }) = &run.evidence.stderr {
+        let head = format!("Stderr of {node} at {}:\n", format_seconds(*time));
+        head + &render_log_lines(lines, true, style)
+    } else {
+        String::new()
     }
 }
 
 /// Renders the last stderr lines of the nodes that exited unexpectedly or are named in an anomaly.
 pub(super) fn render_stderr_tails(run: &VerdictDocument, style: Style) -> String {
-    let groups = group_nodes(run);
-    let shown = groups.iter().take(MAX_GROUPS);
-    let shown = shown.map(|group| render_group(group, &group[0].stderr_tail, run, style));
-    shown.collect::<Vec<_>>().join("\n")
+    let sections: Vec<String> = group_nodes(run)
+        .iter()
+        .take(MAX_GROUPS)
+        .map(|group| render_group(group, &group[0].stderr_tail, run, style))
+        .collect();
+    sections.join("\n")
 }
 
 /// Groups the affected nodes by stderr and exit status. Groups with a node from the first anomaly
@@ -57,32 +61,39 @@ pub(super) fn render_stderr_tails(run: &VerdictDocument, style: Style) -> String
 fn group_nodes(run: &VerdictDocument) -> Vec<Vec<&NodeReport>> {
     let mut groups: Vec<Vec<&NodeReport>> = Vec::new();
     for node in affected_nodes(run) {
-        let same = |group: &&mut Vec<&NodeReport>| {
-            group[0].stderr_tail == node.stderr_tail && group[0].exit == node.exit
-        };
-        match groups.iter_mut().find(same) {
+        let matching_group = groups
+            .iter_mut()
+            .find(|group| group[0].stderr_tail == node.stderr_tail && group[0].exit == node.exit);
+        match matching_group {
             Some(group) => group.push(node),
             None => groups.push(vec![node]),
         }
     }
-    let first =
-        VerdictDocument::primary_failure(&run.checks).and_then(|check| check.anomalies.first());
-    let is_named = |node: &&NodeReport| first.is_some_and(|first| first.nodes.contains(&node.id));
-    groups.sort_by_key(|group| !group.iter().any(is_named));
-    groups
+
+    let Some(anomaly) = run.primary_anomaly() else {
+        return groups;
+    };
+    let (named, others): (Vec<_>, Vec<_>) = groups
+        .into_iter()
+        .partition(|group| group.iter().any(|node| anomaly.nodes.contains(&node.id)));
+    [named, others].concat()
 }
 
 fn affected_nodes(run: &VerdictDocument) -> impl Iterator<Item = &NodeReport> {
-    let checks = run.failed_checks();
-    let anomalies = checks.iter().flat_map(|check| &check.anomalies);
-    let named: BTreeSet<&String> = anomalies.flat_map(|anomaly| &anomaly.nodes).collect();
+    let mut named_ids = BTreeSet::new();
+    for check in run.failed_checks() {
+        for anomaly in &check.anomalies {
+            named_ids.extend(anomaly.nodes.iter().map(String::as_str));
+        }
+    }
+
     run.nodes.iter().filter(move |node| {
-        let wrote = !node.stderr_tail.is_empty();
-        match (node.exit, named.contains(&node.id)) {
-            (None, is_named) => is_named && wrote,
-            (Some(_), true) => true,
+        let is_named = named_ids.contains(node.id.as_str());
+        let has_stderr = !node.stderr_tail.is_empty();
+        match node.exit {
+            None => is_named && has_stderr,
             // In a cluster, a program may exit successfully without that being a failure.
-            (Some(exit), false) => wrote || exit.code != Some(0),
+            Some(exit) => is_named || has_stderr || exit.code != Some(0),
         }
     })
 }
@@ -97,12 +108,15 @@ fn render_group(
     let ids: Vec<&str> = group.iter().map(|node| node.id.as_str()).collect();
     let ids = ids.join(", ");
     let path = format!("{}/{}", run.run_dir, first.stderr);
-    let head = match (first.exit, first.stderr_tail.is_empty()) {
-        (Some(exit), true) => format!("{ids} {exit} and wrote nothing to stderr."),
-        (Some(exit), false) => format!("{ids} {exit}. Last lines of stderr ({path}):"),
-        (None, _) => format!("Last lines of stderr from {ids} ({path}):"),
+
+    let title = match first.exit {
+        Some(exit) if first.stderr_tail.is_empty() => {
+            format!("{ids} {exit} and wrote nothing to stderr.")
+        }
+        Some(exit) => format!("{ids} {exit}. Last lines of stderr ({path}):"),
+        None => format!("Last lines of stderr from {ids} ({path}):"),
     };
-    let head = format_paragraph(&head, 0, style.columns());
+    let head = format_paragraph(&title, 0, style.columns());
     head + &render_log_lines(tail, first.exit.is_none(), style)
 }
 
@@ -117,8 +131,8 @@ fn render_log_lines(lines: &[String], is_running: bool, style: Style) -> String 
             wrapped.truncate(MAX_ROWS_PER_LINE);
             wrapped[MAX_ROWS_PER_LINE - 1].push_str(" ...");
         }
-        for line in indent_lines(&wrapped, 2).lines() {
-            text += &style.paint(Tone::Faint, line);
+        for row in indent_lines(&wrapped, 2).lines() {
+            text += &style.paint(Tone::Faint, row);
             text.push('\n');
         }
     }
@@ -129,31 +143,36 @@ fn render_log_lines(lines: &[String], is_running: bool, style: Style) -> String 
 /// absolute paths to file names.
 pub(super) fn last_lines(stderr: &[String], max: usize) -> impl Iterator<Item = String> {
     const RUNTIME_MARKERS: [&str; 4] = ["(node:", "at node:", "at java.base/", "Node.js v"];
-    let is_user_line = |line: &&String| !RUNTIME_MARKERS.iter().any(|words| line.contains(words));
-    let user_lines: Vec<&String> = stderr.iter().filter(is_user_line).collect();
-    let is_text = |line: &&String| !line.trim().is_empty();
-    let end = user_lines
+
+    let mut lines: Vec<&String> = stderr
         .iter()
-        .rposition(is_text)
-        .map_or(0, |last| last + 1);
-    let lines = user_lines.into_iter().take(end);
+        .filter(|line| !RUNTIME_MARKERS.iter().any(|marker| line.contains(marker)))
+        .collect();
+    while lines.last().is_some_and(|line| line.trim().is_empty()) {
+        lines.pop();
+    }
+
+    let skipped = lines.len().saturating_sub(max);
     lines
-        .skip(end.saturating_sub(max))
+        .into_iter()
+        .skip(skipped)
         .map(|line| strip_directories(line))
 }
 
 /// Shortens absolute paths to file names, so `File "/home/ada/node.py", line 3` becomes
 /// `File "node.py", line 3`. The same directory would otherwise clutter every line.
 fn strip_directories(line: &str) -> String {
-    let is_end = |c: char| c.is_whitespace() || "\"'(),".contains(c);
-    let words = line.split_inclusive(is_end).map(|word| {
+    let ends_word = |character: char| character.is_whitespace() || "\"'(),".contains(character);
+
+    let mut shortened = String::new();
+    for word in line.split_inclusive(ends_word) {
         let is_path = word.starts_with('/') && word.matches('/').count() > 1;
-        match word.rsplit_once('/') {
+        shortened += match word.rsplit_once('/') {
             Some((_, name)) if is_path && name.contains('.') => name,
             _ => word,
-        }
-    });
-    words.collect()
+        };
+    }
+    shortened
 }
 
 #[cfg(test)]
@@ -170,6 +189,7 @@ mod tests {
             "Node.js v20.20.2",
         ];
         let stderr = stderr.map(str::to_owned);
+
         let shown: Vec<String> = last_lines(&stderr, 5).collect();
         let expected = [
             "TypeError: no '/a/b' in /kv/x",

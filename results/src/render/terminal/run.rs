@@ -9,7 +9,7 @@ use super::nodes::{render_relevant_stderr, render_stderr_tails};
 use super::stats::{render_stats, stats_line};
 use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
-use super::text::{footer_line, format_paragraph, join_sections};
+use super::text::{footer_line, format_paragraph, join_sections, verdict_paragraph};
 use crate::document::{DeterminismLevel, SandboxInfo, SandboxLevel, VerdictDocument};
 use crate::quote::shell_quote;
 
@@ -19,32 +19,49 @@ use crate::quote::shell_quote;
 /// lists all checks and the statistics.
 #[must_use]
 pub fn run_report(run: &VerdictDocument, style: Style) -> String {
-    let Some(primary) = VerdictDocument::primary_failure(&run.checks) else {
-        let sandbox = sandbox_warning(&run.confinement, run.verdict, style);
-        return join_sections(vec![
-            render_headline(run, style),
-            checks_table(run.checks.iter(), None, style),
-            render_stats(&run.workload, &run.stats, style)
-                + &render_time_mode(run, style)
-                + &render_notes(run, style)
-                + &sandbox,
-            render_footer(run, style),
-        ]);
-    };
+    match VerdictDocument::primary_failure(&run.checks) {
+        Some(primary) => failing_run_report(run, primary, style),
+        None => passing_run_report(run, style),
+    }
+}
+
+/// Renders a run in which every check passed.
+fn passing_run_report(run: &VerdictDocument, style: Style) -> String {
+    let details = render_stats(&run.workload, &run.stats, style)
+        + &render_time_mode(run, style)
+        + &render_notes(run, style)
+        + &sandbox_warning(&run.confinement, run.verdict, style);
+
+    join_sections(vec![
+        render_headline(run, style),
+        checks_table(run.checks.iter(), None, style),
+        details,
+        render_footer(run, style),
+    ])
+}
+
+/// Renders a run whose worst finding is in the check `primary`.
+fn failing_run_report(run: &VerdictDocument, primary: &CheckResult, style: Style) -> String {
+    let is_cluster = run.stats.links.is_some();
+
     // Each check of a cluster run earns points, so the passing ones are listed too.
-    let (checks, mut stats) = if run.stats.links.is_some() {
-        (
-            run.checks.iter().collect(),
-            render_stats(&run.workload, &run.stats, style),
-        )
+    let checks = if is_cluster {
+        run.checks.iter().collect()
     } else {
         let mut others = run.failed_checks();
         others.retain(|check| check.name != primary.name);
-        (others, stats_line(&run.workload, &run.stats, style))
+        others
+    };
+
+    let mut stats = if is_cluster {
+        render_stats(&run.workload, &run.stats, style)
+    } else {
+        stats_line(&run.workload, &run.stats, style)
     };
     if run.level != DeterminismLevel::Exact {
         stats += &render_time_mode(run, style);
     }
+
     join_sections(vec![
         render_headline(run, style),
         render_cause(run, style),
@@ -57,21 +74,21 @@ pub fn run_report(run: &VerdictDocument, style: Style) -> String {
 /// check, and the tail of the nodes' stderr.
 #[must_use]
 pub fn full_run_report(run: &VerdictDocument, style: Style) -> String {
+    let primary = VerdictDocument::primary_failure(&run.checks);
+    let details = render_stats(&run.workload, &run.stats, style)
+        + &render_time_mode(run, style)
+        + &render_notes(run, style)
+        + &render_sandbox(&run.confinement, style);
+
     let mut parts = vec![render_headline(run, style)];
-    let failed = run.failed_checks().into_iter();
-    parts.extend(failed.map(|check| render_evidence(check, &run.evidence, style)));
+    for check in run.failed_checks() {
+        parts.push(render_evidence(check, &run.evidence, style));
+    }
     parts.extend([
         render_node_state(&run.evidence, usize::MAX, style),
         render_stderr_tails(run, style),
-        checks_table(
-            run.checks.iter(),
-            VerdictDocument::primary_failure(&run.checks),
-            style,
-        ),
-        render_stats(&run.workload, &run.stats, style)
-            + &render_time_mode(run, style)
-            + &render_notes(run, style)
-            + &render_sandbox(&run.confinement, style),
+        checks_table(run.checks.iter(), primary, style),
+        details,
         render_footer(run, style),
     ]);
     join_sections(parts)
@@ -95,11 +112,9 @@ pub(super) fn render_cause(run: &VerdictDocument, style: Style) -> String {
 pub(in crate::render) fn failure_report(run: &VerdictDocument, style: Style) -> String {
     let failed = run.failed_checks();
     let mut parts = vec![checks_table(failed.iter().copied(), None, style)];
-    parts.extend(
-        failed
-            .iter()
-            .map(|check| render_evidence(check, &run.evidence, style)),
-    );
+    for check in failed {
+        parts.push(render_evidence(check, &run.evidence, style));
+    }
     parts.extend([
         render_node_state(&run.evidence, SHORT, style),
         render_stderr_tails(run, style),
@@ -109,10 +124,7 @@ pub(in crate::render) fn failure_report(run: &VerdictDocument, style: Style) -> 
 }
 
 fn render_headline(run: &VerdictDocument, style: Style) -> String {
-    let label = run.verdict.label();
-    let text = format_paragraph(&format!("{label}: {}", run.summary), 0, style.columns());
-    let painted = style.paint(Tone::from_verdict(run.verdict), label);
-    let mut text = text.replacen(label, &painted, 1);
+    let mut text = verdict_paragraph(run.verdict, &run.summary, style);
     if !run.is_complete() {
         let stopped = "The run was stopped early. This result covers only the events recorded up \
             to that point.";
@@ -151,20 +163,18 @@ fn checks_table<'a>(
 
 /// Describes whether the run used real or virtual time, and whether it was deterministic.
 fn render_time_mode(run: &VerdictDocument, style: Style) -> String {
-    let text = match (run.level, run.stats.virtual_s) {
-        (DeterminismLevel::Exact, Some(_)) => {
-            format!(
-                "Virtual time, deterministic (took {:.1} s)",
-                run.stats.wall_s
-            )
-        }
-        (_, Some(_)) => format!(
-            "Virtual time, not fully deterministic (took {:.1} s): {}",
-            run.stats.wall_s,
-            run.level_reasons.join("; ")
-        ),
-        (_, None) if run.level_reasons.is_empty() => "Real time".to_owned(),
-        (_, None) => format!("Real time: {}", run.level_reasons.join("; ")),
+    let is_virtual = run.stats.virtual_s.is_some();
+    let wall_s = run.stats.wall_s;
+    let reasons = run.level_reasons.join("; ");
+
+    let text = if is_virtual && run.level == DeterminismLevel::Exact {
+        format!("Virtual time, deterministic (took {wall_s:.1} s)")
+    } else if is_virtual {
+        format!("Virtual time, not fully deterministic (took {wall_s:.1} s): {reasons}")
+    } else if run.level_reasons.is_empty() {
+        "Real time".to_owned()
+    } else {
+        format!("Real time: {reasons}")
     };
     format_paragraph(&text, 0, style.columns())
 }
@@ -172,90 +182,84 @@ fn render_time_mode(run: &VerdictDocument, style: Style) -> String {
 /// Lists the differences from real Linux that the programs met. One of them may explain a failure.
 fn render_notes(run: &VerdictDocument, style: Style) -> String {
     const MAX_NOTES: usize = 5;
-    let shown = run.warnings.iter().take(MAX_NOTES).cloned();
-    let more =
-        (run.warnings.len() > MAX_NOTES).then(|| "verdict.json has more warnings".to_owned());
-    let render = |note| format_paragraph(&format!("Note: {note}"), 0, style.columns());
-    shown.chain(more).map(render).collect()
+
+    let mut text = String::new();
+    for warning in run.warnings.iter().take(MAX_NOTES) {
+        text += &format_paragraph(&format!("Note: {warning}"), 0, style.columns());
+    }
+    if run.warnings.len() > MAX_NOTES {
+        text += &format_paragraph("Note: verdict.json has more warnings", 0, style.columns());
+    }
+    text
 }
 
 /// Returns a warning if the run passed without a full sandbox, because the program could have
 /// cheated. Returns an empty string otherwise.
 pub(super) fn sandbox_warning(confinement: &SandboxInfo, verdict: Verdict, style: Style) -> String {
-    match verdict == Verdict::Valid && confinement.sandbox != SandboxLevel::Full {
-        true => render_sandbox(confinement, style),
-        false => String::new(),
+    if verdict == Verdict::Valid && confinement.sandbox != SandboxLevel::Full {
+        render_sandbox(confinement, style)
+    } else {
+        String::new()
     }
 }
 
 /// Describes the sandbox. Returns an empty string if no resource was left accessible.
 pub(super) fn render_sandbox(confinement: &SandboxInfo, style: Style) -> String {
-    match confinement.sandbox_open.is_empty() {
-        true => String::new(),
-        false => format_paragraph(&format!("Sandbox: {confinement}"), 0, style.columns()),
+    if confinement.sandbox_open.is_empty() {
+        return String::new();
     }
+    format_paragraph(&format!("Sandbox: {confinement}"), 0, style.columns())
 }
 
 /// Renders the run directory and the follow-up commands. The lines are not wrapped, so that they
 /// can be copied.
 pub(super) fn render_footer(run: &VerdictDocument, style: Style) -> String {
-    let primary = VerdictDocument::primary_failure(&run.checks);
-    let first_anomaly = primary.and_then(|check| check.anomalies.first());
-    let explain = first_anomaly.map_or(String::new(), |anomaly| {
-        format!("splitbrain explain {}", anomaly.kind)
-    });
-    let rows = [
-        ("Run:", &run.run_dir),
-        ("Explain:", &explain),
-        ("Replay:", &run.replay),
-    ];
-    let steps =
-        next_steps(run, first_anomaly).map(|(label, value)| footer_line(label, &value, style));
-    rows.map(|(label, value)| footer_line(label, value, style))
-        .concat()
-        + &String::from_iter(steps)
+    let anomaly = run.primary_anomaly();
+
+    let mut text = footer_line("Run:", &run.run_dir, style);
+    if let Some(anomaly) = anomaly {
+        let command = format!("splitbrain explain {}", anomaly.kind);
+        text += &footer_line("Explain:", &command, style);
+    }
+    text += &footer_line("Replay:", &run.replay, style);
+    text + &render_next_steps(run, anomaly, style)
 }
 
-/// Returns the labels and the commands that can help with a failure.
-fn next_steps(
-    run: &VerdictDocument,
-    anomaly: Option<&Anomaly>,
-) -> impl Iterator<Item = (&'static str, String)> {
+/// Renders the commands that can help with a failure.
+fn render_next_steps(run: &VerdictDocument, anomaly: Option<&Anomaly>, style: Style) -> String {
     use AnomalyKind::{BuildFailed, EndlessLoop, NoProgram, StartFailed};
-    let (kind, stats) = (anomaly.map(|it| it.kind), &run.stats);
-    let has_run = run.verdict == Verdict::Invalid
-        && !run.run_dir.is_empty()
-        && !matches!(kind, Some(NoProgram | BuildFailed | StartFailed));
-    // A program that never works fails in every run, and each endless loop takes seconds.
-    let can_search = (stats.ops.ok > 0 || stats.messages.per_op > 0.0 || stats.links.is_some())
-        && kind != Some(EndlessLoop);
+
+    let kind = anomaly.map(|anomaly| anomaly.kind);
+    let never_started = matches!(kind, Some(NoProgram | BuildFailed | StartFailed));
+    if run.verdict != Verdict::Invalid || run.run_dir.is_empty() || never_started {
+        return String::new();
+    }
+
+    let stats = &run.stats;
     let is_virtual = stats.virtual_s.is_some();
-    let steps = [
-        ("Log:", true),
-        ("Debug:", is_virtual),
-        (
-            "Shrink:",
-            can_search
-                && (stats.links.is_none() || is_virtual)
-                && !run.run_dir.ends_with("-shrunk"),
-        ),
-        ("Blame:", can_search && run.replayable),
-    ];
-    let op = anomaly
-        .and_then(|it| it.ops.iter().max())
-        .map(|it| format!(" --op {}", it + 1));
-    steps
-        .into_iter()
-        .filter(move |it| has_run && it.1)
-        .map(move |(label, _)| {
-            let (command, dir) = (
-                label.trim_end_matches(':').to_lowercase(),
-                shell_quote(&run.run_dir),
-            );
-            let flags = op
-                .as_deref()
-                .filter(|_| command == "log")
-                .unwrap_or_default();
-            (label, format!("splitbrain {command} {dir}{flags}"))
-        })
+    let is_cluster = stats.links.is_some();
+    // A program that never works fails in every run, and each endless loop takes seconds.
+    let has_worked = stats.ops.ok > 0 || stats.messages.per_op > 0.0 || is_cluster;
+    let can_search = has_worked && kind != Some(EndlessLoop);
+    let can_shrink = can_search && (!is_cluster || is_virtual) && !run.run_dir.ends_with("-shrunk");
+
+    let dir = shell_quote(&run.run_dir);
+    let mut log_command = format!("splitbrain log {dir}");
+    if let Some(anomaly) = anomaly
+        && let Some(last_op) = anomaly.ops.iter().max()
+    {
+        log_command += &format!(" --op {}", last_op + 1);
+    }
+
+    let mut text = footer_line("Log:", &log_command, style);
+    if is_virtual {
+        text += &footer_line("Debug:", &format!("splitbrain debug {dir}"), style);
+    }
+    if can_shrink {
+        text += &footer_line("Shrink:", &format!("splitbrain shrink {dir}"), style);
+    }
+    if can_search && run.replayable {
+        text += &footer_line("Blame:", &format!("splitbrain blame {dir}"), style);
+    }
+    text
 }

@@ -12,11 +12,8 @@ pub(super) fn render_stats(name: &str, stats: &Stats, style: Style) -> String {
     let lines = match &stats.links {
         // A cluster run in which the harness's clients sent no operations.
         Some(links) if stats.ops.invoked == 0 => link_lines(links, Some(duration_s)),
-        links => {
-            let mut lines = operation_lines(stats, duration_s);
-            lines.extend(links.iter().flat_map(|links| link_lines(links, None)));
-            lines
-        }
+        Some(links) => [operation_lines(stats, duration_s), link_lines(links, None)].concat(),
+        None => operation_lines(stats, duration_s),
     };
     let noun = if stats.links.is_some() {
         "Scenario"
@@ -39,13 +36,13 @@ pub(super) fn stats_line(name: &str, stats: &Stats, style: Style) -> String {
 fn operation_counts(stats: &Stats, duration_s: f64) -> String {
     let ops = &stats.ops;
     let mut outcomes = vec![format!("{} ok", ops.ok)];
-    let other = [(ops.fail, "failed"), (ops.info, "indeterminate")];
-    outcomes.extend(
-        other
-            .iter()
-            .filter(|(n, _)| *n > 0)
-            .map(|(n, word)| format!("{n} {word}")),
-    );
+    if ops.fail > 0 {
+        outcomes.push(format!("{} failed", ops.fail));
+    }
+    if ops.info > 0 {
+        outcomes.push(format!("{} indeterminate", ops.info));
+    }
+
     format!(
         "{} ({}) in {duration_s:.1} s",
         pluralize(ops.invoked, "op"),
@@ -59,28 +56,33 @@ fn operation_lines(stats: &Stats, duration_s: f64) -> Vec<String> {
         let overlapping = pluralize(stats.during_faults, "op");
         lines.push(format!("{overlapping} overlapped a fault"));
     }
+
     let messages = &stats.messages;
-    lines.push(format!(
-        "{:.1} inter-node messages per op{}",
-        messages.per_op,
-        match messages.dropped {
-            0 => String::new(),
-            n => format!(", {} dropped", pluralize(n, "message")),
-        }
-    ));
-    lines.extend((stats.ops.ok > 0).then(|| latency_line(&stats.latency_ms)));
+    let mut traffic = format!("{:.1} inter-node messages per op", messages.per_op);
+    if messages.dropped > 0 {
+        traffic += &format!(", {} dropped", pluralize(messages.dropped, "message"));
+    }
+    lines.push(traffic);
+
+    if stats.ops.ok > 0 {
+        lines.push(latency_line(&stats.latency_ms));
+    }
     lines
 }
 
 /// Summarizes the traffic on the links of a cluster, which may or may not be HTTP.
 fn link_lines(links: &TrafficCounts, duration_s: Option<f64>) -> Vec<String> {
-    let duration = duration_s.map_or(String::new(), |lasted_s| format!(" in {lasted_s:.1} s"));
+    let duration = match duration_s {
+        Some(seconds) => format!(" in {seconds:.1} s"),
+        None => String::new(),
+    };
     if links.connections == 0 {
         return vec![format!("no connections between programs{duration}")];
     }
+
     let broken = match links.broken {
         0 => String::new(),
-        n => format!(" ({n} broken)"),
+        count => format!(" ({count} broken)"),
     };
     let connections = pluralize(links.connections, "connection");
     let bytes = pluralize(links.bytes, "byte");
@@ -88,9 +90,10 @@ fn link_lines(links: &TrafficCounts, duration_s: Option<f64>) -> Vec<String> {
     if links.requests == 0 && links.responses == 0 {
         return vec![format!("{traffic}, no HTTP traffic")];
     }
+
     let lost = match links.lost {
         0 => String::new(),
-        n => format!(", {n} lost"),
+        count => format!(", {count} lost"),
     };
     let requests = pluralize(links.requests, "HTTP request");
     let responses = pluralize(links.responses, "response");
@@ -120,12 +123,14 @@ mod tests {
         let text = |links| link_lines(&links, Some(1.5)).join("; ");
         let quiet = TrafficCounts::default();
         insta::assert_snapshot!(text(quiet), @"no connections between programs in 1.5 s");
+
         let non_http = TrafficCounts {
             connections: 1,
             bytes: 6,
             ..quiet
         };
         insta::assert_snapshot!(text(non_http), @"1 connection, 6 bytes in 1.5 s, no HTTP traffic");
+
         let http = TrafficCounts {
             connections: 12,
             broken: 2,
@@ -153,6 +158,7 @@ mod tests {
             text(&stats),
             @r#""Scenario kv: no connections between programs in 1.2 s\n""#
         );
+
         stats.ops.invoked = 2;
         insta::assert_debug_snapshot!(
             text(&stats),

@@ -5,7 +5,7 @@ use checker::formatting::{format_seconds, pluralize};
 use super::list::render_list;
 use super::style::Style;
 use super::text::{format_paragraph, join_sections};
-use crate::document::{Evidence, NodeStacks, TrafficSummary};
+use crate::document::{Evidence, NodeStacks, ThreadStack, TrafficSummary};
 
 /// The number of stacks, and of frames in each, that a short report shows.
 pub(super) const SHORT: usize = 4;
@@ -16,106 +16,107 @@ pub(in crate::render) fn render_node_state(
     limit: usize,
     style: Style,
 ) -> String {
-    let stacks = evidence
-        .stacks
-        .iter()
-        .map(|it| render_stacks(it, limit, style));
-    join_sections(
-        stacks
-            .chain(evidence.traffic.iter().map(|it| render_traffic(it, style)))
-            .collect(),
-    )
+    let mut sections = Vec::new();
+    if let Some(stacks) = &evidence.stacks {
+        sections.push(render_stacks(stacks, limit, style));
+    }
+    if let Some(traffic) = &evidence.traffic {
+        sections.push(render_traffic(traffic, style));
+    }
+    join_sections(sections)
 }
 
 /// Renders at most `limit` stacks, each with that many of the program's own frames. Without a limit
 /// (`usize::MAX`), the frames of libraries follow.
 #[must_use]
 pub fn render_stacks(stacks: &NodeStacks, limit: usize, style: Style) -> String {
-    let mut lines = vec![(
-        0,
-        format!(
-            "Stacks of {} at {}:",
-            stacks.node,
-            format_seconds(stacks.time)
-        ),
-    )];
-    let is_full = limit == usize::MAX || stacks.threads.iter().all(|it| it.frames.is_empty());
-    let relevant = Vec::from_iter(
-        stacks
-            .threads
-            .iter()
-            .filter(|it| is_full || !it.frames.is_empty()),
-    );
-    for thread in relevant.iter().take(limit) {
-        let count = (thread.count > 1).then(|| format!(" ({} times)", thread.count));
-        lines.push((2, format!("{}{}:", thread.state, count.unwrap_or_default())));
-        let library = thread
-            .library_frames
-            .iter()
-            .filter(|_| is_full)
-            .map(|it| format!("(library) {it}"));
-        lines.extend(
-            thread
-                .frames
-                .iter()
-                .cloned()
-                .chain(library)
-                .take(limit)
-                .map(|it| (4, it)),
-        );
-    }
-    let more = relevant.len().saturating_sub(limit);
-    lines.extend((more > 0).then(|| {
-        (
-            2,
-            format!("verdict.json has {}.", pluralize(more, "more stack")),
-        )
-    }));
-    lines.extend(stacks.note.clone().map(|it| (2, it)));
-    lines
+    let has_own_frames = |thread: &ThreadStack| !thread.frames.is_empty();
+    let shows_libraries = limit == usize::MAX || !stacks.threads.iter().any(has_own_frames);
+    let threads: Vec<&ThreadStack> = stacks
+        .threads
         .iter()
-        .map(|(indent, text)| format_paragraph(text, *indent, style.columns()))
-        .collect()
+        .filter(|thread| shows_libraries || has_own_frames(thread))
+        .collect();
+
+    let title = format!(
+        "Stacks of {} at {}:",
+        stacks.node,
+        format_seconds(stacks.time)
+    );
+    let mut text = format_paragraph(&title, 0, style.columns());
+    for thread in threads.iter().take(limit) {
+        text += &render_thread(thread, shows_libraries, limit, style);
+    }
+
+    if threads.len() > limit {
+        let omitted = pluralize(threads.len() - limit, "more stack");
+        text += &format_paragraph(&format!("verdict.json has {omitted}."), 2, style.columns());
+    }
+    if let Some(note) = &stacks.note {
+        text += &format_paragraph(note, 2, style.columns());
+    }
+    text
+}
+
+/// Renders the state of a thread and its first frames.
+fn render_thread(
+    thread: &ThreadStack,
+    shows_libraries: bool,
+    max_frames: usize,
+    style: Style,
+) -> String {
+    let title = if thread.count > 1 {
+        format!("{} ({} times):", thread.state, thread.count)
+    } else {
+        format!("{}:", thread.state)
+    };
+
+    let mut frames = thread.frames.clone();
+    if shows_libraries {
+        for frame in &thread.library_frames {
+            frames.push(format!("(library) {frame}"));
+        }
+    }
+
+    let mut text = format_paragraph(&title, 2, style.columns());
+    for frame in frames.iter().take(max_frames) {
+        text += &format_paragraph(frame, 4, style.columns());
+    }
+    text
 }
 
 fn render_traffic(traffic: &TrafficSummary, style: Style) -> String {
-    let TrafficSummary {
-        node,
-        since,
-        peer,
-        counts,
-    } = traffic;
-    let period = since.map_or(", which never completed an operation".to_owned(), |ns| {
-        format!(" since its last success at {}", format_seconds(ns))
-    });
-    let other = peer
-        .as_ref()
-        .map_or(" (no peer did better)".to_owned(), |it| {
-            format!(", and of the healthy {it}")
-        });
-    let titles = Vec::from_iter(
-        [node]
-            .into_iter()
-            .chain(peer)
-            .flat_map(|it| [format!("{it} received"), format!("{it} sent")]),
-    );
-    let header = Vec::from_iter(
-        ["type"]
-            .into_iter()
-            .chain(titles.iter().map(String::as_str)),
-    );
-    let rows = counts.iter().map(|(name, counts)| {
-        Vec::from_iter(
-            [name.clone()].into_iter().chain(
-                counts.as_flattened()[..titles.len()]
-                    .iter()
-                    .map(u64::to_string),
-            ),
-        )
-    });
-    format_paragraph(
-        &format!("Messages of {node}{period}{other}:"),
-        0,
-        style.columns(),
-    ) + &render_list(&header, &Vec::from_iter(rows), style)
+    let node = &traffic.node;
+    let period = match traffic.since {
+        Some(time_ns) => format!(" since its last success at {}", format_seconds(time_ns)),
+        None => ", which never completed an operation".to_owned(),
+    };
+    let comparison = match &traffic.peer {
+        Some(peer) => format!(", and of the healthy {peer}"),
+        None => " (no peer did better)".to_owned(),
+    };
+    let title = format!("Messages of {node}{period}{comparison}:");
+
+    let mut columns = vec![
+        "type".to_owned(),
+        format!("{node} received"),
+        format!("{node} sent"),
+    ];
+    if let Some(peer) = &traffic.peer {
+        columns.push(format!("{peer} received"));
+        columns.push(format!("{peer} sent"));
+    }
+    let header: Vec<&str> = columns.iter().map(String::as_str).collect();
+
+    let mut rows = Vec::new();
+    for (message_type, [node_counts, peer_counts]) in &traffic.counts {
+        let mut row = vec![message_type.clone()];
+        row.extend(node_counts.iter().map(u64::to_string));
+        if traffic.peer.is_some() {
+            row.extend(peer_counts.iter().map(u64::to_string));
+        }
+        rows.push(row);
+    }
+
+    format_paragraph(&title, 0, style.columns()) + &render_list(&header, &rows, style)
 }

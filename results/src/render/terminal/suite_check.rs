@@ -20,8 +20,8 @@ pub fn suite_check_report(check: &SuiteCheckDocument, style: Style) -> String {
         let name = variant.name.as_str();
         grid.push(vec![name.into(), result, details(variant).into()]);
     }
-    let findings = findings(check);
-    let findings = findings
+
+    let findings = findings(check)
         .iter()
         .map(|line| wrap_to_terminal(line, style))
         .collect();
@@ -39,15 +39,24 @@ fn render_stability(check: &SuiteCheckDocument, style: Style) -> String {
     let [first, .., last] = &check.seeds[..] else {
         return String::new();
     };
+
     let seeds = format!("seeds {first} to {last}");
-    if check.variants.iter().all(|it| it.unstable.is_empty()) {
+    let is_stable = check
+        .variants
+        .iter()
+        .all(|variant| variant.unstable.is_empty());
+    if is_stable {
         return format!("Stable: no variant's points varied with {seeds}.\n");
     }
+
     let mut grid = Grid::new(&["unstable item", "variant", &format!("points with {seeds}")]);
     for item in &check.items {
         for variant in &check.variants {
-            for unstable in variant.unstable.iter().filter(|it| it.id == item.id) {
-                let points = Vec::from_iter(unstable.points.iter().map(u32::to_string));
+            for unstable in &variant.unstable {
+                if unstable.id != item.id {
+                    continue;
+                }
+                let points: Vec<String> = unstable.points.iter().map(u32::to_string).collect();
                 grid.push(vec![
                     item.id.as_str().into(),
                     variant.name.as_str().into(),
@@ -56,6 +65,7 @@ fn render_stability(check: &SuiteCheckDocument, style: Style) -> String {
             }
         }
     }
+
     let advice = "Warning: these points depend on luck. Script the decisive situation with \
                   [[item.fault]] and [[item.request]], or list the item's `seeds`.";
     join_sections(vec![grid.render(style, 0), wrap_to_terminal(advice, style)])
@@ -81,13 +91,14 @@ fn findings(check: &SuiteCheckDocument) -> Vec<String> {
             let note = &item.note;
             lines.push(format!("The correct program does not pass {id}: {note}"));
         } else if check.exhaustive && item.catches.is_empty() {
-            let blind_spots = item.blind_spots.as_ref();
-            let hint = blind_spots.map_or(String::new(), |spots| format!(" The item {spots}."));
-            lines.push(format!(
-                "Warning: item {id} catches no broken variant.{hint}"
-            ));
+            let mut warning = format!("Warning: item {id} catches no broken variant.");
+            if let Some(blind_spots) = &item.blind_spots {
+                warning += &format!(" The item {blind_spots}.");
+            }
+            lines.push(warning);
         }
     }
+
     let problems = [
         (
             VariantOutcome::Survived,
@@ -103,15 +114,17 @@ fn findings(check: &SuiteCheckDocument) -> Vec<String> {
         ),
     ];
     for (outcome, label, advice) in problems {
-        let variants = check
+        let names: Vec<&str> = check
             .variants
             .iter()
-            .filter(|variant| variant.outcome == outcome);
-        let names: Vec<&str> = variants.map(|variant| variant.name.as_str()).collect();
+            .filter(|variant| variant.outcome == outcome)
+            .map(|variant| variant.name.as_str())
+            .collect();
         if !names.is_empty() {
             lines.push(format!("{label}: {}. {advice}", names.join(", ")));
         }
     }
+
     if check.verdict == Verdict::Valid {
         lines.push(
             "PASS: every variant has the expected result or a documented exception.".to_owned(),

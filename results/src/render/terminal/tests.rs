@@ -66,6 +66,7 @@ fn adversarial_run() -> VerdictDocument {
     );
     check.anomalies[0].summary = "x".repeat(300);
     run.checks[0].name = "a-check-with-a-name-that-does-not-want-to-end".to_owned();
+
     let body = format!(
         "{{\"value\":\"{}\u{7}\",\"s\":\"{}\"}}",
         "日本".repeat(30),
@@ -73,6 +74,7 @@ fn adversarial_run() -> VerdictDocument {
     );
     run.evidence.messages[3].body = body;
     run.evidence.ops[0].end = None;
+
     run.nodes[2].stderr_tail = vec!["😀".repeat(70), "\u{1b}[31mred\u{1b}[0m".to_owned()];
     run.interrupted = true;
     run.error = Some("the disk is full".to_owned());
@@ -100,7 +102,7 @@ fn reports_fit_terminal_width() {
         let is_copyable = |line: &str| {
             ["Run: ", "Replay: ", "Log: ", "Shrink: ", "  splitbrain "]
                 .iter()
-                .any(|w| line.starts_with(w))
+                .any(|prefix| line.starts_with(prefix))
         };
         for line in text.lines().filter(|line| !is_copyable(line)) {
             assert!(
@@ -145,10 +147,8 @@ fn anomaly_without_evidence_shows_only_summary() {
     run.evidence = Evidence::default();
     run.nodes.clear();
     let text = run_report(&run, PLAIN);
-    assert!(
-        text.contains("acknowledged adds).\n\ncheck") && !text.contains("lost-add on"),
-        "{text}"
-    );
+    assert!(text.contains("acknowledged adds).\n\ncheck"), "{text}");
+    assert!(!text.contains("lost-add on"), "{text}");
 }
 
 #[test]
@@ -209,7 +209,8 @@ fn reports_start_with_the_verdict_and_name_the_workload() {
         ),
     ] {
         for text in [run_report(&run, PLAIN), full_run_report(&run, PLAIN)] {
-            assert!(text.starts_with(label) && text.contains(name), "{text}");
+            assert!(text.starts_with(label), "{text}");
+            assert!(text.contains(name), "{text}");
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Text layout: width, wrapping, indentation, and numbers with units.
 
+use checker::Verdict;
 use tabled::grid::util::string::get_string_width;
 
 use super::style::{Style, Tone};
@@ -14,6 +15,16 @@ pub(super) fn display_width(line: &str) -> usize {
 #[must_use]
 pub fn wrap_to_terminal(text: &str, style: Style) -> String {
     format_paragraph(text, 0, style.columns())
+}
+
+/// Wraps `text` to the terminal width, after the coloured label of `verdict`.
+pub(super) fn verdict_paragraph(verdict: Verdict, text: &str, style: Style) -> String {
+    let label = verdict.label();
+    let paragraph = wrap_to_terminal(&format!("{label}: {text}"), style);
+
+    // Add the colour last, because wrapping escapes control characters.
+    let coloured_label = style.paint(Tone::from_verdict(verdict), label);
+    paragraph.replacen(label, &coloured_label, 1)
 }
 
 /// Wraps `text` and indents every line by `indent` spaces. `columns` includes the indentation.
@@ -33,13 +44,11 @@ pub(super) fn indent_lines(lines: &[String], indent: usize) -> String {
 /// Formats a labeled line for the end of a report, or an empty string if `value` is empty. It is
 /// never wrapped, so that paths and commands can be copied.
 pub(super) fn footer_line(label: &str, value: &str, style: Style) -> String {
-    match value {
-        "" => String::new(),
-        _ => format!(
-            "{} {value}\n",
-            style.paint(Tone::Faint, &format!("{label:<9}"))
-        ),
+    if value.is_empty() {
+        return String::new();
     }
+    let padded_label = style.paint(Tone::Faint, &format!("{label:<9}"));
+    format!("{padded_label} {value}\n")
 }
 
 /// Formats a duration with a suitable unit and precision, such as `1.3 ms`, `131 ms` or `12.3 s`.
@@ -55,9 +64,9 @@ pub(crate) fn format_duration_ms(ms: f64) -> String {
 
 /// Joins the non-empty sections with a blank line between them. Each section must end with a
 /// newline.
-pub(super) fn join_sections(parts: Vec<String>) -> String {
-    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
-    parts.join("\n")
+pub(super) fn join_sections(mut sections: Vec<String>) -> String {
+    sections.retain(|section| !section.is_empty());
+    sections.join("\n")
 }
 
 #[cfg(test)]

@@ -20,6 +20,13 @@ enum BreakKind {
     Space,
 }
 
+/// A place at which a line can be broken.
+struct Break {
+    /// The byte offset at which the next line would start.
+    offset: usize,
+    kind: BreakKind,
+}
+
 /// A part of a line that is not split further, including the spaces that follow it.
 #[derive(Debug)]
 struct Piece<'a> {
@@ -56,94 +63,126 @@ pub(super) fn wrap(text: &str, columns: usize) -> Vec<String> {
 
 fn wrap_line(line: &str, columns: usize) -> Vec<String> {
     let pieces = split_to_fit(line, 0, &classify_breaks(line), columns);
-    let join = |pieces: &[Piece<'_>]| {
-        let text: String = pieces.iter().map(|piece| piece.text).collect();
-        text.trim_end().to_owned()
-    };
-    let lines = wrap_first_fit(&pieces, &[columns as f64]);
-    lines.into_iter().map(join).collect()
+
+    let mut rows = Vec::new();
+    for row in wrap_first_fit(&pieces, &[columns as f64]) {
+        let text: String = row.iter().map(|piece| piece.text).collect();
+        rows.push(text.trim_end().to_owned());
+    }
+    rows
 }
 
-/// Splits the text from `start` to the last of `breaks` into pieces that fit in `columns`. Each
-/// break is a byte offset in `line` and its kind. Splits at the most preferred kind of break, and
-/// recurses into the parts that are still too wide.
+/// Splits the text from `start` to the last of `breaks` into pieces that fit in `columns`. Splits
+/// at the most preferred kind of break, and recurses into the parts that are still too wide.
 fn split_to_fit<'a>(
     line: &'a str,
     mut start: usize,
-    breaks: &[(usize, BreakKind)],
+    breaks: &[Break],
     columns: usize,
 ) -> Vec<Piece<'a>> {
-    let Some(((end, _), inner)) = breaks.split_last() else {
+    let Some((last, inner)) = breaks.split_last() else {
         return Vec::new();
     };
-    let text = &line[start..*end];
-    let is_too_wide = display_width(text.trim_end_matches(' ')) > columns;
-    let best = inner.iter().map(|(_, kind)| *kind).max();
-    let Some(best) = best.filter(|_| is_too_wide) else {
+    let text = &line[start..last.offset];
+    let fits = display_width(text.trim_end_matches(' ')) <= columns;
+    if fits || inner.is_empty() {
         return vec![Piece {
             text,
             starts_line: false,
         }];
-    };
+    }
+
+    let best_kind = inner.iter().map(|candidate| candidate.kind).max();
     let mut pieces = Vec::new();
-    for part in breaks.split_inclusive(|(_, kind)| *kind == best) {
+    for part in breaks.split_inclusive(|candidate| Some(candidate.kind) == best_kind) {
         pieces.extend(split_to_fit(line, start, part, columns));
-        start = part[part.len() - 1].0;
+        start = part[part.len() - 1].offset;
     }
     pieces[0].starts_line = true;
     pieces
 }
 
-/// Returns the possible line breaks as `(byte offset, kind)`, with one after each character. A
-/// break that precedes spaces is moved past them, and the end of the line counts as
-/// `BreakKind::Space`.
-fn classify_breaks(line: &str) -> Vec<(usize, BreakKind)> {
+/// Returns the possible line breaks, with one after each character. A break that precedes spaces
+/// is moved past them, and the end of the line counts as `BreakKind::Space`.
+fn classify_breaks(line: &str) -> Vec<Break> {
     let indent = line.len() - line.trim_start_matches(' ').len();
     let mut string_end = 0;
-    let classify = |(at, c): (usize, char)| {
-        if c == '"' && at >= string_end {
-            string_end = end_of_string(line, at).unwrap_or(0);
+    let mut breaks: Vec<Break> = Vec::new();
+
+    for (start, character) in line.char_indices() {
+        let end = start + character.len_utf8();
+        if character == ' '
+            && let Some(previous) = breaks.last_mut()
+        {
+            previous.offset = end;
+            continue;
         }
-        let end = at + c.len_utf8();
-        let kind = match (c, line[end..].chars().next()) {
-            (_, None) => BreakKind::Space,
-            _ if end <= indent => BreakKind::InsideToken,
-            (_, Some(' ')) | (',', _) if end < string_end => BreakKind::InsideString,
-            _ if end < string_end => BreakKind::InsideToken,
-            (':', _) if line[..at].ends_with('"') => BreakKind::AfterColon,
-            (_, Some(' ')) => BreakKind::Space,
-            (',', _) => BreakKind::AfterComma,
-            (':' | '[' | '{', _) => BreakKind::AfterColon,
-            (']' | '}', _) | (_, Some(',' | ':' | ']' | '}')) => BreakKind::BeforePunctuation,
-            _ => BreakKind::InsideToken,
+        if character == '"' && start >= string_end {
+            string_end = end_of_string(line, start).unwrap_or(0);
+        }
+
+        let (before, after) = line.split_at(end);
+        let kind = if after.is_empty() {
+            BreakKind::Space
+        } else if end <= indent {
+            BreakKind::InsideToken
+        } else if end < string_end {
+            classify_inside_string(before, after)
+        } else {
+            classify_outside_string(before, after)
         };
-        (end, kind)
-    };
-    let mut breaks: Vec<_> = line.char_indices().map(classify).collect();
-    breaks.dedup_by(|(end, _), (previous_end, _)| {
-        let is_space = line[..*end].ends_with(' ');
-        if is_space {
-            *previous_end = *end;
-        }
-        is_space
-    });
+        breaks.push(Break { offset: end, kind });
+    }
     breaks
+}
+
+/// Classifies the break between `before` and `after`, which is in a quoted string.
+fn classify_inside_string(before: &str, after: &str) -> BreakKind {
+    if before.ends_with(',') || after.starts_with(' ') {
+        BreakKind::InsideString
+    } else {
+        BreakKind::InsideToken
+    }
+}
+
+/// Classifies the break between `before` and `after`, which is not in a quoted string.
+fn classify_outside_string(before: &str, after: &str) -> BreakKind {
+    if before.ends_with("\":") {
+        // Keep a JSON key with its value, even if there is a space between them.
+        BreakKind::AfterColon
+    } else if after.starts_with(' ') {
+        BreakKind::Space
+    } else if before.ends_with(',') {
+        BreakKind::AfterComma
+    } else if before.ends_with([':', '[', '{']) {
+        BreakKind::AfterColon
+    } else if before.ends_with([']', '}']) || after.starts_with([',', ':', ']', '}']) {
+        BreakKind::BeforePunctuation
+    } else {
+        BreakKind::InsideToken
+    }
 }
 
 /// Returns the offset after the string that the quote at `start` opens, if it opens one. Quotes can
 /// be unbalanced in prose and in truncated JSON, so both ends must be at word boundaries.
 fn end_of_string(line: &str, start: usize) -> Option<usize> {
-    if line[..start].ends_with(|c| !" ([{,:=`".contains(c)) {
+    let starts_word =
+        start == 0 || line[..start].ends_with([' ', '(', '[', '{', ',', ':', '=', '`']);
+    if !starts_word {
         return None;
     }
+
+    let content_start = start + 1;
     let mut is_escaped = false;
-    let length = line[start + 1..].find(|c| {
-        let closes = c == '"' && !is_escaped;
-        is_escaped = c == '\\' && !is_escaped;
-        closes
-    })?;
-    let end = start + length + 2;
-    (!line[end..].starts_with(char::is_alphanumeric)).then_some(end)
+    for (offset, character) in line[content_start..].char_indices() {
+        if character == '"' && !is_escaped {
+            let end = content_start + offset + 1;
+            let ends_word = !line[end..].starts_with(char::is_alphanumeric);
+            return ends_word.then_some(end);
+        }
+        is_escaped = character == '\\' && !is_escaped;
+    }
+    None
 }
 
 #[cfg(test)]
@@ -205,19 +244,25 @@ mod tests {
     fn json_tokens() -> impl Strategy<Value = Vec<String>> {
         let string = || r#"[a-z ,:{\[\]}"\\日]{0,24}"#.prop_map(|text| format!("{text:?}"));
         let scalar = prop_oneof![string(), "-?[0-9]{1,19}", "true|false|null"];
-        let enclose = |[open, close]: [&str; 2], members: Vec<Vec<String>>| {
-            let members = members.join(&",".to_owned());
-            [vec![open.to_owned()], members, vec![close.to_owned()]].concat()
-        };
         let leaf = scalar.prop_map(|token| vec![token]);
+
         leaf.prop_recursive(3, 30, 6, move |value| {
             let field = (string(), value.clone())
                 .prop_map(|(name, value)| [vec![name, ":".to_owned()], value].concat());
-            prop_oneof![
-                prop::collection::vec(value, 0..6).prop_map(move |all| enclose(["[", "]"], all)),
-                prop::collection::vec(field, 0..6).prop_map(move |all| enclose(["{", "}"], all)),
-            ]
+            let array = prop::collection::vec(value, 0..6)
+                .prop_map(|elements| enclose("[", &elements, "]"));
+            let object =
+                prop::collection::vec(field, 0..6).prop_map(|fields| enclose("{", &fields, "}"));
+            prop_oneof![array, object]
         })
+    }
+
+    /// Returns the tokens of `members`, separated by commas and between two brackets.
+    fn enclose(open: &str, members: &[Vec<String>], close: &str) -> Vec<String> {
+        let mut tokens = vec![open.to_owned()];
+        tokens.extend(members.join(&",".to_owned()));
+        tokens.push(close.to_owned());
+        tokens
     }
 
     proptest! {
@@ -230,15 +275,18 @@ mod tests {
             let text = format!("{before}{}{after}", tokens.concat());
             let lines = wrap(&text, columns);
             prop_assert!(lines.iter().all(|line| display_width(line) <= columns), "{lines:#?}");
+            prop_assert_eq!(lines.concat().replace(' ', ""), text.replace(' ', ""));
+
             // Spaces can disappear at a break, so offsets do not count them.
             let length = |text: &str| text.replace(' ', "").len();
-            prop_assert_eq!(lines.concat().replace(' ', ""), text.replace(' ', ""));
-            let ends = (1..=lines.len()).map(|count| length(&lines[..count].concat()));
-            let ends: Vec<usize> = ends.collect();
+            let line_ends: Vec<usize> = (1..=lines.len())
+                .map(|count| length(&lines[..count].concat()))
+                .collect();
+
             let mut start = length(before);
             for token in &tokens {
                 let end = start + length(token);
-                let is_split = ends.iter().any(|at| start < *at && *at < end);
+                let is_split = line_ends.iter().any(|&offset| start < offset && offset < end);
                 prop_assert!(!is_split || display_width(token) > columns, "{token} in {lines:#?}");
                 start = end;
             }

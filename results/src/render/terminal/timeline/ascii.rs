@@ -1,6 +1,8 @@
 //! Renders a timeline as text, in the notation that `checker::history::read_diagram` parses, with
 //! an `op N:` prefix in each bar.
 
+use std::ops::Range;
+
 use checker::formatting::pluralize;
 
 use super::{Bar, Layout, Spacing, Timeline, display_width, label};
@@ -34,75 +36,103 @@ pub(in crate::render) struct AsciiTimeline {
 /// narrow bars, and otherwise splits the timeline into parts.
 pub(in crate::render) fn render_ascii(ops: &[WitnessOp], columns: usize) -> AsciiTimeline {
     let timeline = Timeline::new(ops);
-    let names = timeline.ops.iter().map(|op| display_width(&op.process));
-    let margin = names.max().unwrap_or_default() + 2;
-    let available = columns.saturating_sub(margin + RIGHT_MARGIN);
-    let whole = 0..timeline.end;
-    let width = |spacing| timeline.layout(&whole, spacing).width;
-    let (spacing, parts) = match [&WIDE, &NARROW]
-        .into_iter()
-        .find(|spacing| width(spacing) <= available)
-    {
-        Some(spacing) => (spacing, vec![whole]),
-        None => {
-            let fits = |part| timeline.layout(&part, &WIDE).width <= available;
-            (&WIDE, timeline.split(fits))
-        }
-    };
-    let layouts = parts.iter().map(|part| timeline.layout(part, spacing));
-    let layouts: Vec<Layout<'_>> = layouts.collect();
-    let lines = layouts
+    let name_width = timeline
+        .ops
         .iter()
-        .map(|layout| render_part(layout, spacing, margin));
+        .map(|op| display_width(&op.process))
+        .max()
+        .unwrap_or_default();
+    let margin = name_width + ": ".len();
+    let available = columns.saturating_sub(margin + RIGHT_MARGIN);
+    let fits = |part: &Range<usize>, spacing| timeline.layout(part, spacing).width <= available;
+
+    let whole = 0..timeline.end;
+    let (spacing, parts) = if fits(&whole, &WIDE) {
+        (&WIDE, vec![whole])
+    } else if fits(&whole, &NARROW) {
+        (&NARROW, vec![whole])
+    } else {
+        (&WIDE, timeline.split(|part| fits(&part, &WIDE)))
+    };
+
+    let layouts: Vec<Layout<'_>> = parts
+        .iter()
+        .map(|part| timeline.layout(part, spacing))
+        .collect();
+    let pictures: Vec<String> = layouts
+        .iter()
+        .map(|layout| render_part(layout, spacing, margin))
+        .collect();
     AsciiTimeline {
-        lines: lines.collect::<Vec<_>>().join("\n"),
+        lines: pictures.join("\n"),
         legend: render_legend(&timeline, &layouts),
     }
 }
 
 fn render_legend(timeline: &Timeline<'_>, layouts: &[Layout<'_>]) -> String {
-    let has = |predicate: fn(&WitnessOp) -> bool| timeline.ops.iter().any(|op| predicate(op));
-    let entries = [
-        (
-            layouts
-                .iter()
-                .any(|layout| !layout.lock_intervals.is_empty()),
-            "`==` lock held",
-        ),
-        (layouts.len() > 1, "`>` continues below"),
-        (has(|op| op.end_line.is_none()), "`...` indeterminate"),
-        (has(|op| op.has_failed), "`x` failed"),
-    ];
-    let entries = entries.iter().filter(|(is_used, _)| *is_used);
-    let mut entries: Vec<String> = entries.map(|(_, entry)| (*entry).to_owned()).collect();
+    let mut entries = Vec::new();
+    if layouts
+        .iter()
+        .any(|layout| !layout.lock_intervals.is_empty())
+    {
+        entries.push("`==` lock held".to_owned());
+    }
+    if layouts.len() > 1 {
+        entries.push("`>` continues below".to_owned());
+    }
+    if timeline.ops.iter().any(|op| op.end_line.is_none()) {
+        entries.push("`...` indeterminate".to_owned());
+    }
+    if timeline.ops.iter().any(|op| op.has_failed) {
+        entries.push("`x` failed".to_owned());
+    }
     if timeline.omitted > 0 {
         let earlier = pluralize(timeline.omitted, "earlier operation");
         entries.push(format!("{earlier} not shown"));
     }
-    match entries.is_empty() {
-        true => String::new(),
-        false => format!("Legend: {}", entries.join(", ")),
+
+    if entries.is_empty() {
+        return String::new();
     }
+    format!("Legend: {}", entries.join(", "))
+}
+
+/// The text of a bar or a lock interval, and its position.
+struct Piece {
+    row: usize,
+    column: usize,
+    text: String,
 }
 
 fn render_part(layout: &Layout<'_>, spacing: &Spacing, margin: usize) -> String {
-    let bars = layout
-        .bars
-        .iter()
-        .map(|bar| (bar.row, bar.start, render_bar(bar, spacing)));
+    let mut pieces = Vec::new();
+    for bar in &layout.bars {
+        pieces.push(Piece {
+            row: bar.row,
+            column: bar.start,
+            text: render_bar(bar, spacing),
+        });
+    }
     // A lock interval fills only the gap between two bars, which draw their own end markers.
-    let holds = layout.lock_intervals.iter().map(|(row, held)| {
-        let length = held.len().saturating_sub(1);
-        (*row, held.start + 1, "=".repeat(length))
-    });
-    let mut pieces: Vec<(usize, usize, String)> = bars.chain(holds).collect();
-    pieces.sort_by_key(|(_, from, _)| *from);
-    let names = layout.processes.iter();
-    let mut rows: Vec<String> = names.map(|name| format!("{name}:")).collect();
-    for (row, from, piece) in pieces {
-        let row = &mut rows[row];
-        let blanks = (margin + from).saturating_sub(display_width(row));
-        *row += &(" ".repeat(blanks) + &piece);
+    for (row, columns) in &layout.lock_intervals {
+        pieces.push(Piece {
+            row: *row,
+            column: columns.start + 1,
+            text: "=".repeat(columns.len().saturating_sub(1)),
+        });
+    }
+    pieces.sort_by_key(|piece| piece.column);
+
+    let mut rows: Vec<String> = layout
+        .processes
+        .iter()
+        .map(|name| format!("{name}:"))
+        .collect();
+    for piece in pieces {
+        let row = &mut rows[piece.row];
+        let blanks = (margin + piece.column).saturating_sub(display_width(row));
+        row.push_str(&" ".repeat(blanks));
+        row.push_str(&piece.text);
     }
     rows.iter().map(|row| format!("{row}\n")).collect()
 }
@@ -115,13 +145,20 @@ fn render_bar(bar: &Bar<'_>, spacing: &Spacing) -> String {
     } else {
         format!("{begin}- {label} ")
     };
-    let (end, overhang) = match bar.op.end_line {
-        _ if bar.ends_later => (">", 1),
-        None => ("...", 0),
-        Some(_) if bar.op.has_failed => ("-x", 2),
-        Some(_) => ("|", 1),
+
+    // The overhang is the number of columns that the marker takes from `bar.end` onwards.
+    let (end_marker, overhang) = if bar.ends_later {
+        (">", 1)
+    } else if bar.op.end_line.is_none() {
+        ("...", 0)
+    } else if bar.op.has_failed {
+        ("-x", 2)
+    } else {
+        ("|", 1)
     };
-    let rest = (bar.end + overhang - bar.start).saturating_sub(display_width(&text) + end.len());
-    text += &"-".repeat(rest);
-    text + end
+
+    let width = bar.end + overhang - bar.start;
+    let dashes = width.saturating_sub(display_width(&text) + end_marker.len());
+    text += &"-".repeat(dashes);
+    text + end_marker
 }

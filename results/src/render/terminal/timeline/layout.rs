@@ -52,38 +52,47 @@ impl<'a> Timeline<'a> {
             .map(|op| (*op, self.span(op)))
             .filter(|(_, span)| overlaps_part(span))
             .collect();
-        let held = self
-            .lock_intervals()
-            .filter(|(_, span)| overlaps_part(span));
-        let held: Vec<(&str, Range<usize>)> = held.collect();
+        let mut locks = self.lock_intervals();
+        locks.retain(|(_, span)| overlaps_part(span));
 
-        let positions = event_positions(&visible, part, spacing);
-        let position_of = |event: usize| positions[event.clamp(part.start, part.end) - part.start];
         let mut processes: Vec<&str> = Vec::new();
         for process in self.ops.iter().map(|op| op.process.as_str()) {
-            let mut active = visible.iter().map(|(op, _)| op.process.as_str());
-            let is_active = active.any(|active| active == process);
-            let is_active = is_active || held.iter().any(|(holder, _)| *holder == process);
+            let is_active = visible.iter().any(|(op, _)| op.process == process)
+                || locks.iter().any(|(holder, _)| *holder == process);
             if is_active && !processes.contains(&process) {
                 processes.push(process);
             }
         }
-        let row = |process: &str| processes.iter().position(|known| *known == process);
-        let bars = visible.iter().map(|(op, span)| Bar {
-            op,
-            row: row(&op.process).unwrap_or_default(),
-            start: position_of(span.start),
-            end: position_of(span.end),
-            starts_earlier: span.start < part.start,
-            ends_later: part.end < span.end,
-        });
-        let holds = held.iter().map(|(process, span)| {
-            let line = row(process).unwrap_or_default();
-            (line, position_of(span.start)..position_of(span.end))
-        });
+        let row_of = |process: &str| {
+            processes
+                .iter()
+                .position(|known| *known == process)
+                .unwrap_or_default()
+        };
+
+        let positions = event_positions(&visible, part, spacing);
+        let position_of = |event: usize| positions[event.clamp(part.start, part.end) - part.start];
+
+        let mut bars = Vec::new();
+        for (op, span) in visible {
+            bars.push(Bar {
+                op,
+                row: row_of(&op.process),
+                start: position_of(span.start),
+                end: position_of(span.end),
+                starts_earlier: span.start < part.start,
+                ends_later: part.end < span.end,
+            });
+        }
+        let mut lock_intervals = Vec::new();
+        for (holder, span) in locks {
+            let columns = position_of(span.start)..position_of(span.end);
+            lock_intervals.push((row_of(holder), columns));
+        }
+
         Layout {
-            bars: bars.collect(),
-            lock_intervals: holds.collect(),
+            bars,
+            lock_intervals,
             width: position_of(part.end),
             processes,
         }
@@ -100,18 +109,21 @@ fn event_positions(
     for event in 1..positions.len() {
         positions[event] = positions[event - 1] + spacing.gap;
         for (op, span) in visible {
-            if span.end.min(part.end) == part.start + event {
-                let from = positions[span.start.max(part.start) - part.start];
-                let marker = if op.end_line.is_none() {
-                    INDETERMINATE_MARKER_CHARS
-                } else {
-                    0
-                };
-                let chars = display_width(&label(op)) + marker;
-                let min_width = chars + spacing.label_padding;
-                positions[event] = positions[event].max(from + min_width);
+            let ends_here = span.end.min(part.end) == part.start + event;
+            if ends_here {
+                let bar_start = positions[span.start.saturating_sub(part.start)];
+                positions[event] = positions[event].max(bar_start + min_bar_width(op, spacing));
             }
         }
     }
     positions
+}
+
+/// Returns the number of columns that the label and the markers of `op` need.
+fn min_bar_width(op: &WitnessOp, spacing: &Spacing) -> usize {
+    let mut width = display_width(&label(op)) + spacing.label_padding;
+    if op.end_line.is_none() {
+        width += INDETERMINATE_MARKER_CHARS;
+    }
+    width
 }

@@ -40,17 +40,29 @@ struct Timeline<'a> {
 impl<'a> Timeline<'a> {
     fn new(ops: &'a [WitnessOp]) -> Self {
         let selected = select_ops(ops, MAX_OPS);
-        let lines = |op: &&WitnessOp| std::iter::once(op.line).chain(op.end_line);
-        let mut events: Vec<u32> = selected.iter().flat_map(lines).collect();
+
+        let mut events = Vec::new();
+        for op in &selected {
+            events.push(op.line);
+            if let Some(line) = op.end_line {
+                events.push(line);
+            }
+        }
         events.sort_unstable();
         events.dedup();
+
         // A trailing invocation needs space for its bar.
         let is_invocation = |line: &u32| selected.iter().any(|op| op.line == *line);
-        let ends_with_invocation = events.last().is_some_and(is_invocation);
+        let end = if events.last().is_some_and(is_invocation) {
+            events.len()
+        } else {
+            events.len().saturating_sub(1)
+        };
+
         Self {
             omitted: ops.len() - selected.len(),
             ops: selected,
-            end: (events.len() + usize::from(ends_with_invocation)).saturating_sub(1),
+            end,
             events,
         }
     }
@@ -62,53 +74,73 @@ impl<'a> Timeline<'a> {
     /// Returns the event indices from the invocation of `op` to its completion. An indeterminate
     /// operation extends to the next invocation of its process, or to the right edge.
     fn span(&self, op: &WitnessOp) -> Range<usize> {
-        let next = || {
-            self.next_op(op)
-                .map_or(self.end, |next| self.event_index(next.line))
+        let end = match op.end_line {
+            Some(line) => self.event_index(line),
+            None => self.next_invocation(op),
         };
-        let end = op.end_line.map_or_else(next, |line| self.event_index(line));
         self.event_index(op.line)..end
     }
 
-    /// Returns the next operation of the same process.
-    fn next_op(&self, op: &WitnessOp) -> Option<&WitnessOp> {
-        let mut ops = self.ops.iter().copied();
-        ops.find(|next| next.process == op.process && next.line > op.line)
+    /// Returns the event index of the next invocation of the same process, or else the right edge.
+    fn next_invocation(&self, op: &WitnessOp) -> usize {
+        self.ops
+            .iter()
+            .find(|next| next.process == op.process && next.line > op.line)
+            .map_or(self.end, |next| self.event_index(next.line))
     }
 
     /// Returns the intervals during which a process held a lock. Each one runs from the completion
     /// of `acquire` to the next invocation of that process.
-    fn lock_intervals(&self) -> impl Iterator<Item = (&'a str, Range<usize>)> {
-        let acquired = |op: &WitnessOp| op.f == "acquire" && !op.has_failed;
-        self.ops.iter().filter_map(move |op| {
-            let from = self.event_index(op.end_line.filter(|_| acquired(op))?);
-            let next = self.next_op(op);
-            let to = next.map_or(self.end, |next| self.event_index(next.line));
-            Some((op.process.as_str(), from..to))
-        })
+    fn lock_intervals(&self) -> Vec<(&'a str, Range<usize>)> {
+        let mut intervals = Vec::new();
+        for op in &self.ops {
+            if op.f == "acquire"
+                && !op.has_failed
+                && let Some(end_line) = op.end_line
+            {
+                let span = self.event_index(end_line)..self.next_invocation(op);
+                intervals.push((op.process.as_str(), span));
+            }
+        }
+        intervals
     }
 
     /// Splits the timeline into ranges of event indices that each satisfy `fits`, cutting where the
     /// fewest operations are pending.
     fn split(&self, fits: impl Fn(Range<usize>) -> bool) -> Vec<Range<usize>> {
-        let pending_at = |at: usize| {
-            let spans = self.ops.iter().map(|op| self.span(op));
-            spans
-                .filter(|span| span.start < at && at < span.end)
-                .count()
-        };
         let mut parts = Vec::new();
-        let mut from = 0;
-        while from < self.end {
-            let max_end = (from + 1..=self.end).rfind(|to| fits(from..*to));
-            let max_end = max_end.unwrap_or(from + 1);
-            let half = from + (max_end - from).div_ceil(2);
-            let to = (half..=max_end).min_by_key(|to| (pending_at(*to), max_end - to));
-            let to = to.filter(|_| max_end < self.end).unwrap_or(max_end);
-            parts.push(from..to);
-            from = to;
+        let mut start = 0;
+        while start < self.end {
+            let max_end = (start + 1..=self.end)
+                .rfind(|end| fits(start..*end))
+                .unwrap_or(start + 1);
+            let end = if max_end < self.end {
+                self.best_cut(start, max_end)
+            } else {
+                max_end
+            };
+            parts.push(start..end);
+            start = end;
         }
         parts
+    }
+
+    /// Returns the last event with the fewest pending operations in the second half of a part.
+    fn best_cut(&self, start: usize, max_end: usize) -> usize {
+        let middle = start + (max_end - start).div_ceil(2);
+        (middle..=max_end)
+            .rev()
+            .min_by_key(|event| self.pending_count(*event))
+            .unwrap_or(max_end)
+    }
+
+    /// Returns the number of operations that start before `event` and end after it.
+    fn pending_count(&self, event: usize) -> usize {
+        self.ops
+            .iter()
+            .map(|op| self.span(op))
+            .filter(|span| span.start < event && event < span.end)
+            .count()
     }
 }
 

@@ -32,6 +32,19 @@ fn sample_ops() -> Vec<WitnessOp> {
     ]
 }
 
+/// Parses a picture of `sample_ops`, and returns the invocation and completion time of each.
+fn parse_times(picture: &str) -> Vec<(u32, u32)> {
+    let mut diagram = picture.to_owned();
+    for op in sample_ops() {
+        let prefix = format!("op {}: ", op.line);
+        diagram = diagram.replace(&prefix, &"-".repeat(prefix.len()));
+    }
+
+    let (history, error) = read_diagram(&diagram);
+    assert_eq!(error, None, "{picture}");
+    history.ops().iter().map(|op| (op.call, op.ret)).collect()
+}
+
 #[test]
 fn text_timeline_round_trips() {
     let wide = render_ascii(&sample_ops(), 100);
@@ -42,40 +55,29 @@ fn text_timeline_round_trips() {
     ");
     let legend = "Legend: `...` indeterminate, `x` failed";
     assert_eq!(wide.legend, legend);
-    let times = |picture: &str| {
-        let unnumbered = sample_ops().iter().fold(picture.to_owned(), |picture, op| {
-            let name = format!("op {}: ", op.line);
-            picture.replace(&name, &"-".repeat(name.len()))
-        });
-        let (history, error) = read_diagram(&unnumbered);
-        assert_eq!(error, None, "{picture}");
-        let times = history.ops().iter().map(|op| (op.call, op.ret));
-        times.collect::<Vec<(u32, u32)>>()
-    };
+
     let expected = [(0, 1), (2, 4), (3, u32::MAX), (5, 9), (6, 8)];
-    assert_eq!(times(&wide.lines), expected);
+    assert_eq!(parse_times(&wide.lines), expected);
     let narrow = render_ascii(&sample_ops(), 64);
     insta::assert_snapshot!(narrow.lines, @r"
     3:  |op 1: write 0-x                  |op 9: read 1|
     0:                  |op 3: write 1| |op 8: read 2----|
     12:                   |op 5: write 2--------------...
     ");
-    assert_eq!(times(&narrow.lines), expected);
+    assert_eq!(parse_times(&narrow.lines), expected);
 }
 
 #[test]
 fn wide_timeline_is_split_into_parts() {
-    let ops: Vec<WitnessOp> = (0..9)
-        .map(|n| {
-            op(
-                2 * n + 2,
-                Some(2 * n + 3),
-                &(n % 3).to_string(),
-                &format!("write {n}000"),
-            )
-        })
-        .chain([op(1, Some(40), "7", "read 8000")])
-        .collect();
+    let mut ops = Vec::new();
+    for index in 0..9 {
+        let line = 2 * index + 2;
+        let process = (index % 3).to_string();
+        let text = format!("write {index}000");
+        ops.push(op(line, Some(line + 1), &process, &text));
+    }
+    ops.push(op(1, Some(40), "7", "read 8000"));
+
     let picture = render_ascii(&ops, 78);
     insta::assert_snapshot!(picture.lines, @r"
     0:   |- op 2: write 0000 -|
@@ -101,17 +103,7 @@ fn text_timeline_fits_and_shows_every_op() {
     for count in 1..=24 {
         for overlap in [1, 2, 5, 50] {
             for columns in [58, 78, 118] {
-                let ops = (0..count).map(|n| {
-                    let end = (n % 7 != 3).then_some(2 * (n + overlap) + 1);
-                    let process = (1000 + n % (overlap + 1)).to_string();
-                    op(
-                        2 * n,
-                        end,
-                        &process,
-                        &format!("write {n}{}", "0".repeat(40)),
-                    )
-                });
-                let ops: Vec<WitnessOp> = ops.collect();
+                let ops = overlapping_writes(count, overlap);
                 let picture = render_ascii(&ops, columns);
                 let widest = picture.lines.lines().map(display_width).max();
                 assert!(
@@ -126,6 +118,26 @@ fn text_timeline_fits_and_shows_every_op() {
             }
         }
     }
+}
+
+/// Returns writes with long labels that each overlap the next `overlap`. Some never complete.
+fn overlapping_writes(count: u32, overlap: u32) -> Vec<WitnessOp> {
+    let mut ops = Vec::new();
+    for index in 0..count {
+        let completes = index % 7 != 3;
+        let end_line = completes.then_some(2 * (index + overlap) + 1);
+        let process = (1000 + index % (overlap + 1)).to_string();
+        let text = format!("write {index}{}", "0".repeat(40));
+        ops.push(op(2 * index, end_line, &process, &text));
+    }
+    ops
+}
+
+/// Returns `count` copies of an operation that one process performs in turn.
+fn sequential_ops(count: u32, text: &str) -> Vec<WitnessOp> {
+    (0..count)
+        .map(|index| op(2 * index + 1, Some(2 * index + 2), "0", text))
+        .collect()
 }
 
 fn count_ok_ops(ops: &[WitnessOp]) -> usize {
@@ -195,17 +207,17 @@ fn page(ops: Vec<WitnessOp>, text: &str) -> String {
 
 #[test]
 fn html_report_is_bounded_and_escaped() {
-    let many = (0..10_000).map(|n| op(2 * n + 1, Some(2 * n + 2), "0", "write \"<b>\""));
-    let long = page(many.collect(), "why");
+    let long = page(sequential_ops(10_000, "write \"<b>\""), "why");
     assert!(long.len() < 100_000, "{}", long.len());
     assert!(long.contains("9976 other operations"), "{long}");
-    assert!(long.contains("a &lt; b") && !long.contains("<b>"));
-    assert!(!long.contains(" src=") && !long.contains("href=\"http"));
+    assert!(long.contains("a &lt; b"));
+    assert!(!long.contains("<b>"));
+    assert!(!long.contains(" src="));
+    assert!(!long.contains("href=\"http"));
 
     for letter in ["x", "\"", "日"] {
         let text = letter.repeat(30_000);
-        let many = (0..30).map(|n| op(2 * n + 1, Some(2 * n + 2), "0", &text));
-        let wide = page(many.collect(), &text);
+        let wide = page(sequential_ops(30, &text), &text);
         assert!(wide.len() < 200_000, "{letter}: {}", wide.len());
     }
 }
