@@ -6,7 +6,8 @@ use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
 use super::anomalies::Category;
-use super::document::{CampaignDocument, CellResult};
+use super::cell_result::CellResult;
+use super::document::CampaignDocument;
 use super::records::{Cell, Origin};
 
 /// The differences from the previous campaign of the same name, as stored in `changes.json`.

@@ -7,6 +7,7 @@
 //! with the previous campaign is in [`Changes`].
 
 mod anomalies;
+mod cell_result;
 mod changes;
 mod directory;
 mod document;
@@ -15,7 +16,8 @@ mod records;
 pub(crate) mod tests;
 
 pub use anomalies::{AnomalyCount, Category};
+pub use cell_result::CellResult;
 pub use changes::{Change, ChangeStatus, Changes};
 pub use directory::{CAMPAIGN_FILE, CampaignDir, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR};
-pub use document::{CampaignDocument, CellResult, ControlResult};
+pub use document::{CampaignDocument, ControlResult};
 pub use records::{Cell, Manifest, Origin, ParseShardError, Records, RunRecord, Shard};

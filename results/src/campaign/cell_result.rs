@@ -1,0 +1,218 @@
+//! The verdict of one cell of a campaign, computed from its runs.
+
+use std::collections::BTreeMap;
+
+use checker::Verdict;
+use checker::formatting::truncate;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::anomalies::CellFailure;
+use super::records::{Cell, Manifest, Records, RunRecord, Shard};
+
+/// The results of one program with one set of options.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct CellResult {
+    /// The program and its options.
+    #[serde(flatten)]
+    pub cell: Cell,
+    /// The verdict for this cell: `invalid` if more runs failed than `max_failure_rate` allows.
+    pub verdict: Verdict,
+    /// The number of completed runs.
+    pub runs: usize,
+    /// The number of runs that failed.
+    pub invalid: usize,
+    /// The number of inconclusive runs.
+    pub unknown: usize,
+    /// The number of runs that exercised too little, if enough others make up for them. Otherwise
+    /// such runs count as inconclusive.
+    pub untested: usize,
+    /// Whether the cell asks for faults, but none of its runs enabled one.
+    pub lacks_faults: bool,
+    /// The number of failed runs that did not fail again when retried.
+    pub flaky: usize,
+    /// The messages of the assertions that must be true at least once, but were so in no run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsatisfied: Vec<String>,
+    /// The planned runs that were not completed, as inclusive ranges of 1-based run numbers.
+    /// With a time budget, it is empty unless the cell has no runs at all.
+    pub not_done: Vec<[u32; 2]>,
+    /// The first run for each kind of anomaly, with safety violations first and inconclusive runs
+    /// last.
+    pub failures: Vec<CellFailure>,
+}
+
+impl CellResult {
+    pub(super) fn from_records(records: &Records, cell_index: usize) -> Self {
+        let manifest = &records.manifest;
+        let cell = manifest.cells[cell_index].clone();
+        let runs: Vec<&RunRecord> = records.cell_runs(cell_index).collect();
+
+        let mut counted = runs.clone();
+        if has_enough_coverage(&cell, &runs) {
+            counted.retain(|run| !run.untested);
+        }
+        let count = |verdict| counted.iter().filter(|run| run.verdict == verdict).count();
+        let invalid = count(Verdict::Invalid);
+        let unknown = count(Verdict::Unknown);
+
+        // Another shard may have the runs with faults.
+        let lacks_faults = cell.has_faults
+            && manifest.shard == Shard::WHOLE
+            && runs.iter().all(|run| run.faults.is_empty());
+        let not_done = missing_runs(manifest, cell_index, &runs);
+        let is_partial = runs.len() == unknown || !not_done.is_empty() || lacks_faults;
+
+        let allowed = allowed_failures(manifest, &cell, runs.len());
+        let verdict = if invalid > allowed {
+            Verdict::Invalid
+        } else if invalid + unknown > allowed || is_partial {
+            Verdict::Unknown
+        } else {
+            Verdict::Valid
+        };
+
+        Self {
+            cell,
+            verdict,
+            runs: runs.len(),
+            invalid,
+            unknown,
+            untested: runs.len() - counted.len(),
+            lacks_faults: lacks_faults && !runs.is_empty(),
+            unsatisfied: unsatisfied_assertions(&runs),
+            flaky: runs.iter().filter(|run| run.flaky).count(),
+            not_done,
+            failures: CellFailure::from_runs(&counted),
+        }
+    }
+
+    /// Returns a one-line summary of the anomalies, the flaky runs and the missing runs.
+    #[must_use]
+    pub fn note(&self) -> String {
+        const MAX_ASSERTIONS_CHARS: usize = 400;
+
+        let mut parts = Vec::new();
+        if !self.failures.is_empty() {
+            let kinds: Vec<String> = self
+                .failures
+                .iter()
+                .map(|failure| format!("{} {}", failure.runs, failure.cause))
+                .collect();
+            parts.push(kinds.join(", "));
+        }
+        if self.flaky > 0 {
+            parts.push(format!("{} flaky", self.flaky));
+        }
+        if self.untested > 0 {
+            parts.push(format!("{} tested too little", self.untested));
+        }
+        if self.lacks_faults {
+            parts.push("no run had a fault".to_owned());
+        }
+        if !self.not_done.is_empty() {
+            parts.push(self.describe_missing_runs());
+        }
+        if !self.unsatisfied.is_empty() {
+            let quoted: Vec<String> = self
+                .unsatisfied
+                .iter()
+                .map(|message| format!("{message:?}"))
+                .collect();
+            let list = truncate(&quoted.join(", "), MAX_ASSERTIONS_CHARS);
+            parts.push(format!("never satisfied: {list}"));
+        }
+        parts.join("; ")
+    }
+
+    /// Describes the first ranges of `not_done`.
+    fn describe_missing_runs(&self) -> String {
+        const MAX_LISTED_RANGES: usize = 3;
+
+        if self.runs == 0 {
+            return "no run was completed".to_owned();
+        }
+
+        let mut ranges = Vec::new();
+        for [first, last] in self.not_done.iter().take(MAX_LISTED_RANGES) {
+            if first == last {
+                ranges.push(first.to_string());
+            } else {
+                ranges.push(format!("{first} to {last}"));
+            }
+        }
+        if self.not_done.len() > MAX_LISTED_RANGES {
+            ranges.push("...".to_owned());
+        }
+        format!("missing runs: {}", ranges.join(", "))
+    }
+}
+
+/// Returns whether at least a tenth of a cell's runs reached a verdict. If the cell asks for
+/// faults, only the runs with faults count. Drawn options leave some runs with nothing to check.
+fn has_enough_coverage(cell: &Cell, runs: &[&RunRecord]) -> bool {
+    let mut relevant: usize = 0;
+    let mut decided = 0;
+    for run in runs {
+        if cell.has_faults && run.faults.is_empty() {
+            continue;
+        }
+        relevant += 1;
+        if run.verdict != Verdict::Unknown {
+            decided += 1;
+        }
+    }
+    10 * decided >= relevant.max(1)
+}
+
+fn unsatisfied_assertions(runs: &[&RunRecord]) -> Vec<String> {
+    let mut assertions: BTreeMap<&String, bool> = BTreeMap::new();
+    for run in runs {
+        for (message, is_satisfied) in &run.assertions {
+            *assertions.entry(message).or_default() |= is_satisfied;
+        }
+    }
+
+    assertions
+        .into_iter()
+        .filter(|(_, is_satisfied)| !is_satisfied)
+        .map(|(message, _)| message.clone())
+        .collect()
+}
+
+/// Computes [`CellResult::not_done`] from the gaps between the completed `runs` of a cell.
+fn missing_runs(manifest: &Manifest, cell_index: usize, runs: &[&RunRecord]) -> Vec<[u32; 2]> {
+    // A time budget decides the number of runs, so none are missing once a cell has started.
+    if manifest.is_timed && !runs.is_empty() {
+        return Vec::new();
+    }
+
+    let mut ranges = Vec::new();
+    let mut add_gap = |numbers| {
+        if let Some(missing) = manifest.shard.select(cell_index, numbers) {
+            ranges.push([missing.first + 1, missing.last + 1]);
+        }
+    };
+
+    let mut next_number = 0;
+    for run in runs {
+        add_gap(next_number..run.number);
+        next_number = run.number + 1;
+    }
+    add_gap(next_number..manifest.cells[cell_index].planned);
+    ranges
+}
+
+/// Returns the number of runs of `cell` that may fail.
+fn allowed_failures(manifest: &Manifest, cell: &Cell, completed_runs: usize) -> usize {
+    const ROUNDING_TOLERANCE: f64 = 1e-9;
+
+    // Apply `max_failure_rate` to all planned runs, so that a shard fails only if the whole
+    // campaign must fail. With a time budget, only the completed runs count.
+    let total = if manifest.is_timed {
+        completed_runs
+    } else {
+        cell.planned as usize
+    };
+    (cell.max_failure_rate * total as f64 + ROUNDING_TOLERANCE) as usize
+}

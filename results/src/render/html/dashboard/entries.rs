@@ -1,0 +1,166 @@
+//! The table rows and cards that stand for one run or one batch on the dashboard.
+
+use std::path::Path;
+
+use checker::Verdict;
+use maud::{Markup, html};
+
+use super::query::DashboardQuery;
+use crate::outcome::{STAFF_REPORT_FILE, SUBMISSIONS_DIR};
+use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle};
+use crate::render::html::layout::{LinkBase, badge, verdict_bar};
+use crate::render::html::table::{Cell, Controls, table};
+use crate::store::{BatchKind, IndexedBatch, IndexedRun};
+
+/// Number of campaigns in a card's history.
+const MAX_CARD_HISTORY: usize = 14;
+
+pub(super) fn format_time(time_ms: i64, format: &str) -> String {
+    let time = jiff::Timestamp::from_millisecond(time_ms).unwrap_or_default();
+    time.to_zoned(jiff::tz::TimeZone::system())
+        .strftime(format)
+        .to_string()
+}
+
+fn batch_url(batch: &IndexedBatch) -> String {
+    let links = LinkBase("/".into());
+    match batch.kind {
+        BatchKind::Grade => links.url(Path::new(&batch.path).join(STAFF_REPORT_FILE)),
+        _ => links.report_url(&batch.path),
+    }
+}
+
+/// Renders the latest result of a campaign and its recent history. `history` is newest first.
+pub(super) fn campaign_card(history: &[&IndexedBatch]) -> Markup {
+    let latest = history[0];
+    html! {
+        section.card {
+            h3 { (status(latest)) " " a href=(batch_url(latest)) { (latest.name) } }
+            p { (latest.summary) " " span.soft { (list_anomalies(latest)) } }
+            span.chips {
+                @for batch in history.iter().take(MAX_CARD_HISTORY).rev() { (campaign_chip(batch)) }
+            }
+            p { a href=(DashboardQuery::history_url(&latest.name)) { "History" } }
+        }
+    }
+}
+
+/// Renders a link to a campaign as the symbol of its verdict.
+fn campaign_chip(batch: &IndexedBatch) -> Markup {
+    let verdict = batch.verdict.unwrap_or(Verdict::Unknown);
+    let symbol = match verdict {
+        Verdict::Valid => "✓",
+        Verdict::Unknown => "?",
+        Verdict::Invalid => "✕",
+    };
+    let title = format!("{}: {}", format_time(batch.time_ms, "%F %R"), batch.summary);
+    html! {
+        a class=(verdict) href=(batch_url(batch)) title=(title) aria-label=(title) { (symbol) }
+    }
+}
+
+fn list_anomalies(batch: &IndexedBatch) -> String {
+    const MAX_LISTED: usize = 4;
+    checker::formatting::format_truncated_list(batch.anomalies.iter().cloned(), MAX_LISTED)
+}
+
+/// Renders the verdict of a batch, or its progress if it is still running.
+fn status(batch: &IndexedBatch) -> Markup {
+    html! {
+        @if let Some([done, planned]) = batch.progress {
+            span.tag {
+                "running"
+                @if planned > 0 { ": " (done) " of " (planned) }
+            }
+        } @else if let Some(verdict) = batch.verdict {
+            (badge(verdict))
+        } @else {
+            span.badge.unknown { "damaged" }
+        }
+    }
+}
+
+pub(super) fn batch_table<'a>(
+    batches: impl Iterator<Item = &'a IndexedBatch>,
+    controls: Controls<'_>,
+) -> Markup {
+    let head = ["name", "result", "failed", "time", "commit", "summary"];
+    let rows: Vec<_> = batches.map(batch_row).collect();
+    table("results", &head, controls, &rows)
+}
+
+/// Returns the cells of a campaign, a class or a grade.
+fn batch_row(batch: &IndexedBatch) -> Vec<Cell> {
+    const MAX_SUMMARY_CHARS: usize = 300;
+
+    let kind: &str = batch.kind.into();
+    let name = html! {
+        @if batch.verdict.is_some() {
+            a href=(batch_url(batch)) { (batch.name) }
+        } @else {
+            (batch.name)
+        }
+        " "
+        span.tag { (kind) @if let Some(shard) = &batch.shard { " " (shard) } }
+    };
+    let commit = html! {
+        @if let Some(commit) = &batch.commit { code { (format!("{commit:.10}")) } }
+    };
+    let summary = html! {
+        (escape_and_truncate_end(&batch.summary, MAX_SUMMARY_CHARS)) " "
+        span.soft { (list_anomalies(batch)) }
+    };
+
+    let verdict = batch.verdict.unwrap_or(Verdict::Unknown);
+    let failed = batch.counts[Verdict::Invalid as usize];
+    vec![
+        Cell::new(name),
+        Cell::number(status(batch), verdict as u8),
+        Cell::number(verdict_bar(batch.counts), failed),
+        Cell::number(format_time(batch.time_ms, "%F %R"), batch.time_ms),
+        Cell::new(commit),
+        Cell::wide(summary),
+    ]
+}
+
+pub(super) fn run_row(run: &IndexedRun) -> Vec<Cell> {
+    let name = html! {
+        @if run.seed.is_empty() { (escape_and_truncate_middle(&run.path, 36)) }
+        @else {
+            a href=(LinkBase("/".into()).report_url(&run.path)) {
+                (escape_and_truncate_middle(&run.workload, 28))
+                ", seed " (crate::seed::display(&run.seed))
+            }
+        }
+    };
+    let summary = html! {
+        @if run.verdict != Verdict::Valid {
+            (run.anomalies.replace(' ', ", ")) " "
+            span.soft { (escape_and_truncate_end(&run.summary, 110)) }
+        }
+    };
+    vec![
+        Cell::unbroken(name),
+        Cell::unbroken(badge(run.verdict)),
+        Cell::new(html! { span.path title=(run.program) { (describe_program(run)) } }),
+        Cell::unbroken(format_time(run.time_ms, "%F %R")),
+        Cell::wide(summary),
+    ]
+}
+
+/// Returns the submission and the item that a run belongs to, or else its command without
+/// directories.
+fn describe_program(run: &IndexedRun) -> String {
+    const MAX_CHARS: usize = 44;
+
+    if let Some((_, path_in_class)) = run.path.rsplit_once(&format!("{SUBMISSIONS_DIR}/")) {
+        return escape_and_truncate_middle(path_in_class, MAX_CHARS);
+    }
+
+    let words: Vec<&str> = run
+        .program
+        .split(' ')
+        .filter_map(|word| word.rsplit('/').next())
+        .collect();
+    escape_and_truncate_middle(&words.join(" "), MAX_CHARS)
+}
