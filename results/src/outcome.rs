@@ -6,7 +6,7 @@ use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST_FILE, Records};
 use crate::document::{ClassDocument, GradeDocument, Submission, VerdictDocument};
 use crate::run_dir::{
     PLAN_FILE, RunDir, RunDirError, VERDICT_FILE, is_present, locate_grade, read_json,
-    read_verdict, resolve_subdir,
+    read_verdict, resolve_subdir, write_json,
 };
 
 /// The name of the file that holds a suite's grade.
@@ -58,12 +58,15 @@ impl CommandOutcome {
     ///
     /// Fails if serialization fails.
     pub fn to_json(&self) -> serde_json::Result<String> {
-        Ok(match &self.document {
-            ResultDocument::Run(run) => serde_json::to_string_pretty(run),
-            ResultDocument::Grade(grade) => serde_json::to_string_pretty(grade),
-            ResultDocument::Class(class) => serde_json::to_string_pretty(class),
-            ResultDocument::Campaign(campaign, _) => serde_json::to_string_pretty(campaign),
-        }? + "\n")
+        let json = match &self.document {
+            ResultDocument::Run(run) => serde_json::to_string_pretty(run.as_ref())?,
+            ResultDocument::Grade(grade) => serde_json::to_string_pretty(grade)?,
+            ResultDocument::Class(class) => serde_json::to_string_pretty(class)?,
+            ResultDocument::Campaign(campaign, _) => {
+                serde_json::to_string_pretty(campaign.as_ref())?
+            }
+        };
+        Ok(json + "\n")
     }
 
     /// Loads the result in the directory `path`. If `path` is a file, uses its parent directory.
@@ -113,6 +116,22 @@ pub fn read_saved_grade(class_dir: &Path, submission: &Submission) -> Option<Gra
     read_grade(&dir).ok()
 }
 
+/// Atomically writes [`GRADE_FILE`] in `dir`.
+pub fn write_grade_file(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
+    write_json(&dir.join(GRADE_FILE), grade)
+}
+
+/// Atomically writes [`CLASS_FILE`] in `dir`.
+pub fn write_class_file(dir: &Path, class: &ClassDocument) -> Result<(), RunDirError> {
+    write_json(&dir.join(CLASS_FILE), class)
+}
+
+/// Reads [`CLASS_FILE`] in `dir` as it is stored. Its paths and commands are untrusted, so use
+/// [`CommandOutcome::open`] to show it.
+pub fn read_class_file(dir: &Path) -> Result<ClassDocument, RunDirError> {
+    read_json(&dir.join(CLASS_FILE))
+}
+
 fn resolve_submission_dir(
     class_dir: &Path,
     submission: &Submission,
@@ -132,7 +151,7 @@ fn read_grade(dir: &Path) -> Result<GradeDocument, RunDirError> {
 /// Reads a class. `class.json` is written only at the start and the end of grading, so the grades
 /// that have finished in between are read from their own files.
 fn read_class(dir: &Path) -> Result<ClassDocument, RunDirError> {
-    let mut class: ClassDocument = read_json(&dir.join(CLASS_FILE))?;
+    let mut class = read_class_file(dir)?;
     for submission in &mut class.submissions {
         let grade_dir = resolve_submission_dir(dir, submission)?;
         locate_grade(&mut submission.grade, &grade_dir)?;

@@ -1,7 +1,7 @@
 //! The JSON Schemas of the documents.
 
 use schemars::generate::SchemaSettings;
-use schemars::{JsonSchema, SchemaGenerator};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::Value;
 
 use crate::campaign::CampaignDocument;
@@ -46,7 +46,11 @@ pub fn schema_by_name(name: &str) -> Option<String> {
 /// Generates the schema of `T`, with its `schema` field fixed to `id`.
 fn generate_schema<T: JsonSchema>(id: &str) -> String {
     let generator = SchemaGenerator::new(SchemaSettings::draft2020_12());
-    let mut schema = generator.into_root_schema_for::<T>();
+    format_schema(generator.into_root_schema_for::<T>(), id)
+}
+
+/// Implements the part of [`generate_schema`] that does not depend on the type of the document.
+fn format_schema(mut schema: Schema, id: &str) -> String {
     if let Some(field) = schema.pointer_mut("/properties/schema") {
         field["const"] = Value::from(id);
     }
@@ -64,7 +68,7 @@ mod tests {
 
     fn validator(name: &str) -> jsonschema::Validator {
         let text = schema_by_name(name).expect("the schema name is known");
-        let schema = serde_json::from_str(&text).expect("JSON");
+        let schema = serde_json::from_slice(text.as_bytes()).expect("JSON");
         jsonschema::validator_for(&schema).expect("the schema is valid")
     }
 
@@ -92,12 +96,14 @@ mod tests {
     fn fixtures_validate_and_round_trip() {
         let verdict = serde_json::to_value(fixtures::invalid_verdict()).expect("JSON");
         assert!(validator("verdict").is_valid(&verdict), "{verdict:#}");
-        let back: VerdictDocument = serde_json::from_value(verdict).expect("the same type");
+        let back: VerdictDocument =
+            serde_json::from_slice(verdict.to_string().as_bytes()).expect("the same type");
         assert_eq!(back, fixtures::invalid_verdict());
 
         let grade = serde_json::to_value(fixtures::grade()).expect("JSON");
         assert!(validator("grade").is_valid(&grade), "{grade:#}");
-        let back: GradeDocument = serde_json::from_value(grade).expect("the same type");
+        let back: GradeDocument =
+            serde_json::from_slice(grade.to_string().as_bytes()).expect("the same type");
         assert_eq!(back, fixtures::grade());
 
         let environment = serde_json::to_value(fixtures::environment()).expect("JSON");

@@ -76,6 +76,11 @@ impl UntrustedDir {
     /// Returns `InvalidData` for a path that leaves the directory, for a pipe or a device (reading
     /// might never finish), and for a file larger than `max_bytes`.
     pub fn open_file(&self, name: impl AsRef<Path>, max_bytes: u64) -> io::Result<File> {
+        self.open_path(name.as_ref(), max_bytes)
+    }
+
+    /// Implements [`Self::open_file`] once for all types of names.
+    fn open_path(&self, name: &Path, max_bytes: u64) -> io::Result<File> {
         let mut options = OpenOptions::new();
         options.read(true).custom_flags(libc::O_NONBLOCK);
         let file = self

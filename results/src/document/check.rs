@@ -3,10 +3,10 @@
 use checker::Verdict;
 use checker::report::{AnomalyKind, Edge};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// The result of checking a recorded history, as printed by `check --format json`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct CheckDocument {
     /// The name and version of this format.
     pub schema: String,
@@ -67,7 +67,7 @@ impl CheckDocument {
 }
 
 /// An anomaly in the published form of this document, which quotes its operations in full.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Violation")]
 pub struct AnomalyView {
     /// The anomaly id, as accepted by `splitbrain explain`.
@@ -89,7 +89,7 @@ pub struct AnomalyView {
 }
 
 /// An operation in a counterexample.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct WitnessOp {
     /// The 1-based line of the invocation in the history file. Reports call the operation `op N`
     /// with this number.
@@ -114,7 +114,7 @@ pub struct WitnessOp {
 }
 
 /// An object for which the checker reached no verdict.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct UndecidedObject {
     /// The key of the object as JSON, if the history has several objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -138,7 +138,7 @@ pub struct UndecidedObject {
 }
 
 /// The result for one consistency level.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct LevelVerdict {
     /// The name of the consistency level.
     pub level: String,
@@ -152,7 +152,7 @@ pub struct LevelVerdict {
 }
 
 /// Statistics on stale reads.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct StalenessStats {
     /// The number of completed reads.
     pub reads: u64,
@@ -174,7 +174,7 @@ pub struct StalenessStats {
 }
 
 /// Statistics that show how thoroughly a history exercised the system.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Coverage {
     /// The number of operations that were concurrent with another operation on the same object.
     pub overlapping: u64,

@@ -2,12 +2,12 @@
 
 use checker::Verdict;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::VerdictDocument;
 
 /// The results of several runs, as printed by `test --test-count N --format json`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct MultiRunDocument {
     /// The name and version of this format.
     pub schema: String,

@@ -21,7 +21,7 @@ pub use html::{
     Dashboard, DashboardQuery, LinkBase, Navigation, campaign_page, class_page, history_page,
     notice_page, run_page, staff_grade_page, student_grade_page,
 };
-pub use json::to_json;
+pub use json::{multi_run_to_json, run_to_json, to_json};
 pub use quick_junit::SerializeError;
 pub use terminal::style::Style;
 pub use terminal::text::wrap_to_terminal;

@@ -1,4 +1,8 @@
 //! Size-limited reads and atomic writes of files.
+//!
+//! Serde's derived code is compiled again for each deserializer and for each crate that calls it.
+//! This crate therefore reads all JSON with `from_slice`, and offers functions without type
+//! parameters for its large documents, such as [`super::write_verdict`].
 
 use std::fs::{self, DirEntry, File};
 use std::io::{self, BufRead, Write};
@@ -54,7 +58,8 @@ pub(crate) fn readable_entries(dir: &Path) -> impl Iterator<Item = DirEntry> + u
 ///
 /// Fails if the file cannot be read or parsed, is not a regular file, or is larger than 256 MiB.
 pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, RunDirError> {
-    serde_json::from_str(&read_text(path)?).map_err(|source| RunDirError::Parse {
+    let text = read_text(path)?;
+    serde_json::from_slice(text.as_bytes()).map_err(|source| RunDirError::Parse {
         path: path.to_owned(),
         source,
     })
@@ -96,7 +101,11 @@ pub fn open_regular_file(path: &Path, max_bytes: u64) -> io::Result<File> {
 ///
 /// Fails if `name`, or a symbolic link on the way, leads out of `result_dir`.
 pub fn resolve_subdir(result_dir: &Path, name: impl AsRef<Path>) -> Result<PathBuf, RunDirError> {
-    let name = name.as_ref();
+    resolve_subdir_path(result_dir, name.as_ref())
+}
+
+/// Implements [`resolve_subdir`] once for all types of names.
+fn resolve_subdir_path(result_dir: &Path, name: &Path) -> Result<PathBuf, RunDirError> {
     let path = result_dir.join(name);
     // Resolution stops at a missing directory, before it has seen the rest of the name.
     let may_be_missing = name.is_relative() && name.iter().all(|part| part != "..");
@@ -110,11 +119,16 @@ pub fn resolve_subdir(result_dir: &Path, name: impl AsRef<Path>) -> Result<PathB
 
 /// Atomically writes `document` to `path` as pretty-printed JSON.
 pub fn write_json(path: &Path, document: &impl Serialize) -> Result<(), RunDirError> {
-    let text = serde_json::to_string_pretty(document).map_err(io::Error::from);
-    write_atomically(
-        path,
-        (text.map_err(RunDirError::write(path))? + "\n").as_bytes(),
-    )
+    write_serialized(path, serde_json::to_string_pretty(document))
+}
+
+/// Implements the part of [`write_json`] that does not depend on the type of the document.
+fn write_serialized(path: &Path, json: serde_json::Result<String>) -> Result<(), RunDirError> {
+    let mut text = json
+        .map_err(io::Error::from)
+        .map_err(RunDirError::write(path))?;
+    text.push('\n');
+    write_atomically(path, text.as_bytes())
 }
 
 /// Atomically replaces `path` with `bytes`, by writing a temporary file in the same directory and

@@ -46,7 +46,7 @@ pub use node_log::OutputLine;
 pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_output, read_timestamped_log};
 pub use remove::{make_writable, remove_tree};
 pub(crate) use stored::locate_grade;
-pub use stored::{START_DIR, read_verdict, replay_command};
+pub use stored::{START_DIR, read_verdict, replay_command, write_verdict};
 pub use trim::trim_to_size;
 pub use usage::{SizeError, check_size, disk_usage, tree_entries};
 pub(crate) use validate::validate_history_line;
@@ -254,7 +254,7 @@ impl RunDir {
 
     /// Writes the verdict atomically. Call this after the history and the journal are complete.
     pub fn write_verdict(&self, verdict: &VerdictDocument) -> Result<(), RunDirError> {
-        write_json(&self.path.join(VERDICT_FILE), verdict)
+        write_verdict(&self.path, verdict)
     }
 
     /// Writes the result of `splitbrain blame`.

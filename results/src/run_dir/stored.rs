@@ -6,7 +6,9 @@
 use std::path::Path;
 
 use super::validate::validate_verdict;
-use super::{PLAN_FILE, RunDirError, VERDICT_FILE, is_present, read_json, resolve_subdir};
+use super::{
+    PLAN_FILE, RunDirError, VERDICT_FILE, is_present, read_json, resolve_subdir, write_json,
+};
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::shell_quote;
 
@@ -28,6 +30,11 @@ pub fn read_verdict(dir: &Path) -> Result<VerdictDocument, RunDirError> {
     let mut verdict = read_json(&dir.join(VERDICT_FILE))?;
     locate_run(&mut verdict, dir)?;
     Ok(verdict)
+}
+
+/// Atomically writes the verdict of the run in `dir`.
+pub fn write_verdict(dir: &Path, verdict: &VerdictDocument) -> Result<(), RunDirError> {
+    write_json(&dir.join(VERDICT_FILE), verdict)
 }
 
 fn locate_run(run: &mut VerdictDocument, dir: &Path) -> Result<(), RunDirError> {

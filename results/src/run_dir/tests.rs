@@ -89,7 +89,8 @@ fn verdict_is_written_atomically() {
     let mut text = String::new();
     std::io::Read::read_to_string(&mut old, &mut text).expect("read succeeds");
     assert_eq!(
-        serde_json::from_str::<VerdictDocument>(&text).expect("the old verdict is intact"),
+        serde_json::from_slice::<VerdictDocument>(text.as_bytes())
+            .expect("the old verdict is intact"),
         fixtures::valid_verdict()
     );
 

@@ -397,7 +397,7 @@ impl Index {
 
         let mut batches: Vec<IndexedBatch> = texts
             .iter()
-            .filter_map(|text| serde_json::from_str(text).ok())
+            .filter_map(|text| serde_json::from_slice(text.as_bytes()).ok())
             .collect();
         batches.sort_by(|left, right| {
             right

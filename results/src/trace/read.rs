@@ -349,7 +349,7 @@ fn parse_message_type(body: &str) -> String {
         r#type: String,
     }
 
-    match serde_json::from_str::<BodyHeader>(body) {
+    match serde_json::from_slice::<BodyHeader>(body.as_bytes()) {
         Ok(header) => escape_and_truncate_bytes(header.r#type.as_bytes(), MAX_TYPE_CHARS),
         Err(_) => "?".to_owned(),
     }

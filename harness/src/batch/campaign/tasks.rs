@@ -9,7 +9,7 @@ use results::campaign::RunRecord;
 use results::outcome::CommandOutcome;
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{
-    SCENARIO_FILE, VERDICT_FILE, WORKLOAD_FILE, read_verdict, remove_tree, write_json,
+    SCENARIO_FILE, VERDICT_FILE, WORKLOAD_FILE, read_verdict, remove_tree, write_verdict,
 };
 use results::{Exit, VerdictDocument};
 use serde::{Deserialize, Serialize};
@@ -175,7 +175,7 @@ fn complete_record(planned: RunRecord, run: VerdictDocument, flaky: bool) -> Run
 /// Writes the verdict of a passing run, and deletes every other file that its rerun command does
 /// not name.
 fn keep_only_verdict(dir: &Path, run: &VerdictDocument) -> Result<(), FatalError> {
-    write_json(&dir.join(VERDICT_FILE), run)?;
+    write_verdict(dir, run)?;
     let kept = [VERDICT_FILE, WORKLOAD_FILE, SCENARIO_FILE];
     for file in dir.read_dir()?.flatten() {
         if kept.iter().all(|name| file.file_name() != *name) {

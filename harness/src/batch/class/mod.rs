@@ -15,8 +15,11 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 use results::Exit;
 use results::document::{ClassDocument, GradeDocument, Submission};
-use results::outcome::{CLASS_FILE, GRADE_FILE, SUBMISSIONS_DIR, read_saved_grade, submission_dir};
-use results::run_dir::{DirLock, read_json, remove_tree, resolve_subdir, write_json};
+use results::outcome::{
+    CLASS_FILE, GRADE_FILE, SUBMISSIONS_DIR, read_class_file, read_saved_grade, submission_dir,
+    write_class_file, write_grade_file,
+};
+use results::run_dir::{DirLock, remove_tree, resolve_subdir};
 use serde_json::json;
 
 use super::EventLog;
@@ -65,7 +68,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         let settings_hash = hash(&format!("{location:?} {settings}"));
 
         let has_same_settings = |dir: &PathBuf| {
-            read_json::<ClassDocument>(&dir.join(CLASS_FILE))
+            read_class_file(dir)
                 .is_ok_and(|class| class.suite == *suite && class.settings_hash == settings_hash)
         };
         let out = request
@@ -126,7 +129,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             self.inputs_hashes.push(inputs_hash);
             self.class.submissions.push(submission);
         }
-        write_json(&self.dir.join(CLASS_FILE), &self.class)?;
+        write_class_file(&self.dir, &self.class)?;
 
         if pending.len() < self.roster.len() {
             let kept = pluralize(self.roster.len() - pending.len(), "grade");
@@ -233,7 +236,7 @@ impl<S> GradeListener for GradeWriter<'_, '_, S> {
         };
 
         let Submission { name, grade } = submission;
-        if let Err(error) = write_json(&dir.join(GRADE_FILE), grade) {
+        if let Err(error) = write_grade_file(&dir, grade) {
             self.progress
                 .println(&format!("The grade of {name} was not saved: {error}"));
         }

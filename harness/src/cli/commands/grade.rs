@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use results::outcome::{CLASS_FILE, CommandOutcome, ResultDocument};
-use results::run_dir::{DirLock, write_json};
+use results::outcome::{CommandOutcome, ResultDocument, write_class_file};
+use results::run_dir::DirLock;
 use results::{Exit, RunDir, render};
 use serde_json::json;
 use workloads::random::Seed;
@@ -232,7 +232,7 @@ fn grade_class(
         &|kind, event| reports.log_event(kind, &event),
         &mut executor,
     )?;
-    let saved = write_json(&grader.dir.join(CLASS_FILE), &grader.class);
+    let saved = write_class_file(&grader.dir, &grader.class);
     let causes = [
         PrepareErrorKind::NoProgram,
         PrepareErrorKind::AmbiguousProgram,

@@ -167,7 +167,7 @@ fn print_summary(
     let done = tests.runs.len();
     let requested = args.test_count;
     match (args.program.format, &tests.failed[..]) {
-        (Format::Json, _) => output.print(&render::to_json(tests)?),
+        (Format::Json, _) => output.print(&render::multi_run_to_json(tests)?),
         (_, []) => output.print(&format!("\n{done} of {requested} runs passed.\n")),
         (_, [seed, ..]) => {
             let seed = results::seed::display(seed);
@@ -187,7 +187,7 @@ fn print_result(
     match args.program.format {
         // With several runs, a single JSON document is printed at the end.
         Format::Json if args.test_count > 1 => {}
-        Format::Json => output.print(&render::to_json(verdict)?)?,
+        Format::Json => output.print(&render::run_to_json(verdict)?)?,
         Format::Human if let (points, max_points @ 1..) = Score::total(&verdict.checks) => {
             let report = output.render_run_report(verdict);
             output.print(&format!("{report}Points:   {points} of {max_points}\n"))?;

@@ -9,9 +9,9 @@ use checker::History;
 use checker::report::Anomaly;
 use results::campaign::CampaignDir;
 use results::document::{CheckDocument, GradeDocument, ItemResult};
-use results::outcome::{CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE};
+use results::outcome::{CommandOutcome, ResultDocument, STAFF_REPORT_FILE, write_grade_file};
 use results::render::{self, LinkBase};
-use results::run_dir::{JOURNAL_FILE, REPORT_FILE, RunDirError, write_atomically, write_json};
+use results::run_dir::{JOURNAL_FILE, REPORT_FILE, RunDirError, write_atomically};
 use results::trace::{Op, Trace};
 use results::{RunDir, VerdictDocument};
 
@@ -64,7 +64,7 @@ pub fn save_html(outcome: &CommandOutcome) -> Result<(), RunDirError> {
 ///
 /// Fails if a file cannot be read or written.
 pub fn save_grade(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
-    write_json(&dir.join(GRADE_FILE), grade)?;
+    write_grade_file(dir, grade)?;
     save_grade_reports(dir, grade)
 }
 

@@ -27,7 +27,7 @@ fn hostile_report(count: usize) -> TestReport {
 }
 
 fn assert_valid(text: &str, schema: &Value) -> Value {
-    let document = serde_json::from_str(text).expect("JSON");
+    let document = serde_json::from_slice(text.as_bytes()).expect("JSON");
     jsonschema::validate(schema, &document).expect("valid");
     document
 }
@@ -108,7 +108,7 @@ fn program_output_cannot_inject_workflow_commands() {
     let json = escape_workflow_commands(&json!([HOSTILE]).to_string());
     assert!(!json.contains("##["));
     assert_eq!(
-        serde_json::from_str::<Value>(&json).ok(),
+        serde_json::from_slice::<Value>(json.as_bytes()).ok(),
         Some(json!([HOSTILE]))
     );
 }

@@ -63,6 +63,9 @@ mod tests {
         let printed = escape_for_terminal(&json);
 
         assert!(!printed.contains(is_invisible), "{printed:?}");
-        assert_eq!(serde_json::from_str::<String>(&printed).unwrap(), value);
+        assert_eq!(
+            serde_json::from_slice::<String>(printed.as_bytes()).unwrap(),
+            value
+        );
     }
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 /// Formats a message body for display in a table.
 pub(super) fn format_body(body: &str) -> String {
     // A truncated body is not valid JSON.
-    let Ok(message) = serde_json::from_str::<Value>(body) else {
+    let Ok(message) = serde_json::from_slice::<Value>(body.as_bytes()) else {
         return minify_json(body);
     };
     let Some(head) = describe_traffic(&message) else {

@@ -60,7 +60,7 @@ fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
     let verdict = recheck(&recorded, verdict)?;
     match args.format {
         Format::Human => output.print(&output.render_run_report(&verdict))?,
-        Format::Json => output.print(&results::render::to_json(&verdict)?)?,
+        Format::Json => output.print(&results::render::run_to_json(&verdict)?)?,
     }
     Ok(Exit::from_verdict(verdict.verdict))
 }
