@@ -9,7 +9,8 @@ use checker::Verdict;
 use checker::formatting::{format_list, format_seconds, format_truncated_list};
 use checker::report::{CheckCategory, CheckResult, Step};
 
-use crate::event::{Event, NodeEventKind};
+use super::adapter::has_server_response;
+use crate::event::{Event, NodeEvent, NodeEventKind};
 use crate::fault::Fault;
 use crate::workload::scenario::Layout;
 
@@ -29,12 +30,13 @@ pub(super) struct DiskDamage {
 
 impl DiskDamage {
     pub(super) fn new(layout: &Layout) -> Self {
-        let hosts = layout
-            .processes
-            .iter()
-            .map(|it| layout.ids[it.host].clone());
+        let mut nodes = BTreeMap::new();
+        for (id, process) in layout.ids.iter().zip(&layout.processes) {
+            nodes.insert(id.clone(), layout.ids[process.host].clone());
+        }
+
         Self {
-            nodes: layout.ids.iter().cloned().zip(hosts).collect(),
+            nodes,
             hits: Vec::new(),
             damaged: BTreeSet::new(),
             out_of_service: BTreeSet::new(),
@@ -42,40 +44,60 @@ impl DiskDamage {
     }
 
     pub(super) fn on_event(&mut self, event: &Event) {
-        let (process, is_serving) = match event {
-            Event::Node(it) => match &it.kind {
-                NodeEventKind::DiskFault(hit) if Fault::from_disk_mode(hit.mode).damages_disk() => {
-                    self.hits.push(format!(
-                        "{} {hit} ({})",
-                        it.node,
-                        format_seconds(it.time_ns)
-                    ));
-                    return self.damaged.extend(self.nodes.get(&*it.node).cloned());
-                }
-                NodeEventKind::Exited(_) => (&*it.node, false),
-                NodeEventKind::Ready => (&*it.node, true),
-                _ => return,
-            },
-            Event::Complete(op) if op.invocation.is_final => (
-                &*op.invocation.node,
-                super::adapter::has_server_response(op),
-            ),
-            _ => return,
-        };
-        match self
-            .nodes
-            .get(process)
-            .filter(|it| self.damaged.contains(*it))
-        {
-            Some(node) if is_serving => drop(self.out_of_service.remove(node)),
-            node => self.out_of_service.extend(node.cloned()),
+        match event {
+            Event::Node(event) => self.on_node_event(event),
+            Event::Complete(op) if op.invocation.is_final => {
+                self.set_serving(&op.invocation.node, has_server_response(op));
+            }
+            _ => {}
         }
+    }
+
+    /// Records damage to a disk, and the exit or the start of a process.
+    fn on_node_event(&mut self, event: &NodeEvent) {
+        let process = &*event.node;
+        match &event.kind {
+            NodeEventKind::DiskFault(hit) if Fault::from_disk_mode(hit.mode).damages_disk() => {
+                let time = format_seconds(event.time_ns);
+                self.hits.push(format!("{process} {hit} ({time})"));
+                if let Some(node) = self.nodes.get(process) {
+                    self.damaged.insert(node.clone());
+                }
+            }
+            NodeEventKind::Exited(_) => self.set_serving(process, false),
+            NodeEventKind::Ready => self.set_serving(process, true),
+            _ => {}
+        }
+    }
+
+    /// Records whether the node of `process` is in service, if its disk is damaged.
+    fn set_serving(&mut self, process: &str, is_serving: bool) {
+        if let Some(node) = self.nodes.get(process)
+            && self.damaged.contains(node)
+        {
+            if is_serving {
+                self.out_of_service.remove(node);
+            } else {
+                self.out_of_service.insert(node.clone());
+            }
+        }
+    }
+
+    /// Returns whether the node of `process` is damaged and has stopped serving.
+    fn is_out_of_service(&self, process: &str) -> bool {
+        self.nodes
+            .get(process)
+            .is_some_and(|node| self.out_of_service.contains(node))
     }
 
     /// Adds the damage to each anomaly, and withdraws those that blame a node for not serving.
     pub(super) fn apply(&self, checks: &mut [CheckResult]) {
+        if self.hits.is_empty() {
+            return;
+        }
+
         let hits = format_truncated_list(self.hits.iter().cloned(), MAX_LISTED_HITS);
-        for check in checks.iter_mut().filter(|_| !self.hits.is_empty()) {
+        for check in checks {
             if !self.out_of_service.is_empty() {
                 self.excuse(check);
             }
@@ -91,26 +113,28 @@ impl DiskDamage {
     fn excuse(&self, check: &mut CheckResult) {
         let nodes = format_list(&Vec::from_iter(self.out_of_service.iter().cloned()));
         let summary = format!("{nodes} stopped serving after a disk fault, which is allowed.");
-        let is_excused = |process: &String| {
-            self.nodes
-                .get(process)
-                .is_some_and(|it| self.out_of_service.contains(it))
-        };
-        let other = check
+        if check.verdict == Verdict::Unknown {
+            check.summary += &format!(" {summary}");
+            return;
+        }
+        if check.name != "progress" {
+            return;
+        }
+
+        let is_excused = |process: &String| self.is_out_of_service(process);
+        let other_anomaly = check
             .anomalies
             .iter()
-            .find(|it| !it.nodes.iter().any(is_excused));
-        let result = match other {
-            _ if check.verdict == Verdict::Unknown => return check.summary.extend([" ", &summary]),
-            _ if check.name != "progress" => return,
+            .find(|anomaly| !anomaly.nodes.iter().any(is_excused));
+        let result = match other_anomaly {
             // The other nodes may depend on the damaged ones.
-            Some(it) => CheckResult::untested(
-                &check.name,
-                format!(
+            Some(anomaly) => {
+                let reason = format!(
                     "Not tested: {summary} That may explain the following. {}",
-                    it.summary
-                ),
-            ),
+                    anomaly.summary
+                );
+                CheckResult::untested(&check.name, reason)
+            }
             None => CheckResult::valid(&check.name, summary),
         };
         *check = result.with_category(CheckCategory::Progress);

@@ -41,9 +41,10 @@ impl RecoveryDeadline {
     /// Appends the recovery period to the summary of `check` if its first anomaly involves an
     /// operation invoked after the deadline.
     pub(super) fn explain(&self, check: &mut CheckResult) {
-        let is_late = |op: &u64| self.first_late_op.is_some_and(|first| *op >= first);
-        let first = check.anomalies.first();
-        if first.is_some_and(|anomaly| anomaly.ops.iter().any(is_late)) {
+        if let Some(first_late_op) = self.first_late_op
+            && let Some(anomaly) = check.anomalies.first()
+            && anomaly.ops.iter().any(|op| *op >= first_late_op)
+        {
             let note = format!(
                 "The nodes had {} s to recover (--recovery).",
                 self.recovery_s

@@ -29,12 +29,20 @@ pub(crate) struct GuaranteeMonitor<'a> {
     /// functions are not checked.
     functions: &'a [(String, String)],
     history: HistoryBuilder,
-    /// The invocation index of each operation, with the message IDs of its request and response.
-    messages: Vec<(u64, [Option<u64>; 2])>,
+    /// The messages of each operation, in order of invocation.
+    messages: Vec<OpMessages>,
     /// The number of operations at which the next early check runs. `None` unless a violation stops
     /// the run.
     next_check_ops: Option<usize>,
     is_violated: bool,
+}
+
+/// The message IDs of the request and the response of an operation.
+struct OpMessages {
+    /// The index of the invocation.
+    op: u64,
+    request: Option<u64>,
+    response: Option<u64>,
 }
 
 /// The specification that a history is checked against.
@@ -57,11 +65,17 @@ impl<'a> GuaranteeMonitor<'a> {
         options: &RunOptions,
         is_maelstrom_workload: bool,
     ) -> Self {
-        let Guarantee { model, level } = spec.guarantee;
-        let requested = options.consistency_models.iter();
-        let levels = requested.flat_map(|all| all.levels().iter().copied());
-        let mut levels = levels.filter(|it| Guarantee::supported_levels(model).contains(it));
-        let level = levels.next().unwrap_or(level);
+        let model = spec.guarantee.model;
+        let requested_levels = match &options.consistency_models {
+            Some(models) => models.levels(),
+            None => &[],
+        };
+        let mut levels = requested_levels
+            .iter()
+            .copied()
+            .filter(|level| Guarantee::supported_levels(model).contains(level));
+
+        let level = levels.next().unwrap_or(spec.guarantee.level);
         let mut history = HistoryBuilder::default();
         let subject = Subject::BuiltIn {
             guarantee: Guarantee { model, level },
@@ -69,6 +83,7 @@ impl<'a> GuaranteeMonitor<'a> {
             settings: spec.settings(history.values_mut()),
             is_maelstrom_workload,
         };
+
         Self {
             history,
             ..Self::with_subject(name, subject, &spec.functions, options)
@@ -109,13 +124,33 @@ impl<'a> GuaranteeMonitor<'a> {
     /// Returns the invocation with its function renamed for the model, or `None` if the function is
     /// not checked.
     fn translate<'op>(&self, op: &'op Invocation) -> Option<Cow<'op, Invocation>> {
-        let found = self.functions.iter().find(|(name, _)| *name == op.f);
-        match found {
-            Some((name, function)) if name != function => Some(Cow::Owned(Invocation {
-                f: function.clone(),
-                ..op.clone()
-            })),
-            _ => found.map(|_| Cow::Borrowed(op)),
+        let (name, model_name) = self.functions.iter().find(|(name, _)| *name == op.f)?;
+        if name == model_name {
+            return Some(Cow::Borrowed(op));
+        }
+        Some(Cow::Owned(Invocation {
+            f: model_name.clone(),
+            ..op.clone()
+        }))
+    }
+
+    /// Returns the position in `messages` of the operation with this invocation index.
+    fn position_of(&self, op: u64) -> Option<usize> {
+        self.messages
+            .binary_search_by_key(&op, |messages| messages.op)
+            .ok()
+    }
+
+    /// Returns the reason why Maelstrom accepts a history that violates the guarantee, if it does.
+    fn maelstrom_pass_reason(&self) -> Option<&'static str> {
+        match &self.subject {
+            Subject::BuiltIn {
+                guarantee,
+                settings,
+                is_maelstrom_workload: true,
+                ..
+            } => maelstrom::history_pass_reason(*guarantee, settings, self.history.history()),
+            _ => None,
         }
     }
 
@@ -178,15 +213,22 @@ impl Monitor for GuaranteeMonitor<'_> {
         let Some(translated) = self.translate(op) else {
             return;
         };
-        let result = self.history.invoke(&translated);
-        result.expect("a process has one pending operation");
-        self.messages.push((op.index, [op.message, None]));
+
+        self.history
+            .invoke(&translated)
+            .expect("a process has one pending operation");
+        self.messages.push(OpMessages {
+            op: op.index,
+            request: op.message,
+            response: None,
+        });
     }
 
     fn on_complete(&mut self, op: &Operation) {
         let Some(invocation) = self.translate(&op.invocation) else {
             return;
         };
+
         let result = match invocation {
             Cow::Borrowed(_) => self.history.complete(op),
             Cow::Owned(invocation) => self.history.complete(&Operation {
@@ -195,13 +237,11 @@ impl Monitor for GuaranteeMonitor<'_> {
             }),
         };
         result.expect("a completion follows its invocation");
-        let index = op.invocation.index;
-        if let Ok(at) = self
-            .messages
-            .binary_search_by_key(&index, |(index, _)| *index)
-        {
-            self.messages[at].1[1] = op.completion.message;
+
+        if let Some(position) = self.position_of(op.invocation.index) {
+            self.messages[position].response = op.completion.message;
         }
+
         let count = self.messages.len();
         // Final reads are retried until the nodes converge, so an early mismatch is not a
         // violation.
@@ -228,28 +268,28 @@ impl Monitor for GuaranteeMonitor<'_> {
 
     fn finish(&mut self) -> CheckResult {
         let mut result = self.check();
-        if let Subject::BuiltIn {
-            guarantee,
-            settings,
-            is_maelstrom_workload: true,
-            ..
-        } = &self.subject
-            && result.verdict == Verdict::Invalid
+        if result.verdict == Verdict::Invalid
+            && let Some(reason) = self.maelstrom_pass_reason()
         {
-            let history = self.history.history();
-            let reason = maelstrom::history_pass_reason(*guarantee, settings, history);
-            let stat = reason.map(|reason| (maelstrom::PASS_REASON_KEY.to_owned(), reason.into()));
-            result.stats.extend(stat);
+            result = result.with_stat(maelstrom::PASS_REASON_KEY, reason);
         }
+
         for anomaly in &mut result.anomalies {
             // A custom model has no step-by-step explanation, so show its whole counterexample.
             if matches!(self.subject, Subject::Custom(..)) && !anomaly.witness.is_empty() {
                 anomaly.ops.clone_from(&anomaly.witness);
             }
             for op in &anomaly.ops {
-                let at = self.messages.binary_search_by_key(op, |(index, _)| *index);
-                let messages = at.map_or([None; 2], |at| self.messages[at].1);
-                anomaly.messages.extend(messages.into_iter().flatten());
+                let Some(position) = self.position_of(*op) else {
+                    continue;
+                };
+                let messages = &self.messages[position];
+                if let Some(request) = messages.request {
+                    anomaly.messages.push(request);
+                }
+                if let Some(response) = messages.response {
+                    anomaly.messages.push(response);
+                }
             }
         }
         result

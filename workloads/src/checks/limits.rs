@@ -22,6 +22,13 @@ struct Limit {
     allowed: f64,
 }
 
+/// The latency that the limits apply to.
+struct Latency {
+    label: &'static str,
+    median_ms: Option<f64>,
+    max_ms: Option<f64>,
+}
+
 /// Checks the configured limits. Returns `None` if there are none.
 pub(super) fn check(
     options: &RunOptions,
@@ -32,17 +39,21 @@ pub(super) fn check(
     if limits.is_empty() {
         return None;
     }
+
     let descriptions: Vec<String> = limits.iter().map(Limit::describe).collect();
     let summary = format!("{}.", descriptions.join(". "));
     let mut anomalies = AnomalyCollector::new();
     for limit in limits.iter().filter(|limit| limit.is_exceeded()) {
         anomalies.push_with(|| Anomaly::new(limit.anomaly, format!("{}.", limit.describe())));
     }
-    let is_exceeded = anomalies.count() > 0;
-    let mut result = anomalies.into_result(NAME, &summary);
-    if !is_exceeded && limits.iter().any(|limit| limit.measured.is_none()) {
-        result = CheckResult::unknown(NAME, summary);
-    }
+
+    let lacks_measurement = limits.iter().any(|limit| limit.measured.is_none());
+    let mut result = if anomalies.count() == 0 && lacks_measurement {
+        CheckResult::unknown(NAME, summary)
+    } else {
+        anomalies.into_result(NAME, &summary)
+    };
+
     for limit in limits {
         if let Some(measured) = limit.measured {
             result = result.with_stat(limit.stat_name, measured);
@@ -52,7 +63,6 @@ pub(super) fn check(
 }
 
 fn collect_limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -> Vec<Limit> {
-    let (latency_label, median, max) = latency(stats, checks);
     let mut limits = Vec::new();
     if let Some(allowed) = options.max_msgs_per_op {
         limits.push(Limit {
@@ -64,44 +74,51 @@ fn collect_limits(options: &RunOptions, stats: &Stats, checks: &[CheckResult]) -
             allowed,
         });
     }
-    for (allowed, statistic, stat_name, measured) in [
-        (
-            options.max_latency_median,
-            "Median",
-            "latency_ms_median",
-            median,
-        ),
-        (options.max_latency_max, "Maximum", "latency_ms_max", max),
-    ] {
-        limits.extend(allowed.map(|allowed| Limit {
+
+    let latency = measure_latency(stats, checks);
+    if let Some(allowed) = options.max_latency_median {
+        limits.push(Limit {
             anomaly: AnomalyKind::TooSlow,
-            stat_name,
-            label: format!("{statistic} {latency_label}"),
+            stat_name: "latency_ms_median",
+            label: format!("Median {}", latency.label),
             unit: " ms",
-            measured,
+            measured: latency.median_ms,
             allowed,
-        }));
+        });
+    }
+
+    if let Some(allowed) = options.max_latency_max {
+        limits.push(Limit {
+            anomaly: AnomalyKind::TooSlow,
+            stat_name: "latency_ms_max",
+            label: format!("Maximum {}", latency.label),
+            unit: " ms",
+            measured: latency.max_ms,
+            allowed,
+        });
     }
     limits
 }
 
-/// Returns the label of the latency that the limits apply to, with its median and maximum in
-/// milliseconds.
-fn latency(stats: &Stats, checks: &[CheckResult]) -> (&'static str, Option<f64>, Option<f64>) {
-    let stable = checks
+/// Returns the stable latency if a check reports it, or else the latency of operations.
+fn measure_latency(stats: &Stats, checks: &[CheckResult]) -> Latency {
+    let stable_latency = checks
         .iter()
         .find_map(|check| check.stats.get(STABLE_LATENCY_MS));
-    if let Some(stable) = stable {
-        let at = |quantile: &str| stable.get(quantile).and_then(Value::as_f64);
-        return ("latency until all nodes have a value", at("p50"), at("max"));
+    if let Some(quantiles) = stable_latency {
+        return Latency {
+            label: "latency until all nodes have a value",
+            median_ms: quantiles.get("p50").and_then(Value::as_f64),
+            max_ms: quantiles.get("max").and_then(Value::as_f64),
+        };
     }
+
     let has_samples = stats.ops.ok > 0;
-    let latency = &stats.latency_ms;
-    (
-        "operation latency",
-        has_samples.then_some(latency.p50),
-        has_samples.then_some(latency.max),
-    )
+    Latency {
+        label: "operation latency",
+        median_ms: has_samples.then_some(stats.latency_ms.p50),
+        max_ms: has_samples.then_some(stats.latency_ms.max),
+    }
 }
 
 impl Limit {
@@ -112,14 +129,14 @@ impl Limit {
 
     fn describe(&self) -> String {
         let Self {
-            label: name,
+            label,
             unit,
             allowed,
             ..
         } = self;
         match self.measured {
-            Some(measured) => format!("{name}: {measured:.1}{unit} (limit: {allowed}{unit})"),
-            None => format!("{name}: not measured (limit: {allowed}{unit})"),
+            Some(measured) => format!("{label}: {measured:.1}{unit} (limit: {allowed}{unit})"),
+            None => format!("{label}: not measured (limit: {allowed}{unit})"),
         }
     }
 }

@@ -1,9 +1,30 @@
 //! Checks a whole run. Combines the standard checks, the workload's checks and the run's
 //! statistics.
 
+mod adapter;
+pub(crate) mod availability;
+mod coverage;
 pub(crate) mod custom_model;
+mod damage;
+mod deadline;
+mod guarantee;
+mod limits;
 pub(crate) mod maelstrom;
+mod panic_guard;
+mod problems;
+mod progress;
+mod root_cause;
+mod scenario;
+mod self_reports;
 pub(crate) mod side_channel;
+mod stale_responses;
+mod stats;
+
+pub use adapter::has_server_response;
+pub(crate) use guarantee::MAX_STEPS;
+pub use panic_guard::{CaughtPanic, catch_panic};
+pub use self_reports::{satisfied_assertions, worst_self_report};
+pub use stats::Stats;
 
 use checker::Verdict;
 use checker::report::{CheckCategory, CheckResult};
@@ -13,39 +34,16 @@ use crate::event::{Event, ProblemCategory};
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
 use crate::rules::RulesMonitor;
-use crate::workload;
+use crate::workload::CheckKind;
 use crate::workload::scenario::{Layout, Scenario, Transport};
-use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
-
-mod adapter;
-pub(crate) mod availability;
-mod coverage;
-mod damage;
-mod deadline;
-mod guarantee;
-mod limits;
-mod panic_guard;
-mod problems;
-mod progress;
-mod root_cause;
-mod scenario;
-mod self_reports;
-mod stale_responses;
-mod stats;
-
-pub use adapter::has_server_response;
-use scenario::ScenarioResults;
-pub use self_reports::{satisfied_assertions, worst_self_report};
-pub use stats::Stats;
-use stats::StatsCollector;
-
 use deadline::RecoveryDeadline;
 use guarantee::GuaranteeMonitor;
-pub(crate) use guarantee::MAX_STEPS;
-pub use panic_guard::{CaughtPanic, catch_panic};
 use panic_guard::{PanicGuard, panic_result};
 use root_cause::CauseAnalyzer;
+use scenario::ScenarioResults;
+use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 use stale_responses::StaleResponses;
+use stats::StatsCollector;
 
 /// The name of the check for wrongly rejected compare-and-set operations.
 pub(crate) const CAS_CHECK_NAME: &str = "cas";
@@ -102,35 +100,48 @@ impl<'a> RunChecks<'a> {
         let all_ids = &layout.ids;
         let node_ids = &layout.workload_node_ids();
         let setup = &RunSetup { options, node_ids };
+        let maelstrom = if workload.is_from_maelstrom() {
+            workload.base
+        } else {
+            None
+        };
+
         let mut checks = standard_checks(scenario, options);
-        // An adapter may carry a value from one node to another.
-        let can_track_values = scenario.adapter.is_none();
-        let maelstrom = workload.base.filter(|_| workload.is_from_maelstrom());
         let mut rules = Vec::new();
-        for check in workload
-            .checks
-            .iter()
-            .filter(|check| options.is_check_enabled(&check.name))
-        {
+        for check in &workload.checks {
+            let name = check.name.as_str();
+            if !options.is_check_enabled(name) {
+                continue;
+            }
             match &check.kind {
-                workload::CheckKind::Monitor(monitor) => checks.push(monitor(setup)),
-                workload::CheckKind::ConfiguredMonitor(it) => checks.push(it.create(setup)),
-                workload::CheckKind::Rule(rule) => rules.push((check.name.as_str(), rule.as_ref())),
-                workload::CheckKind::CustomModel(spec) => {
-                    checks.push(Box::new(GuaranteeMonitor::for_custom_model(
-                        &check.name,
-                        spec,
-                        options,
-                        launcher,
-                    )));
+                CheckKind::Monitor(create) => checks.push(create(setup)),
+                CheckKind::ConfiguredMonitor(config) => checks.push(config.create(setup)),
+                CheckKind::Rule(rule) => rules.push((name, rule.as_ref())),
+                CheckKind::CustomModel(spec) => {
+                    let monitor = GuaranteeMonitor::for_custom_model(name, spec, options, launcher);
+                    checks.push(Box::new(monitor));
                 }
-                workload::CheckKind::Guarantee(guarantee) => {
-                    let monitor =
-                        GuaranteeMonitor::new(&check.name, guarantee, options, maelstrom.is_some());
+                CheckKind::Guarantee(spec) => {
+                    let monitor = GuaranteeMonitor::new(name, spec, options, maelstrom.is_some());
                     checks.push(Box::new(monitor));
                 }
             }
         }
+
+        // An adapter may carry a value from one node to another.
+        let can_track_values = scenario.adapter.is_none();
+        let side_channel = if can_track_values && options.is_check_enabled(SIDE_CHANNEL) {
+            SideChannelMonitor::new(workload, all_ids)
+        } else {
+            None
+        };
+
+        let causes = if layout.has_network {
+            None
+        } else {
+            CauseAnalyzer::new(workload, setup)
+        };
+
         Self {
             checks: checks.into_iter().map(PanicGuard::new).collect(),
             availability: availability::new_monitor(workload, options).map(PanicGuard::new),
@@ -140,10 +151,8 @@ impl<'a> RunChecks<'a> {
             damage: damage::DiskDamage::new(layout),
             self_reports: self_reports::SelfReports::default(),
             adapters: adapter::AdapterMonitor::new(scenario, layout),
-            side_channel: SideChannelMonitor::new(workload, all_ids)
-                .filter(|_| can_track_values && options.is_check_enabled(SIDE_CHANNEL))
-                .map(|monitor| PanicGuard::new(Box::new(monitor))),
-            causes: CauseAnalyzer::new(workload, setup).filter(|_| !layout.has_network),
+            side_channel: side_channel.map(|monitor| PanicGuard::new(Box::new(monitor))),
+            causes,
             stale_responses: StaleResponses::default(),
             deadline: RecoveryDeadline::new(options),
             stats: StatsCollector::default(),
@@ -158,14 +167,19 @@ impl<'a> RunChecks<'a> {
         self.coverage.on_event(event);
         self.damage.on_event(event);
         self.self_reports.on_event(event);
-        if self.adapters.as_mut().is_some_and(|it| !it.on_event(event)) {
-            return;
+        if let Some(adapters) = &mut self.adapters {
+            let is_test_failure = !adapters.on_event(event);
+            if is_test_failure {
+                return;
+            }
         }
+
         self.stale_responses.on_event(event);
         self.deadline.on_event(event);
         if let Some(causes) = &mut self.causes {
             causes.on_event(event);
         }
+
         self.scenario.on_event(event);
         self.rules.on_event(event);
         if let Some(monitor) = &mut self.side_channel {
@@ -186,7 +200,10 @@ impl<'a> RunChecks<'a> {
         self.checks.iter().any(PanicGuard::is_violated)
             || self.rules.is_violated()
             || self.self_reports.is_violated()
-            || self.side_channel.iter().any(PanicGuard::is_violated)
+            || self
+                .side_channel
+                .as_ref()
+                .is_some_and(PanicGuard::is_violated)
     }
 
     /// Returns whether waiting longer would leave all results unchanged. See
@@ -214,67 +231,105 @@ impl<'a> RunChecks<'a> {
     #[must_use]
     pub fn finish(self) -> RunReport {
         let stats = self.stats.finish();
-        let finish = |check: PanicGuard<'_>| {
-            let category = check.category;
-            check
-                .finish()
-                .unwrap_or_else(|unknown| unknown)
-                .with_category(category)
-        };
-        let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish).collect();
+        let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish_check).collect();
         let rules = self.rules.finish().unwrap_or_else(|unknown| vec![unknown]);
         let matched_rules = RulesMonitor::matched_rules(&rules);
         checks.extend(rules);
-        let is_valid = |check: &CheckResult| check.verdict == Verdict::Valid;
+
         let all_passed = self.options.without.is_empty() && checks.iter().all(is_valid);
-        checks.extend(self.side_channel.and_then(|monitor| {
-            match monitor.finish() {
-                Ok(outcome) => (outcome.is_certain || all_passed || is_valid(&outcome.result))
-                    .then_some(outcome.result.with_category(CheckCategory::SideChannel)),
-                Err(unknown) => Some(unknown),
-            }
-        }));
+        if let Some(monitor) = self.side_channel
+            && let Some(result) = finish_side_channel(monitor, all_passed)
+        {
+            checks.push(result);
+        }
+
         // A panic while explaining an anomaly must not lose the verdict.
         if let Some(causes) = &self.causes
             && let Err(panic) = catch_panic(|| causes.explain(&mut checks))
         {
             checks.push(panic_result("root-cause", panic.message()));
         }
-        // A stale response cannot explain the failure of a basic check.
+
         for check in &mut checks {
+            // A stale response cannot explain the failure of a basic check.
             if !check.category.is_basic() && self.adapters.is_none() {
                 self.stale_responses.explain(check);
             }
-        }
-        for check in &mut checks {
             self.deadline.explain(check);
         }
-        let is_requested = self.options.availability.is_some();
-        let availability = self.availability.map(finish);
-        checks.extend(availability.filter(|check| is_requested || !is_valid(check)));
-        checks.extend(limits::check(&self.options, &stats, &checks));
+
+        if let Some(monitor) = self.availability {
+            let result = finish_check(monitor);
+            let is_requested = self.options.availability.is_some();
+            if is_requested || !is_valid(&result) {
+                checks.push(result);
+            }
+        }
+
+        if let Some(result) = limits::check(&self.options, &stats, &checks) {
+            checks.push(result);
+        }
+
         if let Some(workload) = self.maelstrom {
             maelstrom::apply_rules(&mut checks, workload, self.options.lenient, &stats);
         }
         // A skipped `progress` check still reports a run that tested nothing.
         checks.retain(|check| self.options.is_check_enabled(&check.name) || !is_valid(check));
-        let is_leading =
-            |it: &CheckResult| matches!(it.category, CheckCategory::Setup | CheckCategory::Crash);
-        let at = checks
-            .iter()
-            .rposition(is_leading)
-            .map_or(0, |last| last + 1);
-        checks.splice(at..at, self.scenario.results());
+
+        let position = scenario_checks_position(&checks);
+        checks.splice(position..position, self.scenario.results());
         self.self_reports.finish(&mut checks);
         self.damage.apply(&mut checks);
+
         let coverage = self.coverage.finish(&stats, &matched_rules, &checks);
-        match self.adapters {
-            Some(adapters) => adapters.complete(&mut checks, coverage),
-            None => checks.extend(coverage),
+        if let Some(adapters) = self.adapters {
+            adapters.complete(&mut checks, coverage);
+        } else if let Some(coverage) = coverage {
+            checks.push(coverage);
         }
+
         self.scenario.explain(&mut checks);
         RunReport { checks, stats }
     }
+}
+
+/// Returns whether a check has passed.
+fn is_valid(check: &CheckResult) -> bool {
+    check.verdict == Verdict::Valid
+}
+
+/// Returns the result of a check, which is `unknown` if it has panicked.
+fn finish_check(check: PanicGuard<'_>) -> CheckResult {
+    let category = check.category;
+    match check.finish() {
+        Ok(result) => result.with_category(category),
+        Err(unknown) => unknown,
+    }
+}
+
+/// Returns the result of the side-channel check. An uncertain failure is discarded unless all other
+/// checks have run and passed.
+fn finish_side_channel(
+    monitor: PanicGuard<'_, SideChannelResult>,
+    others_passed: bool,
+) -> Option<CheckResult> {
+    let SideChannelResult { result, is_certain } = match monitor.finish() {
+        Ok(outcome) => outcome,
+        Err(unknown) => return Some(unknown),
+    };
+    if is_certain || others_passed || is_valid(&result) {
+        Some(result.with_category(CheckCategory::SideChannel))
+    } else {
+        None
+    }
+}
+
+/// Returns the position of the `[[check]]` tables, which follow the last setup or crash check.
+fn scenario_checks_position(checks: &[CheckResult]) -> usize {
+    checks
+        .iter()
+        .rposition(|check| matches!(check.category, CheckCategory::Setup | CheckCategory::Crash))
+        .map_or(0, |last| last + 1)
 }
 
 /// Returns the checks that come before the workload's own.

@@ -45,28 +45,34 @@ impl ProblemLog {
 
     fn add(&mut self, node: &str, time_ns: u64, event: &ProblemEvent) {
         let key = (event.problem, node.to_owned());
-        let group = match self.group_indices.get(&key) {
-            Some(position) => {
-                let group = &mut self.groups[*position];
-                group.repeats += 1;
-                group
-            }
-            None => {
-                self.group_indices.insert(key, self.groups.len());
-                let summary = event.describe_with_hint(node, time_ns);
-                let mut anomaly = Anomaly::new(event.problem.kind(), summary);
-                anomaly.nodes.push(node.to_owned());
-                self.groups.push(ProblemGroup {
-                    anomaly,
-                    repeats: 0,
-                });
-                let last = self.groups.len() - 1;
-                &mut self.groups[last]
-            }
+        let index = if let Some(&index) = self.group_indices.get(&key) {
+            self.groups[index].repeats += 1;
+            index
+        } else {
+            let summary = event.describe_with_hint(node, time_ns);
+            let mut anomaly = Anomaly::new(event.problem.kind(), summary);
+            anomaly.nodes.push(node.to_owned());
+
+            let index = self.groups.len();
+            self.group_indices.insert(key, index);
+            self.groups.push(ProblemGroup {
+                anomaly,
+                repeats: 0,
+            });
+            index
         };
-        let Anomaly { messages, ops, .. } = &mut group.anomaly;
-        messages.extend(event.message.filter(|_| messages.len() < MAX_EVIDENCE));
-        ops.extend(event.op.filter(|_| ops.len() < MAX_EVIDENCE));
+
+        let anomaly = &mut self.groups[index].anomaly;
+        if let Some(message) = event.message
+            && anomaly.messages.len() < MAX_EVIDENCE
+        {
+            anomaly.messages.push(message);
+        }
+        if let Some(op) = event.op
+            && anomaly.ops.len() < MAX_EVIDENCE
+        {
+            anomaly.ops.push(op);
+        }
     }
 
     /// Removes and returns the anomalies, in order of first occurrence.
@@ -125,6 +131,7 @@ impl ProblemCheck {
             _ => "No protocol violations.",
         }
         .to_owned();
+
         for (problem, count) in &self.notes {
             let times = if *count == 1 {
                 "once"
@@ -153,12 +160,11 @@ impl Monitor for ProblemCheck {
 
     fn on_event(&mut self, event: &Event) {
         self.log.on_event(event);
-        let Some((_, problem)) =
-            as_problem(event).filter(|_| self.log.category == ProblemCategory::Protocol)
-        else {
-            return;
-        };
-        if problem.problem.category() == ProblemCategory::Note {
+
+        if self.log.category == ProblemCategory::Protocol
+            && let Some((_, problem)) = as_problem(event)
+            && problem.problem.category() == ProblemCategory::Note
+        {
             *self.notes.entry(problem.problem).or_default() += 1;
         }
     }

@@ -60,11 +60,18 @@ struct FunctionTally {
 struct FinalTally {
     completed: u64,
     ok: u64,
-    /// The last final operation of each client since the node last responded. Maps the process ID
-    /// to the history index and, if the node reported that it is temporarily unavailable, the
-    /// error.
-    unanswered: BTreeMap<u64, (u64, Option<OpError>)>,
+    /// The last final operation of each client since the node last responded, by process ID.
+    unanswered: BTreeMap<u64, UnansweredOp>,
     last_op: u64,
+}
+
+/// A final operation to which its node did not respond.
+#[derive(Debug)]
+struct UnansweredOp {
+    /// The history index.
+    index: u64,
+    /// The error, if the node reported that it is temporarily unavailable.
+    error: Option<OpError>,
 }
 
 impl ProgressCheck {
@@ -92,40 +99,39 @@ impl ProgressCheck {
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let name = op.completion.error.as_ref().map(|e| e.name.as_str());
-        let tally = self.by_function.entry(op.invocation.f.clone()).or_default();
-        tally.ok += u64::from(op.is_ok());
-        if let Some(name) = name {
-            *tally.errors.entry(name.to_owned()).or_default() += 1;
-            let evidence = || Anomaly::new(AnomalyKind::NoAnswer, "").with_op(op);
-            tally.first_failure.get_or_insert_with(evidence);
-        }
-        if let (Some(error), None) = (&op.completion.error, &tally.first_http_error)
-            && let Some(ErrorCause::HttpResponse { .. }) = error.cause
-        {
-            tally.first_http_error = Some(error.clone());
-        }
+        let invocation = &op.invocation;
+        self.by_function
+            .entry(invocation.f.clone())
+            .or_default()
+            .on_complete(op);
+
         // An operation that the end of the run interrupted had no time to get a response.
-        if op.invocation.is_final && name != Some("interrupted") {
-            let f = self.liveness.map(|_| op.invocation.f.clone());
-            let node = self
-                .final_by_node
-                .entry((op.invocation.node.clone(), f.unwrap_or_default()))
-                .or_default();
-            node.on_complete(
-                op,
-                (self.is_answered)(op),
-                self.liveness.is_some() && op.invocation.f == "read",
-            );
+        let error = op.completion.error.as_ref();
+        if !invocation.is_final || error.is_some_and(|error| error.name == "interrupted") {
+            return;
         }
+
+        let function = if self.liveness.is_some() {
+            invocation.f.clone()
+        } else {
+            String::new()
+        };
+        let is_answered = (self.is_answered)(op);
+        let counts_refusals = self.liveness.is_some() && invocation.f == "read";
+        self.final_by_node
+            .entry((invocation.node.clone(), function))
+            .or_default()
+            .on_complete(op, is_answered, counts_refusals);
     }
 
     /// Reports the required functions for which no operation was ever acknowledged.
     fn find_unacknowledged(&self) -> AnomalyCollector {
         let mut anomalies = AnomalyCollector::new();
         for RequiredOp { f, kind, .. } in &self.required {
-            let tally = self.by_function.get(f).filter(|tally| tally.ok == 0);
-            if let Some(tally) = tally.filter(|tally| !self.is_explained_by_faults(tally)) {
+            if let Some(tally) = self.by_function.get(f)
+                && tally.ok == 0
+                && !self.is_explained_by_faults(tally)
+            {
                 anomalies.push_with(|| tally.to_anomaly(kind));
             }
         }
@@ -144,21 +150,23 @@ impl ProgressCheck {
             "connection-reset",
             "status",
         ];
-        let mut errors = tally.errors.keys();
-        self.any_fault && tally.ok == 0 && errors.all(|name| unavailable.contains(&name.as_str()))
+
+        let shows_unavailability = |error: &String| unavailable.contains(&error.as_str());
+        self.any_fault && tally.ok == 0 && tally.errors.keys().all(shows_unavailability)
     }
 
     /// Returns a "not tested" message if faults may have prevented every acknowledgement of a
     /// required function.
     fn unavailable_message(&self) -> Option<String> {
-        let is_unavailable = |required: &&RequiredOp| {
-            let tally = self.by_function.get(&required.f);
-            tally.is_some_and(|tally| self.is_explained_by_faults(tally))
-        };
+        let unavailable_op = self.required.iter().find(|required| {
+            self.by_function
+                .get(&required.f)
+                .is_some_and(|tally| self.is_explained_by_faults(tally))
+        })?;
         Some(format!(
             "Not tested: no {} was ever acknowledged, possibly because of the faults. Run without \
              --nemesis to find out.",
-            self.required.iter().find(is_unavailable)?.kind
+            unavailable_op.kind
         ))
     }
 
@@ -168,24 +176,46 @@ impl ProgressCheck {
         if !self.any_ready && self.invoked == 0 {
             return Some("Not tested: no node became ready.".to_owned());
         }
-        let missing = self.required.iter();
-        let mut missing = missing.filter(|required| !self.by_function.contains_key(&required.f));
-        let kinds: Vec<&str> = missing
-            .clone()
-            .map(|required| required.kind.as_str())
+        let missing: Vec<&RequiredOp> = self
+            .required
+            .iter()
+            .filter(|required| !self.by_function.contains_key(&required.f))
             .collect();
-        let hint = match &missing.next()?.waits_for {
-            Some(name) => format!(
-                "The request needs a value for {{{name}}}, but no response \
-                provided one."
-            ),
+        let first_missing = missing.first()?;
+
+        let kinds: Vec<&str> = missing.iter().map(|op| op.kind.as_str()).collect();
+        let hint = match &first_missing.waits_for {
+            Some(name) => {
+                format!("The request needs a value for {{{name}}}, but no response provided one.")
+            }
             None if self.is_scripted => "Add a [[request]] for it.".to_owned(),
             None => "Increase the rate or the time limit.".to_owned(),
         };
+
         Some(format!(
             "Not tested: no {} request was ever sent. {hint}",
             kinds.join(" or ")
         ))
+    }
+
+    /// Returns the reason why a run without anomalies does not pass, if there is one.
+    fn unknown_reason(&self) -> Option<String> {
+        if self.is_interrupted {
+            return Some("The run was stopped before progress could be checked.".to_owned());
+        }
+        if let Some(message) = self.not_invoked_message() {
+            return Some(message);
+        }
+        if let Some(message) = self.unavailable_message() {
+            return Some(message);
+        }
+        if !self.is_skipped {
+            return None;
+        }
+
+        let unacknowledged = self.find_unacknowledged().into_result(Self::NAME, "");
+        let anomaly = unacknowledged.anomalies.first()?;
+        Some(format!("Not tested. {}", anomaly.summary))
     }
 
     /// Reports the nodes that did not respond in the final phase.
@@ -196,9 +226,10 @@ impl ProgressCheck {
                 anomalies.push_with(|| {
                     let text = format!("{text}{}.{}", self.healed_clause(), self.overload_hint());
                     let mut anomaly = Anomaly::new(kind, text);
-                    anomaly.ops = match tally.unanswered.len() {
-                        0 => vec![tally.last_op],
-                        _ => tally.unanswered.values().map(|(op, _)| *op).collect(),
+                    anomaly.ops = if tally.unanswered.is_empty() {
+                        vec![tally.last_op]
+                    } else {
+                        tally.unanswered.values().map(|op| op.index).collect()
                     };
                     anomaly.nodes.push(node.clone());
                     anomaly
@@ -209,10 +240,12 @@ impl ProgressCheck {
     }
 
     fn healed_clause(&self) -> &'static str {
-        match (self.liveness, self.any_fault) {
-            (Some(Liveness::Majority), _) => ", although it was part of a healthy majority",
-            (_, true) => ", even after all faults had healed",
-            (_, false) => "",
+        if self.liveness == Some(Liveness::Majority) {
+            ", although it was part of a healthy majority"
+        } else if self.any_fault {
+            ", even after all faults had healed"
+        } else {
+            ""
         }
     }
 
@@ -231,6 +264,25 @@ impl ProgressCheck {
 }
 
 impl FunctionTally {
+    /// Counts the outcome of an operation, and keeps the first failures as evidence.
+    fn on_complete(&mut self, op: &Operation) {
+        if op.is_ok() {
+            self.ok += 1;
+        }
+        let Some(error) = &op.completion.error else {
+            return;
+        };
+
+        *self.errors.entry(error.name.clone()).or_default() += 1;
+        if self.first_failure.is_none() {
+            self.first_failure = Some(Anomaly::new(AnomalyKind::NoAnswer, "").with_op(op));
+        }
+        let is_http_error = matches!(error.cause, Some(ErrorCause::HttpResponse { .. }));
+        if is_http_error && self.first_http_error.is_none() {
+            self.first_http_error = Some(error.clone());
+        }
+    }
+
     fn to_anomaly(&self, kind: &str) -> Anomaly {
         let errors: Vec<String> = self
             .errors
@@ -248,17 +300,18 @@ impl FunctionTally {
             }
             None => format!("Check that the program handles {kind} and responds to every request."),
         };
-        let text = format!(
+
+        let summary = format!(
             "No {kind} was ever acknowledged ({} sent: {}). {advice}",
             self.invoked,
             errors.join(", ")
         );
-        Anomaly {
-            summary: text,
-            ..self
-                .first_failure
-                .clone()
-                .unwrap_or_else(|| Anomaly::new(AnomalyKind::NoAnswer, ""))
+        match self.first_failure.clone() {
+            Some(evidence) => Anomaly {
+                summary,
+                ..evidence
+            },
+            None => Anomaly::new(AnomalyKind::NoAnswer, summary),
         }
     }
 }
@@ -285,16 +338,21 @@ impl FinalTally {
         } = op;
         self.completed += 1;
         self.last_op = invocation.index;
-        self.ok += u64::from(op.is_ok() || is_answered && counts_refusals);
+        if op.is_ok() || (is_answered && counts_refusals) {
+            self.ok += 1;
+        }
+
         if is_answered {
             self.unanswered.clear();
         } else {
-            let is_from_program = |it: &OpError| {
-                completion.message.is_some() || it.cause == Some(ErrorCause::InitRefused)
+            let is_from_program = |error: &OpError| {
+                completion.message.is_some() || error.cause == Some(ErrorCause::InitRefused)
             };
-            let error = completion.error.clone().filter(is_from_program);
-            self.unanswered
-                .insert(invocation.process, (invocation.index, error));
+            let unanswered = UnansweredOp {
+                index: invocation.index,
+                error: completion.error.clone().filter(is_from_program),
+            };
+            self.unanswered.insert(invocation.process, unanswered);
         }
     }
 
@@ -302,21 +360,20 @@ impl FinalTally {
     /// final phase.
     fn diagnose(&self, node: &str, f: &str) -> Option<(AnomalyKind, String)> {
         let request = format!("{f} request").trim_start().to_owned();
-        let mut errors = self
-            .unanswered
-            .values()
-            .filter_map(|(_, error)| error.as_ref());
-        if let Some(error) = errors.next() {
+        if let Some(error) = self.unanswered.values().find_map(|op| op.error.as_ref()) {
             let name = &error.name;
-            let text = match error.message() {
-                message if message.is_empty() => message,
-                message => format!(": {message:?}"),
+            let message = error.message();
+            let text = if message.is_empty() {
+                String::new()
+            } else {
+                format!(": {message:?}")
             };
             let requests = pluralize(self.completed, &format!("final {request}"));
             let description =
                 format!("{node} is stuck: after {requests}, it still returned {name}{text}");
             return Some((AnomalyKind::Stuck, description));
         }
+
         if self.ok == 0 {
             let description = format!(
                 "{node} is unresponsive: {} at the end of the run got no successful response",
@@ -324,8 +381,13 @@ impl FinalTally {
             );
             return Some((AnomalyKind::NoAnswer, description));
         }
-        let description = || format!("{node} stopped responding: its last request got no response");
-        (!self.unanswered.is_empty()).then(|| (AnomalyKind::NoAnswer, description()))
+
+        if !self.unanswered.is_empty() {
+            let description =
+                format!("{node} stopped responding: its last request got no response");
+            return Some((AnomalyKind::NoAnswer, description));
+        }
+        None
     }
 }
 
@@ -343,17 +405,16 @@ impl Monitor for ProgressCheck {
         match event {
             Event::Invoke(invocation) => {
                 self.invoked += 1;
-                self.by_function
-                    .entry(invocation.f.clone())
-                    .or_default()
-                    .invoked += 1;
+                let tally = self.by_function.entry(invocation.f.clone()).or_default();
+                tally.invoked += 1;
             }
             Event::Complete(operation) => self.on_complete(operation),
             Event::Fault(_) => self.any_fault = true,
             Event::Node(node) => self.any_ready |= matches!(node.kind, NodeEventKind::Ready),
             Event::Message(message) => {
-                let sent = message.is_internal && message.kind == MessageEventKind::Send;
-                self.inter_node_messages += u64::from(sent);
+                if message.is_internal && message.kind == MessageEventKind::Send {
+                    self.inter_node_messages += 1;
+                }
             }
         }
     }
@@ -369,24 +430,11 @@ impl Monitor for ProgressCheck {
                 .chain(self.find_unacknowledged())
                 .chain(self.find_unresponsive());
         }
-        let mut unknown_reason = match self.is_interrupted {
-            true => Some("The run was stopped before progress could be checked.".to_owned()),
-            false => self
-                .not_invoked_message()
-                .or_else(|| self.unavailable_message()),
-        };
         if self.is_skipped {
-            let unacknowledged = self
-                .find_unacknowledged()
-                .into_result(Self::NAME, "")
-                .anomalies;
-            let unacknowledged = unacknowledged
-                .first()
-                .map(|first| format!("Not tested. {}", first.summary));
-            (anomalies, unknown_reason) =
-                (AnomalyCollector::new(), unknown_reason.or(unacknowledged));
+            anomalies = AnomalyCollector::new();
         }
-        match unknown_reason {
+
+        match self.unknown_reason() {
             Some(unknown_reason) if anomalies.is_empty() => CheckResult {
                 is_untested: !self.is_interrupted,
                 ..CheckResult::unknown(Self::NAME, unknown_reason)

@@ -32,26 +32,26 @@ impl SelfReports {
         let NodeEventKind::Reported(report) = &event.kind else {
             return;
         };
+
         let node = &event.node;
-        let anomaly = |kind, label, rest: &str| {
-            let mut anomaly = Anomaly::new(kind, format!("{label}: {node} {report}.{rest}"));
+        let anomaly = |kind, summary: String| {
+            let mut anomaly = Anomaly::new(kind, summary);
             anomaly.nodes.push(node.to_string());
             anomaly
         };
+
         match &**report {
             SelfReport::Assertion { message, state, .. } => {
-                let known = self
+                let known_state = self
                     .states
                     .entry(message.clone())
                     .or_insert(AssertionState::Unsatisfied);
-                if *state == AssertionState::Violated && known != state {
-                    self.violations.push(anomaly(
-                        AnomalyKind::FailedAssertion,
-                        "Failed assertion",
-                        "",
-                    ));
+                if *state == AssertionState::Violated && *known_state != AssertionState::Violated {
+                    let summary = format!("Failed assertion: {node} {report}.");
+                    self.violations
+                        .push(anomaly(AnomalyKind::FailedAssertion, summary));
                 }
-                *known = (*known).max(*state);
+                *known_state = (*known_state).max(*state);
             }
             SelfReport::Unreadable(_) => {
                 self.unreadable
@@ -68,66 +68,64 @@ impl SelfReports {
                 } else {
                     AnomalyKind::SanitizerReport
                 };
-                let rest = format!(" The stacks are in {node}.stderr.log.");
-                self.defects.push(anomaly(kind, "Sanitizer report", &rest));
+                let summary = format!(
+                    "Sanitizer report: {node} {report}. The stacks are in {node}.stderr.log."
+                );
+                self.defects.push(anomaly(kind, summary));
             }
         }
     }
 
     pub(super) fn is_violated(&self) -> bool {
-        !(self.violations.is_empty() && self.defects.is_empty())
+        !self.violations.is_empty() || !self.defects.is_empty()
     }
 
     /// Adds the results to `checks`. A failure comes first, because it is close to the cause of the
     /// others.
     pub(super) fn finish(self, checks: &mut Vec<CheckResult>) {
-        let satisfied = self
+        let summary = self.pass_summary();
+        let satisfied: serde_json::Value = self
             .states
             .iter()
-            .map(|(name, it)| (name, *it != AssertionState::Unsatisfied));
-        let missing = Vec::from_iter(
-            satisfied
-                .clone()
-                .filter(|it| !it.1)
-                .map(|it| format!("{:?}", it.0)),
-        );
-        let mut summary = format!(
-            "No violation of {}.",
-            pluralize(self.states.len(), "assertion")
-        );
+            .map(|(message, state)| (message, *state != AssertionState::Unsatisfied))
+            .collect();
+
+        let has_violations = !self.violations.is_empty();
+        if !has_violations && let Some(reason) = self.unreadable {
+            let result = CheckResult::unknown(ASSERTIONS, reason);
+            checks.push(result.with_stat(SATISFIED_STAT, satisfied));
+        } else if !self.states.is_empty() {
+            let result = self.violations.into_result(ASSERTIONS, &summary);
+            let position = if has_violations { 0 } else { checks.len() };
+            checks.insert(position, result.with_stat(SATISFIED_STAT, satisfied));
+        }
+
+        if let Some(reason) = self.no_tests {
+            checks.push(CheckResult::unknown("tests-ran", reason));
+        }
+        if !self.defects.is_empty() {
+            let result = self.defects.into_result(SANITIZER, "");
+            checks.insert(0, result.with_category(CheckCategory::Crash));
+        }
+    }
+
+    /// Returns the summary of the `assertions` check for a run without violations.
+    fn pass_summary(&self) -> String {
+        let missing: Vec<String> = self
+            .states
+            .iter()
+            .filter(|(_, state)| **state == AssertionState::Unsatisfied)
+            .map(|(message, _)| format!("{message:?}"))
+            .collect();
+
+        let assertions = pluralize(self.states.len(), "assertion");
+        let mut summary = format!("No violation of {assertions}.");
         match missing.len() {
             0 => {}
             1..=MAX_LISTED => summary += &format!(" Never satisfied: {}.", format_list(&missing)),
             count => summary += &format!(" {count} were never satisfied."),
         }
-        let at = if self.violations.is_empty() {
-            checks.len()
-        } else {
-            0
-        };
-        let result = match self.unreadable {
-            Some(reason) if self.violations.is_empty() => {
-                Some(CheckResult::unknown(ASSERTIONS, reason))
-            }
-            _ if self.states.is_empty() => None,
-            _ => Some(self.violations.into_result(ASSERTIONS, &summary)),
-        };
-        checks.splice(
-            at..at,
-            result.map(|it| it.with_stat(SATISFIED_STAT, serde_json::Value::from_iter(satisfied))),
-        );
-        checks.extend(
-            self.no_tests
-                .map(|it| CheckResult::unknown("tests-ran", it)),
-        );
-        if !self.defects.is_empty() {
-            checks.insert(
-                0,
-                self.defects
-                    .into_result(SANITIZER, "")
-                    .with_category(CheckCategory::Crash),
-            );
-        }
+        summary
     }
 }
 
@@ -135,13 +133,15 @@ impl SelfReports {
 /// violated.
 #[must_use]
 pub fn satisfied_assertions(checks: &[CheckResult]) -> BTreeMap<String, bool> {
-    let stats = checks
-        .iter()
-        .filter_map(|it| it.stats.get(SATISFIED_STAT)?.as_object());
-    stats
-        .flatten()
-        .map(|(name, it)| (name.clone(), it == true))
-        .collect()
+    let mut assertions = BTreeMap::new();
+    for check in checks {
+        if let Some(serde_json::Value::Object(states)) = check.stats.get(SATISFIED_STAT) {
+            for (message, is_satisfied) in states {
+                assertions.insert(message.clone(), is_satisfied.as_bool() == Some(true));
+            }
+        }
+    }
+    assertions
 }
 
 /// Returns the worse of the `assertions` and `sanitizer` checks, if the run has any.
@@ -149,6 +149,6 @@ pub fn satisfied_assertions(checks: &[CheckResult]) -> BTreeMap<String, bool> {
 pub fn worst_self_report(checks: Vec<CheckResult>) -> Option<CheckResult> {
     checks
         .into_iter()
-        .filter(|it| [ASSERTIONS, SANITIZER].contains(&&*it.name))
-        .max_by_key(|it| it.verdict)
+        .filter(|check| check.name == ASSERTIONS || check.name == SANITIZER)
+        .max_by_key(|check| check.verdict)
 }

@@ -83,7 +83,8 @@ impl StatsCollector {
     /// `during_faults`.
     fn count_fault_overlaps(&mut self) {
         if self.active_faults > 0 {
-            self.during_faults += self.unaffected.drain().count() as u64;
+            self.during_faults += self.unaffected.len() as u64;
+            self.unaffected.clear();
         }
     }
 
@@ -91,7 +92,9 @@ impl StatsCollector {
         let kind = op.completion.kind;
         self.unaffected.remove(&op.invocation.process);
         self.count(&op.invocation.f, kind);
-        if let Some(latencies) = self.latency_us.as_mut().filter(|_| op.is_ok()) {
+        if op.is_ok()
+            && let Some(latencies) = &mut self.latency_us
+        {
             let latency_ns = op.completion.time_ns.saturating_sub(op.invocation.time_ns);
             latencies.saturating_record(latency_ns / 1000);
         }
@@ -127,9 +130,14 @@ impl StatsCollector {
             per_op: self.messages.servers as f64 / self.ops.invoked.max(1) as f64,
             ..self.messages
         };
+        let mut by_f = BTreeMap::new();
+        for (f, counts) in self.by_f {
+            by_f.insert(f, counts);
+        }
+
         Stats {
             ops: self.ops,
-            by_f: self.by_f.into_iter().collect(),
+            by_f,
             during_faults: self.during_faults,
             messages,
             latency_ms: self.latency_us.as_ref().map(quantiles).unwrap_or_default(),
@@ -139,11 +147,11 @@ impl StatsCollector {
 
 fn quantiles(latencies_us: &Histogram<u64>) -> LatencyMs {
     let ms = |us: u64| us as f64 / 1000.0;
-    let at = |quantile: f64| ms(latencies_us.value_at_quantile(quantile));
+    let quantile_ms = |quantile: f64| ms(latencies_us.value_at_quantile(quantile));
     LatencyMs {
-        p50: at(0.5),
-        p95: at(0.95),
-        p99: at(0.99),
+        p50: quantile_ms(0.5),
+        p95: quantile_ms(0.95),
+        p99: quantile_ms(0.99),
         max: ms(latencies_us.max()),
     }
 }

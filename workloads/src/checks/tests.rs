@@ -17,9 +17,10 @@ use crate::fault::{Fault, FaultSpec};
 use crate::options::Availability;
 
 fn events(history: TestHistory) -> Vec<Event> {
-    let steps = history.into_events().into_iter();
-    steps
-        .map(|step| match step {
+    history
+        .into_events()
+        .into_iter()
+        .map(|event| match event {
             TestEvent::Invoke(invocation) => Event::Invoke(Box::new(invocation)),
             TestEvent::Complete(operation) => Event::Complete(Box::new(operation)),
         })
@@ -60,13 +61,20 @@ fn message(step: MessageEventKind, between_nodes: bool, kind: &str) -> Event {
     })
 }
 
+/// Returns the start or the end of a partition.
+fn partition(is_start: bool) -> Event {
+    Event::Fault(FaultEvent {
+        time_ns: 0,
+        id: 0,
+        is_start,
+        spec: Box::new(FaultSpec::new(Fault::Partition, Vec::new())),
+    })
+}
+
 fn new_checks(workload: &str, options: &RunOptions) -> RunChecks<'static> {
     let scenario = crate::scenario_by_name(workload).expect("the workload is built in");
-    RunChecks::new(
-        scenario,
-        options,
-        &scenario.layout(options).expect("a layout"),
-    )
+    let layout = scenario.layout(options).expect("a layout");
+    RunChecks::new(scenario, options, &layout)
 }
 
 fn check_with(options: &RunOptions, events: &[Event]) -> RunReport {
@@ -82,16 +90,24 @@ fn check_events(events: &[Event]) -> RunReport {
 }
 
 fn find_check<'a>(report: &'a RunReport, name: &str) -> &'a CheckResult {
-    let found = report.checks.iter().find(|check| check.name == name);
-    found.unwrap_or_else(|| panic!("no check {name}"))
+    report
+        .checks
+        .iter()
+        .find(|check| check.name == name)
+        .unwrap_or_else(|| panic!("no check {name}"))
 }
 
 #[test]
 fn valid_run_passes_all_checks_in_fixed_order() {
     let report = check_events(&events(echo_history()));
-    let names: Vec<&str> = report.checks.iter().map(|c| c.name.as_str()).collect();
+    let names: Vec<&str> = report
+        .checks
+        .iter()
+        .map(|check| check.name.as_str())
+        .collect();
+
     assert_eq!(names, ["protocol", "crash", "progress", "echo", "coverage"]);
-    let categories: Vec<_> = report.checks.iter().map(|c| c.category).collect();
+    let categories: Vec<_> = report.checks.iter().map(|check| check.category).collect();
     let expected = [
         CheckCategory::Protocol,
         CheckCategory::Crash,
@@ -99,8 +115,9 @@ fn valid_run_passes_all_checks_in_fixed_order() {
         CheckCategory::Workload,
         CheckCategory::Setup,
     ];
+
     assert_eq!(categories, expected);
-    let verdict = Verdict::merge(report.checks.iter().map(|c| c.verdict));
+    let verdict = Verdict::merge(report.checks.iter().map(|check| check.verdict));
     assert_eq!(verdict, Verdict::Valid);
 }
 
@@ -110,6 +127,7 @@ fn run_without_requests_is_unknown() {
     let progress = find_check(&report, "progress");
     assert_eq!(progress.verdict, Verdict::Unknown);
     insta::assert_snapshot!(progress.summary, @"Not tested: no node became ready.");
+
     let ready = Event::Node(NodeEvent {
         time_ns: 0,
         node: "n0".into(),
@@ -128,6 +146,7 @@ fn run_without_acknowledgements_fails() {
     let mut history = TestHistory::new();
     history.info("n0", "echo", "a");
     history.fail("n0", "echo", "b");
+
     let report = check_events(&events(history));
     let progress = find_check(&report, "progress");
     assert_eq!(progress.anomalies[0].kind, AnomalyKind::NoAnswer);
@@ -147,9 +166,14 @@ fn uninvoked_function_is_not_reported_with_unacknowledged_one() {
     for event in events(history) {
         checks.on_event(&event);
     }
+
     let report = checks.finish();
     let progress = find_check(&report, "progress");
-    let kinds: Vec<_> = progress.anomalies.iter().map(|a| a.kind).collect();
+    let kinds: Vec<_> = progress
+        .anomalies
+        .iter()
+        .map(|anomaly| anomaly.kind)
+        .collect();
     assert_eq!(kinds, [AnomalyKind::NoAnswer]);
 }
 
@@ -158,10 +182,12 @@ fn high_message_volume_adds_overload_hint() {
     let mut history = echo_history();
     history.start_final_phase();
     history.fail("n1", "echo", "c");
+
     let mut run = events(history);
     let quiet = check_events(&run);
     assert!(!find_check(&quiet, "progress").summary.contains("messages"));
     run.extend((0..1_000).map(|_| message(MessageEventKind::Send, true, "gossip")));
+
     let busy = check_events(&run);
     assert!(
         find_check(&busy, "progress")
@@ -175,6 +201,7 @@ fn note_is_reported_without_failing() {
     let mut run = events(echo_history());
     run.push(problem("n0", Problem::DuplicateReply, 0));
     run.push(problem("n0", Problem::DuplicateReply, 1));
+
     let report = check_events(&run);
     let protocol = find_check(&report, "protocol");
     assert_eq!(protocol.verdict, Verdict::Valid);
@@ -190,6 +217,7 @@ fn reports_node_unresponsive_in_final_phase() {
     history.start_final_phase();
     history.ok("n0", "echo", "b", "b");
     history.fail("n1", "echo", "c");
+
     let report = check_events(&events(history));
     let progress = find_check(&report, "progress");
     assert_eq!(progress.anomalies.len(), 1);
@@ -217,19 +245,25 @@ fn untested_run_is_unknown_when_progress_is_skipped() {
         &options,
         &events_with_failure(TestHistory::new(), "timeout"),
     );
+
     assert_eq!(find_check(&report, "progress").verdict, Verdict::Unknown);
     let report = check_with(&options, &events_with_failure(echo_history(), "timeout"));
-    let names: Vec<&str> = report.checks.iter().map(|c| c.name.as_str()).collect();
+    let names: Vec<&str> = report
+        .checks
+        .iter()
+        .map(|check| check.name.as_str())
+        .collect();
     assert_eq!(names, ["protocol", "crash", "echo", "coverage"]);
 }
 
 #[test]
 fn problems_are_grouped_by_kind_and_node() {
     let mut run = events(echo_history());
-    run.extend((0..42).map(|n| problem("n1", Problem::PartialLine, n)));
+    run.extend((0..42).map(|id| problem("n1", Problem::PartialLine, id)));
     run.push(problem("n2", Problem::PartialLine, 50));
     run.push(problem("n2", Problem::Exited, 51));
     run.push(problem("n2", Problem::LateReply, 52));
+
     let report = check_events(&run);
     let protocol = find_check(&report, "protocol");
     assert_eq!(protocol.anomalies.len(), 2);
@@ -240,6 +274,7 @@ fn problems_are_grouped_by_kind_and_node() {
     );
     assert_eq!(protocol.anomalies[0].messages, [0, 1, 2, 3, 4]);
     assert_eq!(protocol.stats["late-reply"], 1);
+
     let crash = find_check(&report, "crash");
     assert_eq!(crash.anomalies[0].kind, AnomalyKind::Exited);
     assert_eq!(find_check(&report, "echo").verdict, Verdict::Valid);
@@ -253,18 +288,12 @@ fn unavailability_under_faults_is_unknown() {
         ("not-supported", true, Verdict::Invalid),
     ] {
         let mut run = events_with_failure(TestHistory::new(), error);
-        let fault = Event::Fault(FaultEvent {
-            time_ns: 0,
-            id: 0,
-            is_start: true,
-            spec: Box::new(FaultSpec::new(Fault::Partition, Vec::new())),
-        });
-        run.extend(has_fault.then_some(fault));
-        assert_eq!(
-            find_check(&check_events(&run), "progress").verdict,
-            expected,
-            "{error}"
-        );
+        if has_fault {
+            run.push(partition(true));
+        }
+
+        let report = check_events(&run);
+        assert_eq!(find_check(&report, "progress").verdict, expected, "{error}");
     }
 }
 
@@ -292,13 +321,14 @@ fn availability_is_checked_when_requested() {
         availability: Some(Availability(share)),
         ..RunOptions::default()
     };
+
     let half = check_with(&demand(0.5), &run);
     assert_eq!(find_check(&half, "availability").verdict, Verdict::Valid);
     let total = check_with(&demand(1.0), &run);
-    let total = find_check(&total, "availability");
-    assert_eq!(total.verdict, Verdict::Invalid);
-    assert_eq!(total.stats["ok_share"], 0.5);
-    assert_eq!(total.anomalies[0].ops, [2]);
+    let availability = find_check(&total, "availability");
+    assert_eq!(availability.verdict, Verdict::Invalid);
+    assert_eq!(availability.stats["ok_share"], 0.5);
+    assert_eq!(availability.anomalies[0].ops, [2]);
 }
 
 #[test]
@@ -321,6 +351,7 @@ fn limits_are_checked_when_set() {
     run.extend((0..3).map(|_| message(MessageEventKind::Send, true, "gossip")));
     run.push(message(MessageEventKind::Send, false, "echo"));
     run.push(message(MessageEventKind::Drop, true, "gossip"));
+
     let options = RunOptions {
         max_msgs_per_op: Some(2.5),
         max_latency_max: Some(5.0),
@@ -333,11 +364,11 @@ fn limits_are_checked_when_set() {
         limits.summary,
         "Inter-node messages per operation: 3.0 (limit: 2.5)."
     );
+
     let messages = &report.stats.messages;
-    assert_eq!(
-        (messages.all, messages.servers, messages.clients),
-        (4, 3, 1)
-    );
+    assert_eq!(messages.all, 4);
+    assert_eq!(messages.servers, 3);
+    assert_eq!(messages.clients, 1);
     assert_eq!(messages.dropped, 1);
     assert!((0.999..1.01).contains(&report.stats.latency_ms.max));
 }
@@ -350,6 +381,7 @@ fn unmeasured_limit_is_unknown() {
         max_latency_median: Some(5.0),
         ..RunOptions::default()
     };
+
     let report = check_with(&options, &events(history));
     assert_eq!(find_check(&report, "limits").verdict, Verdict::Unknown);
 }
@@ -381,6 +413,7 @@ fn panicking_check_is_unknown() {
     for event in events(echo_history()) {
         guarded.on_event(&event);
     }
+
     let result = guarded.finish().expect_err("it panicked");
     assert_eq!(result.verdict, Verdict::Unknown);
     assert!(
@@ -400,34 +433,30 @@ fn panic_in_a_query_is_reported() {
 
 #[test]
 fn counts_operations_that_overlap_faults() {
-    let fault = |begins| {
-        Event::Fault(FaultEvent {
-            time_ns: 0,
-            id: 0,
-            is_start: begins,
-            spec: Box::new(FaultSpec::new(Fault::Partition, Vec::new())),
-        })
-    };
-    let mut history = TestHistory::new();
-    history.ok("n0", "echo", "a", "a");
-    let [invoke, complete] = &events(history)[..] else {
+    let [invoke, complete] = &events(echo_history())[..] else {
         panic!("two events");
     };
+
     // Four operations: before the fault, across its start, across its end, and after it.
-    let all = [
+    let run = [
         invoke,
         complete,
         invoke,
-        &fault(true),
+        &partition(true),
         complete,
         invoke,
-        &fault(false),
+        &partition(false),
         complete,
         invoke,
         complete,
     ];
+
     let mut collector = stats::StatsCollector::default();
-    all.into_iter().for_each(|event| collector.on_event(event));
+    for event in run {
+        collector.on_event(event);
+    }
+
     let stats = collector.finish();
-    assert_eq!((stats.ops.invoked, stats.during_faults), (4, 2));
+    assert_eq!(stats.ops.invoked, 4);
+    assert_eq!(stats.during_faults, 2);
 }

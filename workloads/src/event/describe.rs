@@ -91,7 +91,8 @@ impl ProblemEvent {
                 reply_kind,
                 ..
             } => {
-                let (request, limit) = (reply_kind.trim_end_matches("_ok"), seconds(*timeout_ms));
+                let request = reply_kind.trim_end_matches("_ok");
+                let limit = seconds(*timeout_ms);
                 format!("{node} did not respond to {request} within {limit}.")
             }
             Symptom::NoDirectory(dir) => format!(
@@ -152,10 +153,12 @@ impl ProblemEvent {
     /// Describes the problem, followed by advice on how to fix it if there is any.
     #[must_use]
     pub fn describe_with_hint(&self, node: &str, time_ns: u64) -> String {
-        let (description, hint) = (self.describe(node, time_ns), self.hint(node));
-        match hint.is_empty() {
-            true => description,
-            false => format!("{description} {hint}"),
+        let description = self.describe(node, time_ns);
+        let hint = self.hint(node);
+        if hint.is_empty() {
+            description
+        } else {
+            format!("{description} {hint}")
         }
     }
 
@@ -238,9 +241,10 @@ impl ProblemEvent {
     }
 
     fn describe_endless_loop(&self, node: &str, cpu_ms: u64) -> String {
-        let since = self
-            .message
-            .map_or("startup".to_owned(), |id| format!("message {id}"));
+        let since = match self.message {
+            Some(id) => format!("message {id}"),
+            None => "startup".to_owned(),
+        };
         format!(
             "Endless loop: {node} has been computing for {} (since {since}) without responding to \
              a pending request.",
@@ -271,19 +275,20 @@ fn describe_exit(node: &str, exit: &ExitSummary, last_message: Option<&Excerpt>)
 }
 
 fn describe_ports(port: Option<u16>, port_count: usize) -> String {
-    match (port, port_count) {
-        (Some(port), _) => format!("port {port}"),
-        (None, 2..) => "all ports given by the PORTS environment variable".to_owned(),
-        (None, _) => "the port given by the PORT environment variable".to_owned(),
+    match port {
+        Some(port) => format!("port {port}"),
+        None if port_count > 1 => "all ports given by the PORTS environment variable".to_owned(),
+        None => "the port given by the PORT environment variable".to_owned(),
     }
 }
 
 fn describe_other_ports(node: &str, ports: &[u16]) -> String {
-    let ports = Vec::from_iter(ports.iter().map(ToString::to_string));
-    match ports.is_empty() {
-        true => format!("See nodes/{node}.stderr.log."),
-        false => format!("It listens on {} instead.", format_list(&ports)),
+    if ports.is_empty() {
+        return format!("See nodes/{node}.stderr.log.");
     }
+
+    let numbers: Vec<String> = ports.iter().map(ToString::to_string).collect();
+    format!("It listens on {} instead.", format_list(&numbers))
 }
 
 fn describe_adapter_timeout(
@@ -317,10 +322,17 @@ fn describe_adapter_exit(
     output: Option<&OutputTail>,
 ) -> String {
     let mut text = format!("The adapter of {client} exited ({})", exit.status);
-    text.extend(request.map(|request| format!(" after the request {request}")));
+    if let Some(request) = request {
+        text += &format!(" after the request {request}");
+    }
     text.push('.');
-    text.extend(exit.describe_error().map(|error| format!(" {error}.")));
-    text.extend(output.map(|output| format!(" {output}")));
+
+    if let Some(error) = exit.describe_error() {
+        text += &format!(" {error}.");
+    }
+    if let Some(output) = output {
+        text += &format!(" {output}");
+    }
     text
 }
 

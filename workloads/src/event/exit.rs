@@ -49,8 +49,11 @@ impl ExitSummary {
     pub fn describe_status(&self) -> String {
         let status = self.status;
         let is_explained = self.error.is_some() || matches!(status, ExitStatus::LimitExceeded(_));
+        if is_explained || !status.is_failure() {
+            return status.to_string();
+        }
+
         match &self.last_line {
-            _ if is_explained || !status.is_failure() => status.to_string(),
             Some(line) => format!("{status} (last line of stderr: `{line}`)"),
             None => format!("{status} (stderr was empty)"),
         }
@@ -60,8 +63,12 @@ impl ExitSummary {
     #[must_use]
     pub fn describe_error(&self) -> Option<String> {
         let mut text = self.error.clone()?;
-        text.extend(self.location.as_ref().map(|it| format!(" in {it}")));
-        text.extend(self.restriction.map(|it| format!(" ({it})")));
+        if let Some(location) = &self.location {
+            text += &format!(" in {location}");
+        }
+        if let Some(restriction) = self.restriction {
+            text += &format!(" ({restriction})");
+        }
         Some(text)
     }
 }
@@ -198,27 +205,35 @@ impl fmt::Display for ExitStatus {
 /// Returns the name of a signal that commonly terminates programs.
 fn signal_name(number: i32) -> Option<&'static str> {
     let is_linux = cfg!(target_os = "linux");
-    Some(match (number, is_linux) {
-        (1, _) => "SIGHUP",
-        (2, _) => "SIGINT",
-        (3, _) => "SIGQUIT",
-        (4, _) => "SIGILL",
-        (5, _) => "SIGTRAP",
-        (6, _) => "SIGABRT",
-        (7, true) | (10, false) => "SIGBUS",
-        (8, _) => "SIGFPE",
-        (9, _) => "SIGKILL",
-        (10, true) | (30, false) => "SIGUSR1",
-        (11, _) => "SIGSEGV",
-        (12, true) | (31, false) => "SIGUSR2",
-        (13, _) => "SIGPIPE",
-        (14, _) => "SIGALRM",
-        (15, _) => "SIGTERM",
-        (24, _) => "SIGXCPU",
-        (25, _) => "SIGXFSZ",
-        (31, true) | (12, false) => "SIGSYS",
+    let name = match number {
+        1 => "SIGHUP",
+        2 => "SIGINT",
+        3 => "SIGQUIT",
+        4 => "SIGILL",
+        5 => "SIGTRAP",
+        6 => "SIGABRT",
+        8 => "SIGFPE",
+        9 => "SIGKILL",
+        11 => "SIGSEGV",
+        13 => "SIGPIPE",
+        14 => "SIGALRM",
+        15 => "SIGTERM",
+        24 => "SIGXCPU",
+        25 => "SIGXFSZ",
+
+        7 if is_linux => "SIGBUS",
+        10 if is_linux => "SIGUSR1",
+        12 if is_linux => "SIGUSR2",
+        31 if is_linux => "SIGSYS",
+
+        10 if !is_linux => "SIGBUS",
+        12 if !is_linux => "SIGSYS",
+        30 if !is_linux => "SIGUSR1",
+        31 if !is_linux => "SIGUSR2",
+
         _ => return None,
-    })
+    };
+    Some(name)
 }
 
 #[cfg(test)]

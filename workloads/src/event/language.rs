@@ -34,7 +34,8 @@ impl Language {
                  can discard pending output"
             }
             Self::Go => {
-                "after writing to a bufio.Writer, call its Flush() (os.Stdout alone is not buffered)"
+                "after writing to a bufio.Writer, call its Flush() (os.Stdout alone is not \
+                 buffered)"
             }
             Self::Ruby => "set $stdout.sync = true at the start of the program",
             Self::C => {

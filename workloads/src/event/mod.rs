@@ -78,11 +78,19 @@ impl fmt::Display for Event {
         match self {
             Self::Invoke(op) => {
                 write!(f, "op {} starts: {}", op.index + 1, op.f)?;
-                let mut words = op.key.iter().chain([&op.value]).filter(|it| !it.is_null());
-                words.try_for_each(|it| write!(f, " {it}"))
+                if let Some(key) = &op.key
+                    && !key.is_null()
+                {
+                    write!(f, " {key}")?;
+                }
+                if !op.value.is_null() {
+                    write!(f, " {}", op.value)?;
+                }
+                Ok(())
             }
             Self::Complete(op) => {
-                let (number, end) = (op.invocation.index + 1, &op.completion);
+                let number = op.invocation.index + 1;
+                let end = &op.completion;
                 match &end.error {
                     Some(error) => write!(f, "op {number} ends: {} ({})", end.kind, error.name),
                     None => write!(f, "op {number} ends: {} {}", end.kind, end.value),
@@ -162,11 +170,11 @@ impl MessageEvent {
     #[must_use]
     pub fn type_path(&self) -> String {
         let body: Value = serde_json::from_str(self.body.get()).unwrap_or_default();
-        if let (Some(method), Some(path)) = (body["method"].as_str(), body["path"].as_str()) {
-            return format!(
-                "request/{method}/{}",
-                path.split(['/', '?']).nth(1).unwrap_or_default()
-            );
+        if let Some(method) = body["method"].as_str()
+            && let Some(path) = body["path"].as_str()
+        {
+            let first_segment = path.split(['/', '?']).nth(1).unwrap_or_default();
+            return format!("request/{method}/{first_segment}");
         }
         type_names(&body).join("/")
     }
@@ -183,8 +191,12 @@ impl MessageEvent {
             }
             MessageNote::Dropped(reason) => reason.to_string(),
             MessageNote::Closed { reason, bytes } => {
-                let reason = reason.map_or_else(String::new, |it| format!("{it}: "));
-                format!("{reason}{} bytes sent, {} received", bytes[0], bytes[1])
+                let [sent, received] = bytes;
+                let traffic = format!("{sent} bytes sent, {received} received");
+                match reason {
+                    Some(reason) => format!("{reason}: {traffic}"),
+                    None => traffic,
+                }
             }
         })
     }
@@ -195,28 +207,29 @@ fn type_names(value: &Value) -> Vec<String> {
     let Some(fields) = value.as_object() else {
         return Vec::new();
     };
-    let name = |(key, value): (&String, &Value)| {
+
+    let mut names = Vec::new();
+    for (key, field) in fields.iter().rev() {
         let is_tag = ["type", "kind", "msg_type"]
             .iter()
-            .any(|it| key.eq_ignore_ascii_case(it));
-        match is_tag && (value.is_string() || value.is_number()) {
-            true => Some(
-                value
-                    .as_str()
-                    .map_or_else(|| value.to_string(), str::to_owned),
-            ),
-            false => {
-                (fields.len() == 1 && key.starts_with(char::is_uppercase)).then(|| key.clone())
-            }
+            .any(|tag| key.eq_ignore_ascii_case(tag));
+        let is_variant = fields.len() == 1 && key.starts_with(char::is_uppercase);
+        match field {
+            Value::String(name) if is_tag => names.push(name.clone()),
+            Value::Number(_) if is_tag => names.push(field.to_string()),
+            _ if is_variant => names.push(key.clone()),
+            _ => {}
         }
-    };
-    let inner = fields.values().map(type_names).find(|it| !it.is_empty());
-    fields
-        .iter()
-        .rev()
-        .filter_map(name)
-        .chain(inner.into_iter().flatten())
-        .collect()
+    }
+
+    for field in fields.values() {
+        let inner_names = type_names(field);
+        if !inner_names.is_empty() {
+            names.extend(inner_names);
+            break;
+        }
+    }
+    names
 }
 
 impl fmt::Display for MessageEvent {
@@ -229,8 +242,10 @@ impl fmt::Display for MessageEvent {
             MessageEventKind::Deliver => write!(f, "message {id} from {src} reaches {dest}"),
             MessageEventKind::Drop => {
                 write!(f, "message {id} from {src} to {dest} is dropped")?;
-                let reason = self.describe_note();
-                reason.map_or(Ok(()), |reason| write!(f, ": {reason}"))
+                if let Some(reason) = self.describe_note() {
+                    write!(f, ": {reason}")?;
+                }
+                Ok(())
             }
         }
     }

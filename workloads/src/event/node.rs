@@ -83,9 +83,10 @@ impl NodeEvent {
             NodeEventKind::Ready => "ready".to_owned(),
             NodeEventKind::Killed => "killed by the nemesis".to_owned(),
             NodeEventKind::LostChanges { changes, total } => {
-                let more = total.saturating_sub(changes.len());
-                let more = (more > 0).then(|| format!("{more} more"));
-                let items = Vec::from_iter(changes.iter().map(ToString::to_string).chain(more));
+                let mut items: Vec<String> = changes.iter().map(ToString::to_string).collect();
+                if *total > changes.len() {
+                    items.push(format!("{} more", total - changes.len()));
+                }
                 format!("lost {}", format_list(&items))
             }
             NodeEventKind::DiskFault(hit) => hit.to_string(),

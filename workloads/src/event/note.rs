@@ -31,14 +31,11 @@ impl MessageNote {
     /// Returns whether the note explains why a message was dropped.
     #[must_use]
     pub fn is_drop(&self) -> bool {
-        matches!(
-            self,
-            Self::Dropped(_)
-                | Self::Closed {
-                    reason: Some(_),
-                    ..
-                }
-        )
+        match self {
+            Self::Dropped(_) => true,
+            Self::Closed { reason, .. } => reason.is_some(),
+            Self::WrittenBy(_) | Self::Between(_) | Self::Stale(_) => false,
+        }
     }
 }
 

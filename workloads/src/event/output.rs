@@ -69,18 +69,21 @@ impl OutputTail {
     /// Keeps the last lines of `output`, and the first known error that occurs in it.
     #[must_use]
     pub fn new(output: &[String]) -> Self {
-        let mut patterns = KNOWN_ERRORS.iter().map(|(pattern, _)| *pattern);
-        let occurs = |pattern: &&str| output.iter().any(|line| line.contains(pattern));
+        let known_error = KNOWN_ERRORS
+            .iter()
+            .map(|(pattern, _)| *pattern)
+            .find(|pattern| output.iter().any(|line| line.contains(pattern)));
+        let tail_start = output.len().saturating_sub(MAX_LINES);
         Self {
-            lines: output[output.len().saturating_sub(MAX_LINES)..].to_vec(),
-            known_error: patterns.find(occurs).map(str::to_owned),
+            lines: output[tail_start..].to_vec(),
+            known_error: known_error.map(str::to_owned),
         }
     }
 
     fn hint(&self) -> Option<&'static str> {
         let error = self.known_error.as_deref()?;
-        let known = KNOWN_ERRORS.iter().find(|(pattern, _)| *pattern == error);
-        known.map(|(_, hint)| *hint)
+        let (_, hint) = KNOWN_ERRORS.iter().find(|(pattern, _)| *pattern == error)?;
+        Some(hint)
     }
 }
 
@@ -90,8 +93,10 @@ impl fmt::Display for OutputTail {
             [] => f.write_str("It produced no output.")?,
             lines => write!(f, "Last output: {}.", lines.join(" | "))?,
         }
-        self.hint()
-            .map_or(Ok(()), |hint| write!(f, " Hint: {hint}."))
+        if let Some(hint) = self.hint() {
+            write!(f, " Hint: {hint}.")?;
+        }
+        Ok(())
     }
 }
 

@@ -57,8 +57,13 @@ impl fmt::Display for SelfReport {
                     AssertionState::Violated => "violated",
                 };
                 write!(f, "{verb} {message:?}")?;
-                location.iter().try_for_each(|it| write!(f, " in {it}"))?;
-                details.iter().try_for_each(|it| write!(f, ", with {it}"))
+                if let Some(location) = location {
+                    write!(f, " in {location}")?;
+                }
+                if let Some(details) = details {
+                    write!(f, ", with {details}")?;
+                }
+                Ok(())
             }
             Self::NoTests(line) => write!(f, "ran no tests (`{line}`)"),
             Self::Unreadable(reason) => write!(f, "wrote assertions that cannot be read: {reason}"),

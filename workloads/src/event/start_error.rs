@@ -35,7 +35,10 @@ pub enum StartError {
         file: PathBuf,
     },
     /// The interpreter of the script is not installed.
-    #[error("the #! line of {} names the interpreter {interpreter}, which is not installed", file.display())]
+    #[error(
+        "the #! line of {} names the interpreter {interpreter}, which is not installed",
+        file.display()
+    )]
     MissingInterpreter {
         /// The script.
         file: PathBuf,
@@ -43,7 +46,10 @@ pub enum StartError {
         interpreter: String,
     },
     /// The shebang line ends with CRLF, so the CR is treated as part of the interpreter name.
-    #[error("{} has Windows line endings (CRLF), so its interpreter cannot be found", file.display())]
+    #[error(
+        "{} has Windows line endings (CRLF), so its interpreter cannot be found",
+        file.display()
+    )]
     CrlfLineEndings {
         /// The script.
         file: PathBuf,
@@ -92,16 +98,12 @@ impl StartError {
     #[must_use]
     pub fn hint(&self) -> Option<String> {
         match self {
-            Self::NotFound {
-                suggestions: nearest,
-                ..
-            } if nearest.is_empty() => {
+            Self::NotFound { suggestions, .. } if suggestions.is_empty() => {
                 Some("check the path, which is relative to the current directory".to_owned())
             }
-            Self::NotFound {
-                suggestions: nearest,
-                ..
-            } => Some(format!("did you mean {}?", nearest.join(" or "))),
+            Self::NotFound { suggestions, .. } => {
+                Some(format!("did you mean {}?", suggestions.join(" or ")))
+            }
             Self::NotInPath { name } => Some(format!(
                 "install {name}, or give the path of a file, such as ./{name}"
             )),

@@ -53,7 +53,8 @@ impl Storm {
             0 => "before the first operation".to_owned(),
             ops => format!("{} so far", pluralize(ops, "operation")),
         };
-        let (at_s, second) = (time_ns as f64 / 1e9, time_ns / 1_000_000_000);
+        let at_s = time_ns as f64 / 1e9;
+        let second = time_ns / 1_000_000_000;
         let measurement = match self.criterion {
             StormCriterion::LineRate { limit, node_lines } => format!(
                 "the nodes wrote more than {limit} lines between {second} s and {} s ({ops}), and \
@@ -69,28 +70,37 @@ impl Storm {
                  in flight between nodes had stayed at or above {count}"
             ),
         };
+
         let mut sentences = vec![format!("Message storm: {measurement}.")];
-        sentences.extend(self.sample.as_ref().map(StormSample::describe));
-        sentences.extend(self.stops_run.then(|| "The run was stopped.".to_owned()));
+        if let Some(sample) = &self.sample {
+            sentences.push(sample.describe());
+        }
+        if self.stops_run {
+            sentences.push("The run was stopped.".to_owned());
+        }
         sentences.join(" ")
     }
 
     /// Returns a specific hint for this storm, or `None` if the general hint applies.
     pub(super) fn hint(&self) -> Option<&'static str> {
-        Some(match &self.sample.as_ref()?.kind {
-            None => "Look for a print statement in an infinite loop.",
-            Some((_, _, dest)) if dest.starts_with('c') => {
-                "Respond to each request once. Look for an infinite loop that sends responses."
-            }
-            Some((_, src, dest)) if src == dest => {
-                "The node keeps sending messages to itself. Use a timer with a delay instead."
-            }
-            Some(_) if self.has_zero_latency => {
+        let sample = self.sample.as_ref()?;
+        let Some((_, src, dest)) = &sample.kind else {
+            return Some("Look for a print statement in an infinite loop.");
+        };
+
+        let is_to_client = dest.starts_with('c');
+        if is_to_client {
+            Some("Respond to each request once. Look for an infinite loop that sends responses.")
+        } else if src == dest {
+            Some("The node keeps sending messages to itself. Use a timer with a delay instead.")
+        } else if self.has_zero_latency {
+            Some(
                 "With `--latency 0`, replying to every reply is enough to cause a storm. Remove \
-                 the flag or forward only new data."
-            }
-            Some(_) => return None,
-        })
+                 the flag or forward only new data.",
+            )
+        } else {
+            None
+        }
     }
 }
 
@@ -102,7 +112,13 @@ impl StormSample {
             }
             None => "were not valid messages".to_owned(),
         };
-        let (total, percent, example) = (self.total, self.percent, &self.example);
+
+        let Self {
+            total,
+            percent,
+            example,
+            ..
+        } = self;
         format!("Of the last {total}, {percent}% {kind}, such as {example}.")
     }
 }

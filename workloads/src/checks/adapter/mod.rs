@@ -28,13 +28,17 @@ use outcomes::Outcomes;
 const SETUP: &str = "setup";
 /// Maximum number of leaders that the summary lists.
 const MAX_LISTED_LEADERS: usize = 8;
+/// The codes of `key-does-not-exist`, `key-already-exists` and `precondition-failed`.
+const REFUSAL_CODES: [i64; 3] = [20, 21, 22];
 
 /// Returns whether an operation that went through an adapter shows that the server works: it
 /// succeeded, or was refused because of the data. Any other error may be the driver's own.
 #[must_use]
 pub fn has_server_response(op: &Operation) -> bool {
-    let error = op.completion.error.as_ref();
-    error.is_none_or(|it| matches!(it.code, Some(20..=22)) || it.name == "refused")
+    let Some(error) = &op.completion.error else {
+        return true;
+    };
+    error.code.is_some_and(|code| REFUSAL_CODES.contains(&code)) || error.name == "refused"
 }
 
 /// Observes the adapters and the faults of a run. Takes `O(log n)` time per event.
@@ -59,15 +63,18 @@ pub(super) struct AdapterMonitor {
 impl AdapterMonitor {
     /// Returns the monitor for a run of `scenario`, if that has an adapter.
     pub(super) fn new(scenario: &Scenario, layout: &Layout) -> Option<Self> {
-        scenario.adapter.as_ref().map(|_| Self {
+        scenario.adapter.as_ref()?;
+
+        let mut last_data_ns = BTreeMap::new();
+        for client in &layout.clients {
+            last_data_ns.insert(client.name.clone(), None);
+        }
+
+        Some(Self {
             has_prepare_steps: !scenario.prepare.is_empty(),
             silent_nodes: layout.ids[..layout.node_count].iter().cloned().collect(),
             node_count: layout.node_count,
-            last_data_ns: layout
-                .clients
-                .iter()
-                .map(|it| (it.name.clone(), None))
-                .collect(),
+            last_data_ns,
             responder_data_ns: None,
             failure: None,
             has_formed: false,
@@ -84,11 +91,13 @@ impl AdapterMonitor {
         match event {
             Event::Complete(op) => {
                 let is_healthy = self.faults.on_complete(op);
-                let has_heard = self.responder_data_ns > Some(op.invocation.time_ns);
-                self.outcomes.record(op, is_healthy, has_heard);
+                let has_server_data = self.responder_data_ns > Some(op.invocation.time_ns);
+                self.outcomes.record(op, is_healthy, has_server_data);
             }
             Event::Fault(fault) => self.faults.on_fault(fault),
-            Event::Message(it) if it.kind == MessageEventKind::Deliver => self.on_delivery(it),
+            Event::Message(message) if message.kind == MessageEventKind::Deliver => {
+                self.on_delivery(message);
+            }
             Event::Node(node) => return self.on_node_event(node),
             Event::Invoke(_) | Event::Message(_) => {}
         }
@@ -99,11 +108,15 @@ impl AdapterMonitor {
         // Every message that records bytes on a connection names that connection.
         let fields = RawFields::from_body(&message.body);
         let is_data = fields.get("connection").is_some() || fields.message_type() == "datagram";
-        match self.last_data_ns.get_mut(&*message.dest) {
-            Some(last_ns) if is_data => *last_ns = Some(message.time_ns),
-            Some(last_ns) => self.responder_data_ns = *last_ns,
-            None if is_data => drop(self.silent_nodes.remove(&*message.dest)),
-            None => {}
+
+        if let Some(last_ns) = self.last_data_ns.get_mut(&*message.dest) {
+            if is_data {
+                *last_ns = Some(message.time_ns);
+            } else {
+                self.responder_data_ns = *last_ns;
+            }
+        } else if is_data {
+            self.silent_nodes.remove(&*message.dest);
         }
     }
 
@@ -112,13 +125,12 @@ impl AdapterMonitor {
             NodeEventKind::Ready => self.has_formed = true,
             NodeEventKind::Leader => self.leaders.push(event.node.to_string()),
             NodeEventKind::Replaced => self.replacements += 1,
-            NodeEventKind::Problem(it) => {
-                let category = it.problem.category();
+            NodeEventKind::Problem(occurrence) => {
+                let category = occurrence.problem.category();
                 let is_adapter = self.last_data_ns.contains_key(&*event.node);
-                if category == ProblemCategory::Start
-                    || is_adapter && category != ProblemCategory::Note
-                {
-                    let text = it.describe_with_hint(&event.node, event.time_ns);
+                let is_adapter_failure = is_adapter && category != ProblemCategory::Note;
+                if category == ProblemCategory::Start || is_adapter_failure {
+                    let text = occurrence.describe_with_hint(&event.node, event.time_ns);
                     self.failure.get_or_insert(text);
                     return false;
                 }
@@ -130,58 +142,74 @@ impl AdapterMonitor {
 
     /// Returns the reason why the run says nothing about the server, if there is one.
     fn find_failure(&self, results: &[CheckResult]) -> Option<String> {
-        let has_failed = results.iter().any(|it| it.verdict == Verdict::Invalid);
         if self.failure.is_some() {
             return self.failure.clone();
-        } else if !self.has_formed {
-            let step = match self.has_prepare_steps {
-                true => ", possibly in [[prepare]]",
-                false => "",
+        }
+        if !self.has_formed {
+            let step = if self.has_prepare_steps {
+                ", possibly in [[prepare]]"
+            } else {
+                ""
             };
             return Some(format!(
                 "The run was stopped before the cluster formed{step}."
             ));
         }
-        let silent = Vec::from_iter(self.silent_nodes.iter().cloned());
-        let isolated = || {
-            format!(
-                "{} never received any data from an adapter or another node. Check the addresses \
-                 in the scenario, and use at least one client per node.",
-                format_list(&silent)
-            )
-        };
-        let mistake = self.outcomes.find_mistake(has_failed);
-        let reason = mistake.or_else(|| (!silent.is_empty() && !has_failed).then(isolated))?;
-        Some(format!("Not tested: {reason}"))
+
+        let has_failed = results
+            .iter()
+            .any(|result| result.verdict == Verdict::Invalid);
+        if let Some(mistake) = self.outcomes.find_mistake(has_failed) {
+            return Some(format!("Not tested: {mistake}"));
+        }
+        if has_failed || self.silent_nodes.is_empty() {
+            return None;
+        }
+
+        let silent_nodes: Vec<String> = self.silent_nodes.iter().cloned().collect();
+        Some(format!(
+            "Not tested: {} never received any data from an adapter or another node. Check the \
+             addresses in the scenario, and use at least one client per node.",
+            format_list(&silent_nodes)
+        ))
     }
 
     /// Adds the leaders and the errors of the adapters to the result of the `coverage` check.
     fn extend_coverage(&self, mut result: CheckResult) -> CheckResult {
         let mut sentences = vec![result.summary];
-        let changes = self.leaders.len().checked_sub(1);
-        sentences.extend(match changes {
-            None => (self.node_count > 1).then(|| "The adapter named no leader.".to_owned()),
-            Some(0) => Some(format!("The leader was always {}.", self.leaders[0])),
-            Some(count @ ..MAX_LISTED_LEADERS) => Some(format!(
-                "{} ({}).",
-                pluralize(count, "leader change"),
-                self.leaders.join(", ")
-            )),
-            Some(count) => Some(format!("{}.", pluralize(count, "leader change"))),
-        });
+        if let Some(leaders) = self.describe_leaders() {
+            sentences.push(leaders);
+        }
         if self.replacements > 0 {
-            sentences.push(format!(
-                "{}.",
-                pluralize(self.replacements, "adapter restart")
-            ));
+            let restarts = pluralize(self.replacements, "adapter restart");
+            sentences.push(format!("{restarts}."));
         }
         result.summary = sentences.join(" ") + &self.outcomes.describe_errors();
-        let result = result
+
+        result = result
             .with_stat("ok_during_faults", self.faults.ok_during_faults)
             .with_stat("adapter_restarts", self.replacements);
-        changes.into_iter().fold(result, |result, count| {
-            result.with_stat("leader_changes", count)
-        })
+        if !self.leaders.is_empty() {
+            result = result.with_stat("leader_changes", self.leaders.len() - 1);
+        }
+        result
+    }
+
+    /// Returns a sentence about the leaders, or `None` for a single node that was never named one.
+    fn describe_leaders(&self) -> Option<String> {
+        match &self.leaders[..] {
+            [] if self.node_count > 1 => Some("The adapter named no leader.".to_owned()),
+            [] => None,
+            [leader] => Some(format!("The leader was always {leader}.")),
+            leaders => {
+                let changes = pluralize(leaders.len() - 1, "leader change");
+                if leaders.len() <= MAX_LISTED_LEADERS {
+                    Some(format!("{changes} ({}).", leaders.join(", ")))
+                } else {
+                    Some(format!("{changes}."))
+                }
+            }
+        }
     }
 
     /// Adds the results of this monitor and `coverage` to those of the other checks.
@@ -199,17 +227,17 @@ impl AdapterMonitor {
             });
             return;
         }
+
         for anomaly in results.iter_mut().flat_map(|check| &mut check.anomalies) {
-            let faults = self.faults.describe_between(&anomaly.ops);
-            anomaly
-                .steps
-                .extend(faults.map(|text| Step { text, edge: None }));
+            if let Some(text) = self.faults.describe_between(&anomaly.ops) {
+                anomaly.steps.push(Step { text, edge: None });
+            }
         }
-        let summary = "The cluster formed, and served the adapters.";
-        results.insert(
-            0,
-            CheckResult::valid(SETUP, summary).with_category(CheckCategory::Setup),
-        );
-        results.extend(coverage.map(|it| self.extend_coverage(it)));
+
+        let setup = CheckResult::valid(SETUP, "The cluster formed, and served the adapters.");
+        results.insert(0, setup.with_category(CheckCategory::Setup));
+        if let Some(coverage) = coverage {
+            results.push(self.extend_coverage(coverage));
+        }
     }
 }

@@ -24,8 +24,10 @@ pub(super) struct Outcomes {
     healthy_errors: BTreeSet<String>,
     /// For each node, the error of its last final operation, unless the server responded to it.
     final_errors: BTreeMap<String, Option<String>>,
-    /// Whether any request had a number, and whether any had a string of digits.
-    has_sent: (bool, bool),
+    /// Whether any request had a number.
+    has_sent_number: bool,
+    /// Whether any request had a string of digits.
+    has_sent_numeric_string: bool,
     /// The first string of digits that an operation returned.
     numeric_string: Option<String>,
 }
@@ -40,8 +42,10 @@ struct Tally {
     /// Operations that succeeded, or were refused because of the data.
     answered: u64,
     declined: u64,
-    /// Operations at a healthy node, and those among them whose outcome is unknown.
-    healthy: (u64, u64),
+    /// Operations at a healthy node.
+    healthy: u64,
+    /// Operations at a healthy node whose outcome is unknown.
+    healthy_uncertain: u64,
     /// The number of times that each unexpected error occurred.
     errors: BTreeMap<String, u64>,
 }
@@ -49,8 +53,23 @@ struct Tally {
 /// Returns whether an error leaves it open whether the server handled the request.
 fn is_uncertain(error: &OpError) -> bool {
     match error.code {
-        Some(code) => protocol::error_by_code(code).is_none_or(|it| !it.definite),
+        Some(code) => protocol::error_by_code(code).is_none_or(|definition| !definition.definite),
         None => error.name == "timeout",
+    }
+}
+
+/// Returns the text of an operation's error, unless the error is a response of the server.
+fn unexpected_error(op: &Operation) -> Option<String> {
+    if has_server_response(op) {
+        return None;
+    }
+
+    let error = op.completion.error.as_ref()?;
+    let message = error.message();
+    if message.is_empty() {
+        Some(error.name.clone())
+    } else {
+        Some(message)
     }
 }
 
@@ -75,37 +94,30 @@ impl Outcomes {
             by_function: BTreeMap::new(),
             healthy_errors: BTreeSet::new(),
             final_errors: BTreeMap::new(),
-            has_sent: (false, false),
+            has_sent_number: false,
+            has_sent_numeric_string: false,
             numeric_string: None,
         }
     }
 
-    /// Records an operation. `is_healthy` is whether no fault affected its node, and `has_heard`
-    /// whether its adapter received data from a server while it was pending.
-    pub(super) fn record(&mut self, op: &Operation, is_healthy: bool, has_heard: bool) {
-        let (invocation, error) = (&op.invocation, op.completion.error.as_ref());
-        self.has_sent.0 |= find_leaf(&invocation.value, Value::is_number).is_some();
+    /// Records an operation. `is_healthy` is whether no fault affected its node, and
+    /// `has_server_data` whether its adapter received data from a server while it was pending.
+    pub(super) fn record(&mut self, op: &Operation, is_healthy: bool, has_server_data: bool) {
+        let invocation = &op.invocation;
+        self.has_sent_number |= find_leaf(&invocation.value, Value::is_number).is_some();
         // Later requests may repeat a string that the adapter has returned.
         if self.numeric_string.is_none() {
-            self.has_sent.1 |= find_leaf(&invocation.value, is_numeric_string).is_some();
-            let found = find_leaf(&op.completion.value, is_numeric_string);
-            self.numeric_string = found.map(Value::to_string);
+            self.has_sent_numeric_string |=
+                find_leaf(&invocation.value, is_numeric_string).is_some();
+            self.numeric_string =
+                find_leaf(&op.completion.value, is_numeric_string).map(Value::to_string);
         }
+
         let tally = self.by_function.entry(invocation.f.clone()).or_default();
-        tally.total += 1;
-        tally.ok += u64::from(op.is_ok());
-        tally.ok_without_server += u64::from(op.is_ok() && !has_heard);
-        tally.answered += u64::from(has_server_response(op));
-        tally.declined += u64::from(error.is_some_and(|it| it.code == Some(NOT_SUPPORTED)));
-        tally.healthy.0 += u64::from(is_healthy);
-        tally.healthy.1 += u64::from(is_healthy && error.is_some_and(is_uncertain));
-        let text = error
-            .filter(|_| !has_server_response(op))
-            .map(|it| match it.message() {
-                message if message.is_empty() => it.name.clone(),
-                message => message,
-            });
-        if let Some(text) = &text
+        tally.count(op, is_healthy, has_server_data);
+
+        let error = unexpected_error(op);
+        if let Some(text) = &error
             && (tally.errors.len() < MAX_ERROR_TEXTS || tally.errors.contains_key(text))
         {
             *tally.errors.entry(text.clone()).or_default() += 1;
@@ -113,91 +125,144 @@ impl Outcomes {
                 self.healthy_errors.insert(text.clone());
             }
         }
+
         if invocation.is_final {
-            self.final_errors.insert(invocation.node.clone(), text);
+            self.final_errors.insert(invocation.node.clone(), error);
         }
     }
 
     /// Describes a mistake of the adapter. `has_failed` is whether another check has failed.
     pub(super) fn find_mistake(&self, has_failed: bool) -> Option<String> {
-        let in_function = self.by_function.iter().find_map(|(f, tally)| {
-            tally.find_mistake(f, self.required.iter().any(|required| required.f == *f))
-        });
-        let in_types = || {
-            let is_wrong = has_failed && self.has_sent == (true, false);
-            let text = self.numeric_string.as_ref().filter(|_| is_wrong)?;
-            Some(format!(
+        for (f, tally) in &self.by_function {
+            let is_required = self.required.iter().any(|required| required.f == *f);
+            if let Some(mistake) = tally.find_mistake(f, is_required) {
+                return Some(mistake);
+            }
+        }
+        if !has_failed {
+            return None;
+        }
+
+        let writes_only_numbers = self.has_sent_number && !self.has_sent_numeric_string;
+        if writes_only_numbers && let Some(text) = &self.numeric_string {
+            return Some(format!(
                 "the adapter returned the string {text}, but the workload writes only numbers. \
                  Convert the values that the driver returns."
-            ))
-        };
-        let in_final_phase = || {
-            let mut errors = self.final_errors.values().flatten();
-            let error = errors.find(|it| has_failed && self.healthy_errors.contains(*it))?;
-            Some(format!(
-                "the final requests kept failing with an error that also occurred without a \
-                 fault. Check the adapter. The error is: {error}"
-            ))
-        };
-        in_function.or_else(in_types).or_else(in_final_phase)
+            ));
+        }
+
+        let error = self
+            .final_errors
+            .values()
+            .flatten()
+            .find(|error| self.healthy_errors.contains(*error))?;
+        Some(format!(
+            "the final requests kept failing with an error that also occurred without a fault. \
+             Check the adapter. The error is: {error}"
+        ))
     }
 
     /// Returns sentences about declined requests and frequent errors, each with a leading space.
     pub(super) fn describe_errors(&self) -> String {
-        let all = || self.by_function.iter();
-        let sum = |count: fn(&Tally) -> u64| all().map(|(_, tally)| count(tally)).sum::<u64>();
-        let (total, mut text) = (sum(|it| it.total - it.declined), String::new());
-        let (declined, used): (Vec<_>, Vec<_>) =
-            all().partition(|(_, it)| it.declined > 0 && it.answered == 0);
-        if !declined.is_empty() {
-            let names = Vec::from_iter(declined.into_iter().map(|(f, _)| f.clone()));
-            text += &format!(" The adapter does not support {}.", format_list(&names));
+        let mut attempted = 0;
+        let mut answered = 0;
+        let mut unsupported_functions = Vec::new();
+        let mut supported_tallies = Vec::new();
+        for (f, tally) in &self.by_function {
+            attempted += tally.total - tally.declined;
+            answered += tally.answered;
+            if tally.declined > 0 && tally.answered == 0 {
+                unsupported_functions.push(f.clone());
+            } else {
+                supported_tallies.push(tally);
+            }
         }
-        if 2 * sum(|it| it.answered) < total {
-            text += &most_frequent_error(used.into_iter().map(|(_, tally)| tally));
+
+        let mut text = String::new();
+        if !unsupported_functions.is_empty() {
+            let names = format_list(&unsupported_functions);
+            text += &format!(" The adapter does not support {names}.");
+        }
+        if 2 * answered < attempted {
+            text += &most_frequent_error(&supported_tallies);
         }
         text
     }
 }
 
 impl Tally {
+    /// Counts the outcome of an operation. See [`Outcomes::record`] for the flags.
+    fn count(&mut self, op: &Operation, is_healthy: bool, has_server_data: bool) {
+        self.total += 1;
+        if op.is_ok() {
+            self.ok += 1;
+            if !has_server_data {
+                self.ok_without_server += 1;
+            }
+        }
+
+        if has_server_response(op) {
+            self.answered += 1;
+        }
+
+        let error = op.completion.error.as_ref();
+        if error.is_some_and(|error| error.code == Some(NOT_SUPPORTED)) {
+            self.declined += 1;
+        }
+        if is_healthy {
+            self.healthy += 1;
+            if error.is_some_and(is_uncertain) {
+                self.healthy_uncertain += 1;
+            }
+        }
+    }
+
     fn find_mistake(&self, f: &str, is_required: bool) -> Option<String> {
-        let (healthy, uncertain) = self.healthy;
-        let never_works = self.answered + self.declined == 0 && self.total >= MIN_EVIDENCE;
-        let finding = if uncertain >= MIN_EVIDENCE && 2 * uncertain > healthy {
-            format!(
+        let healthy = self.healthy;
+        let uncertain = self.healthy_uncertain;
+        if uncertain >= MIN_EVIDENCE && 2 * uncertain > healthy {
+            let error = most_frequent_error(&[self]);
+            return Some(format!(
                 "{uncertain} of {healthy} {f} requests had an unknown outcome with no fault \
-                 active. Check the adapter."
-            )
-        } else if never_works || is_required && self.ok == 0 {
+                 active. Check the adapter.{error}"
+            ));
+        }
+
+        let never_works = self.answered + self.declined == 0 && self.total >= MIN_EVIDENCE;
+        if never_works || (is_required && self.ok == 0) {
             let suspect = if healthy > 0 {
                 "the adapter"
             } else {
                 "the faults and the adapter"
             };
-            format!("no {f} request succeeded. Check {suspect}.")
-        } else if is_required && 10 * self.ok_without_server > 9 * self.ok {
+            let error = most_frequent_error(&[self]);
+            return Some(format!("no {f} request succeeded. Check {suspect}.{error}"));
+        }
+
+        let mostly_skips_server = 10 * self.ok_without_server > 9 * self.ok;
+        if is_required && mostly_skips_server {
             return Some(format!(
                 "{} of {} successful {f} requests got no response from a server. The adapter \
                  must call the server, and wait for its acknowledgement.",
                 self.ok_without_server, self.ok
             ));
-        } else {
-            return None;
-        };
-        Some(finding + &most_frequent_error([self].into_iter()))
+        }
+        None
     }
 }
 
 /// Returns a sentence with a leading space, or nothing if there was no unexpected error.
-fn most_frequent_error<'a>(tallies: impl Iterator<Item = &'a Tally>) -> String {
+fn most_frequent_error(tallies: &[&Tally]) -> String {
     let mut counts: BTreeMap<&String, u64> = BTreeMap::new();
-    for (text, count) in tallies.flat_map(|tally| &tally.errors) {
-        *counts.entry(text).or_default() += count;
+    for tally in tallies {
+        for (text, count) in &tally.errors {
+            *counts.entry(text).or_default() += count;
+        }
     }
-    let all: u64 = counts.values().sum();
-    let most = counts.into_iter().max_by_key(|(_, count)| *count);
-    most.map_or_else(String::new, |(text, count)| {
-        format!(" Most frequent error ({count} of {all}): {text}")
-    })
+
+    let total: u64 = counts.values().sum();
+    match counts.into_iter().max_by_key(|(_, count)| *count) {
+        Some((text, count)) => format!(" Most frequent error ({count} of {total}): {text}"),
+        None => String::new(),
+    }
 }

@@ -30,9 +30,12 @@ const LENIENT_THRESHOLD: f64 = 0.5;
 
 /// Returns the check for a run, or `None` if it is turned off.
 pub(super) fn new_monitor(workload: &Workload, options: &RunOptions) -> Option<Box<dyn Monitor>> {
+    if !options.is_check_enabled(AVAILABILITY) {
+        return None;
+    }
+
     let rule = workload.availability.clone();
     match options.availability {
-        _ if !options.is_check_enabled(AVAILABILITY) => None,
         Some(Availability(share)) => Some(Box::new(OverallMonitor {
             threshold: share,
             rule,
@@ -96,32 +99,39 @@ impl PerKindMonitor {
             Some("malformed-reply") => !self.is_lenient,
             _ => false,
         };
+
         if is_reported_elsewhere {
             return;
         }
+
+        let kind = &op.invocation.f;
+        let node = &op.invocation.node;
         let is_completed = self.rule.is_completed(op);
-        let outage = self.outages.entry(op.invocation.node.clone()).or_default();
+        let outage = self.outages.entry(node.clone()).or_default();
         if is_completed {
-            (outage.tally, outage.has_served) = (RequestTally::default(), true);
+            outage.tally = RequestTally::default();
+            outage.has_served = true;
         }
-        let Some(conditions) = self.scope.classify(op, is_completed) else {
+
+        let Some(fault_state) = self.scope.classify(op, is_completed) else {
             return;
         };
+
         if !is_completed {
             outage.tally.record(op, false);
         }
-        let (kind, node) = (&op.invocation.f, &op.invocation.node);
-        let tallies = [
-            self.by_node
-                .entry((kind.clone(), node.clone()))
-                .or_default(),
-            self.by_kind.entry(kind.clone()).or_default(),
-            &mut self.all,
-        ];
-        for tally in tallies {
-            tally.record(op, is_completed);
-        }
-        match conditions {
+
+        self.by_node
+            .entry((kind.clone(), node.clone()))
+            .or_default()
+            .record(op, is_completed);
+        self.by_kind
+            .entry(kind.clone())
+            .or_default()
+            .record(op, is_completed);
+        self.all.record(op, is_completed);
+
+        match fault_state {
             FaultState::Healthy => {
                 let tally = self.without_faults.entry(kind.clone()).or_default();
                 tally.record(op, is_completed);
@@ -135,62 +145,75 @@ impl PerKindMonitor {
 
     /// Returns an anomaly if too many of these requests failed.
     fn violation(&self, tally: &RequestTally, requests: &str) -> Option<Anomaly> {
-        let healthy: u64 = self.without_faults.values().map(RequestTally::failed).sum();
-        let conditions = match healthy == self.all.failed() {
-            true => " with no fault active",
-            false => "",
+        let healthy_failures: u64 = self.without_faults.values().map(RequestTally::failed).sum();
+        let conditions = if healthy_failures == self.all.failed() {
+            " with no fault active"
+        } else {
+            ""
         };
         tally.violation(self.rule.threshold, requests, conditions)
     }
 
     /// Returns the violations at the most informative level: by kind, by node, or in total.
     fn violations(&self) -> Vec<Anomaly> {
-        let by_kind = self.by_kind.iter();
-        let mut found: Vec<Anomaly> = by_kind
+        let by_kind: Vec<Anomaly> = self
+            .by_kind
+            .iter()
             .filter_map(|(kind, tally)| self.violation(tally, &format!("{kind} requests")))
             .collect();
-        if found.is_empty() {
-            found.extend(self.by_node.iter().filter_map(|((kind, node), tally)| {
+        if !by_kind.is_empty() {
+            return by_kind;
+        }
+
+        let by_node: Vec<Anomaly> = self
+            .by_node
+            .iter()
+            .filter_map(|((kind, node), tally)| {
                 self.violation(tally, &format!("{kind} requests to {node}"))
-            }));
+            })
+            .collect();
+
+        if !by_node.is_empty() {
+            return by_node;
         }
-        if found.is_empty() {
-            found.extend(self.violation(&self.all, "requests"));
+
+        if let Some(anomaly) = self.violation(&self.all, "requests") {
+            return vec![anomaly];
         }
-        if found.is_empty() && self.blocked.failed() > 0 {
-            found.push(self.blocked.to_anomaly(
+        if self.blocked.failed() > 0 {
+            return vec![self.blocked.to_anomaly(
                 "Unavailable: requests timed out during a fault, but this workload requires every \
                  running node to respond even when it cannot reach the others.",
-            ));
+            )];
         }
-        if found.is_empty() {
-            found.extend(self.unresponsive_nodes());
-        }
-        found
+        self.unresponsive_nodes()
     }
 
     /// Returns an anomaly for each node that hangs. Its clients are blocked, so they send too few
     /// requests to exceed the allowed number of failures. A node that responded at first only fails
     /// if the workload requires availability under faults.
-    fn unresponsive_nodes(&self) -> impl Iterator<Item = Anomaly> {
-        self.outages.iter().filter_map(|(node, outage)| {
-            let headline = match (outage.has_served, outage.tally.failed()) {
-                (false, 1..) => format!("Unavailable: {node} did not complete any requests."),
-                (true, 2..) if self.rule.under_faults => {
-                    format!("Unavailable: {node} stopped completing requests.")
-                }
-                _ => return None,
+    fn unresponsive_nodes(&self) -> Vec<Anomaly> {
+        let mut anomalies = Vec::new();
+        for (node, outage) in &self.outages {
+            let failures = outage.tally.failed();
+            let headline = if !outage.has_served && failures > 0 {
+                format!("Unavailable: {node} did not complete any requests.")
+            } else if self.rule.under_faults && failures > 1 {
+                format!("Unavailable: {node} stopped completing requests.")
+            } else {
+                continue;
             };
-            Some(outage.tally.to_anomaly(&headline))
-        })
+            anomalies.push(outage.tally.to_anomaly(&headline));
+        }
+        anomalies
     }
 
     fn meets_lenient_threshold(&self) -> bool {
-        let mut tallies = self.without_faults.values();
         // Maelstrom requires one success of each kind, with or without faults.
         let has_success = |tally: &RequestTally| tally.failed() < tally.total();
-        self.by_kind.values().all(has_success)
-            && tallies.all(|tally| tally.failed() <= tally.allowed_failures(LENIENT_THRESHOLD))
+        let has_few_failures =
+            |tally: &RequestTally| tally.failed() <= tally.allowed_failures(LENIENT_THRESHOLD);
+        self.by_kind.values().all(has_success) && self.without_faults.values().all(has_few_failures)
     }
 }
 
@@ -216,12 +239,14 @@ impl Monitor for PerKindMonitor {
         let pass_summary = "Nearly all requests of each type completed.";
         let result = CheckResult::from_anomalies(AVAILABILITY, self.violations(), pass_summary)
             .with_stat("ok_share", self.all.completed_fraction());
-        match self.is_maelstrom_workload
+
+        let maelstrom_passes = self.is_maelstrom_workload
             && self.rule.threshold < 1.0
-            && self.meets_lenient_threshold()
-        {
-            true => result.with_stat(maelstrom::PASS_REASON_KEY, "it tolerates failed requests"),
-            false => result,
+            && self.meets_lenient_threshold();
+        if maelstrom_passes {
+            result.with_stat(maelstrom::PASS_REASON_KEY, "it tolerates failed requests")
+        } else {
+            result
         }
     }
 }
@@ -261,7 +286,8 @@ impl Monitor for OverallMonitor {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let (total, failed) = (self.tally.total(), self.tally.failed());
+        let total = self.tally.total();
+        let failed = self.tally.failed();
         let share = self.tally.completed_fraction();
         let text = format!(
             "{} of {total} operations succeeded ({:.1}%), expected at least {:.1}%.",
@@ -269,6 +295,7 @@ impl Monitor for OverallMonitor {
             100.0 * share,
             100.0 * self.threshold,
         );
+
         let is_certain = self.threshold == 1.0 && failed > 0;
         let result = if self.is_interrupted && !is_certain {
             CheckResult::unknown(AVAILABILITY, format!("The run was stopped early. {text}"))
@@ -277,6 +304,7 @@ impl Monitor for OverallMonitor {
         } else {
             CheckResult::valid(AVAILABILITY, text)
         };
+
         result
             .require_coverage(total, "no request was sent")
             .with_stat("ok_share", share)

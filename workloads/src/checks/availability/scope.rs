@@ -70,9 +70,10 @@ impl AvailabilityScope {
         Self {
             under_faults: rule.under_faults,
             // Random faults can leave any node without a quorum.
-            always_available: match options.has_faults() || options.loss > 0.0 {
-                true => Vec::new(),
-                false => rule.during_scheduled_faults.clone(),
+            always_available: if options.has_faults() || options.loss > 0.0 {
+                Vec::new()
+            } else {
+                rule.during_scheduled_faults.clone()
             },
             has_service_failures: options.service_failure > 0.0,
             faults: FaultTracker {
@@ -97,6 +98,7 @@ impl AvailabilityScope {
         if !fault.is_start && fault.spec.kind.damages_disk() {
             return;
         }
+
         self.faults.on_fault(fault);
         if fault.spec.kind.targets_nodes() {
             for node in &fault.spec.nodes {
@@ -114,31 +116,45 @@ impl AvailabilityScope {
         if request.is_final || self.has_service_failures {
             return None;
         }
-        let is_always_available = self.always_available.contains(&request.node);
-        if self.under_faults || is_always_available {
-            let own = self
-                .node_faults
-                .get(&request.node)
-                .filter(|_| !is_always_available);
-            return match self.faults.overlaps(request, 0) {
-                _ if own.is_some_and(|faults| faults.overlaps(request, GRACE_NS)) => None,
-                true => Some(FaultState::Faulty),
-                false => Some(FaultState::Healthy),
-            };
+        if self.always_available.contains(&request.node) {
+            return Some(self.fault_state(request));
         }
+        if self.under_faults {
+            if let Some(own_faults) = self.node_faults.get(&request.node)
+                && own_faults.overlaps(request, GRACE_NS)
+            {
+                return None;
+            }
+            return Some(self.fault_state(request));
+        }
+
         if is_completed && !self.serving_since_ns.contains_key(&request.node) {
             let now_ns = op.completion.time_ns;
             self.serving_since_ns.insert(request.node.clone(), now_ns);
             self.startup_end_ns = self.startup_end_ns.min(Some(now_ns + DISCOVERY_NS));
         }
-        let is_excused = self.is_during_startup(request) || self.faults.overlaps(request, GRACE_NS);
-        (!is_excused).then_some(FaultState::Healthy)
+
+        if self.is_during_startup(request) || self.faults.overlaps(request, GRACE_NS) {
+            return None;
+        }
+        Some(FaultState::Healthy)
+    }
+
+    /// Returns the state of the system from the invocation until now, without a grace period.
+    fn fault_state(&self, op: &Invocation) -> FaultState {
+        if self.faults.overlaps(op, 0) {
+            FaultState::Faulty
+        } else {
+            FaultState::Healthy
+        }
     }
 
     /// Returns whether the node may still have been waiting for the first leader.
     fn is_during_startup(&self, op: &Invocation) -> bool {
-        let own_ns = self.serving_since_ns.get(&op.node).copied();
-        let mut ends_ns = [own_ns, self.startup_end_ns].into_iter().flatten();
-        ends_ns.all(|end_ns| op.time_ns < end_ns)
+        let was_serving = self
+            .serving_since_ns
+            .get(&op.node)
+            .is_some_and(|since_ns| op.time_ns >= *since_ns);
+        !was_serving && self.startup_end_ns.is_none_or(|end_ns| op.time_ns < end_ns)
     }
 }

@@ -27,11 +27,18 @@ impl RequestTally {
     /// Counts a request, and records its error unless it was completed.
     pub(super) fn record(&mut self, op: &Operation, is_completed: bool) {
         self.total += 1;
-        let Some(error) = op.completion.error.as_ref().filter(|_| !is_completed) else {
+        if is_completed {
+            return;
+        }
+        let Some(error) = &op.completion.error else {
             return;
         };
-        let entry = self.errors.entry(error.name.clone());
-        entry.or_insert_with(|| (0, error.clone())).0 += 1;
+
+        let (count, _) = self
+            .errors
+            .entry(error.name.clone())
+            .or_insert_with(|| (0, error.clone()));
+        *count += 1;
         let is_earlier = |first: &Operation| op.invocation.index < first.invocation.index;
         if self.first_failure.as_ref().is_none_or(is_earlier) {
             self.first_failure = Some(op.clone());
@@ -58,9 +65,11 @@ impl RequestTally {
 
     /// Returns the number of requests that may fail. A threshold of 1 has no slack.
     pub(super) fn allowed_failures(&self, threshold: f64) -> u64 {
-        match threshold < 1.0 {
-            true => SLACK + self.total - (self.total as f64 * threshold).ceil() as u64,
-            false => 0,
+        if threshold < 1.0 {
+            let required = (self.total as f64 * threshold).ceil() as u64;
+            SLACK + self.total - required
+        } else {
+            0
         }
     }
 
@@ -73,14 +82,17 @@ impl RequestTally {
         requests: &str,
         conditions: &str,
     ) -> Option<Anomaly> {
-        let (failed, total) = (self.failed(), self.total);
+        let failed = self.failed();
         let allowed = self.allowed_failures(threshold);
-        (failed > allowed).then(|| {
-            self.to_anomaly(&format!(
-                "Unavailable: {failed} of {total} {requests} failed{conditions}, expected at most \
-                 {allowed}."
-            ))
-        })
+        if failed <= allowed {
+            return None;
+        }
+
+        let total = self.total;
+        Some(self.to_anomaly(&format!(
+            "Unavailable: {failed} of {total} {requests} failed{conditions}, expected at most \
+             {allowed}."
+        )))
     }
 
     /// Builds an anomaly whose summary is `headline`, the error counts (most common first), and the
@@ -92,6 +104,7 @@ impl RequestTally {
             .iter()
             .map(|(count, error)| format!("{count} x {}", describe_error(error)))
             .collect();
+
         let mut anomaly = Anomaly::new(AnomalyKind::Unavailable, headline);
         if let Some(first) = &self.first_failure {
             let request = &first.invocation;
@@ -115,10 +128,10 @@ impl RequestTally {
 fn describe_error(error: &OpError) -> String {
     let OpError { code, name, .. } = error;
     let text: String = error.message().chars().take(MAX_ERROR_CHARS).collect();
-    match (code, text.is_empty()) {
-        (Some(code), true) => format!("error {code} ({name})"),
-        (Some(code), false) => format!("error {code} ({name}) {text:?}"),
-        (None, true) => name.clone(),
-        (None, false) => format!("{name} ({text})"),
+    match code {
+        Some(code) if text.is_empty() => format!("error {code} ({name})"),
+        Some(code) => format!("error {code} ({name}) {text:?}"),
+        None if text.is_empty() => name.clone(),
+        None => format!("{name} ({text})"),
     }
 }

@@ -14,6 +14,11 @@ use crate::loader::registry::{load_workload, workload_by_name};
 const STEP_NS: u64 = 10_000_000;
 /// A sentinel error code that represents a timeout.
 const TIMEOUT: i64 = -1;
+/// The code of `temporarily-unavailable`.
+const UNAVAILABLE: i64 = 11;
+const KEY_DOES_NOT_EXIST: i64 = 20;
+const KEY_ALREADY_EXISTS: i64 = 21;
+const PRECONDITION_FAILED: i64 = 22;
 
 struct TestRun {
     workload: Arc<Workload>,
@@ -44,7 +49,9 @@ impl TestRun {
     fn check(&self, kind: &str, error: impl Fn(u64) -> Option<i64>) -> CheckResult {
         let mut check = new_monitor(&self.workload, &self.options).expect("a check");
         for n in 0..2000 {
-            if let Some((fault, from, _)) = self.fault.filter(|f| n == f.1 || n == f.2) {
+            if let Some((fault, from, to)) = self.fault
+                && (n == from || n == to)
+            {
                 check.on_event(&Event::Fault(FaultEvent {
                     time_ns: n * STEP_NS,
                     id: 0,
@@ -73,6 +80,7 @@ fn operation(n: u64, kind: &str, code: Option<i64>) -> Operation {
         text: String::new(),
         cause: None,
     });
+
     Operation {
         invocation: Invocation {
             index: 2 * n,
@@ -89,7 +97,11 @@ fn operation(n: u64, kind: &str, code: Option<i64>) -> Operation {
             commit_ts: None,
             index: 2 * n + 1,
             time_ns: n * STEP_NS + 1,
-            kind: code.map_or(EventKind::Ok, |_| EventKind::Fail),
+            kind: if error.is_some() {
+                EventKind::Fail
+            } else {
+                EventKind::Ok
+            },
             value: Value::Null,
             message: None,
             error,
@@ -102,13 +114,14 @@ fn tolerates_few_failures_but_not_many() {
     for (workload, kind) in [("lin-kv", "write"), ("g-counter", "add")] {
         let run = TestRun::from_name(workload);
         assert!(run.passes(kind, |n| (700..705).contains(&n).then_some(TIMEOUT)));
-        assert!(!run.passes(kind, |n| (n % 5 == 4).then_some(11)));
+        assert!(!run.passes(kind, |n| (n % 5 == 4).then_some(UNAVAILABLE)));
     }
 }
 
 #[test]
 fn single_unavailable_node_is_detected() {
-    let result = TestRun::from_name("lin-kv").check("write", |n| (n % 15 == 14).then_some(11));
+    let result =
+        TestRun::from_name("lin-kv").check("write", |n| (n % 15 == 14).then_some(UNAVAILABLE));
     assert_eq!(result.anomalies.len(), 1);
     assert_eq!(result.anomalies[0].nodes, ["n2"]);
     assert_eq!(result.anomalies[0].ops, [28], "the first failed request");
@@ -119,8 +132,12 @@ fn hung_node_fails_despite_few_requests() {
     let workload = workload_by_name("unique-ids").expect("a workload");
     for (timeouts, is_valid) in [(&[2][..], false), (&[5, 8], false), (&[5], true)] {
         let mut check = new_monitor(workload, &RunOptions::default()).expect("a check");
-        let last = timeouts[timeouts.len() - 1];
-        for n in (0..300).filter(|n| n % 3 != 2 || *n <= last) {
+        let last_timeout = timeouts[timeouts.len() - 1];
+        for n in 0..300 {
+            let is_to_hung_node = n % 3 == 2 && n > last_timeout;
+            if is_to_hung_node {
+                continue;
+            }
             let op = operation(n, "generate", timeouts.contains(&n).then_some(TIMEOUT));
             check.on_event(&Event::Complete(Box::new(op)));
         }
@@ -131,15 +148,15 @@ fn hung_node_fails_despite_few_requests() {
 #[test]
 fn only_legitimate_refusals_count_as_completed() {
     for (workload, kind, code, is_legitimate) in [
-        ("lin-kv", "cas", 22, true),
-        ("lin-kv", "cas", 20, true),
-        ("lin-kv", "write", 22, false),
-        ("g-counter", "add", 30, false),
-        ("g-counter", "read", 20, false),
-        ("lww-kv", "kv_read", 20, true),
-        ("lww-kv", "write", 20, false),
-        ("unique-ids", "generate", 21, false),
-        ("txn-list-append", "txn", 30, true),
+        ("lin-kv", "cas", PRECONDITION_FAILED, true),
+        ("lin-kv", "cas", KEY_DOES_NOT_EXIST, true),
+        ("lin-kv", "write", PRECONDITION_FAILED, false),
+        ("g-counter", "add", TXN_CONFLICT, false),
+        ("g-counter", "read", KEY_DOES_NOT_EXIST, false),
+        ("lww-kv", "kv_read", KEY_DOES_NOT_EXIST, true),
+        ("lww-kv", "write", KEY_DOES_NOT_EXIST, false),
+        ("unique-ids", "generate", KEY_ALREADY_EXISTS, false),
+        ("txn-list-append", "txn", TXN_CONFLICT, true),
     ] {
         let passes = TestRun::from_name(workload).passes(kind, |n| (n % 2 == 1).then_some(code));
         assert_eq!(passes, is_legitimate, "{workload} {kind} {code}");
@@ -149,25 +166,26 @@ fn only_legitimate_refusals_count_as_completed() {
 #[test]
 fn startup_grace_period_is_ten_seconds() {
     let run = TestRun::from_name("lin-kv");
-    assert!(run.passes("write", |n| (n < 900).then_some(11)));
-    assert!(!run.passes("write", |n| (n < 1500).then_some(11)));
-    assert!(!run.passes("write", |n| (n < 900 && n % 3 > 0).then_some(11)));
-    assert!(!TestRun::from_name("g-counter").passes("add", |n| (n < 900).then_some(11)));
+    assert!(run.passes("write", |n| (n < 900).then_some(UNAVAILABLE)));
+    assert!(!run.passes("write", |n| (n < 1500).then_some(UNAVAILABLE)));
+    assert!(!run.passes("write", |n| (n < 900 && n % 3 > 0).then_some(UNAVAILABLE)));
+    assert!(!TestRun::from_name("g-counter").passes("add", |n| (n < 900).then_some(UNAVAILABLE)));
 }
 
 #[test]
 fn fault_grace_period_is_ten_seconds() {
     let run = TestRun::from_name("lin-kv").with_fault(Fault::Partition, 100, 200);
-    assert!(run.passes("write", |n| (100..1200).contains(&n).then_some(11)));
-    assert!(!run.passes("write", |n| (n >= 100).then_some(11)));
+    assert!(run.passes("write", |n| (100..1200).contains(&n).then_some(UNAVAILABLE)));
+    assert!(!run.passes("write", |n| (n >= 100).then_some(UNAVAILABLE)));
 }
 
 #[test]
 fn availability_under_faults_exempts_only_stopped_nodes() {
-    let hangs = |at: u64| move |n| (n == at).then_some(TIMEOUT);
+    let hangs = |request: u64| move |n| (n == request).then_some(TIMEOUT);
     let partition = TestRun::from_name("g-counter").with_fault(Fault::Partition, 100, 200);
     assert!(!partition.passes("add", hangs(150)));
     assert!(partition.passes("add", hangs(250)));
+
     let pause = TestRun::from_name("g-counter").with_fault(Fault::Pause, 100, 200);
     assert!(pause.passes("add", hangs(150)));
     assert!(!pause.passes("add", hangs(151)));
@@ -175,12 +193,13 @@ fn availability_under_faults_exempts_only_stopped_nodes() {
 
 #[test]
 fn lenient_mode_requires_half_of_requests_to_complete() {
-    let is_warning = |every: u64| {
-        let result =
-            TestRun::from_name("g-counter").check("add", |n| (n % 4 < every).then_some(11));
+    let is_warning = |failures_in_four: u64| {
+        let result = TestRun::from_name("g-counter")
+            .check("add", |n| (n % 4 < failures_in_four).then_some(UNAVAILABLE));
         assert_eq!(result.verdict, Verdict::Invalid);
         result.stats.contains_key(maelstrom::PASS_REASON_KEY)
     };
+
     assert!(is_warning(1));
     assert!(!is_warning(3));
 }
@@ -192,8 +211,8 @@ fn workload_file_sets_or_disables_threshold() {
             format!("[workload]\nextends = 'lin-kv'\n[availability]\nthreshold = {threshold}");
         load_workload("own.toml", &text).expect("a workload")
     };
-    assert!(TestRun::new(load("0.5")).passes("write", |n| (n % 5 == 4).then_some(11)));
-    assert!(!TestRun::new(load("1")).passes("write", |n| (n == 77).then_some(11)));
+    assert!(TestRun::new(load("0.5")).passes("write", |n| (n % 5 == 4).then_some(UNAVAILABLE)));
+    assert!(!TestRun::new(load("1")).passes("write", |n| (n == 77).then_some(UNAVAILABLE)));
     assert!(new_monitor(&load("0"), &RunOptions::default()).is_none());
 }
 
@@ -204,6 +223,6 @@ fn total_availability_allows_failed_cas_but_not_aborted_txn() {
         run.options.availability = Some(Availability(1.0));
         run
     };
-    assert!(total("lin-kv").passes("cas", |n| (n == 5).then_some(22)));
-    assert!(!total("txn-rw-register").passes("txn", |n| (n == 5).then_some(30)));
+    assert!(total("lin-kv").passes("cas", |n| (n == 5).then_some(PRECONDITION_FAILED)));
+    assert!(!total("txn-rw-register").passes("txn", |n| (n == 5).then_some(TXN_CONFLICT)));
 }

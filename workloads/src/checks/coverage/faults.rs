@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use checker::formatting::{format_list, pluralize};
+use hardware::DiskHit;
 
-use crate::event::{Event, FaultEvent, MessageNote, NodeEvent, NodeEventKind};
+use crate::event::{Event, FaultEvent, MessageEvent, MessageNote, NodeEvent, NodeEventKind};
 use crate::fault::{FailureMode, Fault, FaultEffect, FaultSpec, LinkFault};
 use crate::options::RunOptions;
 use crate::rules::RawFields;
@@ -56,30 +57,33 @@ struct FaultClass {
 
 impl FaultCoverage {
     pub(super) fn new(scenario: &Scenario, options: &RunOptions, layout: &Layout) -> Self {
-        let processes = || layout.ids.iter().cloned().enumerate();
-        let tasks =
-            processes().filter(|(index, _)| layout.processes[*index].runs_in(TaskPhase::Test));
-        let nodes = processes().map(|(index, id)| (id, layout.node_of(index)));
-        let nodes = nodes.filter(|(_, node)| *node < layout.node_count || layout.is_test(*node));
-        let tasks = BTreeSet::from_iter(tasks.map(|(_, id)| id));
+        let mut tasks = BTreeSet::new();
+        let mut nodes = BTreeMap::new();
+        for (index, id) in layout.ids.iter().enumerate() {
+            if layout.processes[index].runs_in(TaskPhase::Test) {
+                tasks.insert(id.clone());
+            }
+            let node = layout.node_of(index);
+            if node < layout.node_count || layout.is_test(node) {
+                nodes.insert(id.clone(), node);
+            }
+        }
+
         // A probability of loss or duplication is one fault that lasts for the whole run.
-        let permanent = [
-            (Fault::Loss, options.loss),
-            (Fault::Duplicate, options.duplicate),
-        ]
-        .into_iter()
-        .filter(|(_, probability)| *probability > 0.0);
-        let is_between_nodes = tasks.is_empty();
-        let overlapping = BTreeMap::from_iter(permanent.map(|(kind, _)| {
-            (
-                FaultClass {
-                    kind,
-                    is_between_nodes,
-                    needs_drop: false,
-                },
-                1,
-            )
-        }));
+        let permanent_fault = |kind| FaultClass {
+            kind,
+            is_between_nodes: tasks.is_empty(),
+            needs_drop: false,
+        };
+
+        let mut overlapping = BTreeMap::new();
+        if options.loss > 0.0 {
+            overlapping.insert(permanent_fault(Fault::Loss), 1);
+        }
+        if options.duplicate > 0.0 {
+            overlapping.insert(permanent_fault(Fault::Duplicate), 1);
+        }
+
         Self {
             tasks,
             started: overlapping.len(),
@@ -87,7 +91,7 @@ impl FaultCoverage {
             requested: options.nemesis.iter().copied().collect(),
             allows_unused_links: built_in(&scenario.name).is_some(),
             has_clients: !layout.clients.is_empty(),
-            silent_nodes: Some(nodes.collect()),
+            silent_nodes: Some(nodes),
             lacks_datagrams: layout.transport != Some(Transport::Stdio),
             allows_silence: layout.transport == Some(Transport::Stdio),
             ..Self::default()
@@ -105,34 +109,14 @@ impl FaultCoverage {
                 self.has_invoked = true;
                 self.on_work();
             }
-            Event::Message(message) => {
-                if self.lacks_datagrams
-                    && self
-                        .pending
-                        .values()
-                        .chain(self.overlapping.keys())
-                        .any(|it| it.kind == Fault::Duplicate)
-                {
-                    self.lacks_datagrams =
-                        RawFields::from_body(&message.body).message_type() != "datagram";
+            Event::Message(message) => self.on_message(message),
+            Event::Fault(fault) if fault.spec.kind.is_disk_fault() => {
+                if fault.is_start {
+                    self.idle_disk_faults.insert(fault.id);
                 }
-                self.has_dropped |= message.note.as_ref().is_some_and(MessageNote::is_drop);
-                self.silent_nodes.take_if(|nodes| {
-                    let link = nodes.get(&*message.src).zip(nodes.get(&*message.dest));
-                    link.is_some_and(|(from, to)| from != to)
-                });
             }
-            Event::Fault(fault) if fault.spec.kind.is_disk_fault() => self
-                .idle_disk_faults
-                .extend(fault.is_start.then_some(fault.id)),
-            Event::Node(it) if let NodeEventKind::DiskFault(hit) = &it.kind => {
-                let class = FaultClass {
-                    kind: Fault::from_disk_mode(hit.mode),
-                    is_between_nodes: false,
-                    needs_drop: false,
-                };
-                *self.overlapping.entry(class).or_default() +=
-                    usize::from(self.idle_disk_faults.remove(&hit.fault));
+            Event::Node(event) if let NodeEventKind::DiskFault(hit) = &event.kind => {
+                self.on_disk_hit(hit);
             }
             Event::Fault(fault) if !fault.spec.is_final => self.on_fault(fault),
             Event::Node(event) if self.tasks.contains(&*event.node) => self.on_task_event(event),
@@ -140,19 +124,52 @@ impl FaultCoverage {
         }
     }
 
+    /// Records the kinds of traffic that network faults need in order to take effect.
+    fn on_message(&mut self, message: &MessageEvent) {
+        if self.lacks_datagrams && self.has_duplication() {
+            self.lacks_datagrams = RawFields::from_body(&message.body).message_type() != "datagram";
+        }
+        self.has_dropped |= message.note.as_ref().is_some_and(MessageNote::is_drop);
+
+        if let Some(nodes) = &self.silent_nodes
+            && let Some(from) = nodes.get(&*message.src)
+            && let Some(to) = nodes.get(&*message.dest)
+            && from != to
+        {
+            self.silent_nodes = None;
+        }
+    }
+
+    /// Returns whether a fault that duplicates messages is pending or has overlapped work.
+    fn has_duplication(&self) -> bool {
+        let duplicates = |class: &FaultClass| class.kind == Fault::Duplicate;
+        self.pending.values().any(duplicates) || self.overlapping.keys().any(duplicates)
+    }
+
+    /// Counts a disk fault when it first touches a file.
+    fn on_disk_hit(&mut self, hit: &DiskHit) {
+        let class = FaultClass {
+            kind: Fault::from_disk_mode(hit.mode),
+            is_between_nodes: false,
+            needs_drop: false,
+        };
+        let count = self.overlapping.entry(class).or_default();
+        let is_first_hit = self.idle_disk_faults.remove(&hit.fault);
+        if is_first_hit {
+            *count += 1;
+        }
+    }
+
     fn on_fault(&mut self, fault: &FaultEvent) {
         if fault.is_start {
             let kind = fault.spec.kind;
             let names_link = matches!(fault.spec.effect, Some(FaultEffect::Connections { .. }));
-            let is_between_nodes = !kind.targets_nodes() && !names_link;
-            self.pending.insert(
-                fault.id,
-                FaultClass {
-                    kind,
-                    is_between_nodes,
-                    needs_drop: !self.allows_unused_links && drops_on_named_links(&fault.spec),
-                },
-            );
+            let class = FaultClass {
+                kind,
+                is_between_nodes: !kind.targets_nodes() && !names_link,
+                needs_drop: !self.allows_unused_links && drops_on_named_links(&fault.spec),
+            };
+            self.pending.insert(fault.id, class);
             self.started += 1;
         } else if !self.has_invoked {
             self.pending.remove(&fault.id);
@@ -161,7 +178,9 @@ impl FaultCoverage {
             let may_miss_traffic = class.kind.only_drops_messages() && class.kind.repeats();
             class.needs_drop |= may_miss_traffic && self.open_ops == 0 && !self.allows_unused_links;
         }
-        if !self.running_tasks.is_empty() || self.tasks.is_empty() && !self.has_clients {
+
+        let has_only_servers = self.tasks.is_empty() && !self.has_clients;
+        if has_only_servers || !self.running_tasks.is_empty() {
             self.on_work();
         }
     }
@@ -191,10 +210,9 @@ impl FaultCoverage {
         for (class, count) in &self.overlapping {
             let has_traffic =
                 !class.is_between_nodes || self.silent_nodes.is_none() || self.allows_silence;
-            if has_traffic
-                && !(class.kind == Fault::Duplicate && self.lacks_datagrams)
-                && (self.has_dropped || !class.needs_drop)
-            {
+            let duplicated_nothing = class.kind == Fault::Duplicate && self.lacks_datagrams;
+            let dropped_nothing = class.needs_drop && !self.has_dropped;
+            if has_traffic && !duplicated_nothing && !dropped_nothing {
                 *counts.entry(class.kind).or_default() += count;
             }
         }
@@ -209,9 +227,15 @@ impl FaultCoverage {
             0 => "No faults.".to_owned(),
             count => format!("{} ({}).", pluralize(count, "fault"), format_list(&kinds)),
         };
-        let missing = self.requested.iter().filter(|it| !counts.contains_key(it));
-        text.extend(missing.map(|kind| format!(" No {kind} fault took effect.")));
-        if self.silent_nodes.is_some() && self.overlapping.keys().any(|it| it.is_between_nodes) {
+
+        for kind in &self.requested {
+            if !counts.contains_key(kind) {
+                text += &format!(" No {kind} fault took effect.");
+            }
+        }
+
+        let needs_traffic = self.overlapping.keys().any(|class| class.is_between_nodes);
+        if needs_traffic && self.silent_nodes.is_some() {
             text += " The nodes sent nothing to each other.";
         }
         text
@@ -219,33 +243,32 @@ impl FaultCoverage {
 
     /// Returns the reason and the remedy if no fault took effect.
     pub(super) fn find_gap(&self) -> Option<&'static str> {
-        self.counts().is_empty().then_some(match (self.started, self.overlapping.len()) {
-            (_, 0) if !self.idle_disk_faults.is_empty() => {
-                "the disk faults touched no file. They affect only files that a node writes or \
-                 syncs in its working directory, and whose path contains any given `file`."
-            }
-            (0, _) => {
-                "none of the requested faults started, because the syncs or messages that they \
-                 wait for never occurred. Try a longer run or other faults."
-            }
-            (_, 0) => {
-                "no fault was active while a client or a task was at work. Make the test longer, \
-                 lower --nemesis-interval, or schedule a [[fault]]."
-            }
-            _ if self.overlapping.keys().all(|it| it.kind == Fault::Duplicate) => {
-                "the nodes sent no UDP datagrams to each other, and TCP discards duplicates. \
-                 Choose another fault."
-            }
-            _ if self.overlapping.keys().any(|it| it.needs_drop) => {
-                "the faults dropped nothing. Make them longer. For a [[fault]], check that the \
-                 programs use its link from `from` to `to`, and that they send more than any \
-                 `after_bytes`."
-            }
-            _ => {
-                "the faults affect only the traffic between nodes, and there was none. Check that \
-                 the nodes form one cluster, or inject faults such as kill and pause."
-            }
-        })
+        if !self.counts().is_empty() {
+            return None;
+        }
+
+        let classes = &self.overlapping;
+        let reason = if classes.is_empty() && !self.idle_disk_faults.is_empty() {
+            "the disk faults touched no file. They affect only files that a node writes or syncs \
+             in its working directory, and whose path contains any given `file`."
+        } else if self.started == 0 {
+            "none of the requested faults started, because the syncs or messages that they wait \
+             for never occurred. Try a longer run or other faults."
+        } else if classes.is_empty() {
+            "no fault was active while a client or a task was at work. Make the test longer, \
+             lower --nemesis-interval, or schedule a [[fault]]."
+        } else if classes.keys().all(|class| class.kind == Fault::Duplicate) {
+            "the nodes sent no UDP datagrams to each other, and TCP discards duplicates. Choose \
+             another fault."
+        } else if classes.keys().any(|class| class.needs_drop) {
+            "the faults dropped nothing. Make them longer. For a [[fault]], check that the \
+             programs use its link from `from` to `to`, and that they send more than any \
+             `after_bytes`."
+        } else {
+            "the faults affect only the traffic between nodes, and there was none. Check that the \
+             nodes form one cluster, or inject faults such as kill and pause."
+        };
+        Some(reason)
     }
 }
 

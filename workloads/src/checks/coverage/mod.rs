@@ -53,6 +53,13 @@ pub(super) struct Coverage<'a> {
 
 impl<'a> Coverage<'a> {
     pub(super) fn new(scenario: &'a Scenario, options: &RunOptions, layout: &Layout) -> Self {
+        let mut unsent_words = BTreeSet::new();
+        for process in &scenario.processes {
+            for word in &process.randomize {
+                unsent_words.insert((process.name.clone(), word.clone()));
+            }
+        }
+
         Self {
             faults: FaultCoverage::new(scenario, options, layout),
             // With `power_at_sync = 0`, syncs are only counted.
@@ -65,13 +72,7 @@ impl<'a> Coverage<'a> {
             lacks_service_request: options.service_failure > 0.0,
             is_main_phase: false,
             unstarted_faults: None,
-            unsent_words: (scenario.processes.iter())
-                .flat_map(|it| {
-                    it.randomize
-                        .iter()
-                        .map(|word| (it.name.clone(), word.clone()))
-                })
-                .collect(),
+            unsent_words,
             rule: &scenario.workload.availability,
             attempted: 0,
             completed: 0,
@@ -82,48 +83,59 @@ impl<'a> Coverage<'a> {
         self.faults.on_event(event);
         match event {
             Event::Complete(op) if !op.invocation.is_final => self.on_complete(op),
-            Event::Invoke(it) => self.is_main_phase = !it.is_final,
-            Event::Message(it) if self.lacks_service_request && self.is_main_phase => {
-                self.lacks_service_request = Service::from_address(&it.dest).is_none();
+            Event::Invoke(invocation) => self.is_main_phase = !invocation.is_final,
+            Event::Message(message) if self.lacks_service_request && self.is_main_phase => {
+                self.lacks_service_request = Service::from_address(&message.dest).is_none();
             }
             // `shrink` can remove scheduled faults, so only the events show whether there are any.
             Event::Fault(fault) => self.needs_faults |= !fault.spec.is_final,
-            Event::Node(it) if matches!(it.kind, NodeEventKind::FaultsNotStarted { .. }) => {
-                self.unstarted_faults = Some(it.describe());
-            }
-            Event::Node(it) if let NodeEventKind::Randomized { word, .. } = &it.kind => {
-                self.unsent_words
-                    .remove(&(it.node.to_string(), word.clone()));
-            }
+            Event::Node(event) => match &event.kind {
+                NodeEventKind::FaultsNotStarted { .. } => {
+                    self.unstarted_faults = Some(event.describe());
+                }
+                NodeEventKind::Randomized { word, .. } => {
+                    let task = event.node.to_string();
+                    self.unsent_words.remove(&(task, word.clone()));
+                }
+                _ => {}
+            },
             _ => {}
         }
     }
 
     fn on_complete(&mut self, op: &Operation) {
         let code = op.completion.error.as_ref().and_then(|error| error.code);
-        self.attempted += u64::from(code != Some(NOT_SUPPORTED));
-        self.completed += u64::from(self.rule.is_completed(op) && code != Some(TXN_CONFLICT));
+        if code != Some(NOT_SUPPORTED) {
+            self.attempted += 1;
+        }
+        if self.rule.is_completed(op) && code != Some(TXN_CONFLICT) {
+            self.completed += 1;
+        }
     }
 
     /// Returns the reason why the run tested too little, with a remedy.
     fn find_gap(&self) -> Option<String> {
-        let (completed, attempted) = (self.completed, self.attempted);
+        let completed = self.completed;
+        let attempted = self.attempted;
         if completed < ENOUGH_OPS && 100 * completed < MIN_COMPLETED_PERCENT * attempted {
-            let remedy = match self.needs_faults {
-                true => "Inject fewer or shorter faults, so that the nodes have time to recover",
-                false => "The errors are in the run's history.jsonl",
+            let remedy = if self.needs_faults {
+                "Inject fewer or shorter faults, so that the nodes have time to recover"
+            } else {
+                "The errors are in the run's history.jsonl"
             };
             return Some(format!(
                 "Not tested: only {completed} of {attempted} operations completed, expected at \
                  least {MIN_COMPLETED_PERCENT}%. {remedy}."
             ));
         }
+
         if let Some((task, word)) = self.unsent_words.first() {
             return Some(format!(
                 "Not tested: {word:?} does not appear in the data that {task} sent, so the servers \
                  could not be given another value. Send it as text, hexadecimal or Base64."
             ));
         }
+
         if self.lacks_replicas {
             let reason = "Not tested: clients used only one node, so nothing shows that the others \
                           have its data. Raise --concurrency.";
@@ -135,8 +147,13 @@ impl<'a> Coverage<'a> {
                           nodes, use --loss.";
             return Some(reason.to_owned());
         }
-        let gap = self.faults.find_gap().filter(|_| self.needs_faults)?;
-        Some(format!("Not tested: {gap}"))
+
+        if self.needs_faults
+            && let Some(gap) = self.faults.find_gap()
+        {
+            return Some(format!("Not tested: {gap}"));
+        }
+        None
     }
 
     /// Returns the result, given those of the `other` checks and the names of the rules that
@@ -147,20 +164,28 @@ impl<'a> Coverage<'a> {
         matched_rules: &[String],
         others: &[CheckResult],
     ) -> Option<CheckResult> {
-        let result = match (&self.unstarted_faults, self.find_gap()) {
-            (Some(reason), _) => CheckResult::untested(NAME, reason),
-            (_, Some(_)) if others.iter().any(|it| it.verdict != Verdict::Valid) => return None,
-            (_, Some(reason)) => CheckResult::untested(NAME, reason),
-            (None, None) => CheckResult::valid(NAME, self.summary(stats, matched_rules)),
+        let result = if let Some(reason) = &self.unstarted_faults {
+            CheckResult::untested(NAME, reason)
+        } else if let Some(reason) = self.find_gap() {
+            if others.iter().any(|check| check.verdict != Verdict::Valid) {
+                return None;
+            }
+            CheckResult::untested(NAME, reason)
+        } else {
+            CheckResult::valid(NAME, self.summary(stats, matched_rules))
         };
+
         let faults: usize = self.faults.counts().values().sum();
         let result = result.with_category(CheckCategory::Setup);
         Some(result.with_stat("faults", faults))
     }
 
     fn summary(&self, stats: &Stats, matched_rules: &[String]) -> String {
-        let ops = stats.by_f.iter();
-        let ops = Vec::from_iter(ops.map(|(f, it)| format!("{} of {} {f}", it.ok, it.invoked)));
+        let ops: Vec<String> = stats
+            .by_f
+            .iter()
+            .map(|(f, counts)| format!("{} of {} {f}", counts.ok, counts.invoked))
+            .collect();
         let mut text = self.faults.summary();
         if !ops.is_empty() {
             text += &format!(" {} operations succeeded.", format_list(&ops));
@@ -182,26 +207,35 @@ fn lacks_replicas(scenario: &Scenario, layout: &Layout) -> bool {
     shares_data
         && scenario.needs_bin()
         && layout.node_count > 1
-        && (layout.clients.len(), served_node_count(layout)) == (1, 1)
+        && layout.clients.len() == 1
+        && served_node_count(layout) == 1
 }
 
 fn served_node_count(layout: &Layout) -> usize {
-    BTreeSet::from_iter(layout.clients.iter().flat_map(|it| &it.nodes)).len()
+    let mut nodes: BTreeSet<usize> = BTreeSet::new();
+    for client in &layout.clients {
+        nodes.extend(&client.nodes);
+    }
+    nodes.len()
 }
 
 /// Names the unused nodes, the skipped checks and the unused options of the run's files. Each
 /// sentence has a leading space.
 fn describe_omissions(scenario: &Scenario, options: &RunOptions, layout: &Layout) -> String {
     let mut text = String::new();
-    let (served, all) = (served_node_count(layout), layout.workload_nodes.len());
-    if served < all {
-        text += &format!(" Clients used {served} of {all} nodes.");
+    let served = served_node_count(layout);
+    let total = layout.workload_nodes.len();
+    if served < total {
+        text += &format!(" Clients used {served} of {total} nodes.");
     }
     if !options.without.is_empty() {
         text += &format!(" Skipped: {}.", format_list(&options.without));
     }
+
     let keys = scenario.option_keys();
-    let ignored = scenario.ignored_options(options, |key| keys.iter().any(|it| it == key));
-    text.extend(ignored.iter().map(|it| format!(" {it}.")));
+    let ignored = scenario.ignored_options(options, |option| keys.iter().any(|key| key == option));
+    for sentence in ignored {
+        text += &format!(" {sentence}.");
+    }
     text
 }

@@ -11,15 +11,14 @@ use crate::checks::MAX_STEPS;
 /// The number of possible counter sums at which enumeration stops.
 const MAX_SUMS: usize = 10_000;
 
-/// Returns the reads (if `reads` is set) or all other operations, with their indices.
-fn filter_ops(history: &History, reads: bool) -> impl DoubleEndedIterator<Item = (u32, &Op)> {
-    let all = history.ops().iter().enumerate();
-    let all = all.map(|(number, op)| (number as u32, op));
-    all.filter(move |(_, op)| (&*history.functions[usize::from(op.function)] == "read") == reads)
+/// Returns whether `op` is a read. In a set or a counter, every other operation is an add.
+fn is_read(history: &History, op: &Op) -> bool {
+    &*history.functions[usize::from(op.function)] == "read"
 }
 
-fn ok_reads(history: &History) -> impl DoubleEndedIterator<Item = (u32, &Op)> {
-    filter_ops(history, true).filter(|(_, op)| op.outcome == EventKind::Ok)
+/// Returns whether `op` is a read that succeeded.
+fn is_ok_read(history: &History, op: &Op) -> bool {
+    is_read(history, op) && op.outcome == EventKind::Ok
 }
 
 /// Returns whether the history passes Jepsen's `set-full` check: no element is lost and at least
@@ -28,18 +27,30 @@ fn ok_reads(history: &History) -> impl DoubleEndedIterator<Item = (u32, &Op)> {
 /// An element is stable if the last invoked read contains it. It is lost if that read lacks it
 /// although it was acknowledged or read earlier.
 pub(super) fn passes_set_full(history: &History) -> bool {
-    let Some((_, last)) = ok_reads(history).next_back() else {
+    let ops = history.ops();
+    let Some(last_read) = ops.iter().rfind(|op| is_ok_read(history, op)) else {
         return false;
     };
-    let items = |read: &Op| history.values.list_items(read.response).unwrap_or_default();
-    let stable: FxHashSet<Val> = items(last).iter().copied().collect();
-    let precedes_last = |op: &Op| op.outcome == EventKind::Ok && op.ret < last.call;
-    let earlier = ok_reads(history).filter(|(_, read)| precedes_last(read));
-    let observed: FxHashSet<Val> = earlier.flat_map(|(_, read)| items(read)).copied().collect();
-    let is_known = |add: &Op| precedes_last(add) || observed.contains(&add.argument);
-    let adds = || filter_ops(history, false).map(|(_, add)| add);
-    adds().any(|add| stable.contains(&add.argument))
-        && adds().all(|add| stable.contains(&add.argument) || !is_known(add))
+    let elements = |read: &Op| history.values.list_items(read.response).unwrap_or_default();
+    let precedes_last_read = |op: &Op| op.outcome == EventKind::Ok && op.ret < last_read.call;
+
+    let stable: FxHashSet<Val> = elements(last_read).iter().copied().collect();
+    let mut read_earlier: FxHashSet<Val> = FxHashSet::default();
+    for op in ops {
+        if is_read(history, op) && precedes_last_read(op) {
+            read_earlier.extend(elements(op));
+        }
+    }
+
+    let mut has_stable_element = false;
+    for add in ops.iter().filter(|op| !is_read(history, op)) {
+        if stable.contains(&add.argument) {
+            has_stable_element = true;
+        } else if precedes_last_read(add) || read_earlier.contains(&add.argument) {
+            return false;
+        }
+    }
+    has_stable_element
 }
 
 /// Returns whether the last final read of each node equals the sum of all acknowledged adds and
@@ -47,8 +58,9 @@ pub(super) fn passes_set_full(history: &History) -> bool {
 ///
 /// Returns `false` if there is no final read.
 pub(super) fn has_valid_final_sums(history: &History) -> bool {
-    let (mut acknowledged_sum, mut optional_sums) = (0, BTreeSet::from([0]));
-    for (_, add) in filter_ops(history, false) {
+    let mut acknowledged_sum = 0;
+    let mut optional_sums = BTreeSet::from([0]);
+    for add in history.ops().iter().filter(|op| !is_read(history, op)) {
         let delta = add.argument.as_integer().unwrap_or(0);
         if add.outcome == EventKind::Ok {
             acknowledged_sum += delta;
@@ -59,14 +71,24 @@ pub(super) fn has_valid_final_sums(history: &History) -> bool {
                 .collect();
         }
     }
-    let finals = ok_reads(history).map(|(number, read)| (history.origin(number), read));
-    let finals = finals.filter(|(origin, _)| origin.is_final);
-    let last: FxHashMap<Val, Val> = finals.map(|(at, read)| (at.node, read.response)).collect();
-    let is_possible = |sum: &Val| {
-        sum.as_integer()
-            .is_some_and(|n| optional_sums.contains(&(n - acknowledged_sum)))
+
+    let mut final_reads: FxHashMap<Val, Val> = FxHashMap::default();
+    for (index, op) in history.ops().iter().enumerate() {
+        if !is_ok_read(history, op) {
+            continue;
+        }
+        let origin = history.origin(index as u32);
+        if origin.is_final {
+            final_reads.insert(origin.node, op.response);
+        }
+    }
+
+    let is_possible = |response: &Val| {
+        response
+            .as_integer()
+            .is_some_and(|sum| optional_sums.contains(&(sum - acknowledged_sum)))
     };
-    !last.is_empty() && last.values().all(is_possible)
+    !final_reads.is_empty() && final_reads.values().all(is_possible)
 }
 
 /// Returns whether `guarantee` holds after removing all reads that returned null.
@@ -75,12 +97,15 @@ pub(super) fn passes_without_null_reads(
     settings: &Settings,
     history: &History,
 ) -> bool {
-    let reads = filter_ops(history, true).filter(|(_, read)| read.response != Val::NULL);
-    let kept: BTreeSet<u32> = reads
-        .chain(filter_ops(history, false))
-        .map(|op| op.0)
-        .collect();
-    let rest = history.subhistory(kept);
+    let mut kept_ops = Vec::new();
+    for (index, op) in history.ops().iter().enumerate() {
+        let is_null_read = is_read(history, op) && op.response == Val::NULL;
+        if !is_null_read {
+            kept_ops.push(index as u32);
+        }
+    }
+
+    let rest = history.subhistory(kept_ops);
     let report = Budget::DEFAULT
         .with_step_limit(MAX_STEPS, |budget| guarantee.check(settings, &rest, budget));
     report.is_ok_and(|report| report.into_check_result("", &rest).verdict == Verdict::Valid)

@@ -41,18 +41,22 @@ pub(crate) fn history_pass_reason(
 /// also rejects it.
 fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<String> {
     let has_only = |kinds: &[AnomalyKind]| {
-        let mut anomalies = check.anomalies.iter();
-        anomalies.all(|anomaly| kinds.contains(&anomaly.kind))
+        check
+            .anomalies
+            .iter()
+            .all(|anomaly| kinds.contains(&anomaly.kind))
     };
+
     // Maelstrom's `stats` check requires one success per function. Only `echo` requires a response
     // to every request.
-    let may_time_out = workload != "echo" && stats.by_f.values().all(|f| f.ok > 0);
+    let may_time_out = workload != "echo" && stats.by_f.values().all(|counts| counts.ok > 0);
     let malformed_kinds = [
         AnomalyKind::MissingInReplyTo,
         AnomalyKind::BadInReplyTo,
         AnomalyKind::UnsolicitedReply,
         AnomalyKind::MalformedReply,
     ];
+
     let reason = match check.name.as_str() {
         "protocol" if has_only(&malformed_kinds) => "it treats a malformed response as no response",
         "progress" if may_time_out && has_only(&[AnomalyKind::NoAnswer, AnomalyKind::Stuck]) => {
@@ -77,7 +81,8 @@ fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<Str
 fn downgrade_message_storm(check: &mut CheckResult) {
     let is_storm = |anomaly: &Anomaly| anomaly.kind == AnomalyKind::MessageStorm;
     if !check.anomalies.is_empty() && check.anomalies.iter().all(is_storm) {
-        (check.verdict, check.anomalies) = (Verdict::Unknown, Vec::new());
+        check.verdict = Verdict::Unknown;
+        check.anomalies.clear();
         check.summary += " Maelstrom has no such limit. Use --time real to complete the run.";
     }
 }
@@ -95,26 +100,34 @@ pub(crate) fn apply_rules(
     if is_lenient {
         checks.iter_mut().for_each(downgrade_message_storm);
     }
-    let failed = checks.iter_mut().filter(|c| c.verdict == Verdict::Invalid);
-    let failed: Vec<_> = failed
+
+    let failures: Vec<_> = checks
+        .iter_mut()
+        .filter(|check| check.verdict == Verdict::Invalid)
         .map(|check| (pass_reason(check, workload, stats), check))
         .collect();
-    let passes_all = failed.iter().all(|(reason, _)| reason.is_some());
-    // If the history is wrong anyway, a malformed response is the likelier cause.
-    let has_wrong_history = (failed.iter())
-        .any(|(reason, it)| reason.is_none() && it.category == CheckCategory::Workload);
-    for (reason, check) in failed {
-        let is_cause = has_wrong_history && check.name == "protocol";
-        let Some(reason) = reason.filter(|_| !is_cause) else {
+    let passes_all = failures.iter().all(|(reason, _)| reason.is_some());
+    let has_wrong_history = failures
+        .iter()
+        .any(|(reason, check)| reason.is_none() && check.category == CheckCategory::Workload);
+
+    for (reason, check) in failures {
+        let Some(reason) = reason else {
             continue;
         };
+        // If the history is wrong anyway, a malformed response is the likelier cause.
+        if has_wrong_history && check.name == "protocol" {
+            continue;
+        }
+
         if is_lenient {
             check.summary = format!(
-                "Warning: {} Maelstrom accepts this because {reason}. Use --strict to treat it as a \
-                 failure.",
+                "Warning: {} Maelstrom accepts this because {reason}. Use --strict to treat it as \
+                 a failure.",
                 check.summary
             );
-            (check.verdict, check.anomalies) = (Verdict::Valid, Vec::new());
+            check.verdict = Verdict::Valid;
+            check.anomalies.clear();
         } else if passes_all {
             check.summary += &format!(
                 " Maelstrom would pass this because {reason}. Use --lenient to apply Maelstrom's \

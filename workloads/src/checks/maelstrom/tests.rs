@@ -16,94 +16,190 @@ fn parse_history(lines: &[Value]) -> History {
     history
 }
 
-/// A reference implementation of `set-full`. For each element, it tracks when the element became
-/// known and the last invoked reads that contain and lack it.
+/// The positions in the history that `set-full` tracks for one element.
+#[derive(Default)]
+struct Element {
+    /// The first completion of an add of the element, or of a read that contains it.
+    known: Option<u32>,
+    /// The last invocation of a read that contains it.
+    last_present: Option<u32>,
+    /// The last invocation of a read that lacks it.
+    last_absent: Option<u32>,
+}
+
+impl Element {
+    fn is_stable(&self) -> bool {
+        self.last_absent < self.last_present
+    }
+
+    fn is_lost(&self) -> bool {
+        self.known.is_some()
+            && self.last_present < self.last_absent
+            && self.known < self.last_absent
+    }
+}
+
+/// A reference implementation of `set-full`.
 fn reference_set_full(history: &History) -> bool {
-    let is_add = |op: &Op| &*history.functions[usize::from(op.function)] == "add";
-    let mut elements = BTreeMap::<Val, [Option<u32>; 3]>::new();
-    let calls = history.ops().iter().map(|op| (op.call, op));
-    let returns = history
-        .ops()
-        .iter()
-        .filter(|op| op.outcome == EventKind::Ok);
-    let events: BTreeMap<_, _> = calls.chain(returns.map(|op| (op.ret, op))).collect();
-    for (at, op) in events {
-        if is_add(op) {
-            let [known, ..] = elements.entry(op.argument).or_default();
-            *known = known.or((at == op.ret).then_some(at));
-        } else if at == op.ret {
-            for (element, [known, present, absent]) in &mut elements {
-                if history
-                    .values
-                    .list_items(op.response)
-                    .unwrap()
-                    .contains(element)
-                {
-                    (*known, *present) = (known.or(Some(at)), (*present).max(Some(op.call)));
+    let mut events: BTreeMap<u32, &Op> = BTreeMap::new();
+    for op in history.ops() {
+        events.insert(op.call, op);
+        if op.outcome == EventKind::Ok {
+            events.insert(op.ret, op);
+        }
+    }
+
+    let mut elements: BTreeMap<Val, Element> = BTreeMap::new();
+    for (position, op) in events {
+        let is_add = &*history.functions[usize::from(op.function)] == "add";
+        let is_completion = position == op.ret;
+        if is_add {
+            let element = elements.entry(op.argument).or_default();
+            if is_completion {
+                element.known.get_or_insert(position);
+            }
+        } else if is_completion {
+            for (value, element) in &mut elements {
+                let response = history.values.list_items(op.response).unwrap();
+                if response.contains(value) {
+                    element.known.get_or_insert(position);
+                    element.last_present = element.last_present.max(Some(op.call));
                 } else {
-                    *absent = (*absent).max(Some(op.call));
+                    element.last_absent = element.last_absent.max(Some(op.call));
                 }
             }
         }
     }
-    let mut all = elements.values();
-    all.clone().any(|[_, present, absent]| absent < present)
-        && !all
-            .any(|[known, present, absent]| known.is_some() && present < absent && known < absent)
+
+    elements.values().any(Element::is_stable) && !elements.values().any(Element::is_lost)
+}
+
+const PROCESSES: usize = 3;
+const MAX_ADDS: u8 = 4;
+
+/// A step in which a process completes its pending operation, or else invokes one.
+#[derive(Debug)]
+struct Step {
+    process: usize,
+    is_add: bool,
+    /// The elements that a completed read returns, as a bit mask.
+    mask: u8,
+}
+
+fn any_step() -> impl Strategy<Value = Step> {
+    (0..PROCESSES, any::<bool>(), any::<u8>()).prop_map(|(process, is_add, mask)| Step {
+        process,
+        is_add,
+        mask,
+    })
+}
+
+/// An operation on a set.
+#[derive(Clone, Copy)]
+enum SetOp {
+    Add(u8),
+    Read,
+}
+
+impl SetOp {
+    fn invocation(self, process: usize) -> Value {
+        match self {
+            Self::Add(value) => {
+                json!({"process": process, "type": "invoke", "f": "add", "value": value})
+            }
+            Self::Read => json!({"process": process, "type": "invoke", "f": "read", "value": null}),
+        }
+    }
+
+    /// Returns the completion, in which a read returns `elements`.
+    fn completion(self, process: usize, elements: &[u8]) -> Value {
+        match self {
+            Self::Add(value) => {
+                json!({"process": process, "type": "ok", "f": "add", "value": value})
+            }
+            Self::Read => json!({"process": process, "type": "ok", "f": "read", "value": elements}),
+        }
+    }
+}
+
+/// Returns the elements below `limit` whose bits are set in `mask`.
+fn elements_in(mask: u8, limit: u8) -> Vec<u8> {
+    (0..limit).filter(|bit| (mask >> bit) & 1 == 1).collect()
+}
+
+/// Returns the history of `steps`, followed by a final read.
+fn set_history(steps: &[Step]) -> History {
+    let mut lines = Vec::new();
+    let mut pending: [Option<SetOp>; PROCESSES] = [None; PROCESSES];
+    let mut adds = 0;
+    for step in steps {
+        if let Some(op) = pending[step.process].take() {
+            lines.push(op.completion(step.process, &elements_in(step.mask, adds)));
+            continue;
+        }
+
+        let op = if step.is_add && adds < MAX_ADDS {
+            adds += 1;
+            SetOp::Add(adds - 1)
+        } else {
+            SetOp::Read
+        };
+        lines.push(op.invocation(step.process));
+        pending[step.process] = Some(op);
+    }
+
+    // As in a real run, the final read is invoked after all other operations.
+    for (process, op) in pending.into_iter().enumerate() {
+        if let Some(op) = op {
+            lines.push(op.completion(process, &[]));
+        }
+    }
+
+    // It may also return elements that were never added.
+    let final_mask = steps[0].mask | steps[steps.len() - 1].mask;
+    lines.push(SetOp::Read.invocation(0));
+    lines.push(SetOp::Read.completion(0, &elements_in(final_mask, MAX_ADDS + 2)));
+    parse_history(&lines)
 }
 
 proptest! {
     #[test]
-    fn set_full_matches_reference(
-        steps in prop::collection::vec((0..3usize, any::<bool>(), any::<u8>()), 1..16),
-    ) {
-        let (mut lines, mut pending, mut adds) = (Vec::new(), [None; 3], 0);
-        // As in a real run, the final read is invoked after all other operations.
-        let end = [(0, false, 0), (1, false, 0), (2, false, 0)];
-        let last = steps[0].2 | steps[steps.len() - 1].2;
-        let count = steps.len();
-        for (step, (process, is_add, bits)) in steps.into_iter().chain(end).enumerate() {
-            let shown: Vec<u8> = (0..adds).filter(|n| bits >> n & 1 == 1).collect();
-            let (kind, f, value) = match pending[process].take() {
-                Some(Some(element)) => ("ok", "add", json!(element)),
-                Some(None) => ("ok", "read", json!(shown)),
-                None if step >= count => continue,
-                None if is_add && adds < 4 => {
-                    (pending[process], adds) = (Some(Some(adds)), adds + 1);
-                    ("invoke", "add", json!(adds - 1))
-                }
-                None => {
-                    pending[process] = Some(None);
-                    ("invoke", "read", Value::Null)
-                }
-            };
-            lines.push(json!({"process": process, "type": kind, "f": f, "value": value}));
-        }
-        let shown: Vec<u8> = (0..6).filter(|n| last >> n & 1 == 1).collect();
-        lines.push(json!({"process": 0, "type": "invoke", "f": "read", "value": null}));
-        lines.push(json!({"process": 0, "type": "ok", "f": "read", "value": shown}));
-        let history = parse_history(&lines);
+    fn set_full_matches_reference(steps in prop::collection::vec(any_step(), 1..16)) {
+        let history = set_history(&steps);
         prop_assert_eq!(passes_set_full(&history), reference_set_full(&history));
     }
 }
 
+/// Returns a history with adds of each outcome, and a final read of `sum`.
+fn counter_history(sum: i32) -> History {
+    let ops = [
+        ("add", "ok", 10),
+        ("add", "info", 5),
+        ("add", "fail", -1),
+        ("add", "info", -1),
+        ("read", "ok", sum),
+    ];
+
+    let mut lines = Vec::new();
+    for (process, (f, outcome, value)) in ops.into_iter().enumerate() {
+        for kind in ["invoke", outcome] {
+            lines.push(json!({
+                "process": process,
+                "type": kind,
+                "f": f,
+                "value": value,
+                "node": "n0",
+                "final": f == "read",
+            }));
+        }
+    }
+    parse_history(&lines)
+}
+
 #[test]
 fn counter_sums_match_maelstrom() {
-    let accepts = |sum: &i32| {
-        let ops = [
-            ("add", "ok", 10),
-            ("add", "info", 5),
-            ("add", "fail", -1),
-            ("add", "info", -1),
-        ];
-        let ops = ops.into_iter().chain([("read", "ok", *sum)]).zip(0..);
-        let lines = ops.flat_map(|((f, end, value), process)| {
-            ["invoke", end].map(|kind| {
-                json!({"process": process, "type": kind, "f": f, "value": value, "node": "n0", "final": f == "read"})
-            })
-        });
-        has_valid_final_sums(&parse_history(&lines.collect::<Vec<_>>()))
-    };
-    let accepted: Vec<i32> = (0..20).filter(accepts).collect();
+    let accepted: Vec<i32> = (0..20)
+        .filter(|sum| has_valid_final_sums(&counter_history(*sum)))
+        .collect();
     assert_eq!(accepted, [8, 9, 10, 13, 14, 15]);
 }

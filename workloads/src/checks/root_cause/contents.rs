@@ -34,32 +34,36 @@ struct ElementSearch<'a> {
 }
 
 /// Returns the messages that contain the wanted updates, in time linear in the size of all bodies.
-pub(super) fn find(
-    timeline: &Timeline<'_>,
-    wanted: impl Iterator<Item = usize>,
-) -> MessagesByUpdate {
-    let elements = timeline
-        .updates
-        .iter()
-        .map(|update| update.element.trim_matches('"'));
+pub(super) fn find(timeline: &Timeline<'_>, wanted: FxHashSet<usize>) -> MessagesByUpdate {
+    if timeline.log.is_counter || wanted.is_empty() {
+        return MessagesByUpdate::default();
+    }
+
+    let mut elements = FxHashMap::default();
+    for (index, update) in timeline.updates.iter().enumerate() {
+        elements.insert(update.element.trim_matches('"'), index);
+    }
+
     let mut search = ElementSearch {
-        elements: elements.zip(0..).collect(),
-        wanted: wanted.filter(|_| !timeline.log.is_counter).collect(),
+        elements,
+        wanted,
         fields: FxHashMap::default(),
     };
-    let mut contents = MessagesByUpdate::default();
-    if search.wanted.is_empty() {
-        return contents;
-    }
-    for (at, message) in timeline.messages.iter().enumerate() {
+    for (index, message) in timeline.messages.iter().enumerate() {
         let body = serde_json::from_str(message.send.body.get()).unwrap_or_default();
-        search.visit(&body, child_path_hash(0, &message.message_type), at);
+        search.visit(&body, child_path_hash(0, &message.message_type), index);
     }
-    let fields = search.fields.into_values();
-    let fields = fields.filter(|field| field.has_distinctive_element && !field.has_other_values);
-    let mut mentions: Vec<_> = fields.flat_map(|field| field.mentions).collect();
+
+    let mut mentions = Vec::new();
+    for field in search.fields.into_values() {
+        if field.has_distinctive_element && !field.has_other_values {
+            mentions.extend(field.mentions);
+        }
+    }
     mentions.sort_unstable();
     mentions.dedup();
+
+    let mut contents = MessagesByUpdate::default();
     for (update, message) in mentions {
         contents.entry(update).or_default().push(message);
     }

@@ -6,9 +6,9 @@ use checker::formatting::{format_list, format_seconds, format_truncated_list, pl
 
 use super::Explanation;
 use super::drops::DroppedMessages;
-use super::log::LoggedOp;
+use super::log::{LoggedFault, LoggedOp};
 use super::timeline::{PeerMessage, Timeline};
-use crate::event::DropReason;
+use crate::event::{DropReason, MessageEvent};
 use crate::fault::Drops;
 
 /// Maximum number of nodes or kills listed in a sentence.
@@ -20,8 +20,17 @@ fn was_or_were(count: usize) -> &'static str {
 
 /// Formats a list of at most `MAX_LISTED` entries, including the count of omitted items.
 fn format_short_list(items: Vec<String>) -> String {
-    let max = MAX_LISTED - usize::from(items.len() > MAX_LISTED);
-    format_truncated_list(items.into_iter(), max)
+    if items.len() <= MAX_LISTED {
+        format_list(&items)
+    } else {
+        format_truncated_list(items.into_iter(), MAX_LISTED - 1)
+    }
+}
+
+/// Formats the names of nodes as a short list.
+fn format_nodes(timeline: &Timeline<'_>, nodes: &BTreeSet<usize>) -> String {
+    let names = &timeline.log.nodes;
+    format_short_list(nodes.iter().map(|node| names[*node].clone()).collect())
 }
 
 /// Describes dropped messages in one sentence. `updates` is the phrase that refers to the updates
@@ -31,116 +40,135 @@ pub(super) fn describe_drops(
     drops: &DroppedMessages,
     updates: &str,
 ) -> String {
-    let messages: Vec<_> = drops
-        .messages
-        .iter()
-        .map(|at| &timeline.messages[*at])
-        .collect();
-    let names = |end: fn(&PeerMessage<'_>) -> usize| {
-        let nodes = BTreeSet::from_iter(messages.iter().map(|message| end(message)));
-        format_short_list(
-            nodes
-                .iter()
-                .map(|node| timeline.log.nodes[*node].clone())
-                .collect(),
-        )
+    let mut messages = Vec::new();
+    let mut senders = BTreeSet::new();
+    let mut receivers = BTreeSet::new();
+    for &index in &drops.messages {
+        let message = &timeline.messages[index];
+        messages.push(message);
+        senders.insert(message.from);
+        receivers.insert(message.to);
+    }
+
+    let from = format_nodes(timeline, &senders);
+    let to = format_nodes(timeline, &receivers);
+    let faults = describe_active_faults(timeline, &messages);
+    let never_resent = if drops.is_never_resent {
+        " and never resent"
+    } else {
+        ""
     };
-    let (from, to) = (names(|message| message.from), names(|message| message.to));
+
     format!(
-        "{} from {from} to {to} carried {updates}, but {} dropped{}{}.",
+        "{} from {from} to {to} carried {updates}, but {} dropped{faults}{never_resent}.",
         pluralize(messages.len(), "message"),
         was_or_were(messages.len()),
-        describe_active_faults(timeline, &messages),
-        if drops.is_never_resent {
-            " and never resent"
-        } else {
-            ""
-        },
     )
+}
+
+/// Returns whether a fault was active at the time of a drop, and drops such messages.
+fn could_cause(fault: &LoggedFault, drop: &MessageEvent) -> bool {
+    let spec = &fault.start.spec;
+    let is_random_loss = drop.note == Some(DropReason::RandomLoss.into());
+    let applies = match spec.kind.definition().drops {
+        Drops::Nothing => false,
+        Drops::AtRandom => is_random_loss,
+        Drops::OnCutLinks => !is_random_loss,
+        Drops::ToTargets => !is_random_loss && spec.nodes.iter().any(|id| **id == *drop.dest),
+    };
+
+    let window_ns = fault.start.time_ns..=fault.end_ns.unwrap_or(u64::MAX);
+    applies && window_ns.contains(&drop.time_ns)
 }
 
 /// Describes the faults that were active when `messages` were dropped and could have caused the
 /// drops.
 fn describe_active_faults(timeline: &Timeline<'_>, messages: &[&PeerMessage<'_>]) -> String {
     let faults = &timeline.log.faults;
-    let (mut active, mut covers_all) = (BTreeSet::new(), true);
-    for drop in messages.iter().filter_map(|message| message.drop_event()) {
-        let is_random_loss = drop.note == Some(DropReason::RandomLoss.into());
-        let is_cause = |at: &usize| {
-            let (fault, end_ns) = &faults[*at];
-            let applies = match fault.spec.kind.definition().drops {
-                Drops::Nothing => false,
-                Drops::AtRandom => is_random_loss,
-                Drops::OnCutLinks => !is_random_loss,
-                Drops::ToTargets => {
-                    !is_random_loss && fault.spec.nodes.iter().any(|id| **id == *drop.dest)
-                }
-            };
-            applies && (fault.time_ns..=end_ns.unwrap_or(u64::MAX)).contains(&drop.time_ns)
-        };
-        let causes: Vec<usize> = (0..faults.len()).filter(is_cause).collect();
-        covers_all &= !causes.is_empty();
-        active.extend(causes);
+    let drops: Vec<&MessageEvent> = messages
+        .iter()
+        .filter_map(|message| message.drop_event())
+        .collect();
+    let causes: Vec<&LoggedFault> = faults
+        .iter()
+        .filter(|fault| drops.iter().any(|drop| could_cause(fault, drop)))
+        .collect();
+
+    if causes.is_empty() {
+        return String::new();
     }
-    let active: Vec<_> = active.into_iter().map(|at| &faults[at]).collect();
-    match active[..] {
-        [] => String::new(),
-        [(fault, Some(end_ns))] if covers_all => {
-            let (begin, end) = (format_seconds(fault.time_ns), format_seconds(*end_ns));
-            format!(" during the fault \"{}\" ({begin} to {end})", fault.spec)
-        }
-        _ => {
-            let kinds =
-                BTreeSet::from_iter(active.iter().map(|(fault, _)| fault.spec.kind.as_str()));
-            let kinds: Vec<String> = kinds.into_iter().map(str::to_owned).collect();
-            let part = if covers_all { "" } else { ", some of them" };
-            format!("{part} during {} faults", format_list(&kinds))
-        }
+
+    let covers_all = drops
+        .iter()
+        .all(|drop| causes.iter().any(|fault| could_cause(fault, drop)));
+    if covers_all
+        && let [fault] = causes[..]
+        && let Some(end_ns) = fault.end_ns
+    {
+        let spec = &fault.start.spec;
+        let start = format_seconds(fault.start.time_ns);
+        let end = format_seconds(end_ns);
+        return format!(" during the fault \"{spec}\" ({start} to {end})");
     }
+
+    let mut kinds: Vec<String> = causes
+        .iter()
+        .map(|fault| fault.start.spec.kind.as_str().to_owned())
+        .collect();
+    kinds.sort();
+    kinds.dedup();
+    let part = if covers_all { "" } else { ", some of them" };
+    format!("{part} during {} faults", format_list(&kinds))
 }
 
 /// Describes the dropped and duplicated messages to a node, and all kills, without claiming a
 /// cause.
 pub(super) fn describe_faults(timeline: &Timeline<'_>, node: usize) -> Vec<String> {
-    let names = &timeline.log.nodes;
-    let incoming = || {
-        timeline
-            .messages
-            .iter()
-            .filter(|message| message.to == node)
-    };
-    let dropped: Vec<_> = incoming()
-        .filter(|message| message.drop_event().is_some())
-        .collect();
-    let duplicated = incoming()
-        .filter(|message| message.deliveries.len() > 1)
-        .count();
-    let mut sentences = Vec::new();
-    if names.len() > 1 && incoming().next().is_none() {
-        sentences.push(format!("No node sent {} a message.", names[node]));
-    }
-    for (count, fate) in [
-        (
-            dropped.len(),
-            format!("dropped{}", describe_active_faults(timeline, &dropped)),
-        ),
-        (duplicated, "delivered twice".to_owned()),
-    ] {
-        if count > 0 {
-            let (messages, to) = (pluralize(count, "message"), &names[node]);
-            sentences.push(format!(
-                "In this run, {messages} to {to} {} {fate}.",
-                was_or_were(count)
-            ));
+    let mut has_incoming = false;
+    let mut dropped = Vec::new();
+    let mut duplicate_count = 0;
+    for message in &timeline.messages {
+        if message.to != node {
+            continue;
+        }
+        has_incoming = true;
+        if message.drop_event().is_some() {
+            dropped.push(message);
+        }
+        if message.deliveries.len() > 1 {
+            duplicate_count += 1;
         }
     }
-    let kill =
-        |(node, time_ns): (usize, u64)| format!("{} at {}", names[node], format_seconds(time_ns));
-    let kills: Vec<String> = timeline.kills().map(kill).collect();
+
+    let names = &timeline.log.nodes;
+    let name = &names[node];
+    let mut sentences = Vec::new();
+    if names.len() > 1 && !has_incoming {
+        sentences.push(format!("No node sent {name} a message."));
+    }
+    if !dropped.is_empty() {
+        let fate = format!("dropped{}", describe_active_faults(timeline, &dropped));
+        sentences.push(describe_fate(dropped.len(), name, &fate));
+    }
+    if duplicate_count > 0 {
+        sentences.push(describe_fate(duplicate_count, name, "delivered twice"));
+    }
+
+    let kills: Vec<String> = timeline
+        .kills()
+        .map(|kill| format!("{} at {}", names[kill.node], format_seconds(kill.time_ns)))
+        .collect();
     if !kills.is_empty() {
         sentences.push(format!("The nemesis killed {}.", format_short_list(kills)));
     }
     sentences
+}
+
+/// Returns a sentence such as "In this run, 2 messages to n0 were dropped."
+fn describe_fate(count: usize, node: &str, fate: &str) -> String {
+    let messages = pluralize(count, "message");
+    let were = was_or_were(count);
+    format!("In this run, {messages} to {node} {were} {fate}.")
 }
 
 /// Explains two contradictory reads on one node by a kill between them, if there was one.
@@ -151,12 +179,14 @@ pub(super) fn explain_by_kill(
 ) -> Option<Explanation> {
     let node = timeline.node_index(&second.node)?;
     let between = first.time_ns..=second.time_ns;
-    let (_, time_ns) = timeline
+    let kill = timeline
         .kills()
-        .find(|kill| kill.0 == node && between.contains(&kill.1))?;
-    let (node, time) = (&second.node, format_seconds(time_ns));
+        .find(|kill| kill.node == node && between.contains(&kill.time_ns))?;
+
+    let name = &second.node;
+    let time = format_seconds(kill.time_ns);
     Some(Explanation {
-        sentences: vec![format!("{node} was killed at {time}, between these reads.")],
+        sentences: vec![format!("{name} was killed at {time}, between these reads.")],
         ..Explanation::default()
     })
 }

@@ -25,44 +25,84 @@ impl DroppedMessages {
         missing: &BTreeSet<usize>,
         nodes: &[usize],
     ) -> Self {
-        let mut drops = Self::default();
+        let mut messages = Vec::new();
+        let mut updates = BTreeSet::new();
         // Pairs of an update and the node to which it was sent.
         let mut attempts = BTreeSet::new();
         let mut may_be_resent = false;
-        for (at, message) in timeline.messages.iter().enumerate() {
-            let is_to_lacking_node = nodes.contains(&message.to);
-            let needed = |fit: &StrategyFit| -> BTreeSet<usize> {
-                let lacks = |update: &usize| {
-                    // No read shows whether a message carried an update that its receiver had.
-                    let erased_ns = fit.erased_at_ns.get(&(message.to, *update));
-                    fit.counts[message.to][*update] == 0
-                        && erased_ns.is_none_or(|erased_ns| *erased_ns <= message.send.time_ns)
-                };
-                let carried = fit.carried_updates(timeline, at).iter().copied();
-                let carried = carried.filter(|_| fit.relays || is_to_lacking_node);
-                carried
-                    .filter(lacks)
-                    .filter(|update| missing.contains(update))
-                    .collect()
-            };
+
+        for (index, message) in timeline.messages.iter().enumerate() {
             if message.drop_event().is_none() {
                 // A message without a known purpose may be a retransmission that had no effect.
-                let is_empty = |fit: &StrategyFit| fit.carried_updates(timeline, at).is_empty();
-                let is_candidate = is_to_lacking_node && !message.is_response;
+                let is_empty = |fit: &StrategyFit| fit.carried_updates(timeline, index).is_empty();
+                let is_candidate = nodes.contains(&message.to) && !message.is_response;
                 may_be_resent |= is_candidate && !attempts.is_empty() && fits.iter().all(is_empty);
                 continue;
             }
-            let by_fit: Vec<_> = fits.iter().map(needed).collect();
-            let is_agreed = |update: &&usize| by_fit.iter().all(|all| all.contains(update));
-            let agreed: Vec<_> = by_fit.iter().take(1).flatten().filter(is_agreed).collect();
-            may_be_resent |= by_fit.iter().any(|all| all.len() > agreed.len());
-            drops.messages.extend((!agreed.is_empty()).then_some(at));
-            for update in agreed {
-                may_be_resent |= !attempts.insert((*update, message.to));
+
+            let by_fit: Vec<_> = fits
+                .iter()
+                .map(|fit| needed_updates(timeline, fit, index, missing, nodes))
+                .collect();
+            let agreed_updates = intersection(&by_fit);
+            let fits_disagree = by_fit
+                .iter()
+                .any(|needed| needed.len() > agreed_updates.len());
+            may_be_resent |= fits_disagree;
+
+            if !agreed_updates.is_empty() {
+                messages.push(index);
+            }
+            for update in agreed_updates {
+                updates.insert(update);
+                let is_first_attempt = attempts.insert((update, message.to));
+                may_be_resent |= !is_first_attempt;
             }
         }
-        drops.is_never_resent = !may_be_resent;
-        drops.update_count = BTreeSet::from_iter(attempts.iter().map(|(update, _)| update)).len();
-        drops
+
+        Self {
+            messages,
+            update_count: updates.len(),
+            is_never_resent: !may_be_resent,
+        }
     }
+}
+
+/// Returns the `missing` updates that a message carried according to `fit`, and that its receiver
+/// lacked. The receiver must be one of `lacking_nodes`, or be able to relay the updates.
+fn needed_updates(
+    timeline: &Timeline<'_>,
+    fit: &StrategyFit,
+    message_index: usize,
+    missing: &BTreeSet<usize>,
+    lacking_nodes: &[usize],
+) -> BTreeSet<usize> {
+    let message = &timeline.messages[message_index];
+    let mut updates = BTreeSet::new();
+    if !fit.relays && !lacking_nodes.contains(&message.to) {
+        return updates;
+    }
+
+    for &update in fit.carried_updates(timeline, message_index) {
+        // No read shows whether a message carried an update that its receiver had.
+        let erased_ns = fit.erased_at_ns.get(&(message.to, update));
+        let is_erased_later = erased_ns.is_some_and(|time_ns| *time_ns > message.send.time_ns);
+        let is_lacking = fit.counts[message.to][update] == 0 && !is_erased_later;
+        if is_lacking && missing.contains(&update) {
+            updates.insert(update);
+        }
+    }
+    updates
+}
+
+/// Returns the updates that are in all sets, or nothing if there are no sets.
+fn intersection(sets: &[BTreeSet<usize>]) -> Vec<usize> {
+    let Some((first, others)) = sets.split_first() else {
+        return Vec::new();
+    };
+    first
+        .iter()
+        .copied()
+        .filter(|update| others.iter().all(|set| set.contains(update)))
+        .collect()
 }

@@ -22,8 +22,7 @@ pub(super) struct EventLog {
     pub(super) steps: Vec<Step>,
     /// The operations, in completion order.
     pub(super) ops: Vec<LoggedOp>,
-    /// Each fault, with its end time if it has ended.
-    pub(super) faults: Vec<(FaultEvent, Option<u64>)>,
+    pub(super) faults: Vec<LoggedFault>,
     functions: Vec<(String, String)>,
     bytes: usize,
 }
@@ -37,6 +36,12 @@ pub(super) enum Step {
     Peer(MessageEvent),
     /// The node with this name was killed at this time, in nanoseconds.
     Kill(Arc<str>, u64),
+}
+
+/// A fault, with its end time if it has ended.
+pub(super) struct LoggedFault {
+    pub(super) start: FaultEvent,
+    pub(super) end_ns: Option<u64>,
 }
 
 /// A completed add or read.
@@ -62,15 +67,15 @@ pub(super) enum Action {
 }
 
 impl EventLog {
-    pub(super) fn new(guaranteed: &GuaranteeSpec, nodes: &[String]) -> Self {
+    pub(super) fn new(spec: &GuaranteeSpec, nodes: &[String]) -> Self {
         Self {
             nodes: nodes.to_vec(),
-            is_counter: guaranteed.guarantee.model == ModelKind::Counter,
+            is_counter: spec.guarantee.model == ModelKind::Counter,
             is_complete: true,
             steps: Vec::new(),
             ops: Vec::new(),
             faults: Vec::new(),
-            functions: guaranteed.functions.clone(),
+            functions: spec.functions.clone(),
             bytes: 0,
         }
     }
@@ -80,26 +85,48 @@ impl EventLog {
         if !self.is_complete {
             return;
         }
+
         match event {
             Event::Message(message) => self.on_message(message),
             Event::Complete(op) if op.invocation.key.is_some() => self.is_complete = false,
-            Event::Complete(op) => self.ops.extend(self.to_logged_op(op)),
-            Event::Fault(fault) if fault.is_start => self.faults.push((fault.clone(), None)),
-            Event::Fault(fault) => {
-                let mut active = self.faults.iter_mut().filter(|(_, end)| end.is_none());
-                if let Some((_, end)) = active.find(|(begun, _)| begun.id == fault.id) {
-                    *end = Some(fault.time_ns);
+            Event::Complete(op) => {
+                if let Some(logged_op) = self.to_logged_op(op) {
+                    self.ops.push(logged_op);
                 }
             }
+            Event::Fault(fault) => self.on_fault(fault),
             Event::Node(node) if matches!(node.kind, NodeEventKind::Killed) => {
                 self.steps
                     .push(Step::Kill(Arc::clone(&node.node), node.time_ns));
             }
             Event::Node(_) | Event::Invoke(_) => {}
         }
-        let entries = self.steps.len() * size_of::<Step>() + self.ops.len() * size_of::<LoggedOp>();
-        if !self.is_complete || self.bytes + entries > MAX_BYTES {
-            (self.is_complete, self.steps, self.ops) = (false, Vec::new(), Vec::new());
+
+        let entry_bytes =
+            self.steps.len() * size_of::<Step>() + self.ops.len() * size_of::<LoggedOp>();
+        if !self.is_complete || self.bytes + entry_bytes > MAX_BYTES {
+            self.is_complete = false;
+            self.steps = Vec::new();
+            self.ops = Vec::new();
+        }
+    }
+
+    /// Records the start or the end of a fault.
+    fn on_fault(&mut self, event: &FaultEvent) {
+        if event.is_start {
+            self.faults.push(LoggedFault {
+                start: event.clone(),
+                end_ns: None,
+            });
+            return;
+        }
+
+        let active_fault = self
+            .faults
+            .iter_mut()
+            .find(|fault| fault.end_ns.is_none() && fault.start.id == event.id);
+        if let Some(fault) = active_fault {
+            fault.end_ns = Some(event.time_ns);
         }
     }
 
@@ -109,8 +136,11 @@ impl EventLog {
             let is_direct = Service::from_address(&message.dest).is_none()
                 && message.actual_sender() == &*message.src;
             self.is_complete &= is_direct;
-            self.bytes += usize::from(message.is_internal) * message.body.get().len();
+            if message.is_internal {
+                self.bytes += message.body.get().len();
+            }
         }
+
         if message.is_internal {
             self.steps.push(Step::Peer(message.clone()));
         } else if message.kind == MessageEventKind::Deliver {
@@ -119,15 +149,19 @@ impl EventLog {
     }
 
     fn to_logged_op(&self, op: &Operation) -> Option<LoggedOp> {
-        let (invocation, completion) = (&op.invocation, &op.completion);
+        let Operation {
+            invocation,
+            completion,
+        } = op;
         let (_, function) = self.functions.iter().find(|(f, _)| *f == invocation.f)?;
-        let action = match (*function == "read", self.is_counter) {
-            (true, _) if !op.is_ok() => return None,
-            (true, true) => Action::Read(json_integer(&completion.value)?),
-            (true, false) => Action::Read(completion.value.as_array()?.len() as i128),
-            (false, true) => Action::Add(json_integer(&invocation.value)?, String::new()),
-            (false, false) => Action::Add(1, canonical_json(&invocation.value)),
+        let action = match function.as_str() {
+            "read" if !op.is_ok() => return None,
+            "read" if self.is_counter => Action::Read(json_integer(&completion.value)?),
+            "read" => Action::Read(completion.value.as_array()?.len() as i128),
+            _ if self.is_counter => Action::Add(json_integer(&invocation.value)?, String::new()),
+            _ => Action::Add(1, canonical_json(&invocation.value)),
         };
+
         Some(LoggedOp {
             index: invocation.index,
             node: invocation.node.clone(),

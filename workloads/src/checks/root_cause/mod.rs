@@ -26,7 +26,9 @@ use checker::{Level, ModelKind};
 use crate::client::generator::RunSetup;
 use crate::event::Event;
 use crate::workload::{CheckKind, Workload};
+use contents::MessagesByUpdate;
 use log::{Action, EventLog};
+use strategy::StrategyFit;
 use timeline::Timeline;
 
 /// Maximum number of adds, and of messages between nodes, that an explanation adds as evidence.
@@ -51,17 +53,18 @@ struct Explanation {
 impl CauseAnalyzer {
     /// Returns `None` unless the workload has an eventually consistent counter or grow-only set.
     pub(super) fn new(workload: &Workload, setup: &RunSetup<'_>) -> Option<Self> {
-        workload.checks.iter().find_map(|check| {
-            let CheckKind::Guarantee(guaranteed) = &check.kind else {
-                return None;
-            };
-            let model = guaranteed.guarantee.model;
-            let is_supported = matches!(model, ModelKind::Counter | ModelKind::GSet);
-            (is_supported && guaranteed.guarantee.level == Level::Eventual).then(|| Self {
-                check_name: check.name.clone(),
-                log: EventLog::new(guaranteed, setup.node_ids),
-            })
-        })
+        for check in &workload.checks {
+            if let CheckKind::Guarantee(spec) = &check.kind
+                && matches!(spec.guarantee.model, ModelKind::Counter | ModelKind::GSet)
+                && spec.guarantee.level == Level::Eventual
+            {
+                return Some(Self {
+                    check_name: check.name.clone(),
+                    log: EventLog::new(spec, setup.node_ids),
+                });
+            }
+        }
+        None
     }
 
     /// Records an event for later analysis.
@@ -77,41 +80,56 @@ impl CauseAnalyzer {
         else {
             return;
         };
+
         if check.anomalies.is_empty() || !self.log.is_complete {
             return;
         }
+
         let timeline = Timeline::new(&self.log);
         let fits = strategy::fit_strategies(&timeline);
-        let ops = check.anomalies.iter().flat_map(|anomaly| &anomaly.ops);
-        let contents = contents::find(&timeline, ops.filter_map(|op| timeline.update_index(*op)));
+        let updates = check
+            .anomalies
+            .iter()
+            .flat_map(|anomaly| &anomaly.ops)
+            .filter_map(|op| timeline.update_index(*op))
+            .collect();
+        let contents = contents::find(&timeline, updates);
+
         for index in 0..check.anomalies.len() {
             let anomaly = &check.anomalies[index];
-            let ops: Vec<_> = anomaly
-                .ops
-                .iter()
-                .filter_map(|op| self.log.find_op(*op))
-                .collect();
-            let explanation = match (anomaly.kind, &ops[..]) {
-                (AnomalyKind::LostElement, [add, reads @ ..])
-                    if matches!(add.action, Action::Add(..)) =>
-                {
-                    set::explain(&timeline, &fits, &contents, add, reads)
-                }
-                (AnomalyKind::LostAdd | AnomalyKind::PhantomAdd, [read, ..])
-                    if ops.iter().all(|op| op.is_final) =>
-                {
-                    Some(counter::explain(&timeline, &fits, read))
-                }
-                (
-                    AnomalyKind::LostAdd | AnomalyKind::LostElement | AnomalyKind::CounterRegress,
-                    [first, second],
-                ) => describe::explain_by_kill(&timeline, first, second),
-                _ => None,
-            };
-            if let Some(explanation) = explanation {
+            if let Some(explanation) = explain_anomaly(&timeline, &fits, &contents, anomaly) {
                 explanation.add_to(check, index);
             }
         }
+    }
+}
+
+/// Selects the explanation that suits the kind and the operations of an anomaly.
+fn explain_anomaly(
+    timeline: &Timeline<'_>,
+    fits: &[StrategyFit],
+    contents: &MessagesByUpdate,
+    anomaly: &Anomaly,
+) -> Option<Explanation> {
+    use AnomalyKind::{CounterRegress, LostAdd, LostElement, PhantomAdd};
+
+    let ops: Vec<_> = anomaly
+        .ops
+        .iter()
+        .filter_map(|op| timeline.log.find_op(*op))
+        .collect();
+
+    match (anomaly.kind, &ops[..]) {
+        (LostElement, [add, reads @ ..]) if matches!(add.action, Action::Add(..)) => {
+            set::explain(timeline, fits, contents, add, reads)
+        }
+        (LostAdd | PhantomAdd, [read, ..]) if ops.iter().all(|op| op.is_final) => {
+            Some(counter::explain(timeline, fits, read))
+        }
+        (LostAdd | LostElement | CounterRegress, [first, second]) => {
+            describe::explain_by_kill(timeline, first, second)
+        }
+        _ => None,
     }
 }
 

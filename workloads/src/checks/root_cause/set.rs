@@ -8,7 +8,7 @@ use super::contents::MessagesByUpdate;
 use super::drops::DroppedMessages;
 use super::log::LoggedOp;
 use super::strategy::StrategyFit;
-use super::timeline::Timeline;
+use super::timeline::{PeerMessage, Timeline};
 use super::{Explanation, describe};
 
 /// Explains why the element of `add` is missing from `reads`, using the messages that carried it to
@@ -28,39 +28,49 @@ pub(super) fn explain(
     let mut explanation = Explanation::default();
     let drops = match contents.get(&update) {
         Some(carriers) => trace_deliveries(timeline, carriers, &lacking_nodes, &mut explanation),
-        None => {
-            let never_had = |fit: &StrategyFit, node: usize| {
-                fit.counts[node][update] == 0 && !fit.erased_at_ns.contains_key(&(node, update))
-            };
-            let mut nodes = lacking_nodes.clone();
-            nodes.retain(|node| fits.iter().all(|fit| never_had(fit, *node)));
-            match nodes.is_empty() {
-                true => DroppedMessages::default(),
-                false => DroppedMessages::find(timeline, fits, &[update].into(), &nodes),
-            }
-        }
+        None => infer_drops(timeline, fits, update, &lacking_nodes),
     };
+
     if !drops.messages.is_empty() {
-        explanation
-            .sentences
-            .push(describe::describe_drops(timeline, &drops, "it"));
+        let sentence = describe::describe_drops(timeline, &drops, "it");
+        explanation.sentences.push(sentence);
         explanation
             .messages
             .extend(timeline.message_ids(&drops.messages));
     }
-    let origin = timeline
-        .node_index(&add.node)
-        .filter(|node| lacking_nodes.contains(node));
-    if let Some(kill_ns) = origin.and_then(|node| next_kill_ns(timeline, node, add.time_ns)) {
-        let (node, time) = (&add.node, format_seconds(kill_ns));
-        explanation
-            .sentences
-            .push(format!("{node} was killed at {time}, after the add."));
+
+    if let Some(origin) = timeline.node_index(&add.node)
+        && lacking_nodes.contains(&origin)
+        && let Some(kill_ns) = next_kill_ns(timeline, origin, add.time_ns)
+    {
+        let time = format_seconds(kill_ns);
+        let sentence = format!("{} was killed at {time}, after the add.", add.node);
+        explanation.sentences.push(sentence);
     }
+
     if explanation.sentences.is_empty() {
         explanation.sentences = describe::describe_faults(timeline, *lacking_nodes.first()?);
     }
     Some(explanation)
+}
+
+/// Returns the drops that kept an update from the nodes that never had it, according to all fits.
+fn infer_drops(
+    timeline: &Timeline<'_>,
+    fits: &[StrategyFit],
+    update: usize,
+    lacking_nodes: &[usize],
+) -> DroppedMessages {
+    let never_had = |fit: &StrategyFit, node: usize| {
+        fit.counts[node][update] == 0 && !fit.erased_at_ns.contains_key(&(node, update))
+    };
+    let mut nodes = lacking_nodes.to_vec();
+    nodes.retain(|node| fits.iter().all(|fit| never_had(fit, *node)));
+    if nodes.is_empty() {
+        return DroppedMessages::default();
+    }
+
+    DroppedMessages::find(timeline, fits, &BTreeSet::from([update]), &nodes)
 }
 
 /// Explains the first delivery of an element to a node whose final read lacks it. Returns the
@@ -71,41 +81,62 @@ fn trace_deliveries(
     lacking_nodes: &[usize],
     explanation: &mut Explanation,
 ) -> DroppedMessages {
-    let carriers = carriers.iter().map(|at| (*at, &timeline.messages[*at]));
-    let carriers = carriers.filter(|(_, message)| lacking_nodes.contains(&message.to));
-    let (delivered, mut undelivered): (Vec<_>, Vec<_>) =
-        carriers.partition(|(_, message)| !message.deliveries.is_empty());
-    if let Some((_, message)) = delivered.first() {
-        let (send, time_ns) = (message.send, message.deliveries[0]);
-        let killed = next_kill_ns(timeline, message.to, time_ns);
-        let killed =
-            killed.map(|kill_ns| format!(" and was killed at {}", format_seconds(kill_ns)));
-        explanation.sentences.push(format!(
-            "{} received the element from {} at {}{}.",
-            send.dest,
-            send.src,
-            format_seconds(time_ns),
-            killed.unwrap_or_default()
-        ));
-        explanation.messages.push(send.id);
-    }
-    // A node that received the element did not lose it through a drop.
-    let reached: BTreeSet<usize> = delivered.iter().map(|(_, message)| message.to).collect();
-    undelivered.retain(|(_, message)| !reached.contains(&message.to));
-    let links = undelivered
+    let delivered: Vec<&PeerMessage<'_>> = carriers
         .iter()
-        .map(|(_, message)| (message.from, message.to));
-    let is_never_resent = BTreeSet::from_iter(links).len() == undelivered.len();
-    undelivered.retain(|(_, message)| message.drop_event().is_some());
-    DroppedMessages {
-        messages: undelivered.iter().map(|(at, _)| *at).collect(),
-        update_count: 1,
-        is_never_resent,
+        .map(|index| &timeline.messages[*index])
+        .filter(|message| lacking_nodes.contains(&message.to) && !message.deliveries.is_empty())
+        .collect();
+    if let Some(message) = delivered.first() {
+        explanation
+            .sentences
+            .push(describe_delivery(timeline, message));
+        explanation.messages.push(message.send.id);
     }
+
+    // A node that received the element did not lose it through a drop.
+    let mut unreached_nodes = lacking_nodes.to_vec();
+    unreached_nodes.retain(|node| delivered.iter().all(|message| message.to != *node));
+
+    let mut drops = DroppedMessages {
+        messages: Vec::new(),
+        update_count: 1,
+        is_never_resent: true,
+    };
+    let mut links = BTreeSet::new();
+    for &index in carriers {
+        let message = &timeline.messages[index];
+        if !unreached_nodes.contains(&message.to) {
+            continue;
+        }
+
+        let is_first_on_link = links.insert((message.from, message.to));
+        drops.is_never_resent &= is_first_on_link;
+        if message.drop_event().is_some() {
+            drops.messages.push(index);
+        }
+    }
+    drops
+}
+
+/// Describes the first delivery of a message, and the next kill of its receiver.
+fn describe_delivery(timeline: &Timeline<'_>, message: &PeerMessage<'_>) -> String {
+    let time_ns = message.deliveries[0];
+    let mut text = format!(
+        "{} received the element from {} at {}",
+        message.send.dest,
+        message.send.src,
+        format_seconds(time_ns)
+    );
+
+    if let Some(kill_ns) = next_kill_ns(timeline, message.to, time_ns) {
+        text += &format!(" and was killed at {}", format_seconds(kill_ns));
+    }
+    text + "."
 }
 
 fn next_kill_ns(timeline: &Timeline<'_>, node: usize, after_ns: u64) -> Option<u64> {
-    let mut kills = timeline.kills();
-    let kill = kills.find(|(killed, time_ns)| *killed == node && *time_ns >= after_ns);
-    kill.map(|(_, time_ns)| time_ns)
+    timeline
+        .kills()
+        .find(|kill| kill.node == node && kill.time_ns >= after_ns)
+        .map(|kill| kill.time_ns)
 }

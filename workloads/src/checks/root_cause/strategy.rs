@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use rustc_hash::FxHashMap;
 
-use super::timeline::{PeerMessage, Timeline, TimelineEvent};
+use super::timeline::{PeerMessage, Read, Timeline, TimelineEvent};
 
 /// Maximum number of message types that are tried as the type that carries updates.
 const MAX_MESSAGE_TYPES: usize = 6;
@@ -73,14 +73,24 @@ pub(super) fn fit_strategies(timeline: &Timeline<'_>) -> Vec<StrategyFit> {
     if timeline.log.nodes.len() * timeline.updates.len() > MAX_CELLS {
         return Vec::new();
     }
-    let mut kinds = vec![None];
+
+    candidate_strategies(timeline)
+        .into_iter()
+        .filter_map(|strategy| Simulation::new(timeline, strategy).run())
+        .collect()
+}
+
+/// Returns the strategies that can apply to the data type, the messages and the kills of a run.
+fn candidate_strategies<'a>(timeline: &'a Timeline<'_>) -> Vec<Strategy<'a>> {
+    let mut message_types = vec![None];
     for message in &timeline.messages {
-        let kind = Some(message.message_type.as_str());
-        if kinds.len() <= MAX_MESSAGE_TYPES && !kinds.contains(&kind) {
-            kinds.push(kind);
+        let message_type = Some(message.message_type.as_str());
+        if message_types.len() <= MAX_MESSAGE_TYPES && !message_types.contains(&message_type) {
+            message_types.push(message_type);
         }
     }
-    let (is_counter, has_kills) = (timeline.log.is_counter, timeline.kills().next().is_some());
+    let has_kills = timeline.kills().next().is_some();
+
     let mut strategies = Vec::new();
     for (payload, relays, counts_duplicates) in [
         (PayloadMode::Next, false, false),
@@ -91,20 +101,27 @@ pub(super) fn fit_strategies(timeline: &Timeline<'_>) -> Vec<StrategyFit> {
         (PayloadMode::FullState, false, false),
         (PayloadMode::FullState, true, false),
     ] {
-        for (&kind, loses_state) in kinds.iter().flat_map(|kind| [(kind, false), (kind, true)]) {
-            if (is_counter || !counts_duplicates) && (has_kills || !loses_state) {
+        if counts_duplicates && !timeline.log.is_counter {
+            continue;
+        }
+        for &message_type in &message_types {
+            let strategy = Strategy {
+                payload,
+                relays,
+                counts_duplicates,
+                loses_state: false,
+                message_type,
+            };
+            strategies.push(strategy);
+            if has_kills {
                 strategies.push(Strategy {
-                    payload,
-                    relays,
-                    counts_duplicates,
-                    loses_state,
-                    message_type: kind,
+                    loses_state: true,
+                    ..strategy
                 });
             }
         }
     }
-    let simulate = |strategy| Simulation::new(timeline, strategy).run();
-    strategies.into_iter().filter_map(simulate).collect()
+    strategies
 }
 
 /// The state of a directed link, as positions in the sender's outbox.
@@ -125,9 +142,8 @@ struct Simulation<'a> {
     links: FxHashMap<(usize, usize), LinkState>,
     /// The length of the outbox prefix that kills have erased, for each node.
     erased: Vec<usize>,
-    /// The pending reads whose result the node's total has not matched yet, as
-    /// `(op, node, result)`.
-    unmatched: Vec<(u64, usize, i128)>,
+    /// The pending reads whose result the node's total has not matched yet.
+    unmatched: Vec<Read>,
     delivered_updates: usize,
 }
 
@@ -158,27 +174,31 @@ impl<'a> Simulation<'a> {
         for event in &self.timeline.events {
             match *event {
                 TimelineEvent::Add { node, update } => self.apply(node, update, true),
-                TimelineEvent::ReadStart { node, op, total } => {
-                    self.unmatched.push((op, node, total));
-                }
-                TimelineEvent::ReadEnd { op } if self.unmatched.iter().any(|read| read.0 == op) => {
-                    return None;
+                TimelineEvent::ReadStart(read) => self.unmatched.push(read),
+                TimelineEvent::ReadEnd { op } => {
+                    if self.unmatched.iter().any(|read| read.op == op) {
+                        return None;
+                    }
                 }
                 TimelineEvent::Send(message) => {
                     let payload = self.send(&self.timeline.messages[message]);
                     self.fit.payloads.push(payload);
                 }
-                TimelineEvent::Deliver(_) if self.delivered_updates > MAX_DELIVERED_UPDATES => {
-                    return None;
+                TimelineEvent::Deliver(message) => {
+                    if self.delivered_updates > MAX_DELIVERED_UPDATES {
+                        return None;
+                    }
+                    self.deliver(message);
                 }
-                TimelineEvent::Deliver(message) => self.deliver(message),
-                TimelineEvent::Kill { node, time_ns } if self.strategy.loses_state => {
-                    self.erase(node, time_ns);
+                TimelineEvent::Kill(kill) => {
+                    if self.strategy.loses_state {
+                        self.erase(kill.node, kill.time_ns);
+                    }
                 }
-                TimelineEvent::ReadEnd { .. } | TimelineEvent::Kill { .. } => {}
             }
+
             self.unmatched
-                .retain(|(_, node, total)| self.fit.totals[*node] != *total);
+                .retain(|read| self.fit.totals[read.node] != read.total);
         }
         Some(self.fit)
     }
@@ -191,21 +211,23 @@ impl<'a> Simulation<'a> {
             let total = &mut self.fit.totals[node];
             *total = total.saturating_add(self.timeline.updates[update].amount);
         }
-        if is_own || is_new && self.strategy.relays {
+        if is_own || (is_new && self.strategy.relays) {
             self.fit.outboxes[node].push(update);
         }
     }
 
     /// Returns the payload of a message.
     fn send(&mut self, message: &PeerMessage<'_>) -> Range<usize> {
-        let kind = self.strategy.message_type;
-        if !kind.map_or(!message.is_response, |kind| kind == message.message_type) {
+        let carries_updates = match self.strategy.message_type {
+            Some(message_type) => message_type == message.message_type,
+            None => !message.is_response,
+        };
+        if !carries_updates {
             return 0..0;
         }
-        let (first, end) = (
-            self.erased[message.from],
-            self.fit.outboxes[message.from].len(),
-        );
+
+        let first = self.erased[message.from];
+        let end = self.fit.outboxes[message.from].len();
         let link = self.links.entry((message.from, message.to)).or_default();
         let start = link.sent.max(first);
         link.sent = match self.strategy.payload {
@@ -213,6 +235,7 @@ impl<'a> Simulation<'a> {
             PayloadMode::Batch => end,
             PayloadMode::FullState => return first..end,
         };
+
         let previous = link.bodies.entry(message.fingerprint).or_default();
         // With no new update to send, a repeated body is a retransmission.
         if link.sent > start {
@@ -229,6 +252,7 @@ impl<'a> Simulation<'a> {
             payload.start = payload.start.max(link.merged);
             link.merged = link.merged.max(payload.end);
         }
+
         self.delivered_updates += payload.len();
         for position in payload {
             self.apply(to, self.fit.outboxes[from][position], false);
@@ -237,16 +261,18 @@ impl<'a> Simulation<'a> {
 
     fn erase(&mut self, node: usize, time_ns: u64) {
         for (update, count) in self.fit.counts[node].iter_mut().enumerate() {
-            if std::mem::take(count) > 0 {
+            if *count > 0 {
+                *count = 0;
                 self.fit.erased_at_ns.insert((node, update), time_ns);
             }
         }
+
         self.fit.totals[node] = 0;
         self.erased[node] = self.fit.outboxes[node].len();
         for from in 0..self.erased.len() {
-            self.links
-                .entry((from, node))
-                .and_modify(|link| link.merged = 0);
+            if let Some(link) = self.links.get_mut(&(from, node)) {
+                link.merged = 0;
+            }
         }
     }
 }

@@ -18,21 +18,29 @@ pub(super) enum TimelineEvent {
         node: usize,
         update: usize,
     },
-    /// A node received a read, to which it later responded with `total`.
-    ReadStart {
-        node: usize,
-        op: u64,
-        total: i128,
-    },
+    /// A node received a read.
+    ReadStart(Read),
     ReadEnd {
         op: u64,
     },
     Send(usize),
     Deliver(usize),
-    Kill {
-        node: usize,
-        time_ns: u64,
-    },
+    Kill(Kill),
+}
+
+/// A read to which a node responded with `total`.
+#[derive(Clone, Copy)]
+pub(super) struct Read {
+    pub(super) node: usize,
+    pub(super) op: u64,
+    pub(super) total: i128,
+}
+
+/// The kill of a node by the nemesis.
+#[derive(Clone, Copy)]
+pub(super) struct Kill {
+    pub(super) node: usize,
+    pub(super) time_ns: u64,
 }
 
 /// A single add to a counter, or all adds of the same element to a set.
@@ -61,7 +69,11 @@ pub(super) struct PeerMessage<'a> {
 impl PeerMessage<'_> {
     /// Returns the event that dropped the message, unless a duplicate was delivered.
     pub(super) fn drop_event(&self) -> Option<&MessageEvent> {
-        self.drop.filter(|_| self.deliveries.is_empty())
+        if self.deliveries.is_empty() {
+            self.drop
+        } else {
+            None
+        }
     }
 }
 
@@ -87,62 +99,67 @@ impl<'a> Timeline<'a> {
             nodes: log.nodes.iter().map(String::as_str).zip(0..).collect(),
             updates_by_op: FxHashMap::default(),
         };
+
         let client_events = timeline.index_ops();
         for step in &log.steps {
             let timeline_event = match *step {
                 Step::Client(id) => client_events.get(&id).copied(),
                 Step::Peer(ref event) => timeline.push_message(event),
-                Step::Kill(ref node, time_ns) => timeline
-                    .node_index(node)
-                    .map(|node| TimelineEvent::Kill { node, time_ns }),
+                Step::Kill(ref name, time_ns) => timeline
+                    .node_index(name)
+                    .map(|node| TimelineEvent::Kill(Kill { node, time_ns })),
             };
-            timeline.events.extend(timeline_event);
+            if let Some(event) = timeline_event {
+                timeline.events.push(event);
+            }
         }
         timeline
     }
 
     /// Collects the updates, and returns the events for client messages, keyed by message ID.
     fn index_ops(&mut self) -> FxHashMap<u64, TimelineEvent> {
-        let (mut events, mut elements) = (FxHashMap::default(), FxHashMap::default());
-        for op in self
-            .log
-            .ops
-            .iter()
-            .filter(|op| op.outcome != EventKind::Fail)
-        {
-            let (Some(node), Some(request)) = (self.node_index(&op.node), op.request) else {
+        let mut events = FxHashMap::default();
+        let mut updates_by_element = FxHashMap::default();
+        for op in &self.log.ops {
+            if op.outcome == EventKind::Fail {
+                continue;
+            }
+            let Some(node) = self.node_index(&op.node) else {
                 continue;
             };
+            let Some(request) = op.request else {
+                continue;
+            };
+
             match op.action {
                 Action::Add(amount, ref element) => {
-                    let next = self.updates.len();
-                    let update = match self.log.is_counter {
-                        true => next,
-                        false => *elements.entry(element).or_insert(next),
+                    let new_update = self.updates.len();
+                    let update = if self.log.is_counter {
+                        new_update
+                    } else {
+                        *updates_by_element.entry(element).or_insert(new_update)
                     };
-                    if update == next {
+                    if update == new_update {
                         self.updates.push(Update {
                             op,
                             amount,
                             element,
                         });
                     }
+
                     self.updates_by_op.insert(op.index, update);
                     events.insert(request, TimelineEvent::Add { node, update });
                 }
                 Action::Read(total) => {
-                    let end = op
-                        .response
-                        .map(|id| (id, TimelineEvent::ReadEnd { op: op.index }));
-                    events.extend(end);
-                    events.insert(
-                        request,
-                        TimelineEvent::ReadStart {
-                            node,
-                            op: op.index,
-                            total,
-                        },
-                    );
+                    if let Some(response) = op.response {
+                        events.insert(response, TimelineEvent::ReadEnd { op: op.index });
+                    }
+                    let read = Read {
+                        node,
+                        op: op.index,
+                        total,
+                    };
+                    events.insert(request, TimelineEvent::ReadStart(read));
                 }
             }
         }
@@ -164,16 +181,19 @@ impl<'a> Timeline<'a> {
             });
             return Some(TimelineEvent::Send(self.messages.len() - 1));
         }
-        let found = self
+
+        let index = self
             .messages
-            .binary_search_by_key(&event.id, |message| message.send.id);
-        let at = found.ok()?;
+            .binary_search_by_key(&event.id, |message| message.send.id)
+            .ok()?;
+        let message = &mut self.messages[index];
         if event.kind == MessageEventKind::Drop {
-            self.messages[at].drop = Some(event);
-            return None;
+            message.drop = Some(event);
+            None
+        } else {
+            message.deliveries.push(event.time_ns);
+            Some(TimelineEvent::Deliver(index))
         }
-        self.messages[at].deliveries.push(event.time_ns);
-        Some(TimelineEvent::Deliver(at))
     }
 
     /// Returns the index of the node with this name.
@@ -186,10 +206,10 @@ impl<'a> Timeline<'a> {
         self.updates_by_op.get(&op).copied()
     }
 
-    /// Returns the node index and the time in nanoseconds of every kill.
-    pub(super) fn kills(&self) -> impl Iterator<Item = (usize, u64)> {
+    /// Returns all kills, in order.
+    pub(super) fn kills(&self) -> impl Iterator<Item = Kill> {
         self.events.iter().filter_map(|event| match *event {
-            TimelineEvent::Kill { node, time_ns } => Some((node, time_ns)),
+            TimelineEvent::Kill(kill) => Some(kill),
             _ => None,
         })
     }
@@ -198,15 +218,17 @@ impl<'a> Timeline<'a> {
     pub(super) fn message_ids(&self, messages: &[usize]) -> Vec<u64> {
         messages
             .iter()
-            .map(|at| self.messages[*at].send.id)
+            .map(|index| self.messages[*index].send.id)
             .collect()
     }
 }
 
 fn fingerprint(body: &RawValue) -> u64 {
     let fields: BTreeMap<String, &RawValue> = serde_json::from_str(body.get()).unwrap_or_default();
-    let fields = fields.iter().filter(|(name, _)| *name != "msg_id");
-    FxBuildHasher.hash_one(Vec::from_iter(
-        fields.map(|(name, value)| (name, value.get())),
-    ))
+    let contents: Vec<_> = fields
+        .iter()
+        .filter(|(name, _)| *name != "msg_id")
+        .map(|(name, value)| (name, value.get()))
+        .collect();
+    FxBuildHasher.hash_one(contents)
 }

@@ -18,11 +18,14 @@ pub(super) fn describe_failure(
             "Forbidden outcome: {}.",
             describe_condition(target, process)
         )),
-        CheckFailure::NoTraffic(index) if let CheckTarget::Traffic(all) = target => {
-            all.get(*index).map(|it| it.describe_absence(scenario))
+        CheckFailure::NoTraffic(index) if let CheckTarget::Traffic(conditions) = target => {
+            conditions
+                .get(*index)
+                .map(|condition| condition.describe_absence(scenario))
         }
         _ => describe_unmet_condition(target, process, failure),
     };
+
     // A failure fits its check, unless the files of a recorded run were edited.
     let message = message.unwrap_or_else(|| format!("Failed with {}.", failure.kind()));
     match &check.explanation {
@@ -41,15 +44,14 @@ fn describe_condition(target: &CheckTarget, process: &str) -> String {
             expected,
         } => {
             let mut text = format!("GET {path} on {process} returned status {status}");
-            text.extend(
-                expected
-                    .as_ref()
-                    .map(|it| format!(" and {}", it.describe())),
-            );
+            if let Some(expected) = expected {
+                text += &format!(" and {}", expected.describe());
+            }
             text
         }
-        CheckTarget::Traffic(all) => {
-            format_list(&Vec::from_iter(all.iter().map(ToString::to_string)))
+        CheckTarget::Traffic(conditions) => {
+            let descriptions: Vec<String> = conditions.iter().map(ToString::to_string).collect();
+            format_list(&descriptions)
         }
     }
 }
@@ -59,26 +61,26 @@ fn describe_unmet_condition(
     process: &str,
     failure: &CheckFailure,
 ) -> Option<String> {
-    Some(match (target, failure) {
-        (CheckTarget::File { path, expected }, CheckFailure::WrongFile(mismatch)) => {
-            format!("{path}: {}.", expected.describe_mismatch(mismatch))
+    match target {
+        CheckTarget::File { path, expected } => match failure {
+            CheckFailure::WrongFile(mismatch) => {
+                Some(format!("{path}: {}.", expected.describe_mismatch(mismatch)))
+            }
+            _ => describe_missing_file(path, failure),
+        },
+        CheckTarget::Exit(code) => {
+            let CheckFailure::WrongExit(outcome) = failure else {
+                return None;
+            };
+            let quote = quote_failure(outcome);
+            let ending = describe_task(outcome, *code);
+            Some(format!("{quote}{process} {ending}."))
         }
-        (CheckTarget::File { path, .. }, _) => describe_missing_file(path, failure)?,
-        (CheckTarget::Exit(code), CheckFailure::WrongExit(outcome)) => {
-            format!(
-                "{}{process} {}.",
-                quote_failure(outcome),
-                describe_task(outcome, *code)
-            )
-        }
-        (
-            CheckTarget::Http {
-                path,
-                status,
-                expected,
-            },
-            _,
-        ) => {
+        CheckTarget::Http {
+            path,
+            status,
+            expected,
+        } => {
             let detail = match failure {
                 CheckFailure::WrongStatus(actual) => {
                     format!("returned status {actual}, expected {status}")
@@ -90,10 +92,10 @@ fn describe_unmet_condition(
                 }
                 _ => return None,
             };
-            format!("GET {path} on {process}: {detail}.")
+            Some(format!("GET {path} on {process}: {detail}."))
         }
-        _ => return None,
-    })
+        CheckTarget::Traffic(_) => None,
+    }
 }
 
 fn describe_missing_file(path: &str, failure: &CheckFailure) -> Option<String> {
@@ -101,9 +103,10 @@ fn describe_missing_file(path: &str, failure: &CheckFailure) -> Option<String> {
         CheckFailure::NoFile => format!("{path} was not created."),
         CheckFailure::UnreadableFile(error) => format!("Cannot read {path}: {error}."),
         CheckFailure::OwnerCrashed { process, exit } => {
-            let error = exit
-                .describe_error()
-                .map_or_else(String::new, |it| it + ". ");
+            let error = match exit.describe_error() {
+                Some(error) => error + ". ",
+                None => String::new(),
+            };
             let status = exit.describe_status();
             format!("{error}{process} exited with {status} before writing {path}.")
         }
@@ -116,16 +119,21 @@ fn quote_failure(outcome: &TaskOutcome) -> String {
     let TaskOutcome::Exited(exit) = outcome else {
         return String::new();
     };
-    let last_line = exit
-        .last_line
-        .clone()
-        .filter(|_| exit.failed_test.is_none());
-    let parts = [exit.failed_test.clone(), exit.describe_error(), last_line];
-    parts
-        .into_iter()
-        .flatten()
-        .map(|it| it.trim_end_matches('.').to_owned() + ". ")
-        .collect()
+    let sentence = |quote: &str| format!("{}. ", quote.trim_end_matches('.'));
+
+    let mut text = String::new();
+    if let Some(test) = &exit.failed_test {
+        text += &sentence(test);
+    }
+    if let Some(error) = exit.describe_error() {
+        text += &sentence(&error);
+    }
+    if exit.failed_test.is_none()
+        && let Some(line) = &exit.last_line
+    {
+        text += &sentence(line);
+    }
+    text
 }
 
 fn describe_task(outcome: &TaskOutcome, expected: i32) -> String {

@@ -8,21 +8,35 @@ use std::sync::Arc;
 use checker::formatting::{format_list, format_seconds};
 use checker::report::{Anomaly, CheckResult, Score, Step};
 
-use crate::event::{CheckEvent, CheckFailure, Event, NodeEventKind};
-
+use crate::event::{CheckEvent, CheckFailure, Event, NodeEvent, NodeEventKind};
 use crate::workload::scenario::{Check, CheckTarget, Scenario, TaskPhase};
+
+/// Maximum number of faults that the failure of a task lists.
+const MAX_LISTED_FAULTS: usize = 4;
 
 /// Collects the outcomes that the engine reports for the checks of a scenario.
 pub(super) struct ScenarioResults<'a> {
     scenario: &'a Scenario,
-    /// Each outcome, with the process that the check is about.
-    outcomes: Vec<(CheckEvent, Arc<str>)>,
+    outcomes: Vec<Outcome>,
     /// A sentence for each word that `randomize` has replaced.
     replacements: Vec<String>,
-    /// The number of starts of each process, and the number of faults before it last exited.
-    runs: BTreeMap<Arc<str>, (u32, usize)>,
+    runs: BTreeMap<Arc<str>, ProcessRuns>,
     /// A description of each fault that has started, if the scenario has tests.
     faults: Vec<String>,
+}
+
+/// The outcome of a check, with the process that the check is about.
+struct Outcome {
+    event: CheckEvent,
+    process: Arc<str>,
+}
+
+/// The starts and exits of a process.
+#[derive(Clone, Copy, Default)]
+struct ProcessRuns {
+    starts: u32,
+    /// The number of faults before the process last started or exited.
+    earlier_faults: usize,
 }
 
 impl<'a> ScenarioResults<'a> {
@@ -37,25 +51,34 @@ impl<'a> ScenarioResults<'a> {
     }
 
     pub(super) fn on_event(&mut self, event: &Event) {
-        if let Event::Fault(it) = event
-            && it.is_start
-            && self.scenario.has_phase(TaskPhase::Test)
-        {
-            self.faults
-                .push(format!("\"{}\" at {}", it.spec, format_seconds(it.time_ns)));
+        match event {
+            Event::Fault(fault) if fault.is_start && self.scenario.has_phase(TaskPhase::Test) => {
+                let time = format_seconds(fault.time_ns);
+                self.faults.push(format!("\"{}\" at {time}", fault.spec));
+            }
+            Event::Node(event) => self.on_node_event(event),
+            _ => {}
         }
-        let Event::Node(event) = event else { return };
+    }
+
+    /// Records the starts, exits, checks and replaced words of a process.
+    fn on_node_event(&mut self, event: &NodeEvent) {
         match &event.kind {
             NodeEventKind::Starting(count) => {
-                self.runs
-                    .insert(event.node.clone(), (*count, self.faults.len()));
+                let runs = ProcessRuns {
+                    starts: *count,
+                    earlier_faults: self.faults.len(),
+                };
+                self.runs.insert(event.node.clone(), runs);
             }
             NodeEventKind::Exited(_) | NodeEventKind::Problem(_) => {
-                self.runs.entry(event.node.clone()).or_default().1 = self.faults.len();
+                let runs = self.runs.entry(event.node.clone()).or_default();
+                runs.earlier_faults = self.faults.len();
             }
-            NodeEventKind::Checked(outcome) => self
-                .outcomes
-                .push(((**outcome).clone(), event.node.clone())),
+            NodeEventKind::Checked(check) => self.outcomes.push(Outcome {
+                event: CheckEvent::clone(check),
+                process: event.node.clone(),
+            }),
             NodeEventKind::Randomized { .. } => {
                 self.replacements
                     .push(format!("{} {}.", event.node, event.describe()));
@@ -65,92 +88,97 @@ impl<'a> ScenarioResults<'a> {
     }
 
     /// Returns the results of the `[[check]]` tables.
-    pub(super) fn results(&self) -> impl Iterator<Item = CheckResult> {
-        let outcome = |index| {
-            self.outcomes
+    pub(super) fn results(&self) -> Vec<CheckResult> {
+        let mut results = Vec::new();
+        for (index, check) in self.scenario.checks.iter().enumerate() {
+            let outcome = self
+                .outcomes
                 .iter()
-                .find(|outcome| outcome.0.index == index)
-        };
-        let checks = self.scenario.checks.iter().enumerate();
-        checks.map(move |(index, check)| {
-            let mut result = to_result(self.scenario, check, outcome(index));
-            if let (Some(anomaly), Some((_, task)), CheckTarget::Exit(_)) =
-                (result.anomalies.first_mut(), outcome(index), &check.target)
-            {
-                anomaly.steps.extend(
-                    self.describe_task(task)
-                        .map(|text| Step { text, edge: None }),
-                );
+                .find(|outcome| outcome.event.index == index);
+            let mut result = match outcome {
+                Some(outcome) => self.to_result(check, outcome),
+                None => {
+                    CheckResult::unknown(&check.name, "The run was stopped before this check ran.")
+                }
+            };
+
+            result.score = Some(Score {
+                max_points: check.points,
+                is_required: check.is_required || check.points == 0,
+            });
+            results.push(result);
+        }
+        results
+    }
+
+    /// Returns the result of a check that has run, without its score.
+    fn to_result(&self, check: &Check, outcome: &Outcome) -> CheckResult {
+        match &outcome.event.failure {
+            None => CheckResult::valid(&check.name, "Passed."),
+            Some(CheckFailure::NoFile) if check.is_negated => CheckResult::untested(
+                &check.name,
+                "Not tested: the file of this check does not exist. Correct its path, or set \
+                 `may_be_missing = true`.",
+            ),
+            Some(CheckFailure::WrongStatus(404)) if check.is_negated => CheckResult::untested(
+                &check.name,
+                "Not tested: the server responded with 404. Correct the path of this check.",
+            ),
+            Some(failure) => {
+                let process = &outcome.process;
+                let summary = &describe::describe_failure(self.scenario, check, process, failure);
+                let mut anomaly = Anomaly::new(failure.kind(), summary);
+                if let CheckTarget::Exit(_) = check.target {
+                    for text in self.describe_task(process) {
+                        anomaly.steps.push(Step { text, edge: None });
+                    }
+                }
+                CheckResult::invalid(&check.name, summary, vec![anomaly])
             }
-            result
-        })
+        }
     }
 
     /// Describes the circumstances in which a task failed.
-    fn describe_task(&self, task: &str) -> impl Iterator<Item = String> {
-        const MAX_FAULTS: usize = 4;
-        let (starts, count) = self.runs.get(task).copied().unwrap_or_default();
-        let faults = format_list(&self.faults[count.saturating_sub(MAX_FAULTS)..count]);
-        [
-            (starts > 1)
-                .then(|| format!("This was the last of {starts} attempts within `recovery`.")),
-            (1..=MAX_FAULTS)
-                .contains(&count)
-                .then(|| format!("Earlier faults: {faults}.")),
-            (count > MAX_FAULTS).then(|| format!("The last of {count} earlier faults: {faults}.")),
-            (starts > 0)
-                .then(|| format!("Its output is in nodes/{task}.stdout.log and .stderr.log.")),
-        ]
-        .into_iter()
-        .flatten()
+    fn describe_task(&self, task: &str) -> Vec<String> {
+        let runs = self.runs.get(task).copied().unwrap_or_default();
+        let mut sentences = Vec::new();
+        if runs.starts > 1 {
+            sentences.push(format!(
+                "This was the last of {} attempts within `recovery`.",
+                runs.starts
+            ));
+        }
+
+        let count = runs.earlier_faults;
+        let faults = format_list(&self.faults[count.saturating_sub(MAX_LISTED_FAULTS)..count]);
+        if count > MAX_LISTED_FAULTS {
+            sentences.push(format!("The last of {count} earlier faults: {faults}."));
+        } else if count > 0 {
+            sentences.push(format!("Earlier faults: {faults}."));
+        }
+
+        if runs.starts > 0 {
+            sentences.push(format!(
+                "Its output is in nodes/{task}.stdout.log and .stderr.log."
+            ));
+        }
+        sentences
     }
 
     /// Adds the replaced words and the texts of `[explain]` to the anomalies in `results`.
     pub(super) fn explain(&self, results: &mut [CheckResult]) {
         for anomaly in results.iter_mut().flat_map(|check| &mut check.anomalies) {
-            let mut explanations = self.scenario.explanations.iter();
-            let text = explanations.find(|(kind, _)| *kind == anomaly.kind);
-            let note = text.map(|(_, text)| format!("Note from the scenario: {text}"));
-            let texts = self.replacements.iter().cloned().chain(note);
-            anomaly
-                .steps
-                .extend(texts.map(|text| Step { text, edge: None }));
-        }
-    }
-}
+            for replacement in &self.replacements {
+                let text = replacement.clone();
+                anomaly.steps.push(Step { text, edge: None });
+            }
 
-fn to_result(
-    scenario: &Scenario,
-    check: &Check,
-    outcome: Option<&(CheckEvent, Arc<str>)>,
-) -> CheckResult {
-    let result = match outcome.map(|(outcome, subject)| (&outcome.failure, subject)) {
-        None => CheckResult::unknown(&check.name, "The run was stopped before this check ran."),
-        Some((None, _)) => CheckResult::valid(&check.name, "Passed."),
-        Some((Some(CheckFailure::NoFile), _)) if check.is_negated => CheckResult::untested(
-            &check.name,
-            "Not tested: the file of this check does not exist. Correct its path, or set \
-             `may_be_missing = true`.",
-        ),
-        Some((Some(CheckFailure::WrongStatus(404)), _)) if check.is_negated => {
-            CheckResult::untested(
-                &check.name,
-                "Not tested: the server responded with 404. Correct the path of this check.",
-            )
+            let explanations = &self.scenario.explanations;
+            if let Some((_, note)) = explanations.iter().find(|(kind, _)| *kind == anomaly.kind) {
+                let text = format!("Note from the scenario: {note}");
+                anomaly.steps.push(Step { text, edge: None });
+            }
         }
-        Some((Some(failure), subject)) => {
-            let summary = &describe::describe_failure(scenario, check, subject, failure);
-            let anomaly = Anomaly::new(failure.kind(), summary);
-            CheckResult::invalid(&check.name, summary, vec![anomaly])
-        }
-    };
-    let score = Score {
-        max_points: check.points,
-        is_required: check.is_required || check.points == 0,
-    };
-    CheckResult {
-        score: Some(score),
-        ..result
     }
 }
 

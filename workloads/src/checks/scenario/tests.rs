@@ -46,12 +46,11 @@ fn with_counter(workload: &str) -> String {
 }
 
 fn check_with(scenario: &Scenario, options: &RunOptions, events: &[Event]) -> Vec<CheckResult> {
-    let mut checks = RunChecks::new(
-        scenario,
-        options,
-        &scenario.layout(options).expect("a layout"),
-    );
-    events.iter().for_each(|event| checks.on_event(event));
+    let layout = scenario.layout(options).expect("a layout");
+    let mut checks = RunChecks::new(scenario, options, &layout);
+    for event in events {
+        checks.on_event(event);
+    }
     checks.finish().checks
 }
 
@@ -102,11 +101,13 @@ fn names(checks: &[CheckResult]) -> Vec<&str> {
 #[test]
 fn score_sums_passed_checks_unless_the_run_is_void() {
     let score = |events: &[Event]| Score::total(&check(&load(CHECKS), events));
-    let [a, b] = [0, 1].map(|index| move |has_passed| checked(index, has_passed));
+    let a = |has_passed| checked(0, has_passed);
+    let b = |has_passed| checked(1, has_passed);
     assert_eq!(score(&[a(true), b(true)]), (5, 5));
     assert_eq!(score(&[a(true), b(false)]), (2, 5));
     assert_eq!(score(&[a(true)]), (2, 5), "`b` never ran");
     assert_eq!(score(&[a(false), b(true)]), (0, 5), "`a` is required");
+
     let unstarted = node_event(NodeEventKind::FaultsNotStarted {
         count: 1,
         total: 1,
@@ -121,49 +122,52 @@ fn score_sums_passed_checks_unless_the_run_is_void() {
 
 #[test]
 fn checks_follow_start_and_crash_even_if_one_is_skipped() {
-    let workload = &load(CHECKS);
-    assert_eq!(
-        names(&check(workload, &[])),
-        ["start", "crash", "a", "b", "coverage"]
-    );
+    let scenario = load(CHECKS);
+    let checks = check(&scenario, &[]);
+    assert_eq!(names(&checks), ["start", "crash", "a", "b", "coverage"]);
+
     let options = RunOptions {
         without: vec!["crash".to_owned()],
-        ..workload.options.clone()
+        ..scenario.options.clone()
     };
-    assert_eq!(
-        names(&check_with(workload, &options, &[])),
-        ["start", "a", "b", "coverage"]
-    );
+    let checks = check_with(&scenario, &options, &[]);
+    assert_eq!(names(&checks), ["start", "a", "b", "coverage"]);
 }
 
 #[test]
 fn rule_applies_to_http_messages() {
-    let workload = &load(&format!(
+    let scenario = load(&format!(
         "{CHECKS}[rule.ok]\ntitle='No errors'\nwhen={{status=500}}\nat_most=0\n"
     ));
     let verdict = |status: u16| {
         let body = decode_response(status, &[], b"").into();
-        let checks = check(workload, &[response(0, MessageEventKind::Send, &body)]);
+        let checks = check(&scenario, &[response(0, MessageEventKind::Send, &body)]);
         assert_eq!(
             names(&checks),
             ["start", "crash", "a", "b", "ok", "coverage"]
         );
         checks[4].verdict
     };
-    assert_eq!([200, 500].map(verdict), [Verdict::Valid, Verdict::Invalid]);
+
+    assert_eq!(verdict(200), Verdict::Valid);
+    assert_eq!(verdict(500), Verdict::Invalid);
 }
 
 #[test]
 fn http_workload_file_generates_and_interprets_operations() {
     let workload = &load(&with_counter(COUNTER)).workload;
-    let (options, node_ids) = (&workload.options, &["n0", "n1"].map(String::from));
-    let mut generator = workload.generator(&RunSetup { options, node_ids });
+    let mut generator = workload.generator(&RunSetup {
+        options: &workload.options,
+        node_ids: &["n0", "n1"].map(String::from),
+    });
     let mut random = Seed(1).stream("clients");
     let client = ClientContext {
         slot: 0,
         node: 0,
         nodes_communicate: true,
     };
+
+    // Responds to every operation until one has this path, and returns its outcome.
     let mut respond = |path: &str, status, body: &str| loop {
         let op = generator
             .next(client, &mut random)
@@ -174,6 +178,7 @@ fn http_workload_file_generates_and_interprets_operations() {
             break outcome;
         }
     };
+
     assert_eq!(
         respond("/total", 200, r#"{"total":7}"#),
         OpOutcome::Ok(json!(7))
@@ -190,22 +195,27 @@ fn failed_check_of_the_workload_voids_the_points() {
         let mut history = TestHistory::new();
         history.ok("n0", "add", 2, 2);
         history.ok("n0", "read", Value::Null, total);
-        let outcomes = [checked(0, true), checked(1, true)];
-        let events = to_events(history).chain(outcomes);
-        Score::total(&check(
-            &load(&(with_counter(COUNTER) + CHECKS)),
-            &events.collect::<Vec<_>>(),
-        ))
+
+        let mut events: Vec<Event> = to_events(history).collect();
+        events.extend([checked(0, true), checked(1, true)]);
+        let scenario = load(&(with_counter(COUNTER) + CHECKS));
+        Score::total(&check(&scenario, &events))
     };
-    assert_eq!([2, 3].map(score), [(5, 5), (0, 5)]);
+
+    assert_eq!(score(2), (5, 5));
+    assert_eq!(score(3), (0, 5));
 }
 
 /// Returns the outcome of a `quorum-kv` operation `f` that gets this response.
 fn quorum_outcome(f: &str, status: u16, body: &str) -> OpOutcome {
     let workload = &load("workload='quorum-kv'\n").workload;
-    let (options, node_ids) = (&workload.options, &["n0".to_owned()]);
-    let mut generator = workload.generator(&RunSetup { options, node_ids });
-    generator.set_read_share(0, f64::from(f == "read"));
+    let mut generator = workload.generator(&RunSetup {
+        options: &workload.options,
+        node_ids: &["n0".to_owned()],
+    });
+    let read_share = if f == "read" { 1.0 } else { 0.0 };
+    generator.set_read_share(0, read_share);
+
     let client = ClientContext {
         slot: 0,
         node: 0,
@@ -215,6 +225,7 @@ fn quorum_outcome(f: &str, status: u16, body: &str) -> OpOutcome {
         .next(client, &mut Seed(1).stream("ops"))
         .expect("an operation");
     assert_eq!(op.f, f);
+
     let reply = Reply::new(decode_response(status, &[], body.as_bytes()));
     generator.interpret_response(client, &op, &reply)
 }
@@ -232,6 +243,7 @@ fn quorum_responses_are_classified() {
     ] {
         assert_eq!(quorum_outcome("write", status, "").kind(), kind, "{status}");
     }
+
     for (status, body, value) in [
         (200, r#"{"value":"a","version":{"n":1}}"#, json!("a")),
         (200, r#"{"value":null}"#, Value::Null),
@@ -244,31 +256,43 @@ fn quorum_responses_are_classified() {
             "{body}"
         );
     }
+
     for (status, body) in [(200, "a"), (200, r#"{"v":"a"}"#), (503, "")] {
         assert_ne!(quorum_outcome("read", status, body).kind(), Ok, "{body}");
     }
 }
 
+/// Returns the anomalies of the `versions` check after two writes that got these versions.
+fn version_anomalies(versions: [u64; 2]) -> Vec<Anomaly> {
+    let mut history = TestHistory::new();
+    history.ok("n0", "write", "a", "a");
+    history.ok("n1", "write", "b", "b");
+
+    let mut events = Vec::new();
+    let mut id = 0;
+    for mut event in to_events(history) {
+        if let Event::Complete(op) = &mut event {
+            op.completion.message = Some(id);
+            let body = json!({"status": 200, "body": {"version": versions[id as usize]}});
+            events.push(response(id, MessageEventKind::Deliver, &body));
+            id += 1;
+        }
+        events.push(event);
+    }
+
+    check(&load("workload='quorum-kv'\n"), &events)
+        .into_iter()
+        .find(|result| result.name == "versions")
+        .expect("the workload has versions")
+        .anomalies
+}
+
 #[test]
 fn two_values_with_one_version_are_a_tie() {
-    let anomalies = |versions: [u64; 2]| {
-        let mut history = TestHistory::new();
-        history.ok("n0", "write", "a", "a");
-        history.ok("n1", "write", "b", "b");
-        let (mut events, mut versions) = (Vec::new(), (0..).zip(versions));
-        for mut event in to_events(history) {
-            if let Event::Complete(op) = &mut event {
-                let (id, version) = versions.next().expect("two operations");
-                let body = json!({"status": 200, "body": {"version": version}});
-                op.completion.message = Some(id);
-                events.push(response(id, MessageEventKind::Deliver, &body));
-            }
-            events.push(event);
-        }
-        let checks = check(&load("workload='quorum-kv'\n"), &events);
-        let check = checks.into_iter().find(|it| it.name == "versions");
-        check.expect("the workload has versions").anomalies
-    };
-    assert_eq!(anomalies([1, 2]), []);
-    insta::assert_snapshot!(anomalies([1, 1])[0].summary, @r#"Version conflict: two values have version 1. n0 assigned that version to "a" (op 1), and n1 assigned that version to "b" (op 3)."#);
+    assert_eq!(version_anomalies([1, 2]), []);
+    insta::assert_snapshot!(
+        version_anomalies([1, 1])[0].summary,
+        @"Version conflict: two values have version 1. n0 assigned that version to \"a\" (op 1), \
+          and n1 assigned that version to \"b\" (op 3)."
+    );
 }

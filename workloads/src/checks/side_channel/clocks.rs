@@ -62,33 +62,43 @@ impl ClockTracker {
     }
 
     pub(super) fn on_deliver(&mut self, message: u64, receiver: usize) {
-        let kept = self.in_flight.remove(&message);
-        let evicted = self.evicted.as_ref().filter(|(last, _)| message <= *last);
-        if let Some(carried) = kept.as_ref().or(evicted.map(|(_, clock)| clock)) {
-            merge(carried, &mut self.clocks[receiver]);
+        if let Some(clock) = self.in_flight.remove(&message) {
+            merge(&clock, &mut self.clocks[receiver]);
+        } else if let Some((highest_id, joined_clock)) = &self.evicted
+            && message <= *highest_id
+        {
+            merge(joined_clock, &mut self.clocks[receiver]);
         }
     }
 
     /// Records that one copy of a message was dropped.
     pub(super) fn on_drop(&mut self, message: u64) {
         self.dropped.push_back(message);
-        if self.dropped.len() > MAX_KEPT_DROPS
-            && let Some(old) = self.dropped.pop_front()
-            && let Some(carried) = self.in_flight.remove(&old)
-        {
-            let (last, all) = self.evicted.get_or_insert((old, Arc::clone(&carried)));
-            *last = old.max(*last);
-            merge(&carried, all);
+        if self.dropped.len() <= MAX_KEPT_DROPS {
+            return;
+        }
+
+        let Some(oldest) = self.dropped.pop_front() else {
+            return;
+        };
+        let Some(clock) = self.in_flight.remove(&oldest) else {
+            return;
+        };
+
+        match &mut self.evicted {
+            Some((highest_id, joined_clock)) => {
+                *highest_id = oldest.max(*highest_id);
+                merge(&clock, joined_clock);
+            }
+            None => self.evicted = Some((oldest, clock)),
         }
     }
 
     /// Merges the clock of `writer` into that of `receiver`, as for a message that is delivered
     /// immediately.
     pub(super) fn propagate(&mut self, writer: usize, receiver: usize) {
-        merge(
-            &Arc::clone(&self.clocks[writer]),
-            &mut self.clocks[receiver],
-        );
+        let clock = Arc::clone(&self.clocks[writer]);
+        merge(&clock, &mut self.clocks[receiver]);
     }
 }
 
@@ -108,12 +118,14 @@ mod tests {
 
     #[test]
     fn late_duplicate_of_evicted_message_carries_joined_clock() {
-        let (mut tracker, count) = (ClockTracker::new(2), 3 * MAX_KEPT_DROPS);
+        let mut tracker = ClockTracker::new(2);
+        let count = 3 * MAX_KEPT_DROPS;
         for message in 0..count as u64 {
             tracker.record_request(0);
             tracker.on_send(message, 0);
             tracker.on_drop(message);
         }
+
         assert_eq!(tracker.in_flight.len(), MAX_KEPT_DROPS);
         tracker.on_deliver(count as u64, 1);
         assert_eq!(tracker.clock(1), [0, 0]);

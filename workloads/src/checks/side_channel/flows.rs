@@ -62,24 +62,32 @@ impl FlowRole {
 
     /// Calls `visit` with each tracked value in `result`.
     pub(super) fn visit_values(self, result: &Value, visit: &mut impl FnMut(&str)) {
-        let (parts, pointer) = match (self, result) {
-            (Self::Returns(pointer), _) => (std::slice::from_ref(result), pointer),
-            (Self::ReturnsEach(pointer), Value::Array(all)) => (&all[..], pointer),
-            (Self::ReturnsTxnReads, Value::Array(all)) => {
-                let reads = all.iter().filter(|micro_op| micro_op[0] == "r");
-                return reads.for_each(|read| visit_scalars(&read[2], visit));
+        match (self, result) {
+            (Self::Returns(pointer), _) => {
+                if let Some(value) = result.pointer(pointer) {
+                    visit_scalars(value, visit);
+                }
+            }
+            (Self::ReturnsEach(pointer), Value::Array(items)) => {
+                for item in items {
+                    Self::Returns(pointer).visit_values(item, visit);
+                }
+            }
+            (Self::ReturnsTxnReads, Value::Array(micro_ops)) => {
+                // A read has the form `["r", key, value]`.
+                for micro_op in micro_ops {
+                    if micro_op[0] == "r" {
+                        visit_scalars(&micro_op[2], visit);
+                    }
+                }
             }
             (Self::ReturnsLogs, Value::Object(logs)) => {
-                return logs
-                    .values()
-                    .for_each(|log| Self::ReturnsEach("/1").visit_values(log, visit));
+                for log in logs.values() {
+                    Self::ReturnsEach("/1").visit_values(log, visit);
+                }
             }
-            _ => return,
-        };
-        parts
-            .iter()
-            .filter_map(|part| part.pointer(pointer))
-            .for_each(|part| visit_scalars(part, visit));
+            _ => {}
+        }
     }
 }
 
@@ -89,21 +97,28 @@ pub(super) fn visit_scalars(value: &Value, visit: &mut impl FnMut(&str)) {
     match value {
         Value::Number(number) => visit(number.as_str()),
         Value::String(text) => visit(text),
-        Value::Array(all) => all.iter().for_each(|one| visit_scalars(one, visit)),
-        Value::Object(all) => all.values().for_each(|one| visit_scalars(one, visit)),
+        Value::Array(items) => {
+            for item in items {
+                visit_scalars(item, visit);
+            }
+        }
+        Value::Object(fields) => {
+            for field in fields.values() {
+                visit_scalars(field, visit);
+            }
+        }
         Value::Null | Value::Bool(_) => {}
     }
 }
 
 /// Returns the data flow of each function, or `None` if the workload has no values to track.
 pub(super) fn workload_flows(workload: &Workload) -> Option<BTreeMap<String, DataFlow>> {
-    let mut all = BTreeMap::<_, DataFlow>::new();
+    let mut flows = BTreeMap::<_, DataFlow>::new();
     for op in &workload.operations.ops {
-        let flow = all.entry(op.f.to_string()).or_default();
+        let flow = flows.entry(op.f.to_string()).or_default();
         flow.role = FlowRole::from_op(op, workload.custom_generator.is_some());
         flow.is_opaque |= op.forwards_response_data();
     }
-    all.values()
-        .any(|flow| flow.role != FlowRole::Untracked)
-        .then_some(all)
+    let tracks_values = flows.values().any(|flow| flow.role != FlowRole::Untracked);
+    tracks_values.then_some(flows)
 }

@@ -36,9 +36,48 @@ struct Request {
     op: u64,
     message: Option<u64>,
     time_ns: u64,
-    /// The sums of the negative and of the positive adds at its node, up to and including this
-    /// request.
-    sums: [i128; 2],
+    /// The sums of the adds at its node, up to and including this request.
+    sums: AddSums,
+}
+
+/// The sums of the negative and of the positive adds to a counter.
+#[derive(Clone, Copy, Default)]
+struct AddSums {
+    negative: i128,
+    positive: i128,
+}
+
+impl AddSums {
+    /// Returns the sums after `requests`, which are the first requests to one node.
+    fn after(requests: &[Request]) -> Self {
+        requests.last().map(|last| last.sums).unwrap_or_default()
+    }
+
+    /// Adds `delta` to the sum with its sign.
+    fn record(&mut self, delta: i64) {
+        if delta > 0 {
+            self.positive += i128::from(delta);
+        } else {
+            self.negative += i128::from(delta);
+        }
+    }
+
+    /// Returns the sum of the adds that move a counter from zero toward `target`.
+    fn toward(self, target: i128) -> i128 {
+        if target > 0 {
+            self.positive
+        } else {
+            self.negative
+        }
+    }
+}
+
+/// The request with which a node received a value from a client.
+#[derive(Clone, Copy)]
+struct Origin {
+    node: usize,
+    /// The index among the requests to that node.
+    request: usize,
 }
 
 /// The result of the side-channel check.
@@ -67,9 +106,8 @@ pub(crate) struct SideChannelMonitor {
     /// The requests to each node. A node is assumed to know a request from the time of its
     /// invocation.
     requests: Vec<Vec<Request>>,
-    /// Maps each value to the nodes that received it from a client, as pairs of `(node index, index
-    /// of the first such request in that node's list)`.
-    origins: FxHashMap<String, Vec<(usize, usize)>>,
+    /// Maps each value to the first request that contained it, for each node that received one.
+    origins: FxHashMap<String, Vec<Origin>>,
     /// Values that every node knows from the start.
     initial: Vec<String>,
     /// The ID of the last message to a client, and the node that wrote it.
@@ -87,6 +125,11 @@ impl SideChannelMonitor {
     /// Creates the monitor. Returns `None` if there is only one node or the workload has no values
     /// to track.
     pub(crate) fn new(workload: &Workload, nodes: &[String]) -> Option<Self> {
+        if nodes.len() <= 1 {
+            return None;
+        }
+        let flows = workload_flows(workload)?;
+
         let mut initial = Vec::new();
         for check in &workload.checks {
             if let CheckKind::Guarantee(spec) = &check.kind {
@@ -95,8 +138,9 @@ impl SideChannelMonitor {
                 });
             }
         }
+
         Some(Self {
-            flows: workload_flows(workload).filter(|_| nodes.len() > 1)?,
+            flows,
             nodes: nodes.to_vec(),
             node_indices: nodes.iter().cloned().zip(0..).collect(),
             key_indices: FxHashMap::default(),
@@ -159,28 +203,28 @@ impl SideChannelMonitor {
     /// Returns an anomaly for the first value in a response that the responding node could not
     /// know.
     fn check_values(&mut self, role: FlowRole, op: &Operation, writer: usize) -> Option<Anomaly> {
-        let (known, mut first) = (self.clocks.clock(writer), None);
+        let clock = self.clocks.clock(writer);
+        let is_known = |origin: &Origin| origin.request < clock[origin.node];
+
+        let mut first_unknown = None;
         role.visit_values(&op.completion.value, &mut |value| {
             self.checked_values += 1;
-            match self.origins.get(value) {
-                _ if self.initial.iter().any(|initial| initial == value) => {}
-                None => self.has_thin_air_read = true,
-                Some(origins) if origins.iter().any(|(node, nth)| known[*node] > *nth) => {}
-                Some(origins) => {
-                    self.has_distinctive |= value.len() >= MIN_DISTINCTIVE_LEN;
-                    first.get_or_insert_with(|| (value.to_owned(), origins[0]));
-                }
+            if self.initial.iter().any(|initial| initial == value) {
+                return;
+            }
+            let Some(origins) = self.origins.get(value) else {
+                self.has_thin_air_read = true;
+                return;
+            };
+            if !origins.iter().any(is_known) {
+                self.has_distinctive |= value.len() >= MIN_DISTINCTIVE_LEN;
+                first_unknown.get_or_insert_with(|| (value.to_owned(), origins[0]));
             }
         });
-        let (value, origin) = first?;
-        Some(self.anomaly(
-            op,
-            writer,
-            origin,
-            &format!("`{value}`"),
-            "it",
-            " The nodes share state outside the network.",
-        ))
+
+        let (value, origin) = first_unknown?;
+        let conclusion = " The nodes share state outside the network.";
+        Some(self.anomaly(op, writer, origin, &format!("`{value}`"), "it", conclusion))
     }
 
     /// Returns an anomaly if a counter read exceeds the adds that the responding node could know
@@ -190,55 +234,75 @@ impl SideChannelMonitor {
         let initial = self
             .initial
             .first()
-            .and_then(|value| value.parse::<i64>().ok());
-        let sum = i128::from(op.completion.value.as_i64()?) - i128::from(initial.unwrap_or(0));
-        let (side, known) = (usize::from(sum > 0), self.clocks.clock(writer));
-        let total = |requests: &[Request]| requests.last().map_or(0, |last| last.sums[side]);
-        let nodes = || self.requests.iter().zip(known);
-        let bound: i128 = nodes().map(|(all, known)| total(&all[..*known])).sum();
-        let global_total: i128 = nodes().map(|(all, _)| total(all)).sum();
-        if sum.abs() <= bound.abs() || sum.abs() > global_total.abs() {
+            .and_then(|value| value.parse::<i64>().ok())
+            .unwrap_or(0);
+        let sum = i128::from(op.completion.value.as_i64()?) - i128::from(initial);
+
+        let clock = self.clocks.clock(writer);
+        let mut known_total = 0;
+        let mut global_total = 0;
+        for (requests, &known_count) in self.requests.iter().zip(clock) {
+            known_total += AddSums::after(&requests[..known_count]).toward(sum);
+            global_total += AddSums::after(requests).toward(sum);
+        }
+
+        if sum.abs() <= known_total.abs() || sum.abs() > global_total.abs() {
             return None;
         }
-        let origin = nodes().enumerate().find_map(|(node, (all, known))| {
-            let nth =
-                all.partition_point(|one| one.sums[side].abs() <= total(&all[..*known]).abs());
-            (nth < all.len()).then_some((node, nth))
-        })?;
-        let returned = format!("{sum} (the adds that could have reached it total {bound})");
-        Some(self.anomaly(
-            op,
-            writer,
-            origin,
-            &returned,
-            "another add",
-            " Either the nodes share state outside the network or the count is wrong.",
-        ))
+
+        let origin = self.find_unknown_add(clock, sum)?;
+        let returned = format!("{sum} (the adds that could have reached it total {known_total})");
+        let conclusion = " Either the nodes share state outside the network or the count is wrong.";
+        Some(self.anomaly(op, writer, origin, &returned, "another add", conclusion))
+    }
+
+    /// Returns an add with the sign of `sum` that a node with this clock cannot know of.
+    fn find_unknown_add(&self, clock: &[usize], sum: i128) -> Option<Origin> {
+        for (node, requests) in self.requests.iter().enumerate() {
+            let known_total = AddSums::after(&requests[..clock[node]]).toward(sum).abs();
+            let request =
+                requests.partition_point(|request| request.sums.toward(sum).abs() <= known_total);
+            if request < requests.len() {
+                return Some(Origin { node, request });
+            }
+        }
+        None
+    }
+
+    /// Records that a request contained `value`, unless an earlier one to its node did.
+    fn record_origin(&mut self, value: &str, origin: Origin) {
+        let Some(origins) = self.origins.get_mut(value) else {
+            self.origins.insert(value.to_owned(), vec![origin]);
+            return;
+        };
+        if origins.iter().all(|earlier| earlier.node != origin.node) {
+            origins.push(origin);
+        }
     }
 
     fn anomaly(
         &self,
         op: &Operation,
         writer: usize,
-        (node, nth): (usize, usize),
+        origin: Origin,
         returned: &str,
         sent: &str,
         conclusion: &str,
     ) -> Anomaly {
-        let (request, from, to) = (
-            &self.requests[node][nth],
-            &self.nodes[node],
-            &self.nodes[writer],
-        );
-        let [sent_s, returned_s] =
-            [request.time_ns, op.completion.time_ns].map(|ns| ns as f64 / 1e9);
+        let request = &self.requests[origin.node][origin.request];
+        let from = &self.nodes[origin.node];
+        let to = &self.nodes[writer];
+        let sent_s = request.time_ns as f64 / 1e9;
+        let returned_s = op.completion.time_ns as f64 / 1e9;
+
         let summary = format!(
-            "Out-of-band communication: op {} on {to} returned {returned} at {returned_s:.3} s. Op {} \
-             sent {sent} to {from} at {sent_s:.3} s, but no later message from {from} had \
+            "Out-of-band communication: op {} on {to} returned {returned} at {returned_s:.3} s. \
+             Op {} sent {sent} to {from} at {sent_s:.3} s, but no later message from {from} had \
              reached {to}, directly or indirectly.{conclusion}",
             op.invocation.index + 1,
             request.op + 1,
         );
+
         Anomaly {
             ops: vec![request.op, op.invocation.index],
             messages: request.message.into_iter().chain(op.messages()).collect(),
@@ -267,43 +331,47 @@ impl Monitor<SideChannelResult> for SideChannelMonitor {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
-        let (Some(&node), flow) = (self.node_indices.get(&op.node), self.flow(op)) else {
+        let Some(&node) = self.node_indices.get(&op.node) else {
             return;
         };
+        let flow = self.flow(op);
         if flow.is_opaque {
-            self.clocks.propagate(self.nodes.len(), node);
+            let clients = self.nodes.len();
+            self.clocks.propagate(clients, node);
         }
-        let nth = self.clocks.record_request(node);
-        let mut sums = self.requests[node].last().map_or([0; 2], |last| last.sums);
-        if let Some(delta) = op
-            .value
-            .as_i64()
-            .filter(|_| flow.role == FlowRole::CounterAdd)
+        let request = self.clocks.record_request(node);
+
+        let mut sums = AddSums::after(&self.requests[node]);
+        if flow.role == FlowRole::CounterAdd
+            && let Some(delta) = op.value.as_i64()
         {
-            sums[usize::from(delta > 0)] += i128::from(delta);
+            sums.record(delta);
         }
+
         self.requests[node].push(Request {
             op: op.index,
             message: op.message,
             time_ns: op.time_ns,
             sums,
         });
-        visit_scalars(&op.value, &mut |value| match self.origins.get_mut(value) {
-            Some(origins) if origins.iter().any(|(other, _)| *other == node) => {}
-            Some(origins) => origins.push((node, nth)),
-            None => drop(self.origins.insert(value.to_owned(), vec![(node, nth)])),
-        });
+
+        let origin = Origin { node, request };
+        visit_scalars(&op.value, &mut |value| self.record_origin(value, origin));
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        let response = self
-            .last_response
-            .filter(|(id, _)| op.is_ok() && op.completion.message == Some(*id));
-        let found = response.and_then(|(_, writer)| match self.flow(&op.invocation).role {
+        let Some((response, writer)) = self.last_response else {
+            return;
+        };
+        if !op.is_ok() || op.completion.message != Some(response) {
+            return;
+        }
+
+        let anomaly = match self.flow(&op.invocation).role {
             FlowRole::CounterRead => self.check_sum(op, writer),
             role => self.check_values(role, op, writer),
-        });
-        if let Some(anomaly) = found {
+        };
+        if let Some(anomaly) = anomaly {
             self.anomalies.push(anomaly);
         }
     }

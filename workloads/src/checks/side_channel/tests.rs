@@ -16,12 +16,9 @@ use crate::loader::registry::workload_by_name;
 
 const NODES: [&str; 3] = ["n0", "n1", "n2"];
 
-fn monitor(workload: &str) -> SideChannelMonitor {
-    SideChannelMonitor::new(
-        workload_by_name(workload).unwrap(),
-        &NODES.map(String::from),
-    )
-    .unwrap()
+fn monitor(name: &str) -> SideChannelMonitor {
+    let workload = workload_by_name(name).unwrap();
+    SideChannelMonitor::new(workload, &NODES.map(String::from)).unwrap()
 }
 
 fn invocation(f: &str, node: usize, value: Value) -> Invocation {
@@ -66,6 +63,7 @@ impl SideChannelMonitor {
             message: Some(999),
             error: None,
         };
+
         self.on_complete(&Operation {
             invocation: invocation(f, 0, Value::Null),
             completion,
@@ -74,34 +72,45 @@ impl SideChannelMonitor {
     }
 }
 
+// The actions of a random step. Any other step sends a message.
+const ADD: i32 = 0;
+const DELIVER: i32 = 1;
+const DROP: i32 = 2;
+
 proptest! {
     #[test]
     fn flags_exactly_the_causally_unreachable_values(
         steps in prop::collection::vec((0..4, 0..3usize, 0..9usize), 0..60),
     ) {
         let mut monitor = monitor("g-set");
-        let mut heard: [BTreeSet<usize>; 3] = Default::default();
-        let mut sent: Vec<(usize, BTreeSet<usize>)> = Vec::new();
-        for (kind, node, n) in steps {
-            match (kind, sent.get(n)) {
-                (0, _) => {
-                    monitor.on_invoke(&invocation("add", node, json!(n)));
-                    heard[node].insert(n);
+        let mut known_values: [BTreeSet<usize>; 3] = Default::default();
+        // The receiver of each message, and the values that it carries.
+        let mut messages: Vec<(usize, BTreeSet<usize>)> = Vec::new();
+
+        // Depending on the action, `choice` selects a value, a message or a receiver.
+        for (action, node, choice) in steps {
+            match (action, messages.get(choice)) {
+                (ADD, _) => {
+                    monitor.on_invoke(&invocation("add", node, json!(choice)));
+                    known_values[node].insert(choice);
                 }
-                (1, Some((to, carried))) => {
-                    monitor.feed_message(MessageEventKind::Deliver, n, 0, NODES[*to]);
-                    heard[*to].extend(carried);
+                (DELIVER, Some((to, values))) => {
+                    monitor.feed_message(MessageEventKind::Deliver, choice, 0, NODES[*to]);
+                    known_values[*to].extend(values);
                 }
-                (2, Some((to, _))) =>
-                    monitor.feed_message(MessageEventKind::Drop, n, 0, NODES[*to]),
+                (DROP, Some((to, _))) => {
+                    monitor.feed_message(MessageEventKind::Drop, choice, 0, NODES[*to]);
+                }
                 _ => {
-                    monitor.feed_message(MessageEventKind::Send, sent.len(), node, NODES[n % 3]);
-                    sent.push((n % 3, heard[node].clone()));
+                    let to = choice % NODES.len();
+                    monitor.feed_message(MessageEventKind::Send, messages.len(), node, NODES[to]);
+                    messages.push((to, known_values[node].clone()));
                 }
             }
-            for value in heard.iter().flatten() {
-                let is_found = monitor.flags_response("read", node, json!([value]));
-                prop_assert_eq!(is_found, !heard[node].contains(value));
+
+            for value in known_values.iter().flatten() {
+                let is_flagged = monitor.flags_response("read", node, json!([value]));
+                prop_assert_eq!(is_flagged, !known_values[node].contains(value));
             }
         }
     }
@@ -113,15 +122,15 @@ fn counter_read_is_bounded_by_known_adds() {
     for (node, delta) in [(0, 2), (0, -1), (1, 2), (1, -2)] {
         monitor.on_invoke(&invocation("add", node, json!(delta)));
     }
-    let found: Vec<i32> = (-9..9)
-        .filter(|sum| monitor.flags_response("read", 0, json!(sum)))
-        .collect();
-    assert_eq!(found, [-3, -2, 3, 4]);
+
+    for sum in -9..9 {
+        let is_flagged = monitor.flags_response("read", 0, json!(sum));
+        assert_eq!(is_flagged, [-3, -2, 3, 4].contains(&sum), "{sum}");
+    }
+
     let outcome = monitor.finish();
-    assert_eq!(
-        (outcome.result.verdict, outcome.is_certain),
-        (Verdict::Invalid, false)
-    );
+    assert_eq!(outcome.result.verdict, Verdict::Invalid);
+    assert!(!outcome.is_certain);
 }
 
 #[test]
@@ -162,10 +171,8 @@ fn tracks_client_values_but_not_computed_ones() {
         let mut monitor = monitor(workload);
         monitor.on_invoke(&invocation("write", 1, json!(4711)));
         assert!(!monitor.flags_response(f, 0, computed), "{workload}");
-        assert!(
-            monitor.flags_response(f, 0, returned) && monitor.is_violated(),
-            "{workload}"
-        );
+        assert!(monitor.flags_response(f, 0, returned), "{workload}");
+        assert!(monitor.is_violated(), "{workload}");
     }
 }
 
@@ -173,7 +180,25 @@ fn tracks_client_values_but_not_computed_ones() {
 fn thin_air_read_makes_result_uncertain() {
     let mut monitor = monitor("g-set");
     monitor.on_invoke(&invocation("add", 1, json!(4711)));
-    assert!(monitor.flags_response("read", 0, json!([4710, 4711])) && !monitor.is_violated());
+    assert!(monitor.flags_response("read", 0, json!([4710, 4711])));
+    assert!(!monitor.is_violated());
+}
+
+/// Sends and delivers a message about `key`.
+fn transmit(monitor: &mut SideChannelMonitor, id: u64, src: &str, dest: &str, key: &str) {
+    let body = serde_json::value::to_raw_value(&json!({ "key": key })).unwrap();
+    for kind in [MessageEventKind::Send, MessageEventKind::Deliver] {
+        monitor.on_event(&Event::Message(MessageEvent {
+            time_ns: 0,
+            id,
+            kind,
+            src: src.into(),
+            dest: dest.into(),
+            is_internal: true,
+            body: Arc::from(body.clone()),
+            note: None,
+        }));
+    }
 }
 
 #[test]
@@ -181,28 +206,20 @@ fn service_propagates_knowledge_per_key() {
     for service in Service::ALL {
         let mut monitor = monitor("g-set");
         monitor.on_invoke(&invocation("add", 1, json!(4711)));
-        let mut ids = 0..;
-        let mut request = |node: &str, key: Value| {
-            let body = serde_json::value::to_raw_value(&json!({ "key": key })).unwrap();
-            for (src, dest) in [(node, service.name()), (service.name(), node)] {
-                let id = ids.next().unwrap();
-                for step in [MessageEventKind::Send, MessageEventKind::Deliver] {
-                    monitor.on_event(&Event::Message(MessageEvent {
-                        time_ns: 0,
-                        id,
-                        kind: step,
-                        src: src.into(),
-                        dest: dest.into(),
-                        is_internal: true,
-                        body: Arc::from(body.clone()),
-                        note: None,
-                    }));
-                }
-            }
-            monitor.flags_response("read", 0, json!([4711]))
-        };
-        let requests = [("n0", "x"), ("n1", "x"), ("n0", "y"), ("n0", "x")];
-        let found = requests.map(|(node, key)| request(node, key.into()));
-        assert_eq!(found, [true, true, true, false], "{service:?}");
+
+        let mut id = 0;
+        for (node, key, should_flag) in [
+            ("n0", "x", true),
+            ("n1", "x", true),
+            ("n0", "y", true),
+            ("n0", "x", false),
+        ] {
+            transmit(&mut monitor, id, node, service.name(), key);
+            transmit(&mut monitor, id + 1, service.name(), node, key);
+            id += 2;
+
+            let is_flagged = monitor.flags_response("read", 0, json!([4711]));
+            assert_eq!(is_flagged, should_flag, "{service:?} {node} {key}");
+        }
     }
 }
