@@ -57,7 +57,7 @@ impl FromStr for Seed {
     /// Only the first 16 digits of a hash are used.
     fn from_str(text: &str) -> Result<Self, ParseSeedError> {
         let hex = |digits: &str| u64::from_str_radix(digits, 16).ok();
-        let is_hash = text.len() == 40 && text.bytes().all(|b| b.is_ascii_hexdigit());
+        let is_hash = text.len() == 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         let number = match text.strip_prefix("0x") {
             Some(digits) => hex(digits),
             None if is_hash => hex(&text[..16]),
@@ -133,7 +133,8 @@ impl RandomStream {
     /// Shuffles `items` in place with the Fisher-Yates algorithm.
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for i in (1..items.len()).rev() {
-            items.swap(i, self.below(i as u64 + 1) as usize);
+            let j = self.below(i as u64 + 1) as usize;
+            items.swap(i, j);
         }
     }
 }
@@ -173,11 +174,16 @@ mod tests {
     #[test]
     fn between_is_uniform_over_range() {
         let mut stream = Seed(7).stream("range");
-        let mut seen = [0u32; 5];
+        let mut counts = [0u32; 5];
         for _ in 0..1000 {
-            seen[stream.between(10, 14) as usize - 10] += 1;
+            let value = stream.between(10, 14);
+            counts[value as usize - 10] += 1;
         }
-        assert!(seen.iter().all(|n| (150..250).contains(n)), "{seen:?}");
+
+        assert!(
+            counts.iter().all(|count| (150..250).contains(count)),
+            "{counts:?}"
+        );
         assert_eq!(stream.below(0), 0);
     }
 }

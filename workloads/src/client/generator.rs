@@ -38,12 +38,14 @@ impl RunSetup<'_> {
     #[must_use]
     pub fn topology(&self) -> Map<String, Value> {
         let ids = self.node_ids;
-        let neighbours = self.options.topology.neighbours(ids.len());
-        let named = neighbours.iter().zip(ids).map(|(neighbours, id)| {
-            let names: Vec<Value> = neighbours.iter().map(|n| ids[*n].as_str().into()).collect();
-            (id.clone(), Value::from(names))
-        });
-        named.collect()
+        let neighbour_lists = self.options.topology.neighbours(ids.len());
+
+        let mut topology = Map::new();
+        for (id, neighbours) in ids.iter().zip(&neighbour_lists) {
+            let names: Value = neighbours.iter().map(|node| ids[*node].as_str()).collect();
+            topology.insert(id.clone(), names);
+        }
+        topology
     }
 
     /// Returns the IDs of the nodes that are read in the final phase.
@@ -248,16 +250,19 @@ pub(crate) fn default_interpret_response<G: Generator + ?Sized>(
             .get("text")
             .and_then(Value::as_str)
             .unwrap_or_default();
-        let def = error_by_code(code);
-        let name = def.map_or("unknown-error", |d| d.name);
+        let definition = error_by_code(code);
+        let name = definition.map_or("unknown-error", |definition| definition.name);
         let error = OpError::new(Some(code), name, text);
         generator.on_op_error(process, op, &error);
-        return match def {
-            Some(def) if def.definite => OpOutcome::Fail(error),
-            _ if op.is_read_only => OpOutcome::Fail(error),
-            _ => OpOutcome::Info(error),
+
+        let is_definite = definition.is_some_and(|definition| definition.definite);
+        return if is_definite || op.is_read_only {
+            OpOutcome::Fail(error)
+        } else {
+            OpOutcome::Info(error)
         };
     }
+
     if reply.kind() != op.reply_kind {
         return OpOutcome::Malformed(Expected::Type(op.reply_kind.to_string()));
     }

@@ -31,23 +31,31 @@ const MAX_EXCERPT_CHARS: usize = 60;
 /// body, unless the request has one.
 #[must_use]
 pub fn encode_request(request: &Body, host: &str) -> String {
-    let [method, path, body] = ["method", "path", "body"]
-        .map(|part| request.get(part).map(to_plain_string).unwrap_or_default());
-    let path = utf8_percent_encode(&path, UNSAFE_IN_PATH);
-    let mut text = format!("{method} {path} HTTP/1.1\r\nHost: {host}\r\n");
-    let headers = request.get("headers").and_then(Value::as_object);
-    let mut has_type = false;
-    for (name, value) in headers.into_iter().flatten() {
-        has_type |= name.eq_ignore_ascii_case("content-type");
-        let value = to_plain_string(value).replace(['\r', '\n'], " ");
-        // Writing to a `String` cannot fail.
-        let _ = write!(text, "{name}: {value}\r\n");
+    let field = |name: &str| request.get(name).map(to_plain_string).unwrap_or_default();
+    let method = field("method");
+    let path = field("path");
+    let body = field("body");
+
+    let target = utf8_percent_encode(&path, UNSAFE_IN_PATH);
+    let mut text = format!("{method} {target} HTTP/1.1\r\nHost: {host}\r\n");
+    let mut has_content_type = false;
+    if let Some(Value::Object(headers)) = request.get("headers") {
+        for (name, value) in headers {
+            has_content_type |= name.eq_ignore_ascii_case("content-type");
+            let value = to_plain_string(value).replace(['\r', '\n'], " ");
+            // Writing to a `String` cannot fail.
+            let _ = write!(text, "{name}: {value}\r\n");
+        }
     }
-    text += match body.trim_start().chars().next().filter(|_| !has_type) {
-        None => "",
-        Some('{' | '[' | '"') => "Content-Type: application/json\r\n",
-        Some(_) => "Content-Type: text/plain; charset=utf-8\r\n",
-    };
+
+    if !has_content_type {
+        text += match body.trim_start().chars().next() {
+            None => "",
+            Some('{' | '[' | '"') => "Content-Type: application/json\r\n",
+            Some(_) => "Content-Type: text/plain; charset=utf-8\r\n",
+        };
+    }
+
     if !body.is_empty() || method != "GET" {
         let _ = write!(text, "Content-Length: {}\r\n", body.len());
     }
@@ -58,14 +66,19 @@ pub fn encode_request(request: &Body, host: &str) -> String {
 /// that is not JSON becomes a trimmed string.
 #[must_use]
 pub fn decode_response(status: u16, headers: &[(String, String)], body: &[u8]) -> Body {
-    let text = || String::from_utf8_lossy(body).trim().into();
-    let body: Value = serde_json::from_slice(body).unwrap_or_else(|_| text());
-    let headers = headers.iter();
-    let headers = headers.map(|(name, value)| (name.to_lowercase(), value.trim()));
+    let mut header_fields = Body::new();
+    for (name, value) in headers {
+        header_fields.insert(name.to_lowercase(), value.trim().into());
+    }
+    let content: Value = match serde_json::from_slice(body) {
+        Ok(json) => json,
+        Err(_) => String::from_utf8_lossy(body).trim().into(),
+    };
+
     Body::from_iter([
         ("status".to_owned(), json!(status)),
-        ("headers".to_owned(), headers.collect()),
-        ("body".to_owned(), body),
+        ("headers".to_owned(), header_fields.into()),
+        ("body".to_owned(), content),
     ])
 }
 
@@ -92,18 +105,15 @@ pub fn response_to_message(mut response: Body, reply_kind: &str) -> Body {
             message.insert("type".to_owned(), reply_kind.into());
             message
         }
-        body => Body::from_iter([
-            ("type".to_owned(), "error".into()),
-            ("code".to_owned(), CRASH_ERROR.into()),
-            (
-                "text".to_owned(),
-                format!(
-                    "status {status}: {}",
-                    truncate(&to_plain_string(&body), MAX_EXCERPT_CHARS)
-                )
-                .into(),
-            ),
-        ]),
+        body => {
+            let excerpt = truncate(&to_plain_string(&body), MAX_EXCERPT_CHARS);
+            let text = format!("status {status}: {excerpt}");
+            Body::from_iter([
+                ("type".to_owned(), "error".into()),
+                ("code".to_owned(), CRASH_ERROR.into()),
+                ("text".to_owned(), text.into()),
+            ])
+        }
     }
 }
 
@@ -121,37 +131,40 @@ impl Exchange {
     ) -> Result<OwnedBindings, OpOutcome> {
         let response = Value::Object(response.clone());
         let status = response["status"].as_i64().unwrap_or_default();
-        let matched = self.match_response(&response, bindings);
-        let mut error = OpError {
-            code: Some(status),
-            text: truncate(&to_plain_string(&response["body"]), MAX_EXCERPT_CHARS),
-            ..ErrorCause::HttpResponse {
-                unmatched: Vec::new(),
-            }
-            .into()
-        };
-        let has_failed = match matched {
+        let mut error: OpError = ErrorCause::HttpResponse {
+            unmatched: Vec::new(),
+        }
+        .into();
+        error.code = Some(status);
+        error.text = truncate(&to_plain_string(&response["body"]), MAX_EXCERPT_CHARS);
+
+        let has_failed = match self.match_response(&response, bindings) {
             Some((ResponseKind::Ok, captured)) => return Ok(captured),
-            Some((kind, _)) => {
-                if kind == ResponseKind::Fail {
-                    "refused".clone_into(&mut error.name);
-                }
-                kind == ResponseKind::Fail
+            Some((ResponseKind::Fail, _)) => {
+                "refused".clone_into(&mut error.name);
+                true
             }
+            Some((ResponseKind::Info | ResponseKind::NotYet, _)) => false,
             None if (200..300).contains(&status) => {
-                let comparisons = self.responses[0].1.compare(&response, bindings);
-                let unmatched = comparisons.into_iter().filter(|field| !field.is_match);
-                let unmatched = unmatched.map(|field| (field.path, field.pattern)).collect();
+                let (_, ok_pattern) = &self.responses[0];
+                let unmatched = ok_pattern
+                    .compare(&response, bindings)
+                    .into_iter()
+                    .filter(|field| !field.is_match)
+                    .map(|field| (field.path, field.pattern))
+                    .collect();
                 error.cause = Some(ErrorCause::HttpResponse { unmatched });
                 "malformed-answer".clone_into(&mut error.name);
                 false
             }
             None => (400..500).contains(&status) && !TIMEOUT_STATUSES.contains(&status),
         };
-        Err(match has_failed || is_read_only {
-            true => OpOutcome::Fail(error),
-            false => OpOutcome::Info(error),
-        })
+
+        if has_failed || is_read_only {
+            Err(OpOutcome::Fail(error))
+        } else {
+            Err(OpOutcome::Info(error))
+        }
     }
 }
 

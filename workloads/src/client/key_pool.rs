@@ -14,10 +14,16 @@ const DEFAULT_KEY_COUNT: usize = 10;
 /// stay bounded in long runs.
 #[derive(Debug)]
 pub(crate) struct KeyPool {
-    /// The key in each slot, and its number of writes.
-    slots: Vec<(u64, u32)>,
+    slots: Vec<Slot>,
     max_writes: u32,
     next_key: u64,
+}
+
+/// An active key, and its number of writes.
+#[derive(Debug)]
+struct Slot {
+    key: u64,
+    writes: u32,
 }
 
 impl KeyPool {
@@ -26,7 +32,7 @@ impl KeyPool {
         // Slots beyond the 64th would be sampled with a probability below 2^-64.
         let keys = (0..count).rev().take(u64::BITS as usize);
         Self {
-            slots: keys.map(|key| (key, 0)).collect(),
+            slots: keys.map(|key| Slot { key, writes: 0 }).collect(),
             max_writes: options.max_writes_per_key,
             next_key: count,
         }
@@ -40,19 +46,21 @@ impl KeyPool {
 
     /// Samples a key to read.
     pub(crate) fn sample_read_key(&self, random: &mut RandomStream) -> u64 {
-        self.slots[self.sample_slot(random)].0
+        self.slots[self.sample_slot(random)].key
     }
 
     /// Samples a key to write, and counts the write. A key that has reached its limit is replaced
     /// first.
     pub(crate) fn sample_write_key(&mut self, random: &mut RandomStream) -> u64 {
-        let slot = self.sample_slot(random);
-        let (key, writes) = &mut self.slots[slot];
-        if *writes == self.max_writes {
-            (*key, *writes) = (self.next_key, 0);
+        let index = self.sample_slot(random);
+        let slot = &mut self.slots[index];
+        if slot.writes == self.max_writes {
+            slot.key = self.next_key;
+            slot.writes = 0;
             self.next_key += 1;
         }
-        *writes += 1;
-        *key
+
+        slot.writes += 1;
+        slot.key
     }
 }

@@ -45,6 +45,7 @@ impl OpRecorder {
         if kind == EventKind::Info {
             self.processes[client] += self.processes.len() as u64;
         }
+
         let commit_ts = match outcome {
             OpOutcome::Committed(_, time) => Some(time),
             _ => None,
@@ -58,6 +59,7 @@ impl OpRecorder {
                 (invocation.value.clone(), Some(OpOutcome::malformed_error()))
             }
         };
+
         let completion = Completion {
             index: self.allocate_index(),
             time_ns,
@@ -67,6 +69,7 @@ impl OpRecorder {
             error,
             commit_ts,
         };
+
         Operation {
             invocation,
             completion,

@@ -39,7 +39,8 @@ impl<T> RoundScheduler<T> {
         phases: impl FnMut(u32) -> Option<ClientQueues<T>>,
     ) -> Option<T> {
         if self.current != Some((pass, round)) {
-            if self.current.is_none_or(|(before, _)| before != pass) {
+            let is_new_pass = self.current.is_none_or(|(last_pass, _)| last_pass != pass);
+            if is_new_pass {
                 self.phase = 0;
                 self.queues = ClientQueues::new();
                 self.is_finished = false;
@@ -80,6 +81,7 @@ mod tests {
             2 => Some(queues(&[&[], &[4]])),
             _ => None,
         };
+
         for pass in 0..2 {
             let mut rounds = RoundScheduler::default();
             let mut taken = Vec::new();

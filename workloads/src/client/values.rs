@@ -30,7 +30,7 @@ fn permute(n: u64) -> u64 {
     low ^= low >> 7;
     low = (low * 0xDB2D) & BLOCK_MASK;
     low ^= low >> 9;
-    n & !BLOCK_MASK | low
+    (n & !BLOCK_MASK) | low
 }
 
 /// Generates unique values for clients. The sequence that a client gets does not depend on other
@@ -71,9 +71,11 @@ impl ValueGenerator {
     /// that is determined by the key.
     pub(crate) fn next_string(&mut self, slot: usize, key: &str) -> String {
         let owner = key.bytes().map(usize::from).sum::<usize>() % self.counts.len();
-        if owner == slot && self.keys_given_empty.insert(key.to_owned()) {
+        if owner == slot && !self.keys_given_empty.contains(key) {
+            self.keys_given_empty.insert(key.to_owned());
             return String::new();
         }
+
         let kind = self.counts[slot] + slot as u64;
         let number = self.next_number(slot);
         match kind % 8 {
@@ -110,16 +112,17 @@ const TRICKY_STRINGS: &[&str] = &[
 pub(crate) fn random_phrase(random: &mut RandomStream) -> String {
     let plain = format!("Please echo {}", random.below(128));
     let tricky = random.choose(TRICKY_STRINGS).copied().unwrap_or_default();
-    match random.random_ratio(1, 8) {
-        true => tricky.into(),
-        false => plain,
-    }
+    let is_tricky = random.random_ratio(1, 8);
+    if is_tricky { tricky.into() } else { plain }
 }
 
 /// Returns the key with index `i`. One of the keys is not ASCII.
 pub(crate) fn nth_key(i: usize) -> String {
-    let short = ["a", "A", "10", "9", "ключ"].get(i);
-    short.map_or_else(|| format!("k{i}"), |key| (*key).to_owned())
+    let tricky_keys = ["a", "A", "10", "9", "ключ"];
+    match tricky_keys.get(i) {
+        Some(&key) => key.to_owned(),
+        None => format!("k{i}"),
+    }
 }
 
 #[cfg(test)]
@@ -136,13 +139,13 @@ mod tests {
             .collect();
         let distinct: BTreeSet<u64> = generated.iter().flatten().copied().collect();
         assert_eq!(distinct.len(), 1_200_000);
-        assert!(distinct.first() == Some(&0) && distinct.last() < Some(&(1 << 31)));
+        assert_eq!(distinct.first(), Some(&0));
+        assert!(distinct.last() < Some(&(1 << 31)));
+
         let mut alone = ValueGenerator::new(3);
-        assert!(
-            generated
-                .iter()
-                .all(|numbers| numbers[1] == alone.next_number(1))
-        );
+        for numbers in generated {
+            assert_eq!(numbers[1], alone.next_number(1));
+        }
     }
 
     /// A program that keeps the greatest value must fail quickly.
@@ -151,8 +154,9 @@ mod tests {
         for clients in 1..100 {
             let mut values = ValueGenerator::new(clients);
             let generated: Vec<u64> = (0..200).map(|_| values.next_number(clients - 1)).collect();
-            let rising = generated.chunk_by(|a, b| a < b).map(<[u64]>::len).max();
-            assert!(rising < Some(10), "{clients} clients: {rising:?}");
+            for run in generated.chunk_by(|previous, next| previous < next) {
+                assert!(run.len() < 10, "{clients} clients: {run:?}");
+            }
         }
     }
 
@@ -163,9 +167,11 @@ mod tests {
         assert_eq!(texts[0], "");
         assert_ne!(values.next_string(1, "b"), "");
         assert_eq!(values.next_string(1, "a"), "");
+
         let has = |predicate: fn(&str) -> bool| texts[1..9].iter().any(|text| predicate(text));
         assert!(has(|text| text.parse::<u64>().is_ok()));
-        assert!(has(|text| !text.is_ascii()) && has(|text| text.contains('"')));
+        assert!(has(|text| !text.is_ascii()));
+        assert!(has(|text| text.contains('"')));
         assert!(has(|text| text.trim() != text));
         assert_eq!(texts.iter().collect::<BTreeSet<_>>().len(), 100);
     }
@@ -174,6 +180,7 @@ mod tests {
     fn keys_are_distinct() {
         let keys: BTreeSet<String> = (0..20).map(nth_key).collect();
         assert_eq!(keys.len(), 20);
-        assert!(keys.contains("A") && keys.contains("ключ"));
+        assert!(keys.contains("A"));
+        assert!(keys.contains("ключ"));
     }
 }

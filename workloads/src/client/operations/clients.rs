@@ -37,7 +37,26 @@ pub(crate) struct TemplateGenerator<'a> {
 }
 
 /// The index of an operation definition, and the values of its variables.
-type BoundOp = (usize, OwnedBindings);
+struct BoundOp {
+    index: usize,
+    bindings: OwnedBindings,
+}
+
+impl BoundOp {
+    /// Creates an operation whose variables have no values yet.
+    fn unbound(index: usize) -> Self {
+        Self {
+            index,
+            bindings: OwnedBindings::default(),
+        }
+    }
+
+    /// Creates an operation in which only `{key}` has a value.
+    fn with_key(index: usize, key: &Value) -> Self {
+        let bindings = OwnedBindings::from_iter([("key", key.clone())]);
+        Self { index, bindings }
+    }
+}
 
 /// The state of one client.
 #[derive(Default)]
@@ -60,18 +79,21 @@ struct ClientState {
 impl<'a> TemplateGenerator<'a> {
     pub(crate) fn new(operations: &'a Operations, setup: &RunSetup<'_>) -> Self {
         let clients = setup.options.client_count();
-        let nodes = setup
-            .node_ids
-            .iter()
-            .chain(operations.peer_clients.iter().take(clients));
-        let slot = |slot: usize| ClientState {
-            name: operations
-                .peer_clients
-                .get(slot)
-                .cloned()
-                .unwrap_or(format!("c{}", slot + 1)),
-            ..ClientState::default()
-        };
+        let peers = operations.peer_clients.iter().take(clients);
+        let nodes = setup.node_ids.iter().chain(peers);
+
+        let mut slots = Vec::with_capacity(clients);
+        for slot in 0..clients {
+            let name = match operations.peer_clients.get(slot) {
+                Some(name) => name.clone(),
+                None => format!("c{}", slot + 1),
+            };
+            slots.push(ClientState {
+                name,
+                ..ClientState::default()
+            });
+        }
+
         Self {
             operations,
             node_ids: setup.node_ids.to_vec(),
@@ -81,7 +103,7 @@ impl<'a> TemplateGenerator<'a> {
                 ("topology", setup.topology().into()),
             ]),
             sampler: ValueSampler::new(clients, setup.options.key_count),
-            slots: (0..clients).map(slot).collect(),
+            slots,
             keys: BTreeMap::new(),
             // The values sampled in the final phase do not affect the verdict, so a fixed seed is
             // fine.
@@ -100,71 +122,128 @@ impl<'a> TemplateGenerator<'a> {
         let is_allowed = move |op: &OpDef| {
             op.client_names.is_empty() || op.client_names.contains(&self.slots[slot].name)
         };
-        let ops = self.operations.ops.iter().enumerate();
-        ops.filter(move |(_, op)| op.after == after && op.share > 0.0 && is_allowed(op))
+        self.operations
+            .ops
+            .iter()
+            .enumerate()
+            .filter(move |(_, op)| op.after == after && op.share > 0.0 && is_allowed(op))
     }
 
     /// Starts an operation, sampling the variables that are not yet bound. Returns `None` if it
     /// needs a value that no response has provided yet.
     fn start_op(
         &mut self,
-        (index, mut bindings): BoundOp,
+        mut bound_op: BoundOp,
         inherited: OwnedBindings,
         process: ClientContext,
         random: &mut RandomStream,
     ) -> Option<GeneratedOp> {
-        let op = &self.operations.ops[index];
+        let op = &self.operations.ops[bound_op.index];
+        let bindings = &mut bound_op.bindings;
         for name in &op.variables.builtins {
-            bindings.set(
-                name,
-                match *name {
-                    "client" => self.slots[process.slot].name.as_str().into(),
-                    "node" => self.node_ids[process.node].as_str().into(),
-                    other => self.builtins.get_or_null(other).clone(),
-                },
-            );
+            bindings.set(name, self.builtin_value(name, process));
         }
-        let mut recalled = Vec::new();
-        for (name, source) in &op.variables.sources {
-            let value = match source {
-                _ if bindings.contains(name) => continue,
-                ValueSource::Inherited => Some(
-                    inherited
-                        .get(name)
-                        .or(inherited.get(canonical_name(name)))?
-                        .clone(),
-                ),
-                _ => self
-                    .sampler
-                    .sample(source, (process.slot, name), &bindings, random),
-            };
-            match value {
-                Some(value) => bindings.set(name, value),
-                None => recalled.push(name.as_str()),
-            }
-        }
-        if !recalled.is_empty() {
-            let record = self.sampler.sample_record(&recalled, &bindings, random)?;
-            recalled.iter().for_each(|name| {
-                bindings.set(name, record.get_or_null(canonical_name(name)).clone());
-            });
-        }
+        self.bind_variables(op, bindings, &inherited, process.slot, random)?;
+
         let key = bindings.get("key").cloned();
-        self.keys
-            .extend(key.clone().map(|key| (to_plain_string(&key), key)));
+        if let Some(key) = &key {
+            self.keys.insert(to_plain_string(key), key.clone());
+        }
+
         let client_op = GeneratedOp {
             f: op.f.clone(),
             key,
-            value: op.argument.fill(&bindings),
-            request: build_request(&op.exchange.invoke, &bindings),
+            value: op.argument.fill(bindings),
+            request: build_request(&op.exchange.invoke, bindings),
             reply_kind: op.exchange.reply_kind().into(),
             is_read_only: op.is_read_only,
         };
-        let slot = &mut self.slots[process.slot];
-        (slot.should_resend, slot.has_resent) =
-            (op.resend > 0.0 && random.random_bool(op.resend), false);
-        (slot.pending, slot.inherited) = (Some((index, bindings)), inherited);
+
+        let client = &mut self.slots[process.slot];
+        client.should_resend = op.resend > 0.0 && random.random_bool(op.resend);
+        client.has_resent = false;
+        client.pending = Some(bound_op);
+        client.inherited = inherited;
         Some(client_op)
+    }
+
+    /// Returns the value of a built-in variable for a client.
+    fn builtin_value(&self, name: &str, process: ClientContext) -> Value {
+        match name {
+            "client" => self.slots[process.slot].name.as_str().into(),
+            "node" => self.node_ids[process.node].as_str().into(),
+            _ => self.builtins.get_or_null(name).clone(),
+        }
+    }
+
+    /// Gives each unbound variable a value from its source. Returns `None` if one is not available.
+    fn bind_variables(
+        &mut self,
+        op: &OpDef,
+        bindings: &mut OwnedBindings,
+        inherited: &OwnedBindings,
+        slot: usize,
+        random: &mut RandomStream,
+    ) -> Option<()> {
+        let mut names_to_recall = Vec::new();
+        for (name, source) in &op.variables.sources {
+            if bindings.contains(name) {
+                continue;
+            }
+            if let ValueSource::Inherited = source {
+                let value = inherited
+                    .get(name)
+                    .or(inherited.get(canonical_name(name)))?;
+                bindings.set(name, value.clone());
+                continue;
+            }
+            match self.sampler.sample(source, slot, name, bindings, random) {
+                Some(value) => bindings.set(name, value),
+                None => names_to_recall.push(name.as_str()),
+            }
+        }
+
+        // The remaining values all come from the same earlier operation.
+        if !names_to_recall.is_empty() {
+            let record = self
+                .sampler
+                .sample_record(&names_to_recall, bindings, random)?;
+            for name in names_to_recall {
+                bindings.set(name, record.get_or_null(canonical_name(name)).clone());
+            }
+        }
+        Some(())
+    }
+
+    /// Chooses one of a client's operations that have no predecessor, according to their shares.
+    fn choose_independent_op(&self, slot: usize, random: &mut RandomStream) -> Option<usize> {
+        let read_share = self.slots[slot].read_share;
+        let wants_read = read_share.map(|share| random.random_bool(share));
+        let is_wanted = |op: &OpDef| wants_read.is_none_or(|is_read| op.is_read_only == is_read);
+        let candidates = || self.candidates(None, slot).filter(|(_, op)| is_wanted(op));
+
+        let fraction = if candidates().count() > 1 {
+            random.next_f64()
+        } else {
+            0.0
+        };
+        let total_share: f64 = candidates().map(|(_, op)| op.share).sum();
+        choose(candidates(), fraction * total_share)
+    }
+
+    /// Returns the first operation whose template matches the request of a script.
+    fn match_request(&self, request: &Request) -> Option<BoundOp> {
+        let body = Value::Object(request.body.clone());
+        let no_bindings = OwnedBindings::default();
+        for (index, op) in self.operations.ops.iter().enumerate() {
+            if op.is_sent()
+                && let Some(mut bindings) = op.exchange.invoke.first_match(&body, &no_bindings)
+            {
+                bindings.restore_numbers(&op.variables.numbers_in_strings);
+                return Some(BoundOp { index, bindings });
+            }
+        }
+        None
     }
 
     /// Starts a follow-up to the client's last operation, if one is chosen. The final phase always
@@ -174,86 +253,82 @@ impl<'a> TemplateGenerator<'a> {
         process: ClientContext,
         random: &mut RandomStream,
     ) -> Option<GeneratedOp> {
-        let (last, inherited) = self.slots[process.slot].last_ok.take()?;
-        let (first, _) = self.candidates(Some(last), process.slot).next()?;
-        let index = match self.slots[process.slot].final_ops {
-            Some(_) => first,
-            None => choose(self.candidates(Some(last), process.slot), random.next_f64())?,
+        let slot = process.slot;
+        let last_op = self.slots[slot].last_ok.take()?;
+        let follow_ups = || self.candidates(Some(last_op.index), slot);
+        let (first, _) = follow_ups().next()?;
+
+        let is_final_phase = self.slots[slot].final_ops.is_some();
+        let index = if is_final_phase {
+            first
+        } else {
+            choose(follow_ups(), random.next_f64())?
         };
-        self.start_op(
-            (index, OwnedBindings::default()),
-            inherited,
-            process,
-            random,
-        )
+        self.start_op(BoundOp::unbound(index), last_op.bindings, process, random)
     }
 
     /// Returns a client's operations for one final pass. The first client of each node reads every
     /// key.
     fn final_ops(&self, slot: usize) -> VecDeque<BoundOp> {
-        let mut finals = VecDeque::new();
+        let mut final_ops = VecDeque::new();
+        if slot >= self.reader_count {
+            return final_ops;
+        }
+
         for (index, op) in self.operations.ops.iter().enumerate() {
-            let for_key = |key: &Value| (index, OwnedBindings::from_iter([("key", key.clone())]));
-            match op.has_key() {
-                _ if slot >= self.reader_count
-                    || op.final_mode == FinalMode::Skip
-                    || !op.client_names.is_empty() => {}
-                true => finals.extend(self.keys.values().map(for_key)),
-                false => finals.push_back((index, OwnedBindings::default())),
+            if op.final_mode == FinalMode::Skip || !op.client_names.is_empty() {
+                continue;
+            }
+            if op.has_key() {
+                for key in self.keys.values() {
+                    final_ops.push_back(BoundOp::with_key(index, key));
+                }
+            } else {
+                final_ops.push_back(BoundOp::unbound(index));
             }
         }
-        finals
+        final_ops
     }
 
     /// Records a successful operation and returns its outcome.
-    fn complete_op(
-        &mut self,
-        slot: usize,
-        (index, mut bindings): BoundOp,
-    ) -> Result<OpOutcome, Expected> {
-        let (op, slot) = (&self.operations.ops[index], &mut self.slots[slot]);
-        let result = op.completion_value(&bindings, &self.node_ids)?;
+    fn complete_op(&mut self, slot: usize, index: usize, mut bindings: OwnedBindings) -> OpOutcome {
+        let op = &self.operations.ops[index];
+        let result = match op.completion_value(&bindings, &self.node_ids) {
+            Ok(result) => result,
+            Err(expected) => return OpOutcome::Malformed(expected),
+        };
+
+        let client = &mut self.slots[slot];
         let keep_draining =
             op.final_mode == FinalMode::Drain && !result.is_null() && self.drain_budget > 0;
-        if let Some(finals) = slot.final_ops.as_mut().filter(|_| keep_draining) {
+        if keep_draining && let Some(final_ops) = &mut client.final_ops {
             self.drain_budget -= 1;
-            let key = bindings
-                .get("key")
-                .filter(|_| op.has_key())
-                .map(|key| ("key", key.clone()));
-            finals.push_front((index, key.into_iter().collect()));
+            let repetition = match bindings.get("key") {
+                Some(key) if op.has_key() => BoundOp::with_key(index, key),
+                _ => BoundOp::unbound(index),
+            };
+            final_ops.push_front(repetition);
         }
+
         bindings.retain(|name, value| {
-            !(value.is_null() || name == "value" && op.shape() == ValueShape::List)
+            let is_list_result = name == "value" && op.shape() == ValueShape::List;
+            !value.is_null() && !is_list_result
         });
         self.sampler.record(index, bindings.clone());
-        bindings.inherit(std::mem::take(&mut slot.inherited));
-        slot.last_ok = Some((index, bindings));
-        Ok(OpOutcome::Ok(result))
+
+        bindings.inherit(std::mem::take(&mut client.inherited));
+        client.last_ok = Some(BoundOp { index, bindings });
+        OpOutcome::Ok(result)
     }
 
     /// Determines the outcome of an operation from its HTTP response.
-    fn interpret_http(
-        &mut self,
-        slot: usize,
-        (index, bindings): BoundOp,
-        reply: &Reply,
-    ) -> OpOutcome {
-        let op = &self.operations.ops[index];
-        match op
-            .exchange
-            .classify_http(&reply.body, &bindings, op.is_read_only)
-        {
+    fn interpret_http(&mut self, slot: usize, pending: &BoundOp, reply: &Reply) -> OpOutcome {
+        let op = &self.operations.ops[pending.index];
+        let exchange = &op.exchange;
+        match exchange.classify_http(&reply.body, &pending.bindings, op.is_read_only) {
             Ok(mut captured) => {
                 captured.restore_numbers(&op.variables.numbers_in_strings);
-                let outcome = self.complete_op(slot, (index, captured));
-                outcome.unwrap_or_else(OpOutcome::Malformed)
-            }
-            // The resend failed, but the original request took effect.
-            Err(OpOutcome::Fail(error)) if self.slots[slot].has_resent => OpOutcome::Info(error),
-            Err(OpOutcome::Fail(error)) => {
-                self.retry_release(slot, index);
-                OpOutcome::Fail(error)
+                self.complete_op(slot, pending.index, captured)
             }
             Err(outcome) => outcome,
         }
@@ -268,9 +343,13 @@ impl<'a> TemplateGenerator<'a> {
     /// Schedules a failed `release` to be retried. A client holds its lock until a release may have
     /// taken effect.
     fn retry_release(&mut self, slot: usize, index: usize) {
-        let (op, slot) = (&self.operations.ops[index], &mut self.slots[slot]);
-        if op.is_function("release") && slot.final_ops.is_none() {
-            slot.last_ok = op.after.map(|before| (before, slot.inherited.clone()));
+        let op = &self.operations.ops[index];
+        let client = &mut self.slots[slot];
+        if op.is_function("release") && client.final_ops.is_none() {
+            client.last_ok = op.after.map(|predecessor| BoundOp {
+                index: predecessor,
+                bindings: client.inherited.clone(),
+            });
         }
     }
 }
@@ -278,14 +357,16 @@ impl<'a> TemplateGenerator<'a> {
 /// Picks the operation whose interval contains `point`, when the shares of all `candidates` are
 /// laid end to end. Returns `None` if `point` is beyond their sum.
 fn choose<'a>(
-    mut candidates: impl Iterator<Item = (usize, &'a OpDef)>,
+    candidates: impl Iterator<Item = (usize, &'a OpDef)>,
     mut point: f64,
 ) -> Option<usize> {
-    let chosen = candidates.find(|(_, op)| {
+    for (index, op) in candidates {
         point -= op.share;
-        point < 0.0
-    });
-    Some(chosen?.0)
+        if point < 0.0 {
+            return Some(index);
+        }
+    }
+    None
 }
 
 fn build_request(template: &Pattern, bindings: &OwnedBindings) -> Request {
@@ -295,12 +376,22 @@ fn build_request(template: &Pattern, bindings: &OwnedBindings) -> Request {
     }
 }
 
+/// Returns the error for a response that matches a pattern other than `ok`.
+fn refusal(reply: &Reply) -> OpError {
+    OpError {
+        code: reply.error_code(),
+        name: "refused".to_owned(),
+        text: reply.get("text").map(to_plain_string).unwrap_or_default(),
+        cause: None,
+    }
+}
+
 impl Generator for TemplateGenerator<'_> {
     fn init_fields(&self, node: usize) -> Body {
-        let init = self.operations.init.as_ref();
-        let mut body = init.map_or_else(Body::new, |init| {
-            build_request(init, &self.node_bindings(node)).body
-        });
+        let mut body = match &self.operations.init {
+            Some(init) => build_request(init, &self.node_bindings(node)).body,
+            None => Body::new(),
+        };
         if !self.operations.peer_clients.is_empty() {
             body.insert(
                 "node_ids".to_owned(),
@@ -325,27 +416,13 @@ impl Generator for TemplateGenerator<'_> {
 
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         self.drain_budget += 1;
-        self.start_follow_up(process, random).or_else(|| {
-            let is_read = self.slots[process.slot]
-                .read_share
-                .map(|it| random.random_bool(it));
-            let is_wanted =
-                move |(_, op): &(usize, &OpDef)| is_read.is_none_or(|it| op.is_read_only == it);
-            let candidates = || self.candidates(None, process.slot).filter(is_wanted);
-            let shares = || candidates().map(|(_, op)| op.share);
-            let fraction = if shares().count() > 1 {
-                random.next_f64()
-            } else {
-                0.0
-            };
-            let index = choose(candidates(), fraction * shares().sum::<f64>())?;
-            self.start_op(
-                (index, OwnedBindings::default()),
-                OwnedBindings::default(),
-                process,
-                random,
-            )
-        })
+        if let Some(op) = self.start_follow_up(process, random) {
+            return Some(op);
+        }
+
+        let index = self.choose_independent_op(process.slot, random)?;
+        let inherited = OwnedBindings::default();
+        self.start_op(BoundOp::unbound(index), inherited, process, random)
     }
 
     fn scripted_op(
@@ -354,21 +431,12 @@ impl Generator for TemplateGenerator<'_> {
         request: &Request,
     ) -> Result<GeneratedOp, ScriptError> {
         self.drain_budget += 1;
-        let (body, none) = (request.body.clone().into(), OwnedBindings::default());
-        let mut sent = self
-            .operations
-            .ops
-            .iter()
-            .enumerate()
-            .filter(|(_, op)| op.is_sent());
-        let bound = sent.find_map(|(index, op)| {
-            let mut bindings = op.exchange.invoke.first_match(&body, &none)?;
-            bindings.restore_numbers(&op.variables.numbers_in_strings);
-            Some((index, bindings))
-        });
-        let random = &mut self.fallback_random.clone();
-        bound
-            .and_then(|it| self.start_op(it, none, process, random))
+        let Some(bound_op) = self.match_request(request) else {
+            return Err(ScriptError::UnknownRequest);
+        };
+
+        let mut random = self.fallback_random.clone();
+        self.start_op(bound_op, OwnedBindings::default(), process, &mut random)
             .ok_or(ScriptError::UnknownRequest)
     }
 
@@ -376,6 +444,7 @@ impl Generator for TemplateGenerator<'_> {
         if round == 0 {
             self.slots[process.slot].final_ops = Some(self.final_ops(process.slot));
         }
+
         let mut random = self.fallback_random.clone();
         let mut op = self.start_follow_up(process, &mut random);
         while op.is_none() {
@@ -387,19 +456,22 @@ impl Generator for TemplateGenerator<'_> {
     }
 
     fn follow_up_request(&mut self, process: ClientContext, reply: &Reply) -> Option<Request> {
-        let slot = &mut self.slots[process.slot];
-        let (index, bindings) = slot.pending.as_mut()?;
+        let client = &mut self.slots[process.slot];
+        let BoundOp { index, bindings } = client.pending.as_mut()?;
         let op = &self.operations.ops[*index];
-        if !slot.should_resend {
-            op.exchange.patterns(ResponseKind::NotYet).next()?;
+        let may_poll = op.exchange.patterns(ResponseKind::NotYet).next().is_some();
+        if !may_poll && !client.should_resend {
+            return None;
         }
-        let matched = match op.exchange.is_http() {
-            true => op
-                .exchange
-                .match_response(&reply.body.clone().into(), bindings),
-            false => op.match_response(&reply.clone(), bindings).ok()?,
+
+        let response_match = if op.exchange.is_http() {
+            let body = Value::Object(reply.body.clone());
+            op.exchange.match_response(&body, bindings)
+        } else {
+            op.match_response(&reply.clone(), bindings).ok()?
         };
-        match matched? {
+
+        match response_match? {
             (ResponseKind::NotYet, mut captured) => {
                 // Keep only the variables that the poll uses, such as a job ID. Others, such as a
                 // queue position, may change.
@@ -408,8 +480,9 @@ impl Generator for TemplateGenerator<'_> {
                 bindings.inherit(captured);
                 Some(build_request(poll, bindings))
             }
-            (ResponseKind::Ok, _) if slot.should_resend => {
-                (slot.should_resend, slot.has_resent) = (false, true);
+            (ResponseKind::Ok, _) if client.should_resend => {
+                client.should_resend = false;
+                client.has_resent = true;
                 Some(build_request(&op.exchange.invoke, bindings))
             }
             _ => None,
@@ -417,17 +490,18 @@ impl Generator for TemplateGenerator<'_> {
     }
 
     fn lease_expiry(&mut self, process: ClientContext) -> Option<(GeneratedOp, u64)> {
-        let (last, _) = self.slots[process.slot].last_ok.as_ref()?;
-        let mut ops = self.operations.ops.iter().enumerate();
-        let (index, op) = ops.find(|(_, op)| op.after == Some(*last) && op.expires_ns.is_some())?;
-        let (_, inherited) = self.slots[process.slot].last_ok.take()?;
-        self.start_op(
-            (index, OwnedBindings::default()),
-            inherited,
-            process,
-            &mut self.fallback_random.clone(),
-        )
-        .zip(op.expires_ns)
+        let client = &mut self.slots[process.slot];
+        let last_index = client.last_ok.as_ref()?.index;
+        let ops = &self.operations.ops;
+        let index = ops
+            .iter()
+            .position(|op| op.after == Some(last_index) && op.expires_ns.is_some())?;
+        let delay_ns = ops[index].expires_ns?;
+
+        let inherited = client.last_ok.take()?.bindings;
+        let mut random = self.fallback_random.clone();
+        let expiry = self.start_op(BoundOp::unbound(index), inherited, process, &mut random)?;
+        Some((expiry, delay_ns))
     }
 
     fn extract_result(
@@ -441,8 +515,10 @@ impl Generator for TemplateGenerator<'_> {
 
     fn on_op_error(&mut self, process: ClientContext, _: &GeneratedOp, error: &OpError) {
         let pending = self.slots[process.slot].pending.take();
-        if let Some((index, _)) = pending.filter(|_| error.was_not_sent()) {
-            self.retry_release(process.slot, index);
+        if let Some(op) = pending
+            && error.was_not_sent()
+        {
+            self.retry_release(process.slot, op.index);
         }
     }
 
@@ -452,32 +528,31 @@ impl Generator for TemplateGenerator<'_> {
         op: &GeneratedOp,
         reply: &Reply,
     ) -> OpOutcome {
-        let Some((index, bindings)) = self.slots[process.slot].pending.take() else {
+        let slot = process.slot;
+        let Some(pending) = self.slots[slot].pending.take() else {
             return default_interpret_response(self, process, op, reply);
         };
-        let refused = || OpError {
-            code: reply.error_code(),
-            name: "refused".to_owned(),
-            text: reply.get("text").map(to_plain_string).unwrap_or_default(),
-            cause: None,
-        };
+
+        let index = pending.index;
         let definition = &self.operations.ops[index];
         // A node or an adapter may also respond to an HTTP request with an error message.
-        if definition.exchange.is_http() && reply.error_code().is_none() {
-            return self.interpret_http(process.slot, (index, bindings), reply);
-        }
-        let matched = definition.match_response(reply, &bindings);
-        let outcome = matched.and_then(|matched| match matched {
-            Some((ResponseKind::Ok, captured)) => self.complete_op(process.slot, (index, captured)),
-            Some((ResponseKind::Fail, _)) => Ok(OpOutcome::Fail(refused())),
-            Some(_) => Ok(OpOutcome::Info(refused())),
-            None => Ok(default_interpret_response(self, process, op, reply)),
-        });
-        match outcome.unwrap_or_else(OpOutcome::Malformed) {
+        let outcome = if definition.exchange.is_http() && reply.error_code().is_none() {
+            self.interpret_http(slot, &pending, reply)
+        } else {
+            match definition.match_response(reply, &pending.bindings) {
+                Ok(Some((ResponseKind::Ok, captured))) => self.complete_op(slot, index, captured),
+                Ok(Some((ResponseKind::Fail, _))) => OpOutcome::Fail(refusal(reply)),
+                Ok(Some(_)) => OpOutcome::Info(refusal(reply)),
+                Ok(None) => default_interpret_response(self, process, op, reply),
+                Err(expected) => OpOutcome::Malformed(expected),
+            }
+        };
+
+        match outcome {
             // The resend failed, but the original request took effect.
-            OpOutcome::Fail(error) if self.slots[process.slot].has_resent => OpOutcome::Info(error),
+            OpOutcome::Fail(error) if self.slots[slot].has_resent => OpOutcome::Info(error),
             OpOutcome::Fail(error) => {
-                self.retry_release(process.slot, index);
+                self.retry_release(slot, index);
                 OpOutcome::Fail(error)
             }
             other => other,

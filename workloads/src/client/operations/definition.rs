@@ -102,25 +102,38 @@ pub struct RequiredOp {
     pub waits_for: Option<String>,
 }
 
+/// Returns a template for the values of variables: null for none, the value itself for one, and an
+/// object for more.
+fn variables_template(names: &BTreeSet<&str>) -> Pattern {
+    let mut fields = serde_json::Map::new();
+    for &name in names {
+        fields.insert(name.to_owned(), format!("{{{name}}}").into());
+    }
+
+    let template = if fields.len() > 1 {
+        Value::Object(fields)
+    } else {
+        fields.into_values().next().unwrap_or(Value::Null)
+    };
+    Pattern::from_json_str(&template.to_string())
+}
+
+/// Returns the indices of the operations that precede `ops[index]`, nearest first. Never ends if
+/// the `after` keys form a cycle.
+pub(super) fn predecessors(ops: &[OpDef], index: usize) -> impl Iterator<Item = usize> {
+    std::iter::successors(ops[index].after, |predecessor| ops[*predecessor].after)
+}
+
 impl OpDef {
     /// Lets the custom model check the operation. Its argument consists of the variables of the
     /// request, and its result of those that the response captures.
     pub(super) fn attach_to_custom_model(&mut self, f: Option<&str>) {
-        let template = |names: BTreeSet<&str>| {
-            let fields = names
-                .iter()
-                .map(|name| ((*name).to_owned(), format!("{{{name}}}").into()));
-            let fields: serde_json::Map<String, Value> = fields.collect();
-            let template = match fields.len() {
-                0 | 1 => fields.into_values().next().unwrap_or_default(),
-                _ => fields.into(),
-            };
-            Pattern::from_json_str(&template.to_string())
-        };
         let mut inputs = self.exchange.invoke.variables();
-        self.result = template(&self.exchange.response_variables(ResponseKind::Ok) - &inputs);
+        let outputs = &self.exchange.response_variables(ResponseKind::Ok) - &inputs;
         inputs.remove("key");
-        self.argument = template(inputs);
+
+        self.argument = variables_template(&inputs);
+        self.result = variables_template(&outputs);
         self.is_custom = true;
         if let Some(f) = f {
             self.f = single_line(f).into();
@@ -145,13 +158,13 @@ impl OpDef {
         let is_model_argument =
             |name: &str| self.model.is_some() && ["key", "value", "from", "offset"].contains(&name);
         self.variables.sources.iter().any(|(name, source)| {
-            let all = match source {
-                ValueSource::Mostly(both) => &both[..],
-                one => std::slice::from_ref(one),
+            let may_reuse = match source {
+                ValueSource::Mostly { mostly, seldom } => {
+                    mostly.reuses_values() || seldom.reuses_values()
+                }
+                _ => source.reuses_values(),
             };
-            all.iter()
-                .any(|one| matches!(one, ValueSource::Seen | ValueSource::Inherited))
-                && !is_model_argument(name)
+            may_reuse && !is_model_argument(name)
         })
     }
 
@@ -176,15 +189,18 @@ impl Operations {
 
     /// Returns whether a request draws from the `key_count` keys.
     pub(crate) fn draws_keys(&self) -> bool {
-        let mut sources = self.ops.iter().flat_map(|op| &op.variables.sources);
-        sources.any(|(_, source)| source.draws_keys())
+        self.ops
+            .iter()
+            .flat_map(|op| &op.variables.sources)
+            .any(|(_, source)| source.draws_keys())
     }
 
     /// Returns whether a request contains `{topology}`.
     pub(crate) fn sends_topology(&self) -> bool {
-        let exchanges = self.ops.iter().map(|op| &op.exchange).chain(&self.setup);
-        let mut requests = exchanges.map(|it| &it.invoke).chain(&self.init);
-        requests.any(|it| it.variables().contains("topology"))
+        let has_topology = |request: &Pattern| request.variables().contains("topology");
+        self.ops.iter().any(|op| has_topology(&op.exchange.invoke))
+            || self.setup.iter().any(|setup| has_topology(&setup.invoke))
+            || self.init.as_ref().is_some_and(has_topology)
     }
 
     /// Returns the models that the operations act on.
@@ -195,28 +211,30 @@ impl Operations {
     /// Returns the message types of the read-only operations if `is_read_only` is set, and of all
     /// other operations otherwise.
     pub(crate) fn request_types(&self, is_read_only: bool) -> Vec<&str> {
-        let sent = self.ops.iter().filter(|op| op.is_sent());
-        let ops = sent.filter(|op| op.is_read_only == is_read_only);
-        ops.filter_map(|op| op.exchange.invoke.message_type())
+        self.ops
+            .iter()
+            .filter(|op| op.is_sent() && op.is_read_only == is_read_only)
+            .filter_map(|op| op.exchange.invoke.message_type())
             .collect()
     }
 
     /// Returns the functions that must succeed at least once, without duplicates.
     pub(crate) fn required_ops(&self) -> Vec<RequiredOp> {
-        let mut all: Vec<RequiredOp> = Vec::new();
-        for op in self.ops.iter().filter(|op| op.is_required) {
-            let mut sources = op.variables.sources.iter();
-            let dependency = sources
-                .rfind(|(_, source)| matches!(source, ValueSource::Seen | ValueSource::Inherited));
-            if all.iter().all(|other| other.f != op.f) {
-                let kind = op.exchange.invoke.message_type().unwrap_or(&op.f);
-                all.push(RequiredOp {
-                    f: op.f.to_string(),
-                    kind: kind.to_owned(),
-                    waits_for: dependency.map(|(name, _)| name.to_string()),
-                });
+        let mut required_ops: Vec<RequiredOp> = Vec::new();
+        for op in &self.ops {
+            if !op.is_required || required_ops.iter().any(|earlier| earlier.f == op.f) {
+                continue;
             }
+
+            let kind = op.exchange.invoke.message_type().unwrap_or(&op.f);
+            let sources = &op.variables.sources;
+            let dependency = sources.iter().rfind(|(_, source)| source.reuses_values());
+            required_ops.push(RequiredOp {
+                f: op.f.to_string(),
+                kind: kind.to_owned(),
+                waits_for: dependency.map(|(name, _)| name.to_string()),
+            });
         }
-        all
+        required_ops
     }
 }

@@ -63,8 +63,8 @@ impl Exchange {
     pub(crate) fn patterns(&self, kind: ResponseKind) -> impl Iterator<Item = &Pattern> {
         self.responses
             .iter()
-            .filter(move |one| one.0 == kind)
-            .map(|one| &one.1)
+            .filter(move |(response_kind, _)| *response_kind == kind)
+            .map(|(_, pattern)| pattern)
     }
 
     /// Returns the variables in the response patterns of the given kind.
@@ -86,15 +86,20 @@ impl Exchange {
         response: &Value,
         bindings: &OwnedBindings,
     ) -> Option<(ResponseKind, OwnedBindings)> {
-        let matches = self.responses.iter().filter_map(|(kind, pattern)| {
-            Some((
-                pattern.match_response(response, bindings)?,
-                pattern.specificity(bindings),
-                *kind,
-            ))
-        });
-        let (captured, _, kind) = matches.max_by_key(|(_, weight, kind)| (*weight, *kind))?;
-        Some((kind, captured))
+        let mut best_match = None;
+        let mut best_rank = None;
+        for (kind, pattern) in &self.responses {
+            let Some(captured) = pattern.match_response(response, bindings) else {
+                continue;
+            };
+
+            let rank = (pattern.specificity(bindings), *kind);
+            if best_rank.is_none_or(|best| rank >= best) {
+                best_rank = Some(rank);
+                best_match = Some((*kind, captured));
+            }
+        }
+        best_match
     }
 }
 
@@ -103,86 +108,119 @@ fn is_http(request: &Pattern) -> bool {
 }
 
 impl RawExchange {
-    /// Parses and validates the exchange. `defaults` holds the request and the `ok` pattern to use
-    /// if they are omitted.
-    pub(crate) fn parse(&self, at: &mut TableCursor<'_, '_>, defaults: [&Value; 2]) -> Exchange {
-        let invoke = parse_request(at, "invoke", self.invoke.as_ref().unwrap_or(defaults[0]));
-        let mut responses: Vec<(ResponseKind, Pattern)> = Vec::new();
-        for (response_kind, raw) in [
-            (ResponseKind::Ok, self.ok.as_ref().or(Some(defaults[1]))),
-            (ResponseKind::Fail, self.fail.as_ref()),
-            (ResponseKind::Info, self.info.as_ref()),
-            (ResponseKind::NotYet, self.not_yet.as_ref()),
-        ] {
-            let key = response_kind.as_str();
-            if raw.is_some_and(|value| one_or_many(value).is_empty()) {
-                at.error(
-                    key,
-                    "an empty list matches no response: use {} to match any response of the \
-                     default type",
-                );
-            }
-            for raw in raw.into_iter().flat_map(one_or_many) {
-                let mut response = parse_message(at, key, raw);
-                if is_http(&invoke) {
-                    normalize_http_response(at, response_kind, &mut response);
-                } else {
-                    let kind = format!(
-                        "{}_ok",
-                        invoke.field("type").map(example_string).unwrap_or_default()
-                    );
-                    response.entry("type").or_insert(kind.into());
-                }
-                if response.contains_key("in_reply_to") || response.contains_key("msg_id") {
-                    at.error(
-                        key,
-                        "`in_reply_to` and `msg_id` change with every response: remove them",
-                    );
-                }
-                let response = parse_pattern(at, key, response);
-                if let Some((other, _)) = responses.iter().find(|(_, known)| *known == response) {
-                    let error = format!(
-                        "this pattern matches the same responses as `{}`: add a field that \
-                         distinguishes them, such as granted = true and granted = false",
-                        other.as_str()
-                    );
-                    at.error(key, error);
-                }
-                if let Some((own, sent)) = find_misspelled_variable(&invoke, &response) {
-                    at.error(key, format!("{{{own}}} matches any value: did you mean {{{sent}}}? If not, rename it"));
-                }
-                responses.push((response_kind, response));
-            }
+    /// Parses and validates the exchange. The defaults apply if `invoke` or `ok` is omitted.
+    pub(crate) fn parse(
+        &self,
+        cursor: &mut TableCursor<'_, '_>,
+        default_invoke: &Value,
+        default_ok: &Value,
+    ) -> Exchange {
+        let invoke = self.invoke.as_ref().unwrap_or(default_invoke);
+        let mut exchange = Exchange {
+            invoke: parse_request(cursor, "invoke", invoke),
+            responses: Vec::new(),
+        };
+
+        let ok = self.ok.as_ref().unwrap_or(default_ok);
+        exchange.add_responses(cursor, ResponseKind::Ok, ok);
+        if let Some(fail) = &self.fail {
+            exchange.add_responses(cursor, ResponseKind::Fail, fail);
         }
-        Exchange { invoke, responses }
+        if let Some(info) = &self.info {
+            exchange.add_responses(cursor, ResponseKind::Info, info);
+        }
+        if let Some(not_yet) = &self.not_yet {
+            exchange.add_responses(cursor, ResponseKind::NotYet, not_yet);
+        }
+        exchange
     }
 }
 
-fn example_string(part: &Pattern) -> String {
-    to_plain_string(&part.to_example(&OwnedBindings::default()))
+impl Exchange {
+    /// Parses, validates and appends a response pattern, or a list of them.
+    fn add_responses(&mut self, cursor: &mut TableCursor<'_, '_>, kind: ResponseKind, raw: &Value) {
+        let key = kind.as_str();
+        let raw_responses = one_or_many(raw);
+        if raw_responses.is_empty() {
+            let error = "an empty list matches no response: use {} to match any response of the \
+                         default type";
+            cursor.error(key, error);
+        }
+
+        for raw_response in raw_responses {
+            let response = parse_response(cursor, kind, raw_response, &self.invoke);
+            if let Some((other_kind, _)) =
+                self.responses.iter().find(|(_, known)| *known == response)
+            {
+                let error = format!(
+                    "this pattern matches the same responses as `{}`: add a field that \
+                     distinguishes them, such as granted = true and granted = false",
+                    other_kind.as_str()
+                );
+                cursor.error(key, error);
+            }
+            if let Some((written, meant)) = find_misspelled_variable(&self.invoke, &response) {
+                let error = format!(
+                    "{{{written}}} matches any value: did you mean {{{meant}}}? If not, rename it"
+                );
+                cursor.error(key, error);
+            }
+            self.responses.push((kind, response));
+        }
+    }
+}
+
+/// Parses the pattern of a response to `request`, and fills in its default type or status.
+fn parse_response(
+    cursor: &mut TableCursor<'_, '_>,
+    kind: ResponseKind,
+    raw: &Value,
+    request: &Pattern,
+) -> Pattern {
+    let key = kind.as_str();
+    let mut fields = parse_message(cursor, key, raw);
+    if is_http(request) {
+        normalize_http_response(cursor, kind, &mut fields);
+    } else {
+        let default_type = format!("{}_ok", example_field(request, "type"));
+        fields.entry("type").or_insert(default_type.into());
+    }
+
+    if fields.contains_key("in_reply_to") || fields.contains_key("msg_id") {
+        let error = "`in_reply_to` and `msg_id` change with every response: remove them";
+        cursor.error(key, error);
+    }
+    parse_pattern(cursor, key, fields)
+}
+
+/// Returns an example of a request's field as text, which is empty if there is no such field.
+fn example_field(request: &Pattern, name: &str) -> String {
+    match request.field(name) {
+        Some(field) => to_plain_string(&field.to_example(&OwnedBindings::default())),
+        None => String::new(),
+    }
 }
 
 /// Parses and validates a request template.
-pub(super) fn parse_request(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Pattern {
-    let request = parse_template(at, key, raw);
-    let text = |name| request.field(name).map(example_string).unwrap_or_default();
+pub(super) fn parse_request(cursor: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Pattern {
+    let request = parse_template(cursor, key, raw);
     if is_http(&request) {
-        reject_unknown_fields(
-            at,
-            key,
-            request.fields().map(|(name, _)| name),
-            &["method", "path", "headers", "body"],
-        );
-        if text("method").is_empty() || !text("method").chars().all(|c| c.is_ascii_uppercase()) {
-            at.error(key, "expected an uppercase `method`, such as \"POST\"");
+        let names = request.fields().map(|(name, _)| name);
+        reject_unknown_fields(cursor, key, names, &["method", "path", "headers", "body"]);
+
+        let method = example_field(&request, "method");
+        if method.is_empty() || !method.bytes().all(|byte| byte.is_ascii_uppercase()) {
+            cursor.error(key, "expected an uppercase `method`, such as \"POST\"");
         }
-        if !text("path").starts_with('/') || !text("path").chars().all(|c| c.is_ascii_graphic()) {
-            at.error(key, "expected a `path` such as \"/kv/{key}\"");
+
+        let path = example_field(&request, "path");
+        if !path.starts_with('/') || !path.bytes().all(|byte| byte.is_ascii_graphic()) {
+            cursor.error(key, "expected a `path` such as \"/kv/{key}\"");
         }
     } else if !request.to_example(&OwnedBindings::default())["type"].is_string() {
-        at.error(key, "a message needs a `type` field with a string value");
+        cursor.error(key, "a message needs a `type` field with a string value");
     } else if request.field("msg_id").is_some() {
-        at.error(key, "Splitbrain sets `msg_id`: remove it");
+        cursor.error(key, "Splitbrain sets `msg_id`: remove it");
     }
     request
 }
@@ -190,35 +228,42 @@ pub(super) fn parse_request(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value
 /// Validates an HTTP response pattern and lowercases its header names. An `ok` pattern without a
 /// status matches any 2xx status.
 fn normalize_http_response(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     kind: ResponseKind,
     response: &mut Map<String, Value>,
 ) {
     reject_unknown_fields(
-        at,
+        cursor,
         kind.as_str(),
         response.keys().map(String::as_str),
         &["status", "headers", "body"],
     );
+
     if let Some(Value::Object(headers)) = response.get_mut("headers") {
-        let all = std::mem::take(headers).into_iter();
-        headers.extend(all.map(|(name, value)| (name.to_lowercase(), value)));
+        for (name, value) in std::mem::take(headers) {
+            headers.insert(name.to_lowercase(), value);
+        }
     }
+
     match kind {
-        ResponseKind::Ok => _ = response.entry("status").or_insert("{_: 200..299}".into()),
-        ResponseKind::NotYet => at.error("not_yet", "HTTP clients do not poll: use `info` instead"),
+        ResponseKind::Ok => {
+            response.entry("status").or_insert("{_: 200..299}".into());
+        }
+        ResponseKind::NotYet => {
+            cursor.error("not_yet", "HTTP clients do not poll: use `info` instead");
+        }
         _ => {}
     }
 }
 
 fn reject_unknown_fields<'a>(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     key: &str,
     mut names: impl Iterator<Item = &'a str>,
     known: &[&str],
 ) {
     if let Some(name) = names.find(|name| !known.contains(name)) {
-        at.error(
+        cursor.error(
             key,
             unknown_name_message(&format!("HTTP `{key}` field"), name, known.iter().copied()),
         );

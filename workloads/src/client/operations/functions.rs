@@ -36,32 +36,11 @@ pub(super) enum ValueShape {
     Balances,
 }
 
-const fn function(
-    f: &'static str,
-    [argument, result]: [&'static str; 2],
-    invoke: &'static str,
-    ok: &'static str,
-) -> ModelFunction {
-    ModelFunction {
-        f,
-        argument,
-        result,
-        invoke,
-        ok,
-        shape: ValueShape::Any,
-    }
-}
-
 impl ModelFunction {
-    const fn with_shape(mut self, shape: ValueShape) -> Self {
-        self.shape = shape;
-        self
-    }
-
     /// Returns the function name to pass to the checker for an operation recorded as `f`. The name
     /// `broadcast` is kept, because the checker uses it in its messages.
     pub(crate) fn checker_name<'a>(&self, f: &'a str) -> &'a str {
-        if (self.f, f) == ("add", "broadcast") {
+        if self.f == "add" && f == "broadcast" {
             f
         } else {
             self.f
@@ -90,45 +69,77 @@ const NULL: &str = "null";
 const EMPTY_RESPONSE: &str = "{}";
 const VALUE_RESPONSE: &str = r#"{"value":"{value}"}"#;
 
-const READ: ModelFunction = function(
-    "read",
-    [NULL, VALUE],
-    r#"{"type":"read","key":"{key}"}"#,
-    r#"[{"value":"{value}"},{"type":"error","code":20}]"#,
-);
-const WRITE: ModelFunction = function(
-    "write",
-    [VALUE, VALUE],
-    r#"{"type":"write","key":"{key}","value":"{value}"}"#,
-    EMPTY_RESPONSE,
-);
-const CAS: ModelFunction = function(
-    "cas",
-    [r#"["{from}","{to}"]"#; 2],
-    r#"{"type":"cas","key":"{key}","from":"{from}","to":"{to}"}"#,
-    EMPTY_RESPONSE,
-);
-const READ_ALL: ModelFunction =
-    function("read", [NULL, VALUE], r#"{"type":"read"}"#, VALUE_RESPONSE);
+const READ: ModelFunction = ModelFunction {
+    f: "read",
+    argument: NULL,
+    result: VALUE,
+    invoke: r#"{"type":"read","key":"{key}"}"#,
+    ok: r#"[{"value":"{value}"},{"type":"error","code":20}]"#,
+    shape: ValueShape::Any,
+};
+const WRITE: ModelFunction = ModelFunction {
+    f: "write",
+    argument: VALUE,
+    result: VALUE,
+    invoke: r#"{"type":"write","key":"{key}","value":"{value}"}"#,
+    ok: EMPTY_RESPONSE,
+    shape: ValueShape::Any,
+};
+const CAS: ModelFunction = ModelFunction {
+    f: "cas",
+    argument: r#"["{from}","{to}"]"#,
+    result: r#"["{from}","{to}"]"#,
+    invoke: r#"{"type":"cas","key":"{key}","from":"{from}","to":"{to}"}"#,
+    ok: EMPTY_RESPONSE,
+    shape: ValueShape::Any,
+};
+const READ_ALL: ModelFunction = ModelFunction {
+    f: "read",
+    argument: NULL,
+    result: VALUE,
+    invoke: r#"{"type":"read"}"#,
+    ok: VALUE_RESPONSE,
+    shape: ValueShape::Any,
+};
 
 /// Defines a function that takes a value and returns nothing.
 const fn update_function(f: &'static str, invoke: &'static str) -> ModelFunction {
-    function(f, [VALUE; 2], invoke, EMPTY_RESPONSE)
+    ModelFunction {
+        f,
+        argument: VALUE,
+        result: VALUE,
+        invoke,
+        ok: EMPTY_RESPONSE,
+        shape: ValueShape::Any,
+    }
 }
 
 /// Defines a function that takes no argument and returns a value.
 const fn removal_function(f: &'static str, invoke: &'static str) -> ModelFunction {
-    function(f, [NULL, VALUE], invoke, VALUE_RESPONSE)
+    ModelFunction {
+        f,
+        argument: NULL,
+        result: VALUE,
+        invoke,
+        ok: VALUE_RESPONSE,
+        shape: ValueShape::Any,
+    }
 }
 
 const KEYED: &[ModelFunction] = &[READ, WRITE, CAS];
 const COUNTER: &[ModelFunction] = &[
     update_function("add", r#"{"type":"add","delta":"{value}"}"#),
-    READ_ALL.with_shape(ValueShape::Integer),
+    ModelFunction {
+        shape: ValueShape::Integer,
+        ..READ_ALL
+    },
 ];
 const SET: &[ModelFunction] = &[
     update_function("add", r#"{"type":"add","element":"{value}"}"#),
-    READ_ALL.with_shape(ValueShape::List),
+    ModelFunction {
+        shape: ValueShape::List,
+        ..READ_ALL
+    },
     update_function("remove", r#"{"type":"remove","element":"{value}"}"#),
 ];
 const QUEUE: &[ModelFunction] = &[
@@ -144,32 +155,40 @@ const PRIORITY_QUEUE: &[ModelFunction] = &[
     removal_function("take", r#"{"type":"take"}"#),
 ];
 const MUTEX: &[ModelFunction] = &[
-    function(
-        "acquire",
-        [NULL, r#""{token}""#],
-        r#"{"type":"acquire"}"#,
-        EMPTY_RESPONSE,
-    ),
-    function(
-        "release",
-        [NULL; 2],
-        r#"{"type":"release"}"#,
-        EMPTY_RESPONSE,
-    ),
+    ModelFunction {
+        f: "acquire",
+        argument: NULL,
+        result: r#""{token}""#,
+        invoke: r#"{"type":"acquire"}"#,
+        ok: EMPTY_RESPONSE,
+        shape: ValueShape::Any,
+    },
+    ModelFunction {
+        f: "release",
+        argument: NULL,
+        result: NULL,
+        invoke: r#"{"type":"release"}"#,
+        ok: EMPTY_RESPONSE,
+        shape: ValueShape::Any,
+    },
 ];
 const LOG: &[ModelFunction] = &[
-    function(
-        "append",
-        [VALUE, r#""{offset}""#],
-        r#"{"type":"append","value":"{value}"}"#,
-        r#"{"offset":"{offset}"}"#,
-    ),
-    function(
-        "poll",
-        [r#""{offset}""#, VALUE],
-        r#"{"type":"poll","offset":"{offset}"}"#,
-        VALUE_RESPONSE,
-    ),
+    ModelFunction {
+        f: "append",
+        argument: VALUE,
+        result: r#""{offset}""#,
+        invoke: r#"{"type":"append","value":"{value}"}"#,
+        ok: r#"{"offset":"{offset}"}"#,
+        shape: ValueShape::Any,
+    },
+    ModelFunction {
+        f: "poll",
+        argument: r#""{offset}""#,
+        result: VALUE,
+        invoke: r#"{"type":"poll","offset":"{offset}"}"#,
+        ok: VALUE_RESPONSE,
+        shape: ValueShape::Any,
+    },
 ];
 const TEXT: &[ModelFunction] = &[
     update_function("put", r#"{"type":"put","key":"{key}","value":"{value}"}"#),
@@ -177,78 +196,97 @@ const TEXT: &[ModelFunction] = &[
         "append",
         r#"{"type":"append","key":"{key}","value":"{value}"}"#,
     ),
-    function(
-        "get",
-        [NULL, VALUE],
-        r#"{"type":"get","key":"{key}"}"#,
-        r#"[{"value":"{value}"},{"type":"error","code":20}]"#,
-    ),
+    ModelFunction {
+        f: "get",
+        argument: NULL,
+        result: VALUE,
+        invoke: r#"{"type":"get","key":"{key}"}"#,
+        ok: r#"[{"value":"{value}"},{"type":"error","code":20}]"#,
+        shape: ValueShape::Any,
+    },
 ];
 const VALUE_WITH_TS: &str = r#"["{value}","{ts}"]"#;
 const LWW_REGISTER: &[ModelFunction] = &[
-    function(
-        "write",
-        [VALUE_WITH_TS; 2],
-        WRITE.invoke,
-        r#"{"ts":"{ts}"}"#,
-    ),
-    function(
-        "read",
-        [NULL, VALUE_WITH_TS],
-        READ.invoke,
-        r#"[{"value":"{value}","ts":"{ts}"},{"type":"error","code":20}]"#,
-    ),
+    ModelFunction {
+        f: "write",
+        argument: VALUE_WITH_TS,
+        result: VALUE_WITH_TS,
+        invoke: WRITE.invoke,
+        ok: r#"{"ts":"{ts}"}"#,
+        shape: ValueShape::Any,
+    },
+    ModelFunction {
+        f: "read",
+        argument: NULL,
+        result: VALUE_WITH_TS,
+        invoke: READ.invoke,
+        ok: r#"[{"value":"{value}","ts":"{ts}"},{"type":"error","code":20}]"#,
+        shape: ValueShape::Any,
+    },
 ];
 const MV_REGISTER: &[ModelFunction] = &[
-    function(
-        "write",
-        [r#"["{value}","{clock}"]"#; 2],
-        WRITE.invoke,
-        r#"{"clock":"{clock}"}"#,
-    ),
-    function(
-        "read",
-        [NULL, r#"[["{value*}","{clock*}"]]"#],
-        READ.invoke,
-        r#"{"values":[{"value":"{value*}","clock":"{clock*}"}]}"#,
-    ),
+    ModelFunction {
+        f: "write",
+        argument: r#"["{value}","{clock}"]"#,
+        result: r#"["{value}","{clock}"]"#,
+        invoke: WRITE.invoke,
+        ok: r#"{"clock":"{clock}"}"#,
+        shape: ValueShape::Any,
+    },
+    ModelFunction {
+        f: "read",
+        argument: NULL,
+        result: r#"[["{value*}","{clock*}"]]"#,
+        invoke: READ.invoke,
+        ok: r#"{"values":[{"value":"{value*}","clock":"{clock*}"}]}"#,
+        shape: ValueShape::Any,
+    },
 ];
 
 /// Transactions have their own generator, so these messages are only examples.
-const LIST_APPEND: &[ModelFunction] = &[function(
-    "txn",
-    [VALUE; 2],
-    r#"{"type":"txn","txn":[["r",8,null],["append",9,"{value}"],["r",9,null]]}"#,
-    r#"{"txn":[["r",8,null],["append",9,"{value}"],["r",9,[3,"{value}"]]]}"#,
-)];
-const RW_REGISTER: &[ModelFunction] = &[function(
-    "txn",
-    [VALUE; 2],
-    r#"{"type":"txn","txn":[["r",9,null],["w",9,"{value}"]]}"#,
-    r#"{"txn":[["r",9,3],["w",9,"{value}"]]}"#,
-)];
+const LIST_APPEND: &[ModelFunction] = &[ModelFunction {
+    f: "txn",
+    argument: VALUE,
+    result: VALUE,
+    invoke: r#"{"type":"txn","txn":[["r",8,null],["append",9,"{value}"],["r",9,null]]}"#,
+    ok: r#"{"txn":[["r",8,null],["append",9,"{value}"],["r",9,[3,"{value}"]]]}"#,
+    shape: ValueShape::Any,
+}];
+const RW_REGISTER: &[ModelFunction] = &[ModelFunction {
+    f: "txn",
+    argument: VALUE,
+    result: VALUE,
+    invoke: r#"{"type":"txn","txn":[["r",9,null],["w",9,"{value}"]]}"#,
+    ok: r#"{"txn":[["r",9,3],["w",9,"{value}"]]}"#,
+    shape: ValueShape::Any,
+}];
 
 const BANK: &[ModelFunction] = &[
-    function(
-        "transfer",
-        [r#"{"from":"{from}","to":"{to}","amount":"{amount}"}"#; 2],
-        r#"{"type":"transfer","from":"{from}","to":"{to}","amount":"{amount}"}"#,
-        EMPTY_RESPONSE,
-    ),
-    function(
-        "read",
-        [NULL, VALUE],
-        READ_ALL.invoke,
-        r#"{"balances":"{value}"}"#,
-    )
-    .with_shape(ValueShape::Balances),
+    ModelFunction {
+        f: "transfer",
+        argument: r#"{"from":"{from}","to":"{to}","amount":"{amount}"}"#,
+        result: r#"{"from":"{from}","to":"{to}","amount":"{amount}"}"#,
+        invoke: r#"{"type":"transfer","from":"{from}","to":"{to}","amount":"{amount}"}"#,
+        ok: EMPTY_RESPONSE,
+        shape: ValueShape::Any,
+    },
+    ModelFunction {
+        f: "read",
+        argument: NULL,
+        result: VALUE,
+        invoke: READ_ALL.invoke,
+        ok: r#"{"balances":"{value}"}"#,
+        shape: ValueShape::Balances,
+    },
 ];
-const UNIQUE_IDS: &[ModelFunction] = &[function(
-    "generate",
-    [NULL, r#""{id}""#],
-    r#"{"type":"generate"}"#,
-    r#"{"id":"{id}"}"#,
-)];
+const UNIQUE_IDS: &[ModelFunction] = &[ModelFunction {
+    f: "generate",
+    argument: NULL,
+    result: r#""{id}""#,
+    invoke: r#"{"type":"generate"}"#,
+    ok: r#"{"id":"{id}"}"#,
+    shape: ValueShape::Any,
+}];
 
 /// Looks up the function `f` of `model`.
 ///
@@ -256,15 +294,20 @@ const UNIQUE_IDS: &[ModelFunction] = &[function(
 ///
 /// Fails if the model has no such function.
 pub(super) fn find_function(model: ModelKind, f: &str) -> Result<ModelFunction, UnknownNameError> {
-    let f = if (model, f) == (ModelKind::GSet, "broadcast") {
+    let f = if model == ModelKind::GSet && f == "broadcast" {
         "add"
     } else {
         f
     };
-    let all = model_functions(model).iter().copied();
+
+    let functions = model_functions(model);
+    if let Some(function) = functions.iter().find(|function| function.f == f) {
+        return Ok(*function);
+    }
+
     let noun = format!("{} function", model.as_str());
-    let found = all.clone().find(|function| function.f == f);
-    found.ok_or_else(|| UnknownNameError::new(&noun, f, all.map(|function| function.f)))
+    let names = functions.iter().map(|function| function.f);
+    Err(UnknownNameError::new(&noun, f, names))
 }
 
 /// Returns the functions of `model`. The list is empty if the model needs a custom generator.
@@ -300,8 +343,8 @@ mod tests {
     #[test]
     fn patterns_are_valid_json_and_models_are_observable() {
         for &model in ModelKind::ALL {
-            let all = model_functions(model);
-            for function in all {
+            let functions = model_functions(model);
+            for function in functions {
                 for text in [
                     function.argument,
                     function.result,
@@ -311,11 +354,8 @@ mod tests {
                     serde_json::from_str::<Value>(text).expect("JSON");
                 }
             }
-            assert_eq!(
-                all.iter().any(ModelFunction::observes_state),
-                !all.is_empty(),
-                "{model:?}"
-            );
+            let is_observable = functions.iter().any(ModelFunction::observes_state);
+            assert!(is_observable || functions.is_empty(), "{model:?}");
         }
     }
 }

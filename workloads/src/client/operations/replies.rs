@@ -24,29 +24,38 @@ impl OpDef {
         bindings: &OwnedBindings,
     ) -> Result<Option<(ResponseKind, OwnedBindings)>, Expected> {
         let mut body = Value::Object(reply.body.clone());
-        let patterns = self.exchange.responses.iter().map(|(_, pattern)| pattern);
-        let candidates = patterns.filter(|pattern| pattern.message_type() == Some(reply.kind()));
+        let candidates = self
+            .exchange
+            .responses
+            .iter()
+            .map(|(_, pattern)| pattern)
+            .filter(|pattern| pattern.message_type() == Some(reply.kind()));
+
         // If several patterns share a type, each may require different fields. Try them before
         // filling in defaults.
-        let is_unambiguous = candidates.clone().count() == 1;
-        let mut found = (!is_unambiguous)
-            .then(|| self.exchange.match_response(&body, bindings))
-            .flatten();
-        if found.is_none() {
+        let mut best_match = None;
+        if candidates.clone().count() != 1 {
+            best_match = self.exchange.match_response(&body, bindings);
+        }
+        if best_match.is_none() {
             for (name, field) in candidates.clone().flat_map(Pattern::fields) {
-                let empty = self.field_default(name, field, reply, bindings)?;
-                if let Some(empty) = empty.filter(|_| body[name].is_null()) {
-                    body[name] = empty;
+                let default = self.field_default(name, field, reply, bindings)?;
+                if let Some(default) = default
+                    && body[name].is_null()
+                {
+                    body[name] = default;
                 }
             }
-            found = self.exchange.match_response(&body, bindings);
+            best_match = self.exchange.match_response(&body, bindings);
         }
-        if let Some((_, captured)) = &mut found {
+
+        if let Some((_, captured)) = &mut best_match {
             captured.restore_numbers(&self.variables.numbers_in_strings);
         } else if reply.error_code().is_none() {
-            return Err(self.describe_expected(&candidates.collect::<Vec<_>>(), &body, bindings));
+            let patterns: Vec<&Pattern> = candidates.collect();
+            return Err(self.describe_expected(&patterns, &body, bindings));
         }
-        Ok(found)
+        Ok(best_match)
     }
 
     /// Returns the value to assume for a missing or null field. Some languages omit empty values
@@ -63,17 +72,26 @@ impl OpDef {
             Pattern::Element(_) => ValueShape::List,
             _ => ValueShape::Any,
         };
-        let is_echo = self.function.is_none() && bindings.get_or_null("value") == "";
-        Ok(match (shape, field) {
-            (ValueShape::List, _) => Some(reply.get_list(name).map(|_| Value::Array(Vec::new()))?),
-            (ValueShape::Integer, _) => {
-                Some(reply.get_integer(name, json_integer).map(|_| 0.into())?)
-            }
-            _ if reply.get(name).is_some() => None,
-            (_, Pattern::Literal(Value::Bool(false))) => Some(false.into()),
-            (_, Pattern::Variable(_)) if is_echo => Some("".into()),
-            _ => None,
-        })
+
+        // The getters reject a value of the wrong type.
+        if shape == ValueShape::List {
+            reply.get_list(name)?;
+            return Ok(Some(Value::Array(Vec::new())));
+        }
+        if shape == ValueShape::Integer {
+            reply.get_integer(name, json_integer)?;
+            return Ok(Some(0.into()));
+        }
+        if reply.get(name).is_some() {
+            return Ok(None);
+        }
+
+        let echoes_empty_string = self.function.is_none() && bindings.get_or_null("value") == "";
+        match field {
+            Pattern::Literal(Value::Bool(false)) => Ok(Some(false.into())),
+            Pattern::Variable(_) if echoes_empty_string => Ok(Some("".into())),
+            _ => Ok(None),
+        }
     }
 
     /// Returns the requirement that failed, given the patterns that share the response's type.
@@ -83,14 +101,16 @@ impl OpDef {
         body: &Value,
         bindings: &OwnedBindings,
     ) -> Expected {
-        let first_mismatch = |only: &Pattern| {
-            only.compare(body, bindings)
+        let first_mismatch = |pattern: &Pattern| {
+            pattern
+                .compare(body, bindings)
                 .into_iter()
                 .find(|field| !field.is_match)
         };
+
         match candidates {
             [] => Expected::Type(self.exchange.reply_kind().to_owned()),
-            [only] if let Some(field) = first_mismatch(only) => match field.actual {
+            [pattern] if let Some(field) = first_mismatch(pattern) => match field.actual {
                 None => Expected::Field(field.path),
                 Some(_) => Expected::FieldPattern {
                     field: field.path,
@@ -117,40 +137,46 @@ impl OpDef {
         bindings: &OwnedBindings,
         node_ids: &[String],
     ) -> Result<Value, Expected> {
-        let mut result = self.result.fill(bindings);
-        match (self.model, self.shape(), &mut result) {
-            (Some(ModelKind::LwwRegister | ModelKind::MvRegister), ..)
-                if bindings.get_or_null("value").is_null() =>
-            {
-                result = Value::Null;
-            }
-            (Some(ModelKind::MvRegister), _, Value::Array(all)) if self.is_read_only => {
-                all.iter_mut()
-                    .for_each(|version| normalize_clock(version, node_ids));
-            }
-            (Some(ModelKind::MvRegister), _, version) => normalize_clock(version, node_ids),
-            (_, ValueShape::List, Value::Null) => result = Value::Array(Vec::new()),
-            (_, ValueShape::Integer, Value::Null) => result = 0.into(),
-            (_, ValueShape::List, value) if !value.is_array() => {
-                return Err(Expected::Result(Shape::List));
-            }
-            (_, ValueShape::Integer, value) if json_integer(value).is_none() => {
-                return Err(Expected::Result(Shape::Integer));
-            }
-            (_, ValueShape::Balances, value) if !is_balances(value) => {
-                return Err(Expected::Result(Shape::Balances));
-            }
-            _ => {}
+        let has_versions = matches!(
+            self.model,
+            Some(ModelKind::LwwRegister | ModelKind::MvRegister)
+        );
+        if has_versions && bindings.get_or_null("value").is_null() {
+            return Ok(Value::Null);
         }
-        Ok(result)
+
+        let mut result = self.result.fill(bindings);
+        if self.model == Some(ModelKind::MvRegister) {
+            match &mut result {
+                Value::Array(versions) if self.is_read_only => {
+                    for version in versions {
+                        normalize_clock(version, node_ids);
+                    }
+                }
+                version => normalize_clock(version, node_ids),
+            }
+            return Ok(result);
+        }
+
+        match self.shape() {
+            ValueShape::List if result.is_null() => Ok(Value::Array(Vec::new())),
+            ValueShape::List if !result.is_array() => Err(Expected::Result(Shape::List)),
+            ValueShape::Integer if result.is_null() => Ok(0.into()),
+            ValueShape::Integer if json_integer(&result).is_none() => {
+                Err(Expected::Result(Shape::Integer))
+            }
+            ValueShape::Balances if !is_balances(&result) => Err(Expected::Result(Shape::Balances)),
+            _ => Ok(result),
+        }
     }
 }
 
 fn is_balances(value: &Value) -> bool {
-    let is_integer = |balance| json_integer(balance).is_some_and(|it| i64::try_from(it).is_ok());
+    let is_integer =
+        |balance| json_integer(balance).is_some_and(|amount| i64::try_from(amount).is_ok());
     match value {
-        Value::Array(all) => all.iter().all(is_integer),
-        Value::Object(all) => all.values().all(is_integer),
+        Value::Array(balances) => balances.iter().all(is_integer),
+        Value::Object(balances) => balances.values().all(is_integer),
         _ => false,
     }
 }

@@ -13,6 +13,8 @@ use crate::syntax::pattern::{OwnedBindings, VarName, to_plain_string};
 const DEFAULT_KEY_COUNT: usize = 5;
 /// The number of responses to remember for each key and operation.
 const MAX_RECORDS: usize = 32;
+/// The example of a unique integer in documentation.
+pub(super) const EXAMPLE_NUMBER: i64 = 17;
 
 /// A way to generate the values of a variable.
 #[derive(Debug, Clone, PartialEq)]
@@ -43,7 +45,10 @@ pub(super) enum ValueSource {
     /// requests of a client.
     Cycle(Vec<Value>, u64),
     /// The first source with probability 15/16, and the second otherwise.
-    Mostly(Box<[Self; 2]>),
+    Mostly {
+        mostly: Box<Self>,
+        seldom: Box<Self>,
+    },
 }
 
 /// Returns the name under which a variable is recorded. The `from` and `to` of a compare-and-set
@@ -62,37 +67,57 @@ impl ValueSource {
     ///
     /// Returns a message that describes the expected syntax.
     pub(super) fn from_json(value: &Value) -> Result<Self, String> {
-        let text =
-            match (value, value.get("mostly"), value.get("seldom")) {
-                (Value::String(text), ..) => text.as_str(),
-                (Value::Array(all), ..) if !all.is_empty() => return Ok(Self::OneOf(all.clone())),
-                (Value::Array(_), ..) => return Err("the list of choices is empty".to_owned()),
-                _ if value.get("cycle").is_some() => return Self::parse_cycle(value),
-                (_, Some(mostly), Some(seldom)) => {
-                    return Ok(Self::Mostly(Box::new([
-                        Self::from_json(mostly)?,
-                        Self::from_json(seldom)?,
-                    ])));
-                }
-                (_, None, None) => return Ok(Self::Constant(value.clone())),
-                _ => return Err(
-                    "both `mostly` and `seldom` are required, as in { mostly = \"int\", seldom = \
-                     \"null\" }"
-                        .to_owned(),
-                ),
-            };
-        let range = text.split_once("..");
-        let range = range.and_then(|(low, high)| Some((low.parse().ok()?, high.parse().ok()?)));
-        match (text, range) {
-            ("int", _) => Ok(Self::Number),
-            ("text", _) => Ok(Self::Text),
-            ("word", _) => Ok(Self::Word),
-            ("phrase", _) => Ok(Self::Phrase),
-            ("count", _) => Ok(Self::Count),
-            ("seen", _) => Ok(Self::Seen),
-            ("index", _) => Ok(Self::Index),
-            ("null", _) => Ok(Self::Constant(Value::Null)),
-            (_, Some((low, high))) if low <= high => Ok(Self::Range(low, high)),
+        match value {
+            Value::String(text) => Self::parse_name(text),
+            Value::Array(choices) if choices.is_empty() => {
+                Err("the list of choices is empty".to_owned())
+            }
+            Value::Array(choices) => Ok(Self::OneOf(choices.clone())),
+            Value::Object(table) if table.contains_key("cycle") => Self::parse_cycle(value),
+            Value::Object(table)
+                if table.contains_key("mostly") || table.contains_key("seldom") =>
+            {
+                Self::parse_mostly(value)
+            }
+            _ => Ok(Self::Constant(value.clone())),
+        }
+    }
+
+    /// Parses a table with the keys `mostly` and `seldom`.
+    fn parse_mostly(table: &Value) -> Result<Self, String> {
+        if let Some(mostly) = table.get("mostly")
+            && let Some(seldom) = table.get("seldom")
+        {
+            return Ok(Self::Mostly {
+                mostly: Box::new(Self::from_json(mostly)?),
+                seldom: Box::new(Self::from_json(seldom)?),
+            });
+        }
+
+        let error = "both `mostly` and `seldom` are required, as in \
+                     { mostly = \"int\", seldom = \"null\" }";
+        Err(error.to_owned())
+    }
+
+    /// Parses the name of a source, or a range such as `1..9`.
+    fn parse_name(text: &str) -> Result<Self, String> {
+        if let Some((low, high)) = text.split_once("..")
+            && let Ok(low) = low.parse::<i64>()
+            && let Ok(high) = high.parse::<i64>()
+            && low <= high
+        {
+            return Ok(Self::Range(low, high));
+        }
+
+        match text {
+            "int" => Ok(Self::Number),
+            "text" => Ok(Self::Text),
+            "word" => Ok(Self::Word),
+            "phrase" => Ok(Self::Phrase),
+            "count" => Ok(Self::Count),
+            "seen" => Ok(Self::Seen),
+            "index" => Ok(Self::Index),
+            "null" => Ok(Self::Constant(Value::Null)),
             _ if text.contains('{') => Err(format!(
                 "a value source cannot contain variables: put \"{text}\" in the message instead"
             )),
@@ -104,15 +129,16 @@ impl ValueSource {
     }
 
     fn parse_cycle(table: &Value) -> Result<Self, String> {
-        match (&table["cycle"], table["repeat"].as_u64()) {
-            (Value::Array(values), Some(repeat @ 1..)) if !values.is_empty() => {
-                Ok(Self::Cycle(values.clone(), repeat))
-            }
-            _ => Err(
-                "expected a list and a count, as in { cycle = [\"a\", \"b\"], repeat = 10 }"
-                    .to_owned(),
-            ),
+        if let Value::Array(values) = &table["cycle"]
+            && !values.is_empty()
+            && let Some(repeat) = table["repeat"].as_u64()
+            && repeat > 0
+        {
+            return Ok(Self::Cycle(values.clone(), repeat));
         }
+
+        let error = "expected a list and a count, as in { cycle = [\"a\", \"b\"], repeat = 10 }";
+        Err(error.to_owned())
     }
 
     /// Returns the source for a variable that the workload file does not configure.
@@ -135,7 +161,7 @@ impl ValueSource {
     pub(super) fn example(&self) -> Option<Value> {
         Some(match self {
             Self::Seen | Self::Inherited => return None,
-            Self::Number => json!(17),
+            Self::Number => json!(EXAMPLE_NUMBER),
             Self::Text | Self::Word => json!("v17"),
             Self::Phrase => json!("Please echo 35"),
             Self::Count => json!(1),
@@ -144,15 +170,21 @@ impl ValueSource {
             Self::Range(_, high) => json!(high),
             Self::OneOf(values) | Self::Cycle(values, _) => values[0].clone(),
             Self::Constant(value) => value.clone(),
-            Self::Mostly(both) => both[0].example()?,
+            Self::Mostly { mostly, .. } => mostly.example()?,
         })
     }
 
     pub(super) fn draws_keys(&self) -> bool {
         match self {
-            Self::Mostly(both) => both.iter().any(Self::draws_keys),
-            _ => matches!(self, Self::Key | Self::Index),
+            Self::Key | Self::Index => true,
+            Self::Mostly { mostly, seldom } => mostly.draws_keys() || seldom.draws_keys(),
+            _ => false,
         }
+    }
+
+    /// Returns whether the source takes its values directly from earlier operations.
+    pub(super) fn reuses_values(&self) -> bool {
+        matches!(self, Self::Seen | Self::Inherited)
     }
 
     pub(super) fn is_number(&self) -> bool {
@@ -166,9 +198,15 @@ pub(super) struct ValueSampler {
     values: ValueGenerator,
     /// The number of values sampled, by client and variable.
     counts: BTreeMap<(usize, VarName), u64>,
-    /// The recent successful operations on each key, oldest first, as pairs of the index of the
-    /// operation's definition and its variables.
-    seen: BTreeMap<String, VecDeque<(usize, OwnedBindings)>>,
+    /// The recent successful operations on each key, oldest first.
+    seen: BTreeMap<String, VecDeque<Record>>,
+}
+
+/// The variables of a successful operation.
+struct Record {
+    /// The index of the operation's definition.
+    op: usize,
+    bindings: OwnedBindings,
 }
 
 fn key_string(bindings: &OwnedBindings) -> String {
@@ -190,7 +228,8 @@ impl ValueSampler {
     pub(super) fn sample(
         &mut self,
         source: &ValueSource,
-        (slot, name): (usize, &VarName),
+        slot: usize,
+        name: &VarName,
         bindings: &OwnedBindings,
         random: &mut RandomStream,
     ) -> Option<Value> {
@@ -213,12 +252,11 @@ impl ValueSampler {
             }
             ValueSource::OneOf(values) => random.choose(values)?.clone(),
             ValueSource::Constant(value) => value.clone(),
-            ValueSource::Mostly(both) => self.sample(
-                &both[usize::from(random.random_ratio(1, 16))],
-                (slot, name),
-                bindings,
-                random,
-            )?,
+            ValueSource::Mostly { mostly, seldom } => {
+                let is_seldom = random.random_ratio(1, 16);
+                let choice = if is_seldom { seldom } else { mostly };
+                self.sample(choice, slot, name, bindings, random)?
+            }
         })
     }
 
@@ -230,17 +268,21 @@ impl ValueSampler {
     }
 
     /// Records the variables of a successful operation. `op` is the index of its definition.
-    pub(super) fn record(&mut self, op: usize, mut record: OwnedBindings) {
-        if let Some(to) = record.get("to").cloned() {
-            record.set("value", to);
+    pub(super) fn record(&mut self, op: usize, mut bindings: OwnedBindings) {
+        if let Some(to) = bindings.get("to").cloned() {
+            bindings.set("value", to);
         }
-        let seen = self.seen.entry(key_string(&record)).or_default();
-        seen.push_back((op, record));
-        let oldest = (0..seen.len())
+        let records = self.seen.entry(key_string(&bindings)).or_default();
+        records.push_back(Record { op, bindings });
+
+        // Keep only the newest records of this operation.
+        let surplus = (0..records.len())
             .rev()
-            .filter(|at| seen[*at].0 == op)
+            .filter(|index| records[*index].op == op)
             .nth(MAX_RECORDS);
-        oldest.and_then(|at| seen.remove(at));
+        if let Some(index) = surplus {
+            records.remove(index);
+        }
     }
 
     /// Picks a recorded operation that has all of `names` and returns its variables. Usually picks
@@ -251,26 +293,29 @@ impl ValueSampler {
         bindings: &OwnedBindings,
         random: &mut RandomStream,
     ) -> Option<&OwnedBindings> {
-        let seen = match bindings.contains("key") {
-            true => self.seen.get(&key_string(bindings)),
-            false => self
-                .seen
-                .values()
-                .nth(random.below(self.seen.len() as u64) as usize),
+        let records = if bindings.contains("key") {
+            self.seen.get(&key_string(bindings))?
+        } else {
+            let key_index = random.below(self.seen.len() as u64) as usize;
+            self.seen.values().nth(key_index)?
         };
-        let has_all = |record: &&OwnedBindings| {
+
+        let has_all_names = |candidate: &&OwnedBindings| {
             names
                 .iter()
-                .all(|name| record.contains(canonical_name(name)))
+                .all(|name| candidate.contains(canonical_name(name)))
         };
-        let candidates: Vec<&OwnedBindings> = seen?
+        let candidates: Vec<&OwnedBindings> = records
             .iter()
-            .map(|(_, record)| record)
-            .filter(has_all)
+            .map(|record| &record.bindings)
+            .filter(has_all_names)
             .collect();
-        match random.random_ratio(3, 4) {
-            true => candidates.last().copied(),
-            false => random.choose(&candidates).copied(),
+
+        let picks_latest = random.random_ratio(3, 4);
+        if picks_latest {
+            candidates.last().copied()
+        } else {
+            random.choose(&candidates).copied()
         }
     }
 }

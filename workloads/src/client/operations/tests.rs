@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use protocol::{Body, Reply};
+use protocol::Reply;
 use serde_json::{Value, json};
 
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup};
@@ -11,43 +11,54 @@ use crate::options::RunOptions;
 use crate::random::{RandomStream, Seed};
 use crate::workload::Workload;
 
-fn new_generator(workload: &str, setup: &RunSetup<'_>) -> Box<dyn Generator> {
+fn new_generator(workload: &str, options: &RunOptions) -> Box<dyn Generator> {
+    let node_ids = &options.node_ids();
     workload_by_name(workload)
         .expect("the workload is built in")
-        .generator(setup)
+        .generator(&RunSetup { options, node_ids })
 }
 
-#[test]
-fn clients_generate_unique_values_independently() {
+/// Returns the client in `slot`, which uses the node with the same index.
+fn client(slot: usize) -> ClientContext {
+    ClientContext {
+        slot,
+        node: slot,
+        nodes_communicate: false,
+    }
+}
+
+/// Lets the clients in `slots` take turns, and returns each broadcast value with its slot.
+fn broadcast_values(slots: &[usize]) -> Vec<(usize, Value)> {
     let options = RunOptions {
         node_count: 3,
         ..RunOptions::default()
     };
-    let node_ids = options.node_ids();
-    let setup = RunSetup {
-        options: &options,
-        node_ids: &node_ids,
-    };
-    let generate_values = |slots: &[usize]| -> Vec<(usize, Value)> {
-        let mut clients = new_generator("broadcast", &setup);
-        let mut streams: Vec<RandomStream> =
-            (0..3).map(|s| Seed(1).stream(&s.to_string())).collect();
-        let generated = slots.iter().filter_map(|slot| {
-            let process = ClientContext {
-                slot: *slot,
-                node: *slot,
-                nodes_communicate: false,
-            };
-            Some((*slot, clients.next(process, &mut streams[*slot])?.value))
-        });
-        generated.filter(|(_, value)| value.is_number()).collect()
-    };
-    let together = generate_values(&[0, 1, 2].repeat(50));
-    let different: BTreeSet<String> = together.iter().map(|(_, v)| v.to_string()).collect();
-    assert_eq!(different.len(), together.len());
-    let mut among_others = together;
-    among_others.retain(|(slot, _)| *slot == 1);
-    assert_eq!(generate_values(&[1].repeat(50)), among_others);
+    let mut generator = new_generator("broadcast", &options);
+    let mut streams: Vec<RandomStream> = (0..3)
+        .map(|slot| Seed(1).stream(&slot.to_string()))
+        .collect();
+
+    let mut values = Vec::new();
+    for &slot in slots {
+        let op = generator.next(client(slot), &mut streams[slot]);
+        if let Some(op) = op
+            && op.value.is_number()
+        {
+            values.push((slot, op.value));
+        }
+    }
+    values
+}
+
+#[test]
+fn clients_generate_unique_values_independently() {
+    let mut values = broadcast_values(&[0, 1, 2].repeat(50));
+    let distinct: BTreeSet<String> = values.iter().map(|(_, value)| value.to_string()).collect();
+    assert_eq!(distinct.len(), values.len());
+
+    // A client sends the same values when it is alone.
+    values.retain(|(slot, _)| *slot == 1);
+    assert_eq!(broadcast_values(&[1].repeat(50)), values);
 }
 
 #[test]
@@ -56,77 +67,66 @@ fn setup_sends_full_topology() {
         node_count: 5,
         ..RunOptions::default()
     };
-    let node_ids = options.node_ids();
-    let setup = RunSetup {
-        options: &options,
-        node_ids: &node_ids,
-    };
-    let (request, reply_kind) = new_generator("broadcast", &setup)
-        .setup_requests(3)
-        .remove(0);
+    let generator = new_generator("broadcast", &options);
+
+    let (request, reply_kind) = generator.setup_requests(3).remove(0);
     assert_eq!(reply_kind, "topology_ok");
     assert_eq!(request.body["topology"]["n1"], json!(["n0", "n2", "n4"]));
 }
 
 /// Runs 100 operations of one `lin-kv` client, responding to every read with `read_response`.
 fn run_lin_kv_client(read_response: &Value) -> Vec<(GeneratedOp, OpOutcome)> {
-    let options = RunOptions::default();
-    let node_ids = options.node_ids();
-    let setup = RunSetup {
-        options: &options,
-        node_ids: &node_ids,
-    };
-    let mut clients = new_generator("lin-kv", &setup);
+    let mut generator = new_generator("lin-kv", &RunOptions::default());
     let mut random = Seed(3).stream("client");
-    let process = ClientContext {
-        slot: 0,
-        node: 0,
-        nodes_communicate: false,
-    };
-    let step = |_| {
-        let op = clients.next(process, &mut random)?;
-        let read = op
-            .is_read_only
-            .then(|| read_response.as_object().cloned())
-            .flatten();
-        let body = read
-            .unwrap_or_else(|| Body::from_iter([("type".into(), op.reply_kind.as_str().into())]));
-        let outcome = clients.interpret_response(process, &op, &Reply::new(body));
-        Some((op, outcome))
-    };
-    (0..200).filter_map(step).take(100).collect()
+
+    let mut ops = Vec::new();
+    for _ in 0..200 {
+        let Some(op) = generator.next(client(0), &mut random) else {
+            continue;
+        };
+        let response = if op.is_read_only {
+            reply(read_response)
+        } else {
+            reply(&json!({"type": op.reply_kind.as_str()}))
+        };
+        let outcome = generator.interpret_response(client(0), &op, &response);
+        ops.push((op, outcome));
+    }
+
+    ops.truncate(100);
+    ops
 }
 
 #[test]
 fn lin_kv_generates_reads_writes_and_cas() {
-    let found = json!({"type": "read_ok", "value": 5});
-    let all = run_lin_kv_client(&found);
-    assert_eq!(all.len(), 100);
-    for (op, outcome) in &all {
-        let body = Value::from(op.request.body.clone());
+    let stored_value = json!(5);
+    let ops = run_lin_kv_client(&json!({"type": "read_ok", "value": stored_value}));
+    assert_eq!(ops.len(), 100);
+
+    for (op, outcome) in &ops {
         let key = op.key.as_ref().expect("a key");
-        let (expected, result) = match op.f.as_str() {
-            "read" => (json!({"type": "read", "key": key}), json!(5)),
-            "write" => (
-                json!({"type": "write", "key": key, "value": op.value}),
-                op.value.clone(),
-            ),
-            "cas" => {
-                let [from, to] = [&op.value[0], &op.value[1]];
-                (
-                    json!({"type": "cas", "key": key, "from": from, "to": to}),
-                    op.value.clone(),
-                )
-            }
+        let request = match op.f.as_str() {
+            "read" => json!({"type": "read", "key": key}),
+            "write" => json!({"type": "write", "key": key, "value": op.value}),
+            "cas" => json!({"type": "cas", "key": key, "from": op.value[0], "to": op.value[1]}),
             other => panic!("no such function: {other}"),
         };
-        assert_eq!((&body, outcome), (&expected, &OpOutcome::Ok(result)));
+        assert_eq!(Value::from(op.request.body.clone()), request);
+
+        let result = if op.f == "read" {
+            &stored_value
+        } else {
+            &op.value
+        };
+        assert_eq!(*outcome, OpOutcome::Ok(result.clone()));
     }
-    let compared = all
+
+    let cas_count = ops
         .iter()
-        .filter(|(op, _)| op.f == "cas" && op.value[0] == 5);
+        .filter(|(op, _)| op.f == "cas" && op.value[0] == stored_value)
+        .count();
     assert!(
-        compared.count() > 5,
+        cas_count > 5,
         "CAS should often expect the value that was read"
     );
 }
@@ -135,26 +135,22 @@ fn lin_kv_generates_reads_writes_and_cas() {
 fn missing_key_reads_as_null() {
     let missing = json!({"type": "error", "code": 20, "text": "no such key"});
     for (op, outcome) in run_lin_kv_client(&missing) {
-        assert!(
-            !op.is_read_only || outcome == OpOutcome::Ok(Value::Null),
-            "{outcome:?}"
-        );
+        if op.is_read_only {
+            assert_eq!(outcome, OpOutcome::Ok(Value::Null));
+        }
     }
 }
 
 /// Generates the first operation of a workload's first client.
-fn first_op(workload: &Workload) -> (Box<dyn Generator + '_>, ClientContext, GeneratedOp) {
-    let (options, node_ids) = (&workload.options, &workload.options.node_ids());
-    let mut clients = workload.generator(&RunSetup { options, node_ids });
-    let view = ClientContext {
-        slot: 0,
-        node: 0,
-        nodes_communicate: false,
-    };
-    let op = clients
-        .next(view, &mut Seed(1).stream("client"))
+fn first_op(workload: &Workload) -> (Box<dyn Generator + '_>, GeneratedOp) {
+    let mut generator = workload.generator(&RunSetup {
+        options: &workload.options,
+        node_ids: &workload.options.node_ids(),
+    });
+    let op = generator
+        .next(client(0), &mut Seed(1).stream("client"))
         .expect("an operation");
-    (clients, view, op)
+    (generator, op)
 }
 
 fn reply(body: &Value) -> Reply {
@@ -171,25 +167,24 @@ fn number_embedded_in_string_is_captured_as_number() {
          op.read = { share = 0 }",
     )
     .expect("a workload");
-    let (mut clients, view, op) = first_op(&workload);
-    let outcome = clients.interpret_response(
-        view,
-        &op,
-        &reply(&json!({"type": "other_ok", "name": "slot-7"})),
-    );
+    let (mut generator, op) = first_op(&workload);
+
+    let response = reply(&json!({"type": "other_ok", "name": "slot-7"}));
+    let outcome = generator.interpret_response(client(0), &op, &response);
     assert_eq!(outcome, OpOutcome::Ok(json!(7)));
 }
 
 #[test]
 fn poll_uses_variables_from_previous_response() {
-    let workload = load_workload(
-        "my.toml",
-        "[op.start]\nnot_yet = { job = '{job}' }\npoll = { type = 'ask', job = '{job}' }\n\
-         ok = { type = 'done' }",
-    )
-    .expect("a workload");
-    let (mut clients, view, _) = first_op(&workload);
-    let poll = clients.follow_up_request(view, &reply(&json!({"type": "start_ok", "job": 9})));
+    let text = "[op.start]\n\
+                not_yet = { job = '{job}' }\n\
+                poll = { type = 'ask', job = '{job}' }\n\
+                ok = { type = 'done' }";
+    let workload = load_workload("my.toml", text).expect("a workload");
+    let (mut generator, _) = first_op(&workload);
+
+    let response = reply(&json!({"type": "start_ok", "job": 9}));
+    let poll = generator.follow_up_request(client(0), &response);
     assert_eq!(poll, Some(protocol::Request::new("ask").with("job", 9)));
 }
 
@@ -201,6 +196,7 @@ fn examples_pair_responses_with_their_requests() {
         let responses: Value = rpc.replies.iter().map(|(_, body)| kind(body)).collect();
         json!([kind(&rpc.request), responses])
     });
+
     let expected = json!([
         ["acquire", ["acquire_ok"]],
         ["status", ["status_ok", "status_ok"]],

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::definition::{BUILTIN_VARIABLES, OpDef, Variables};
+use super::definition::{BUILTIN_VARIABLES, OpDef, Variables, predecessors};
 use super::exchange::ResponseKind;
 use super::raw::RawOp;
 use super::sources::{ValueSource, canonical_name};
@@ -24,34 +24,23 @@ pub(super) fn resolve(
     ops: &mut [OpDef],
 ) {
     let file_sources = parse_sources(&mut file.cursor("draw"), raw_sources);
-    let depth = |op: &usize| std::iter::successors(ops[*op].after, |op| ops[*op].after).count();
+
+    // An operation inherits the variables of its predecessors, so those come first.
     let mut order: Vec<usize> = (0..ops.len()).collect();
-    order.sort_by_key(depth);
+    order.sort_by_key(|index| predecessors(ops, *index).count());
     for index in order {
-        let (op, raw) = (&ops[index], raw[index].1);
-        let at = &mut file.cursor(&format!("op.{}.draw", op.name));
-        let own = parse_sources(at, &raw.draw);
-        let before = std::iter::successors(op.after, |op| ops[*op].after);
-        let before = before
-            .flat_map(|before| ops[before].bound_variables())
-            .collect();
-        let variables = op.resolve_variables(&own, &file_sources, &before);
-        for name in own
-            .keys()
-            .filter(|name| variables.sources.iter().all(|(used, _)| used != *name))
-        {
-            at.error(
-                name,
-                match BUILTIN_VARIABLES.contains(&name.as_str()) {
-                    true => {
-                        format!("{{{name}}} is reserved by Splitbrain: rename this variable")
-                    }
-                    false => format!(
-                        "the request does not use \"{{{name}}}\": put it where the value belongs"
-                    ),
-                },
-            );
+        let op = &ops[index];
+        let (_, raw_op) = raw[index];
+        let cursor = &mut file.cursor(&format!("op.{}.draw", op.name));
+        let own_sources = parse_sources(cursor, &raw_op.draw);
+
+        let mut inherited = BTreeSet::new();
+        for predecessor in predecessors(ops, index) {
+            inherited.extend(ops[predecessor].bound_variables());
         }
+
+        let variables = op.resolve_variables(&own_sources, &file_sources, &inherited);
+        reject_unused_sources(cursor, &own_sources, &variables);
         ops[index].variables = variables;
     }
 
@@ -62,7 +51,7 @@ pub(super) fn resolve(
             if source.is_number() {
                 numbers.insert(canonical_name(name).into());
             }
-            if !matches!(source, ValueSource::Seen | ValueSource::Inherited) {
+            if !source.reuses_values() {
                 available.insert(canonical_name(name).into());
             }
         }
@@ -82,12 +71,39 @@ pub(super) fn resolve(
     }
 }
 
-fn parse_sources(at: &mut TableCursor<'_, '_>, raw: &BTreeMap<String, Value>) -> Sources {
-    let read = raw.iter().map(|(name, source)| {
-        let source = ValueSource::from_json(source).map_err(|error| at.error(name, error));
-        (name.clone(), source.unwrap_or(ValueSource::Number))
-    });
-    read.collect()
+fn parse_sources(cursor: &mut TableCursor<'_, '_>, raw: &BTreeMap<String, Value>) -> Sources {
+    let mut sources = Sources::new();
+    for (name, value) in raw {
+        let source = match ValueSource::from_json(value) {
+            Ok(source) => source,
+            Err(error) => {
+                cursor.error(name, error);
+                ValueSource::Number
+            }
+        };
+        sources.insert(name.clone(), source);
+    }
+    sources
+}
+
+/// Reports the sources in an operation's `draw` table that none of its variables uses.
+fn reject_unused_sources(
+    cursor: &mut TableCursor<'_, '_>,
+    sources: &Sources,
+    variables: &Variables,
+) {
+    for name in sources.keys() {
+        if variables.sources.iter().any(|(used, _)| used == name) {
+            continue;
+        }
+
+        let error = if BUILTIN_VARIABLES.contains(&name.as_str()) {
+            format!("{{{name}}} is reserved by Splitbrain: rename this variable")
+        } else {
+            format!("the request does not use \"{{{name}}}\": put it where the value belongs")
+        };
+        cursor.error(name, error);
+    }
 }
 
 impl OpDef {
@@ -105,123 +121,138 @@ impl OpDef {
         &self.input_variables() | &self.exchange.response_variables(ResponseKind::Ok)
     }
 
+    /// Returns the variables of the requests, except those that a poll takes from a response.
+    fn request_variables(&self) -> BTreeSet<&str> {
+        let mut names = self.exchange.invoke.variables();
+        if let Some(poll) = &self.poll {
+            let captured = self.exchange.response_variables(ResponseKind::NotYet);
+            names.extend(&poll.variables() - &captured);
+        }
+        names
+    }
+
     fn resolve_variables(
         &self,
-        own: &Sources,
+        own_sources: &Sources,
         file_sources: &Sources,
         inherited: &BTreeSet<&str>,
     ) -> Variables {
-        let polled = self
-            .poll
-            .iter()
-            .flat_map(Pattern::variables)
-            .collect::<BTreeSet<_>>();
-        let mut names = &self.exchange.invoke.variables()
-            | &(&polled - &self.exchange.response_variables(ResponseKind::NotYet));
-        let in_responses = self
-            .exchange
-            .responses
-            .iter()
-            .flat_map(|(_, response)| response.variables());
-        let in_responses: BTreeSet<&str> = in_responses.collect();
+        let mut names = self.request_variables();
+        let mut in_responses = BTreeSet::new();
+        for (_, response) in &self.exchange.responses {
+            in_responses.extend(response.variables());
+        }
+
         // The model may need a variable that is not in the request, such as a constant amount, or
         // the key when a response lists all keys.
         if self.function.is_some() {
-            let has_source = |name: &&str| {
-                own.contains_key(*name)
-                    || file_sources.contains_key(*name)
-                    || inherited.contains(canonical_name(name))
-            };
-            names.extend(
-                (&self.argument.variables() - &in_responses)
-                    .into_iter()
-                    .filter(has_source),
-            );
-            let has_key = own.contains_key("key")
+            for name in &self.argument.variables() - &in_responses {
+                let has_source = own_sources.contains_key(name)
+                    || file_sources.contains_key(name)
+                    || inherited.contains(canonical_name(name));
+                if has_source {
+                    names.insert(name);
+                }
+            }
+            let has_key = own_sources.contains_key("key")
                 || inherited.contains("key")
                 || in_responses.contains("key");
-            names.extend(has_key.then_some("key"));
-        }
-        let source = |name: &str| match (own.get(name), file_sources.get(name)) {
-            (None, _)
-                if inherited.contains(name) || name == "from" && inherited.contains("value") =>
-            {
-                ValueSource::Inherited
+            if has_key {
+                names.insert("key");
             }
-            (Some(source), _) | (None, Some(source)) => source.clone(),
-            (None, None) => ValueSource::default_for(self.model, self.is_function("remove"), name),
-        };
-        let sampled = names
-            .iter()
-            .filter(|name| !BUILTIN_VARIABLES.contains(name));
-        let mut sources: Vec<(VarName, ValueSource)> =
-            sampled.map(|&name| (name.into(), source(name))).collect();
-        sources.sort_by_key(|(name, _)| *name != "key");
-        let given = BUILTIN_VARIABLES
-            .into_iter()
-            .filter(|name| names.contains(name) || in_responses.contains(name));
-        Variables {
-            sources,
-            builtins: given.collect(),
-            ..Variables::default()
         }
+
+        let mut variables = Variables::default();
+        for name in BUILTIN_VARIABLES {
+            let is_sent = names.remove(name);
+            if is_sent || in_responses.contains(name) {
+                variables.builtins.push(name);
+            }
+        }
+
+        for name in names {
+            let is_inherited =
+                inherited.contains(name) || (name == "from" && inherited.contains("value"));
+            let source = if let Some(source) = own_sources.get(name) {
+                source.clone()
+            } else if is_inherited {
+                ValueSource::Inherited
+            } else if let Some(source) = file_sources.get(name) {
+                source.clone()
+            } else {
+                ValueSource::default_for(self.model, self.is_function("remove"), name)
+            };
+
+            if name == "key" {
+                variables.sources.insert(0, (name.into(), source));
+            } else {
+                variables.sources.push((name.into(), source));
+            }
+        }
+        variables
     }
 
     /// Validates the operation's variables. `available` holds the variables that some operation
     /// generates or captures.
-    fn validate_variables(&self, at: &mut TableCursor<'_, '_>, available: &BTreeSet<VarName>) {
+    fn validate_variables(&self, cursor: &mut TableCursor<'_, '_>, available: &BTreeSet<VarName>) {
         for (name, source) in &self.variables.sources {
             if *source == ValueSource::Seen && !available.contains(canonical_name(name)) {
                 let error = format!(
                     "{{{name}}} is undefined: add draw.{name} = \"int\", or capture it from a \
                      response"
                 );
-                at.error("invoke", error);
+                cursor.error("invoke", error);
             }
         }
+
         for (kind, response) in &self.exchange.responses {
             let mut bound = self
                 .input_variables()
                 .into_iter()
                 .map(VarName::from)
                 .collect();
-            validate_operands(at, kind.as_str(), response, &mut bound);
+            validate_operands(cursor, kind.as_str(), response, &mut bound);
         }
+
         // A string literal that equals a variable's name is probably missing its braces.
-        for (field, value) in self
-            .exchange
-            .invoke
-            .fields()
-            .filter(|(field, _)| *field != "type")
-        {
-            let is_variable =
-                |word: &&str| available.contains(*word) || ["key", "value"].contains(word);
-            if let Some(word) = value.as_str().filter(is_variable) {
+        let is_variable = |word: &str| available.contains(word) || ["key", "value"].contains(&word);
+        for (field, value) in self.exchange.invoke.fields() {
+            if field != "type"
+                && let Some(word) = value.as_str()
+                && is_variable(word)
+            {
                 let error = format!(
                     "`{field}` is the literal string \"{word}\": use \"{{{word}}}\" to substitute \
                      the variable"
                 );
-                at.error_at_substring("invoke", &format!("\"{word}\""), error);
+                cursor.error_at_substring("invoke", &format!("\"{word}\""), error);
             }
         }
+        self.validate_model_variables(cursor);
+    }
+
+    /// Checks that the operation binds the variables that its model records in the history.
+    fn validate_model_variables(&self, cursor: &mut TableCursor<'_, '_>) {
         let Some(function) = self.function else {
             return;
         };
+
         let argument = self.argument.variables();
-        for name in &(&argument | &self.result.variables()) - &self.bound_variables() {
+        let needed_variables = &argument | &self.result.variables();
+        for name in &needed_variables - &self.bound_variables() {
             if argument.contains(name) && !["ts", "clock"].contains(&name) {
                 let error = format!(
                     "`{}` needs a {{{name}}}: put \"{{{name}}}\" in the request, or set \
                      draw.{name} = 1 if it is constant",
                     function.f
                 );
-                at.error("invoke", error);
+                cursor.error("invoke", error);
             } else if name != "token" {
                 let error = format!(
                     "the response does not capture the {name}: put \"{{{name}}}\" where it \
                      appears, as in ok = {{ {name} = \"{{{name}}}\" }}"
                 );
-                at.error("ok", error);
+                cursor.error("ok", error);
             }
         }
     }
