@@ -52,12 +52,14 @@ impl RuleContext {
 
     /// Returns the ID of the participant called `name`, assigning one if necessary.
     pub(super) fn intern(&mut self, name: &Arc<str>) -> ParticipantId {
-        if let Some(number) = self.ids.get(name) {
-            return *number;
+        if let Some(id) = self.ids.get(name) {
+            return *id;
         }
-        self.ids.insert(Arc::clone(name), self.names.len());
+
+        let id = self.names.len();
+        self.ids.insert(Arc::clone(name), id);
         self.names.push(Arc::clone(name));
-        self.names.len() - 1
+        id
     }
 
     pub(super) fn node_count(&self) -> usize {
@@ -107,21 +109,29 @@ impl RuleContext {
         let Some(NodeState { pause_ns, unread }) = self.nodes.get_mut(node) else {
             return;
         };
+
         match kind {
             NodeEventKind::Paused => *pause_ns = Some((self.now_ns, u64::MAX)),
             NodeEventKind::Resumed => {
-                *pause_ns = pause_ns.map(|(begin_ns, _)| (begin_ns, self.now_ns));
+                if let Some((_, end_ns)) = pause_ns {
+                    *end_ns = self.now_ns;
+                }
             }
-            NodeEventKind::Killed => (*pause_ns, *unread) = Default::default(),
+            NodeEventKind::Killed => {
+                *pause_ns = None;
+                unread.clear();
+            }
             _ => {}
         }
     }
 
     /// Records the start or end of a fault.
     pub(super) fn on_fault(&mut self, is_start: bool) {
-        self.active_faults =
-            self.active_faults
-                .saturating_add_signed(if is_start { 1 } else { -1 });
+        if is_start {
+            self.active_faults += 1;
+        } else {
+            self.active_faults = self.active_faults.saturating_sub(1);
+        }
         self.last_fault_change_ns = Some(self.now_ns);
     }
 

@@ -15,7 +15,9 @@ const MAX_NAMES: usize = 50;
 pub(super) const ALTERNATIVES_HINT: &str = "For alternatives, write a list of whole patterns";
 
 /// The fields of one rule that no message has had so far.
-pub(super) struct FieldCoverage<'a>(Vec<UnseenField<'a>>);
+pub(super) struct FieldCoverage<'a> {
+    unseen: Vec<UnseenField<'a>>,
+}
 
 struct UnseenField<'a> {
     /// The type of the messages that should have the field, or `None` for all types.
@@ -38,7 +40,7 @@ struct UnseenField<'a> {
 impl<'a> FieldCoverage<'a> {
     /// Lists the fields of the rule's triggers.
     pub(super) fn new(rule: &'a Rule) -> Self {
-        let mut coverage = Self(Vec::new());
+        let mut coverage = Self { unseen: Vec::new() };
         for message in triggers(rule) {
             coverage.add_fields(&message.pattern, message.kind.as_deref(), &[]);
         }
@@ -51,13 +53,13 @@ impl<'a> FieldCoverage<'a> {
                 ([], "type" | "src" | "dest") => {}
                 ([], "in_reply_to") => self.add_fields(value, value.message_type(), &[]),
                 _ => {
-                    self.0.push(UnseenField {
+                    self.unseen.push(UnseenField {
                         kind,
                         parents: parents.to_vec(),
                         name,
                         others: BTreeSet::new(),
                         literal: match value {
-                            Pattern::Literal(it) => Some(it.to_string()),
+                            Pattern::Literal(literal) => Some(literal.to_string()),
                             _ => None,
                         },
                         is_list: value.is_list(),
@@ -72,21 +74,24 @@ impl<'a> FieldCoverage<'a> {
 
     /// Records a message of the type `kind`. Takes no time once everything has occurred.
     pub(super) fn on_message(&mut self, kind: &str, fields: &RawFields<'_>) {
-        self.0
-            .retain_mut(|it| it.kind.is_some_and(|own| own != kind) || !it.find_in(fields, 0));
+        self.unseen.retain_mut(|field| {
+            if field.kind.is_some_and(|expected| expected != kind) {
+                return true;
+            }
+            let is_seen = field.find_in(fields, 0);
+            !is_seen
+        });
     }
 
     /// Describes the first field or value that no message had, although some could have.
     pub(super) fn describe_gap(&self) -> Option<String> {
-        let field = self
-            .0
-            .iter()
-            .find(|it| it.near_miss.is_some() || !it.has_occurred && !it.others.is_empty())?;
+        let field = self.unseen.iter().find(|field| field.is_suspicious())?;
         let kind = field.kind.unwrap_or("message");
         let path = [&field.parents[..], &[field.name]].concat().join(".");
         if let Some(near_miss) = &field.near_miss {
             return Some(format!("Not tested: no {kind} had `{path}` {near_miss}"));
         }
+
         let others = Vec::from_iter(field.others.iter().map(String::as_str));
         let hint = match similar_names(field.name, &others).first() {
             Some(name) => format!("Did you mean `{name}`?"),
@@ -99,17 +104,26 @@ impl<'a> FieldCoverage<'a> {
 }
 
 impl UnseenField<'_> {
+    /// Returns whether the field had a similar value, or messages had only other fields.
+    fn is_suspicious(&self) -> bool {
+        self.near_miss.is_some() || (!self.has_occurred && !self.others.is_empty())
+    }
+
     /// Returns whether the field is in `object`, which is `depth` levels below the message. If not,
     /// records the other fields.
     fn find_in(&mut self, object: &RawFields<'_>, depth: usize) -> bool {
         if let Some(parent) = self.parents.get(depth) {
-            let inner = object.get_raw(parent).map(RawFields::from_body);
-            return inner.is_some_and(|inner| self.find_in(&inner, depth + 1));
+            let Some(inner) = object.get_raw(parent) else {
+                return false;
+            };
+            return self.find_in(&RawFields::from_body(inner), depth + 1);
         }
+
         if let Some(actual) = object.get(self.name) {
             self.has_occurred = true;
             return self.compare_with(actual);
         }
+
         for (name, _) in object.iter() {
             if self.others.len() < MAX_NAMES && !self.others.contains(name) {
                 self.others.insert(format!("{name:.40}"));
@@ -127,9 +141,14 @@ impl UnseenField<'_> {
             }
             return actual.starts_with('[');
         }
-        let Some(literal) = self.literal.as_ref().filter(|it| *it != actual) else {
+
+        let Some(literal) = &self.literal else {
             return true;
         };
+
+        if literal == actual {
+            return true;
+        }
         if let Some(meant) = guess_meaning(literal, actual) {
             self.near_miss = Some(format!("= {literal}. Did you mean {meant}?"));
         }
@@ -141,35 +160,40 @@ impl UnseenField<'_> {
 /// form and not only in content. Both are JSON.
 fn guess_meaning(literal: &str, actual: &str) -> Option<String> {
     let text = literal.trim_matches('"');
+    let actual_text = actual.trim_matches(['"', '/']);
+    if text.trim_matches('/').eq_ignore_ascii_case(actual_text) {
+        return Some(actual.to_owned());
+    }
+
+    if let Some(rest) = text.strip_prefix('{')
+        && let Some(variable) = rest.strip_suffix('}')
+        && variable.starts_with(char::is_alphabetic)
+    {
+        return Some(literal.to_lowercase());
+    }
+
+    let has_slashes = text.len() > 2 && text.starts_with('/') && text.ends_with('/');
+    let may_be_path = actual.starts_with("\"/") && !text.contains(['^', '$', '|', '*']);
+    let is_regex = has_slashes && !may_be_path;
     let is_string_for_number = text != literal && actual.parse::<f64>().is_ok();
     let is_condition = text.contains("..") || text.starts_with(['<', '>', '=', '!']);
-    let is_regex = text.len() > 2
-        && text.starts_with('/')
-        && text.ends_with('/')
-        && (text.contains(['^', '$', '|', '*']) || !actual.starts_with("\"/"));
-    let variable = text.strip_prefix('{').and_then(|it| it.strip_suffix('}'));
-    if text
-        .trim_matches('/')
-        .eq_ignore_ascii_case(actual.trim_matches(['"', '/']))
-    {
-        Some(actual.to_owned())
-    } else if variable.is_some_and(|it| it.starts_with(char::is_alphabetic)) {
-        Some(literal.to_lowercase())
-    } else if is_regex || is_string_for_number && is_condition {
-        Some(format!("\"{{_: {text}}}\""))
-    } else {
-        (is_string_for_number && text.contains(|it: char| it.is_ascii_digit()))
-            .then(|| "a number without quotes, or a range such as \"{_: 1..9}\"".to_owned())
+    if is_regex || (is_string_for_number && is_condition) {
+        return Some(format!("\"{{_: {text}}}\""));
     }
+
+    if is_string_for_number && text.bytes().any(|byte| byte.is_ascii_digit()) {
+        return Some("a number without quotes, or a range such as \"{_: 1..9}\"".to_owned());
+    }
+    None
 }
 
 /// Returns the patterns that must match for `rule` to be violated. A misspelling in any other
 /// pattern makes the rule fail, so it cannot go unnoticed.
 fn triggers(rule: &Rule) -> impl Iterator<Item = &MessagePattern> {
-    let forbidden = rule
-        .related
-        .iter()
-        .filter(|_| rule.condition == RuleCondition::NeverAfter);
+    let forbidden = match rule.condition {
+        RuleCondition::NeverAfter => rule.related.as_slice(),
+        _ => &[],
+    };
     rule.when.iter().chain(forbidden)
 }
 
@@ -187,39 +211,50 @@ pub(super) fn describe_misspelled_type(rule: &Rule, sent: &BTreeSet<String>) -> 
         rule.patterns()
             .any(|pattern| pattern.kind.as_deref() == Some(name))
     };
-    let mut absent = triggers(rule)
-        .filter_map(|pattern| pattern.kind.as_deref())
-        .filter(|it| !sent.contains(*it));
     let is_http_type = |name: &str| ["request", "response"].contains(&name);
-    let is_http = sent.contains("response") && sent.iter().all(|it| is_http_type(it));
-    absent.find_map(|kind| {
+    let is_http = sent.contains("response") && sent.iter().all(|kind| is_http_type(kind));
+
+    let absent_types = triggers(rule)
+        .filter_map(|pattern| pattern.kind.as_deref())
+        .filter(|kind| !sent.contains(*kind));
+    for kind in absent_types {
         if is_http && !is_http_type(kind) {
             return Some(format!(
                 "Not tested: HTTP messages have the types `request` and `response`. Did you mean \
                  body = {{ type = \"{kind}\" }}?"
             ));
         }
-        let actual = sent
+        let similar_type = sent
             .iter()
-            .find(|it| is_typo_of(kind, it) && !is_named(it))?;
-        Some(format!(
-            "Not tested: no node sent the type `{kind}`. Did you mean `{actual}`?"
-        ))
-    })
+            .find(|actual| is_typo_of(kind, actual) && !is_named(actual));
+        if let Some(actual) = similar_type {
+            return Some(format!(
+                "Not tested: no node sent the type `{kind}`. Did you mean `{actual}`?"
+            ));
+        }
+    }
+    None
 }
 
 /// Describes a `src` or `dest` of the rule that looks like the name of a node, but is not one.
 pub(super) fn describe_unknown_node(rule: &Rule, nodes: &[String]) -> Option<String> {
-    let ends =
-        triggers(rule).flat_map(|it| ["src", "dest"].map(|end| it.pattern.field(end)?.as_str()));
-    let is_numbered = |name: &str| {
-        name.strip_prefix('n')
-            .is_some_and(|it| it.parse::<u32>().is_ok())
-    };
-    let name = ends
-        .flatten()
-        .find(|name| is_numbered(name) && nodes.iter().all(|it| it != name))?;
-    Some(format!(
-        "Not tested: the rule names {name}, but the run has no such node."
-    ))
+    for trigger in triggers(rule) {
+        for field in ["src", "dest"] {
+            if let Some(name) = trigger.pattern.field(field).and_then(Pattern::as_str)
+                && looks_like_node(name)
+                && !nodes.iter().any(|node| node == name)
+            {
+                return Some(format!(
+                    "Not tested: the rule names {name}, but the run has no such node."
+                ));
+            }
+        }
+    }
+    None
+}
+
+/// Returns whether `name` has the form `n0`.
+fn looks_like_node(name: &str) -> bool {
+    name.strip_prefix('n')
+        .is_some_and(|digits| digits.parse::<u32>().is_ok())
 }

@@ -12,22 +12,29 @@ pub(super) type VectorClock = Arc<Vec<u64>>;
 
 /// The vector clocks of all participants.
 #[derive(Debug, Default)]
-pub(super) struct VectorClocks(Vec<VectorClock>);
+pub(super) struct VectorClocks {
+    clocks: Vec<VectorClock>,
+}
 
 impl VectorClocks {
     /// Returns the current clock of `sender`, to attach to an outgoing message.
     pub(super) fn get(&self, sender: ParticipantId) -> Option<VectorClock> {
-        self.0.get(sender).cloned()
+        self.clocks.get(sender).cloned()
     }
 
     /// Merges a message and its clock into the receiver's clock, in O(participants).
     pub(super) fn receive(&mut self, sent: &MessageMeta, carried: Option<&VectorClock>) {
-        if self.0.len() <= sent.dest {
-            self.0.resize_with(sent.dest + 1, VectorClock::default);
+        if self.clocks.len() <= sent.dest {
+            self.clocks.resize_with(sent.dest + 1, VectorClock::default);
         }
-        let carried = carried.map_or(&[][..], |clock| clock);
-        let clock = Arc::make_mut(&mut self.0[sent.dest]);
-        clock.resize(clock.len().max(carried.len()).max(sent.src + 1), 0);
+
+        let carried = match carried {
+            Some(clock) => clock.as_slice(),
+            None => &[],
+        };
+        let clock = Arc::make_mut(&mut self.clocks[sent.dest]);
+        let length = clock.len().max(carried.len()).max(sent.src + 1);
+        clock.resize(length, 0);
         for (own, other) in clock.iter_mut().zip(carried) {
             *own = (*own).max(*other);
         }
@@ -37,7 +44,7 @@ impl VectorClocks {
     /// Returns whether the sending of a message happened before the current state of `participant`.
     pub(super) fn precedes(&self, sent: &MessageMeta, participant: ParticipantId) -> bool {
         let time = self
-            .0
+            .clocks
             .get(participant)
             .and_then(|clock| clock.get(sent.src));
         sent.src == participant || time.is_some_and(|time| *time > sent.id)

@@ -36,31 +36,39 @@ fn field_names(fields: &[(String, Pattern)]) -> impl Iterator<Item = &str> {
     fields.iter().map(|(name, _)| name.as_str())
 }
 
+/// Returns whether a rule compares the values that different nodes send.
+fn compares_nodes(rule: &Rule) -> bool {
+    let is_local = rule
+        .per
+        .iter()
+        .any(|name| name == "src" || name == "message");
+    matches!(rule.condition, RuleCondition::Monotonic { .. }) && !is_local
+}
+
 impl<'a> RuleIndex<'a> {
     pub(super) fn new(rules: &[&'a Rule]) -> Self {
-        let patterns = || rules.iter().flat_map(|rule| rule.patterns());
-        let kinds = patterns().filter_map(|pattern| pattern.kind.as_deref());
-        let requests = patterns().filter(|pattern| !pattern.request.is_empty());
-        let in_body = |name: &&str| !["src", "dest"].contains(name);
-        let compares_nodes = |rule: &&Rule| {
-            let is_local = rule
-                .per
-                .iter()
-                .any(|name| name == "src" || name == "message");
-            matches!(rule.condition, RuleCondition::Monotonic { .. }) && !is_local
-        };
+        let mut by_type = FxHashMap::default();
+        let mut requests = Vec::new();
+        for pattern in rules.iter().flat_map(|rule| rule.patterns()) {
+            if let Some(kind) = pattern.kind.as_deref() {
+                by_type.insert(kind, Interest::new(rules, kind));
+            }
+            if !pattern.request.is_empty() {
+                let body_fields = field_names(&pattern.request)
+                    .filter(|name| !["src", "dest"].contains(name))
+                    .collect();
+                requests.push(body_fields);
+            }
+        }
+
         Self {
-            by_type: kinds
-                .map(|kind| (kind, Interest::new(rules, kind)))
-                .collect(),
+            by_type,
             fallback: Interest::new(rules, ""),
-            requests: requests
-                .map(|one| field_names(&one.request).filter(in_body).collect())
-                .collect(),
+            requests,
             needs_delivered: rules
                 .iter()
                 .any(|rule| matches!(rule.condition, RuleCondition::Needs(_))),
-            needs_read: rules.iter().any(compares_nodes),
+            needs_read: rules.iter().any(|rule| compares_nodes(rule)),
         }
     }
 
@@ -83,35 +91,48 @@ impl<'a> RuleIndex<'a> {
 
 impl<'a> Interest<'a> {
     fn new(rules: &[&'a Rule], kind: &str) -> Self {
-        let mut interest = Self::default();
-        let [mut fields, mut request, mut envelope] = [const { BTreeSet::new() }; 3];
-        let any = |patterns: &[MessagePattern]| patterns.iter().any(|one| one.matches_type(kind));
+        let mut on_send = Vec::new();
+        let mut on_deliver = Vec::new();
+        let mut fields = BTreeSet::new();
+        let mut request = BTreeSet::new();
+        let mut envelope = BTreeSet::new();
+
+        let matches_type = |pattern: &MessagePattern| pattern.matches_type(kind);
         for (rule_index, rule) in rules.iter().enumerate() {
-            if !any(&rule.when) && !any(&rule.related) && rule.condition != RuleCondition::Allowed {
+            let is_trigger = rule.when.iter().any(matches_type);
+            let is_related = rule.related.iter().any(matches_type);
+            if !is_trigger && !is_related && rule.condition != RuleCondition::Allowed {
                 continue;
             }
+
+            on_send.push(rule_index);
             let needs_delivery = match rule.condition {
-                RuleCondition::Lamport(_) | RuleCondition::LeadsTo => any(&rule.when),
-                RuleCondition::NeverAfter => any(&rule.related),
-                RuleCondition::Needs(_) => rule.within_ns.is_some() && any(&rule.related),
+                RuleCondition::Lamport(_) | RuleCondition::LeadsTo => is_trigger,
+                RuleCondition::NeverAfter => is_related,
+                RuleCondition::Needs(_) => rule.within_ns.is_some() && is_related,
                 _ => false,
             };
-            interest.on_send.push(rule_index);
-            interest
-                .on_deliver
-                .extend(needs_delivery.then_some(rule_index));
-            envelope.extend(
-                ENVELOPE_VARIABLES
-                    .into_iter()
-                    .filter(|name| rule.uses_variable(name)),
-            );
+            if needs_delivery {
+                on_deliver.push(rule_index);
+            }
+
+            for name in ENVELOPE_VARIABLES {
+                if rule.uses_variable(name) {
+                    envelope.insert(name);
+                }
+            }
             for pattern in rule.patterns().filter(|pattern| pattern.matches_type(kind)) {
                 fields.extend(field_names(&pattern.fields));
                 request.extend(field_names(&pattern.request));
             }
         }
-        [interest.fields, interest.request, interest.envelope] =
-            [fields, request, envelope].map(Vec::from_iter);
-        interest
+
+        Self {
+            on_send,
+            on_deliver,
+            fields: fields.into_iter().collect(),
+            request: request.into_iter().collect(),
+            envelope: envelope.into_iter().collect(),
+        }
     }
 }

@@ -42,7 +42,13 @@ pub(super) struct Fields<'a>(pub(super) Vec<(&'a str, Value)>);
 impl Fields<'_> {
     /// Returns the value of the field called `name`.
     pub(super) fn get(&self, name: &str) -> Option<&Value> {
-        Some(&self.0.iter().find(|(other, _)| *other == name)?.1)
+        let (_, value) = self.0.iter().find(|(field, _)| *field == name)?;
+        Some(value)
+    }
+
+    /// Returns the name and the value of each field.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &Value)> {
+        self.0.iter().map(|(name, value)| (*name, value))
     }
 }
 
@@ -64,7 +70,9 @@ impl<'a> RawFields<'a> {
 
     /// Returns the name and the raw JSON of each field.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &'a str)> {
-        self.0.iter().map(|(name, json)| (&*name.0, json.get()))
+        self.0
+            .iter()
+            .map(|(CowStr(name), json)| (name.as_ref(), json.get()))
     }
 
     /// Returns the raw JSON of a field. If the name occurs more than once, the last value wins.
@@ -74,13 +82,19 @@ impl<'a> RawFields<'a> {
 
     /// Like `get`, but returns a value that can be split into fields in turn.
     pub(crate) fn get_raw(&self, name: &str) -> Option<&'a RawValue> {
-        Some(self.0.iter().rfind(|(other, _)| other.0 == name)?.1)
+        let (_, json) = self.0.iter().rfind(|(CowStr(field), _)| field == name)?;
+        Some(json)
     }
 
     /// Returns the `type` field, or an empty string if it is missing or not a string.
     pub(crate) fn message_type(&self) -> Cow<'a, str> {
-        let kind = serde_json::from_str::<CowStr<'a>>(self.get("type").unwrap_or("\"\""));
-        kind.map(|kind| kind.0).unwrap_or_default()
+        if let Some(json) = self.get("type")
+            && let Ok(CowStr(kind)) = serde_json::from_str(json)
+        {
+            kind
+        } else {
+            Cow::Borrowed("")
+        }
     }
 
     /// Returns an ID field such as `msg_id` or `in_reply_to`.
@@ -90,28 +104,35 @@ impl<'a> RawFields<'a> {
 
     /// Parses the fields in `names`. `src` and `dest` come from the envelope unless the body has
     /// them.
-    pub(super) fn parse<'n>(&self, names: &[&'n str], [src, dest]: [&str; 2]) -> Fields<'n> {
-        let value = |name: &str| match (self.get(name), name) {
-            (Some(text), _) => serde_json::from_str(text).ok(),
-            (None, "src") => Some(src.into()),
-            (None, "dest") => Some(dest.into()),
-            (None, _) => None,
-        };
-        Fields(
-            names
-                .iter()
-                .filter_map(|name| Some((*name, value(name)?)))
-                .collect(),
-        )
+    pub(super) fn parse<'n>(&self, names: &[&'n str], src: &str, dest: &str) -> Fields<'n> {
+        let mut fields = Vec::new();
+        for &name in names {
+            let value = match self.get(name) {
+                Some(json) => serde_json::from_str(json).ok(),
+                None if name == "src" => Some(src.into()),
+                None if name == "dest" => Some(dest.into()),
+                None => None,
+            };
+            if let Some(value) = value {
+                fields.push((name, value));
+            }
+        }
+        Fields(fields)
     }
 }
 
 /// Parses the JSON of an ID. Nodes may use any JSON value as an ID among themselves, so values
 /// other than unsigned integers are hashed.
 pub(crate) fn parse_id(text: &str) -> u64 {
-    let parse_as_json = || number::to_u64(&serde_json::from_str(text).ok()?);
-    let id = text.parse().ok().or_else(parse_as_json);
-    id.unwrap_or_else(|| FxBuildHasher.hash_one(text))
+    if let Ok(id) = text.parse() {
+        return id;
+    }
+    if let Ok(json) = serde_json::from_str(text)
+        && let Some(id) = number::to_u64(&json)
+    {
+        return id;
+    }
+    FxBuildHasher.hash_one(text)
 }
 
 impl<'a> Visitor<'a> for RawFields<'a> {

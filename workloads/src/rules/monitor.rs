@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use checker::EventKind;
-use checker::history::Invocation;
+use checker::history::{Invocation, Operation};
 use checker::report::{AnomalyCollector, CheckResult};
 use protocol::RawValue;
 
@@ -34,14 +34,14 @@ const MATCHES_STAT: &str = "messages";
 
 /// The monitor that checks all message rules of a workload.
 pub(crate) struct RulesMonitor<'a> {
-    rules: Vec<(&'a str, Box<dyn Property + 'a>, RuleStatus<'a>)>,
+    rules: Vec<RuleCheck<'a>>,
     index: RuleIndex<'a>,
     context: RuleContext,
     /// Undelivered messages, by ID. A dropped message is kept, because a duplicate may still
     /// arrive.
     in_flight: BoundedMap<u64, InFlight>,
-    /// The message ID and body of delivered requests, by [`Self::link`] and `msg_id`.
-    requests: BoundedMap<([ParticipantId; 2], u64), (u64, Arc<RawValue>)>,
+    /// The delivered requests.
+    requests: BoundedMap<RequestKey, Request>,
     /// The message types that nodes have sent.
     types: BTreeSet<String>,
     is_interrupted: bool,
@@ -51,11 +51,34 @@ pub(crate) struct RulesMonitor<'a> {
     unfinished_final_ops: usize,
 }
 
+/// The check of one rule.
+struct RuleCheck<'a> {
+    name: &'a str,
+    property: Box<dyn Property + 'a>,
+    status: RuleStatus<'a>,
+}
+
+/// The `msg_id` of a request, with the scope in which it is unique.
+#[derive(PartialEq, Eq, Hash)]
+struct RequestKey {
+    requester: ParticipantId,
+    /// The responder if the requester is a node, or else the requester again.
+    scope: ParticipantId,
+    msg_id: u64,
+}
+
+/// The message ID and the body of a request.
+struct Request {
+    id: u64,
+    body: Arc<RawValue>,
+}
+
 struct InFlight {
     sent: MessageMeta,
-    /// The sender's `delivered_clocks` and `read_clocks` entries at the time of sending, in that
-    /// order.
-    clocks: [Option<VectorClock>; 2],
+    /// The sender's entry of `delivered_clocks` at the time of sending.
+    delivered_clock: Option<VectorClock>,
+    /// The sender's entry of `read_clocks` at the time of sending.
+    read_clock: Option<VectorClock>,
     /// The `msg_id`, if a rule may need this message as a request.
     msg_id: Option<u64>,
     /// Whether any rule needs to see the delivery.
@@ -64,13 +87,19 @@ struct InFlight {
 
 fn new_property(condition: &RuleCondition) -> Box<dyn Property + '_> {
     match condition {
-        RuleCondition::SameValue(name) => Box::new(SameValue(name, GroupMap::default())),
+        RuleCondition::SameValue(variable) => Box::new(SameValue {
+            variable,
+            first: GroupMap::default(),
+        }),
         RuleCondition::Monotonic { variable, strictly } => Box::new(Monotonic {
             variable,
             strictly: *strictly,
             last: GroupMap::default(),
         }),
-        RuleCondition::Lamport(name) => Box::new(Lamport(name, Default::default())),
+        RuleCondition::Lamport(variable) => Box::new(Lamport {
+            variable,
+            received: Default::default(),
+        }),
         RuleCondition::AtMost { limit, sum } => Box::new(AtMost {
             limit: *limit,
             sum: sum.as_deref(),
@@ -86,19 +115,27 @@ fn new_property(condition: &RuleCondition) -> Box<dyn Property + '_> {
 impl<'a> RulesMonitor<'a> {
     /// Creates a monitor for `rules`, each paired with the name of its check.
     pub(crate) fn new(rules: &[(&'a str, &'a Rule)], nodes: &[String]) -> Self {
-        let status = |rule| RuleStatus {
-            rule,
-            checked_count: 0,
-            fields: FieldCoverage::new(rule),
-            anomalies: AnomalyCollector::new(),
-            unknown_reason: describe_unknown_node(rule, nodes),
-        };
-        let states = rules
-            .iter()
-            .map(|(name, rule)| (*name, new_property(&rule.condition), status(*rule)));
+        let mut checks = Vec::new();
+        let mut definitions = Vec::new();
+        for &(name, rule) in rules {
+            let status = RuleStatus {
+                rule,
+                checked_count: 0,
+                fields: FieldCoverage::new(rule),
+                anomalies: AnomalyCollector::new(),
+                unknown_reason: describe_unknown_node(rule, nodes),
+            };
+            checks.push(RuleCheck {
+                name,
+                property: new_property(&rule.condition),
+                status,
+            });
+            definitions.push(rule);
+        }
+
         Self {
-            rules: states.collect(),
-            index: RuleIndex::new(&rules.iter().map(|(_, rule)| *rule).collect::<Vec<_>>()),
+            rules: checks,
+            index: RuleIndex::new(&definitions),
             context: RuleContext::new(nodes),
             in_flight: BoundedMap::default(),
             requests: BoundedMap::default(),
@@ -111,33 +148,43 @@ impl<'a> RulesMonitor<'a> {
 
     /// Returns the names of the rules that applied to a message, given the results of all rules.
     pub(crate) fn matched_rules(results: &[CheckResult]) -> Vec<String> {
-        let has_matched =
-            |it: &&CheckResult| it.stats.get(MATCHES_STAT).is_some_and(|count| count != 0);
-        results
-            .iter()
-            .filter(has_matched)
-            .map(|it| it.name.clone())
-            .collect()
+        let mut names = Vec::new();
+        for result in results {
+            if let Some(count) = result.stats.get(MATCHES_STAT)
+                && count != 0
+            {
+                names.push(result.name.clone());
+            }
+        }
+        names
     }
 
-    /// Returns the scope in which a request's `msg_id` is unique. Nodes may number their requests
-    /// per peer, whereas any node may respond to a client.
-    fn link(&self, requester: ParticipantId, responder: ParticipantId) -> [ParticipantId; 2] {
-        [
+    /// Returns the key of a request. Nodes may number their requests per peer, whereas any node may
+    /// respond to a client.
+    fn request_key(
+        &self,
+        requester: ParticipantId,
+        responder: ParticipantId,
+        msg_id: u64,
+    ) -> RequestKey {
+        let is_from_node = self.context.is_node(requester);
+        RequestKey {
             requester,
-            if self.context.is_node(requester) {
-                responder
-            } else {
-                requester
-            },
-        ]
+            scope: if is_from_node { responder } else { requester },
+            msg_id,
+        }
+    }
+
+    /// Returns the request that a message responds to, if it is known.
+    fn find_request(&self, sent: &MessageMeta, raw: &RawFields<'_>) -> Option<&Request> {
+        let msg_id = raw.get_id("in_reply_to")?;
+        let key = self.request_key(sent.dest, sent.src, msg_id);
+        self.requests.get(&key)
     }
 
     fn on_send(&mut self, event: &MessageEvent) {
-        let (src, dest) = (
-            self.context.intern(&event.src),
-            self.context.intern(&event.dest),
-        );
+        let src = self.context.intern(&event.src);
+        let dest = self.context.intern(&event.dest);
         let sent = MessageMeta {
             id: event.id,
             time_ns: event.time_ns,
@@ -145,11 +192,13 @@ impl<'a> RulesMonitor<'a> {
             dest,
             request: None,
         };
+
         let raw = RawFields::from_body(&event.body);
         let kind = raw.message_type();
-        for (.., status) in &mut self.rules {
-            status.fields.on_message(&kind, &raw);
+        for check in &mut self.rules {
+            check.status.fields.on_message(&kind, &raw);
         }
+
         if self.context.is_node(src) {
             self.context.merge_read_messages(src);
             if !self.types.contains(&*kind)
@@ -158,16 +207,21 @@ impl<'a> RulesMonitor<'a> {
                 self.types.insert(kind.to_string());
             }
         }
+
         let needs_delivery = self.dispatch(event, sent, &raw, &kind);
         let is_request =
             needs_delivery || !self.context.is_node(src) || self.index.may_be_request(&raw);
+        let msg_id = if is_request {
+            raw.get_id("msg_id")
+        } else {
+            None
+        };
+
         let in_flight = InFlight {
             sent,
-            clocks: [
-                self.context.delivered_clocks.get(src),
-                self.context.read_clocks.get(src),
-            ],
-            msg_id: is_request.then(|| raw.get_id("msg_id")).flatten(),
+            delivered_clock: self.context.delivered_clocks.get(src),
+            read_clock: self.context.read_clocks.get(src),
+            msg_id,
             needs_delivery,
         };
         self.in_flight.insert(event.id, in_flight);
@@ -180,11 +234,14 @@ impl<'a> RulesMonitor<'a> {
         if self.final_ops.is_empty() || self.final_ops.contains(&id) {
             self.final_ops.clear();
             self.unfinished_final_ops = 0;
-            for (_, property, status) in self.rules.iter_mut().filter(|it| it.2.rule.is_eventual) {
-                *property = new_property(&status.rule.condition);
-                status.anomalies = AnomalyCollector::new();
+            for check in &mut self.rules {
+                if check.status.rule.is_eventual {
+                    check.property = new_property(&check.status.rule.condition);
+                    check.status.anomalies = AnomalyCollector::new();
+                }
             }
         }
+
         self.final_ops.insert(id);
         self.unfinished_final_ops += 1;
     }
@@ -196,35 +253,45 @@ impl<'a> RulesMonitor<'a> {
     }
 
     fn on_deliver(&mut self, event: &MessageEvent) {
-        let Some(InFlight {
-            mut sent,
-            clocks: [delivered, read],
-            msg_id,
-            needs_delivery: should_dispatch,
-        }) = self.in_flight.remove(&event.id)
-        else {
+        let Some(in_flight) = self.in_flight.remove(&event.id) else {
             return;
         };
+        let mut sent = in_flight.sent;
         sent.time_ns = event.time_ns;
+
         if self.index.needs_delivered {
-            self.context
-                .delivered_clocks
-                .receive(&sent, delivered.as_ref());
+            let clock = in_flight.delivered_clock.as_ref();
+            self.context.delivered_clocks.receive(&sent, clock);
         }
         if !self.context.is_node(sent.dest) {
             return;
         }
+
         if self.index.needs_read {
-            self.context.enqueue_unread(sent, read);
+            self.context.enqueue_unread(sent, in_flight.read_clock);
         }
-        if let Some(msg_id) = msg_id {
-            let key = (self.link(sent.src, sent.dest), msg_id);
-            self.requests
-                .insert(key, (sent.id, Arc::clone(&event.body)));
+        if let Some(msg_id) = in_flight.msg_id {
+            let key = self.request_key(sent.src, sent.dest, msg_id);
+            let body = Arc::clone(&event.body);
+            self.requests.insert(key, Request { id: sent.id, body });
         }
-        if should_dispatch {
+        if in_flight.needs_delivery {
             let raw = RawFields::from_body(&event.body);
             self.dispatch(event, sent, &raw, &raw.message_type());
+        }
+    }
+
+    /// Records a successful final operation, or an indeterminate outcome.
+    fn record_outcome(&mut self, op: &Operation) {
+        match op.completion.kind {
+            EventKind::Ok if op.invocation.is_final => {
+                self.unfinished_final_ops = self.unfinished_final_ops.saturating_sub(1);
+            }
+            EventKind::Info if let Some(request) = op.invocation.message => {
+                let first = self.context.first_indeterminate.unwrap_or(request);
+                self.context.first_indeterminate = Some(first.min(request));
+            }
+            _ => {}
         }
     }
 
@@ -241,38 +308,46 @@ impl<'a> RulesMonitor<'a> {
         if interest.on_send.is_empty() {
             return false;
         }
-        let key = raw
-            .get_id("in_reply_to")
-            .map(|id| (self.link(sent.dest, sent.src), id));
-        let request = key.and_then(|key| self.requests.get(&key));
-        sent.request = request.map(|(id, _)| *id);
-        let (src, dest) = (&*event.src, &*event.dest);
-        let envelope = interest.envelope.iter().map(|name| match *name {
-            "src" => (*name, src.into()),
-            "dest" => (*name, dest.into()),
-            "type" => (*name, kind.into()),
-            _ => (*name, sent.id.into()),
+
+        let src = &*event.src;
+        let dest = &*event.dest;
+        let mut request_fields = None;
+        if let Some(request) = self.find_request(&sent, raw) {
+            sent.request = Some(request.id);
+            if !interest.request.is_empty() {
+                let raw_request = RawFields::from_body(&request.body);
+                request_fields = Some(raw_request.parse(&interest.request, dest, src));
+            }
+        }
+
+        let envelope = interest.envelope.iter().map(|&name| match name {
+            "src" => (name, src.into()),
+            "dest" => (name, dest.into()),
+            "type" => (name, kind.into()),
+            _ => (name, sent.id.into()),
         });
-        let request = request.filter(|_| !interest.request.is_empty());
+
         let message = Message {
             sent,
             kind,
             text: event.body.get(),
-            fields: raw.parse(&interest.fields, [src, dest]),
-            request: request
-                .map(|(_, body)| RawFields::from_body(body).parse(&interest.request, [dest, src])),
+            fields: raw.parse(&interest.fields, src, dest),
+            request: request_fields,
             envelope: Fields(envelope.collect()),
         };
-        let is_sent = event.kind == MessageEventKind::Send;
-        for rule_index in if is_sent {
-            &interest.on_send
+
+        let context = &self.context;
+        if event.kind == MessageEventKind::Send {
+            for &index in &interest.on_send {
+                let check = &mut self.rules[index];
+                check.property.on_send(&message, context, &mut check.status);
+            }
         } else {
-            &interest.on_deliver
-        } {
-            let (_, property, status) = &mut self.rules[*rule_index];
-            match is_sent {
-                true => property.on_send(&message, &self.context, status),
-                false => property.on_deliver(&message, &self.context, status),
+            for &index in &interest.on_deliver {
+                let check = &mut self.rules[index];
+                check
+                    .property
+                    .on_deliver(&message, context, &mut check.status);
             }
         }
         !interest.on_deliver.is_empty()
@@ -290,44 +365,53 @@ impl<'a> RulesMonitor<'a> {
         }
     }
 
+    /// Returns the reason why the run has not tested a rule, if there is one.
+    fn describe_gap(&self, status: &RuleStatus<'_>) -> Option<String> {
+        let rule = status.rule;
+        if let Some(gap) = status.fields.describe_gap() {
+            return Some(gap);
+        }
+        if let Some(gap) = describe_misspelled_type(rule, &self.types) {
+            return Some(gap);
+        }
+
+        let has_avoided_message =
+            rule.forbids_messages() && rule.when.iter().any(|when| self.was_exercised(when));
+        if status.checked_count > 0 || has_avoided_message {
+            return None;
+        }
+
+        let patterns = rule.format_patterns();
+        let wanted = match rule.condition {
+            RuleCondition::LeadsTo => patterns.join(" and then "),
+            // An allowlist has no `when`, so its first pattern stands in.
+            _ => patterns[..rule.when.len().max(1)].join(" or "),
+        };
+
+        let types: Vec<&str> = self.types.iter().map(String::as_str).collect();
+        Some(format!(
+            "Not tested: no node sent {wanted}. Message types seen: {}.",
+            types.join(", ")
+        ))
+    }
+
     fn to_check_result(&self, name: &str, status: RuleStatus<'_>) -> CheckResult {
-        let RuleStatus {
-            rule,
-            checked_count: tested,
-            fields,
-            anomalies: violations,
-            unknown_reason: inconclusive_reason,
-        } = status;
-        let is_absence = matches!(
-            rule.condition,
-            RuleCondition::AtMost {
-                limit: 0,
-                sum: None
-            }
-        ) && rule.related.is_empty();
-        let is_tested =
-            tested > 0 || is_absence && rule.when.iter().any(|when| self.was_exercised(when));
-        let not_tested = || {
-            let types: Vec<&str> = self.types.iter().map(String::as_str).collect();
-            let wanted = match rule.condition {
-                RuleCondition::LeadsTo => rule.format_patterns().join(" and then "),
-                _ => rule.format_patterns()[..rule.when.len().max(1)].join(" or "),
-            };
-            format!(
-                "Not tested: no node sent {wanted}. Message types seen: {}.",
-                types.join(", ")
-            )
+        if status.rule.is_eventual && (self.is_interrupted || !self.is_final_pass_complete()) {
+            let reason = "Not tested: `eventually` needs final operations that all succeed.";
+            return CheckResult::untested(name, reason);
+        }
+
+        let gap = self.describe_gap(&status);
+        let holds = status.anomalies.is_empty();
+        let result = if holds && let Some(reason) = status.unknown_reason {
+            CheckResult::unknown(name, reason)
+        } else if holds && let Some(gap) = gap {
+            CheckResult::untested(name, gap)
+        } else {
+            let pass_summary = format!("{}.", status.rule.title);
+            status.anomalies.into_result(name, &pass_summary)
         };
-        let gap = fields
-            .describe_gap()
-            .or_else(|| describe_misspelled_type(rule, &self.types))
-            .or_else(|| (!is_tested).then(not_tested));
-        let result = match (inconclusive_reason, gap) {
-            (Some(reason), _) if violations.is_empty() => CheckResult::unknown(name, reason),
-            (_, Some(gap)) if violations.is_empty() => CheckResult::untested(name, gap),
-            _ => violations.into_result(name, &format!("{}.", rule.title)),
-        };
-        result.with_stat(MATCHES_STAT, tested)
+        result.with_stat(MATCHES_STAT, status.checked_count)
     }
 }
 
@@ -338,35 +422,29 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor<'_> {
 
     fn on_event(&mut self, event: &Event) {
         self.context.now_ns = event.time_ns();
+        if self.rules.is_empty() {
+            return;
+        }
+
         match event {
-            _ if self.rules.is_empty() => {}
-            Event::Message(message) if message.kind == MessageEventKind::Send => {
-                self.on_send(message);
-            }
-            Event::Message(message) if message.kind == MessageEventKind::Deliver => {
-                self.on_deliver(message);
-            }
+            Event::Message(message) => match message.kind {
+                MessageEventKind::Send => self.on_send(message),
+                MessageEventKind::Deliver => self.on_deliver(message),
+                MessageEventKind::Drop => {}
+            },
             Event::Fault(fault) => self.context.on_fault(fault.is_start),
             Event::Node(event) => {
                 let node = self.context.intern(&event.node);
                 self.context.on_node_event(node, &event.kind);
                 if let NodeEventKind::Killed = event.kind {
-                    self.rules
-                        .iter_mut()
-                        .for_each(|(_, property, _)| property.on_kill(node));
+                    for check in &mut self.rules {
+                        check.property.on_kill(node);
+                    }
                 }
             }
             Event::Invoke(op) if op.is_final => self.on_final_op(op),
-            Event::Complete(op)
-                if op.invocation.is_final && op.completion.kind == EventKind::Ok =>
-            {
-                self.unfinished_final_ops = self.unfinished_final_ops.saturating_sub(1);
-            }
-            Event::Complete(op) if op.completion.kind == EventKind::Info => {
-                let first = &mut self.context.first_indeterminate;
-                *first = first.iter().copied().chain(op.invocation.message).min();
-            }
-            _ => {}
+            Event::Invoke(_) => {}
+            Event::Complete(op) => self.record_outcome(op),
         }
     }
 
@@ -377,31 +455,25 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor<'_> {
     fn is_violated(&self) -> bool {
         self.rules
             .iter()
-            .any(|(.., status)| !status.anomalies.is_empty() && !status.rule.is_eventual)
+            .any(|check| !check.status.anomalies.is_empty() && !check.status.rule.is_eventual)
     }
 
     fn has_converged(&self) -> bool {
-        let holds = |it: &RuleStatus<'_>| it.anomalies.is_empty() && self.unfinished_final_ops == 0;
-        self.rules.iter().all(|(_, property, status)| {
-            !property.has_pending() && (!status.rule.is_eventual || holds(status))
+        self.rules.iter().all(|check| {
+            let holds = check.status.anomalies.is_empty() && self.unfinished_final_ops == 0;
+            let needs_another_pass = check.status.rule.is_eventual && !holds;
+            !check.property.has_pending() && !needs_another_pass
         })
     }
 
     fn finish(&mut self) -> Vec<CheckResult> {
-        let rules = std::mem::take(&mut self.rules).into_iter();
-        let results = rules.map(|(name, mut property, mut status)| {
+        let mut results = Vec::new();
+        for mut check in std::mem::take(&mut self.rules) {
             if !self.is_interrupted {
-                property.finish(&self.context, &mut status);
+                check.property.finish(&self.context, &mut check.status);
             }
-            match status.rule.is_eventual && (self.is_interrupted || !self.is_final_pass_complete())
-            {
-                true => CheckResult::untested(
-                    name,
-                    "Not tested: `eventually` needs final operations that all succeed.",
-                ),
-                false => self.to_check_result(name, status),
-            }
-        });
-        results.collect()
+            results.push(self.to_check_result(check.name, check.status));
+        }
+        results
     }
 }

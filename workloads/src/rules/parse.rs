@@ -71,9 +71,22 @@ const CONDITIONS: [(&str, &[&str]); 8] = [
     ("leads_to", &["within_s"]),
 ];
 
+/// Optional keys, each with another optional key that makes it ineffective.
+const INEFFECTIVE_KEYS: [(&str, &str); 3] = [
+    ("at_least", "by"),
+    ("within_s", "minus"),
+    ("eventually", "minus"),
+];
+
+/// The variables that all patterns of `when` bind, and likewise for `minus` if the rule has it.
+struct Captures<'a> {
+    when: BTreeSet<&'a str>,
+    minus: Option<BTreeSet<&'a str>>,
+}
+
 /// Parses a rule that only allows nodes to send each other the given messages.
 pub(crate) fn parse_allowlist_rule(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     key: &str,
     messages: &Value,
 ) -> Rule {
@@ -81,7 +94,7 @@ pub(crate) fn parse_allowlist_rule(
         title: "Nodes send each other only the messages that the exercise allows".to_owned(),
         when: Vec::new(),
         condition: RuleCondition::Allowed,
-        related: parse_patterns(at, key, messages),
+        related: parse_patterns(cursor, key, messages),
         per: Vec::new(),
         within_ns: None,
         is_eventual: false,
@@ -90,255 +103,337 @@ pub(crate) fn parse_allowlist_rule(
 }
 
 impl RawRule {
-    /// Parses and validates the rule, reporting errors to `at`. Returns `None` if no rule can be
-    /// built.
-    pub(crate) fn parse(&self, at: &mut TableCursor<'_, '_>, name: &str) -> Option<Rule> {
+    /// Parses and validates the rule, reporting errors to `cursor`. Returns `None` if no rule can
+    /// be built.
+    pub(crate) fn parse(&self, cursor: &mut TableCursor<'_, '_>, name: &str) -> Option<Rule> {
         let Some(when) = &self.when else {
-            at.error(
+            cursor.error(
                 "",
                 "missing `when`: select the messages that this rule applies to, as in when = { \
                  type = \"...\" }",
             );
             return None;
         };
-        let (when, key) = (parse_patterns(at, "when", when), condition_key(at)?);
-        let (others_key, others) = match key {
-            "needs" => (key, &self.needs),
-            "never_after" => (key, &self.never_after),
-            "leads_to" => (key, &self.leads_to),
-            _ => ("minus", &self.minus),
-        };
-        let others = others
-            .as_ref()
-            .map(|others| parse_patterns(at, others_key, others));
-        let mut others = others.unwrap_or_default();
+
+        let when = parse_patterns(cursor, "when", when);
+        let key = condition_key(cursor)?;
         let in_when = common_variables(&when);
-        for other in &mut others {
-            other.shared = shared_variables(at, others_key, &other.pattern, &in_when);
-        }
-        let mut captured = vec![("when", in_when)];
-        if self.minus.is_some() {
-            captured.push(("minus", common_variables(&others)));
+        let related = self.parse_related(cursor, key, &in_when);
+        let captures = Captures {
+            when: in_when,
+            minus: self.minus.is_some().then(|| common_variables(&related)),
+        };
+
+        let per = self.parse_per(cursor, &captures);
+        let condition = self.parse_condition(cursor, key, &captures)?;
+
+        let mut interpolated_variables = BTreeSet::new();
+        for message in when.iter().chain(&related) {
+            for variable in message.pattern.interpolated_variables() {
+                interpolated_variables.insert(VarName::from(variable));
+            }
         }
 
-        let per = self.per.iter().flat_map(one_or_many);
-        let per = per
-            .filter_map(|name| parse_variable(at, "per", &to_plain_string(name), &captured))
-            .collect();
-        let quorum = self.parse_quorum(at);
-        let mut named =
-            |key, text: &Option<String>| parse_variable(at, key, text.as_ref()?, &captured);
-        let rises = |variable, strictly| RuleCondition::Monotonic { variable, strictly };
+        let title = self.title.as_deref().unwrap_or(name);
+        Some(Rule {
+            title: title.trim_end_matches('.').to_owned(),
+            when,
+            condition,
+            related,
+            per,
+            within_ns: self.within_s.map(|seconds| (seconds * 1e9) as u64),
+            is_eventual: self.eventually,
+            interpolated_variables,
+        })
+    }
+
+    /// Parses the patterns that the condition refers to. `in_when` holds the variables of `when`.
+    fn parse_related(
+        &self,
+        cursor: &mut TableCursor<'_, '_>,
+        condition_key: &str,
+        in_when: &BTreeSet<&str>,
+    ) -> Vec<MessagePattern> {
+        let (key, raw) = match condition_key {
+            "needs" => (condition_key, &self.needs),
+            "never_after" => (condition_key, &self.never_after),
+            "leads_to" => (condition_key, &self.leads_to),
+            _ => ("minus", &self.minus),
+        };
+        let Some(raw) = raw else {
+            return Vec::new();
+        };
+
+        let mut related = parse_patterns(cursor, key, raw);
+        for message in &mut related {
+            message.shared = shared_variables(cursor, key, &message.pattern, in_when);
+        }
+        related
+    }
+
+    /// Parses the variables by which messages are grouped.
+    fn parse_per(&self, cursor: &mut TableCursor<'_, '_>, captures: &Captures<'_>) -> Vec<VarName> {
+        let Some(per) = &self.per else {
+            return Vec::new();
+        };
+
+        let mut variables = Vec::new();
+        for value in one_or_many(per) {
+            let text = to_plain_string(value);
+            if let Some(variable) = parse_variable(cursor, "per", &text, captures) {
+                variables.push(variable);
+            }
+        }
+        variables
+    }
+
+    /// Parses the condition that has this key.
+    fn parse_condition(
+        &self,
+        cursor: &mut TableCursor<'_, '_>,
+        key: &str,
+        captures: &Captures<'_>,
+    ) -> Option<RuleCondition> {
+        let quorum = self.parse_quorum(cursor);
+        let mut variable =
+            |key, text: &Option<String>| parse_variable(cursor, key, text.as_ref()?, captures);
+
         let condition = match key {
-            "one" => RuleCondition::SameValue(named(key, &self.one)?),
+            "one" => RuleCondition::SameValue(variable(key, &self.one)?),
             "at_most" => RuleCondition::AtMost {
                 limit: self.at_most?,
-                sum: named("sum", &self.sum),
+                sum: variable("sum", &self.sum),
             },
-            "rises" => rises(named(key, &self.rises)?, true),
-            "never_falls" => rises(named(key, &self.never_falls)?, false),
-            "lamport" => RuleCondition::Lamport(named(key, &self.lamport)?),
+            "rises" => RuleCondition::Monotonic {
+                variable: variable(key, &self.rises)?,
+                strictly: true,
+            },
+            "never_falls" => RuleCondition::Monotonic {
+                variable: variable(key, &self.never_falls)?,
+                strictly: false,
+            },
+            "lamport" => RuleCondition::Lamport(variable(key, &self.lamport)?),
             "needs" => RuleCondition::Needs(quorum),
             "never_after" => RuleCondition::NeverAfter,
             _ => RuleCondition::LeadsTo,
         };
-        let title = self.title.as_deref().unwrap_or(name);
-        Some(Rule {
-            title: title.trim_end_matches('.').to_owned(),
-            interpolated_variables: when
-                .iter()
-                .chain(&others)
-                .flat_map(|message| message.pattern.interpolated_variables())
-                .map(VarName::from)
-                .collect(),
-            when,
-            condition,
-            related: others,
-            per,
-            within_ns: self.within_s.map(|s| (s * 1e9) as u64),
-            is_eventual: self.eventually,
-        })
+        Some(condition)
     }
 
-    fn parse_quorum(&self, at: &mut TableCursor<'_, '_>) -> Quorum {
-        match (&self.by, self.by.as_ref().and_then(Value::as_u64)) {
-            (None, _) => Quorum::Messages(self.at_least.unwrap_or(1)),
-            (_, Some(nodes @ 1..)) => Quorum::Nodes(nodes as usize),
-            (Some(value), _) if value == "majority" => Quorum::Majority,
-            (Some(value), _) => {
-                if value != "all" {
-                    at.error("by", "expected \"majority\", \"all\", or a number of nodes");
-                }
-                Quorum::All
-            }
+    fn parse_quorum(&self, cursor: &mut TableCursor<'_, '_>) -> Quorum {
+        let Some(by) = &self.by else {
+            return Quorum::Messages(self.at_least.unwrap_or(1));
+        };
+
+        if let Some(nodes) = by.as_u64()
+            && nodes > 0
+        {
+            return Quorum::Nodes(nodes as usize);
         }
+        if by == "majority" {
+            return Quorum::Majority;
+        }
+
+        if by != "all" {
+            cursor.error("by", "expected \"majority\", \"all\", or a number of nodes");
+        }
+        Quorum::All
     }
 }
 
 /// Returns the key of the rule's only condition. Reports keys that have no effect with that
 /// condition.
-fn condition_key(at: &mut TableCursor<'_, '_>) -> Option<&'static str> {
-    let found: Vec<_> = CONDITIONS
-        .iter()
-        .filter(|(verb, _)| at.contains_key(verb))
+fn condition_key(cursor: &mut TableCursor<'_, '_>) -> Option<&'static str> {
+    let conditions: Vec<_> = CONDITIONS
+        .into_iter()
+        .filter(|(key, _)| cursor.contains_key(key))
         .collect();
-    let [(verb, keys)] = found[..] else {
-        let found = match found.iter().map(|(verb, _)| *verb).collect::<Vec<_>>() {
-            found if found.is_empty() => "none".to_owned(),
-            found => found.join(" and "),
+    let [(condition, allowed_keys)] = conditions[..] else {
+        let keys: Vec<&str> = conditions.iter().map(|(key, _)| *key).collect();
+        let actual = if keys.is_empty() {
+            "none".to_owned()
+        } else {
+            keys.join(" and ")
         };
-        let all = CONDITIONS.map(|(verb, _)| verb).join(", ");
-        at.error(
-            "",
-            format!("a rule needs `when` and exactly one of {all} (found {found})"),
-        );
+        let expected = CONDITIONS.map(|(key, _)| key).join(", ");
+        let error = format!("a rule needs `when` and exactly one of {expected} (found {actual})");
+        cursor.error("", error);
         return None;
     };
-    let all: BTreeSet<&str> = CONDITIONS
-        .iter()
-        .flat_map(|(_, keys)| *keys)
-        .copied()
-        .collect();
-    let others = all.into_iter().filter(|key| !keys.contains(key));
-    let pairs = others.map(|key| (key, *verb));
-    for (key, other) in pairs.chain([
-        ("at_least", "by"),
-        ("within_s", "minus"),
-        ("eventually", "minus"),
-    ]) {
-        if at.contains_key(key) && at.contains_key(other) {
-            at.error(
-                key,
-                format!("`{key}` has no effect with `{other}`: remove it"),
-            );
+
+    let mut optional_keys: BTreeSet<&str> = BTreeSet::new();
+    for (_, keys) in CONDITIONS {
+        optional_keys.extend(keys);
+    }
+
+    for key in optional_keys {
+        if !allowed_keys.contains(&key) {
+            reject_combination(cursor, key, condition);
         }
     }
-    Some(verb)
+    for (key, other_key) in INEFFECTIVE_KEYS {
+        reject_combination(cursor, key, other_key);
+    }
+    Some(condition)
+}
+
+/// Reports `key` as ineffective if the rule has both keys.
+fn reject_combination(cursor: &mut TableCursor<'_, '_>, key: &str, other_key: &str) {
+    if cursor.contains_key(key) && cursor.contains_key(other_key) {
+        let error = format!("`{key}` has no effect with `{other_key}`: remove it");
+        cursor.error(key, error);
+    }
 }
 
 /// Returns the variables of `pattern` that `when` has `captured`. Reports a likely typo of one,
 /// which would match any value.
 fn shared_variables(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     key: &str,
     pattern: &Pattern,
     captured: &BTreeSet<&str>,
 ) -> Vec<VarName> {
-    let own = pattern.variables();
-    for name in own
-        .difference(captured)
-        .filter(|it| !it.ends_with(char::is_numeric))
-    {
-        if let Some(meant) = captured.difference(&own).find(|it| is_typo_of(name, it)) {
-            at.error(
-                key,
-                format!("`when` has no {{{name}}}: did you mean {{{meant}}}?"),
-            );
+    let variables = pattern.variables();
+    for name in variables.difference(captured) {
+        // Names such as `value1` and `value2` differ on purpose.
+        if name.ends_with(char::is_numeric) {
+            continue;
+        }
+
+        let similar_name = captured
+            .difference(&variables)
+            .find(|candidate| is_typo_of(name, candidate));
+        if let Some(meant) = similar_name {
+            let error = format!("`when` has no {{{name}}}: did you mean {{{meant}}}?");
+            cursor.error(key, error);
         }
     }
-    let shared = own.intersection(captured).copied();
-    shared
+
+    variables
+        .intersection(captured)
+        .copied()
         .filter(|name| !ENVELOPE_VARIABLES.contains(name))
         .map(VarName::from)
         .collect()
 }
 
 /// Reports a header field that can never match.
-fn validate_names(at: &mut TableCursor<'_, '_>, key: &str, message: &Pattern) {
+fn validate_names(cursor: &mut TableCursor<'_, '_>, key: &str, message: &Pattern) {
     let is_wildcard =
-        |text: &str| text.starts_with('/') && text.ends_with('/') || text.contains(['*', '|']);
+        |text: &str| (text.starts_with('/') && text.ends_with('/')) || text.contains(['*', '|']);
     for (name, field) in message.fields() {
         match name {
             "in_reply_to" if let Some(kind) = field.as_str() => {
-                at.error(key, format!("write in_reply_to = {{ type = \"{kind}\" }}"));
+                cursor.error(key, format!("write in_reply_to = {{ type = \"{kind}\" }}"));
             }
             "type" | "src" | "dest" if field.is_list() => {
-                at.error(
+                cursor.error(
                     key,
                     format!("`{name}` is never a list. {ALTERNATIVES_HINT}"),
                 );
             }
             "type" | "src" | "dest" if field.as_str().is_some_and(is_wildcard) => {
                 let hint = "Write a regular expression as \"{_: /^n/}\"";
-                at.error(key, format!("this `{name}` is compared literally. {hint}"));
+                cursor.error(key, format!("this `{name}` is compared literally. {hint}"));
             }
             _ => {}
         }
     }
 }
 
-fn parse_patterns(at: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Vec<MessagePattern> {
+fn parse_patterns(cursor: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> Vec<MessagePattern> {
     if one_or_many(raw).is_empty() {
-        at.error(
+        cursor.error(
             key,
             "an empty list matches no message: add at least one pattern",
         );
     }
-    let patterns = one_or_many(raw).iter().map(|value| {
-        let message = parse_message(at, key, value);
-        let parsed = MessagePattern::new(parse_pattern(at, key, message));
-        if matches!(&parsed.pattern, Pattern::Map(all)
-            if all.len() > parsed.pattern.fields().count())
-        {
-            at.error(
-                key,
-                "the top-level field names of a message must be literal",
+
+    let mut patterns = Vec::new();
+    for value in one_or_many(raw) {
+        let fields = parse_message(cursor, key, value);
+        let pattern = MessagePattern::new(parse_pattern(cursor, key, fields));
+        validate_pattern(cursor, key, &pattern);
+        patterns.push(pattern);
+    }
+    patterns
+}
+
+/// Reports the field names and the variables that the pattern of a rule cannot have.
+fn validate_pattern(cursor: &mut TableCursor<'_, '_>, key: &str, message: &MessagePattern) {
+    let literal_name_count = message.pattern.fields().count();
+    if let Pattern::Map(entries) = &message.pattern
+        && entries.len() > literal_name_count
+    {
+        let error = "the top-level field names of a message must be literal";
+        cursor.error(key, error);
+    }
+    validate_names(cursor, key, &message.pattern);
+
+    let mut bound_variables = ENVELOPE_VARIABLES.map(VarName::from).into();
+    for (name, field) in message.request.iter().chain(&message.fields) {
+        validate_operands(cursor, key, field, &mut bound_variables);
+        if field.variables().contains("message") {
+            let error = format!(
+                "{{message}} is reserved for the message's number in the run: rename the variable \
+                 in `{name}`, for example to {{value}}"
             );
+            cursor.error(key, error);
         }
-        validate_names(at, key, &parsed.pattern);
-        let mut bound = ENVELOPE_VARIABLES.map(VarName::from).into();
-        for (name, field) in parsed.request.iter().chain(&parsed.fields) {
-            validate_operands(at, key, field, &mut bound);
-            if field.variables().contains("message") {
-                let error = format!(
-                    "{{message}} is reserved for the message's number in the run: rename the \
-                     variable in `{name}`, for example to {{value}}"
-                );
-                at.error(key, error);
-            }
-        }
-        parsed
-    });
-    patterns.collect()
+    }
 }
 
 /// Returns the variables that all `patterns` bind, plus the envelope variables.
 fn common_variables(patterns: &[MessagePattern]) -> BTreeSet<&str> {
-    let all = patterns.iter().map(|one| one.pattern.variables());
-    &all.reduce(|one, other| &one & &other).unwrap_or_default() | &ENVELOPE_VARIABLES.into()
+    let mut variables = BTreeSet::new();
+    if let Some((first, others)) = patterns.split_first() {
+        variables = first.pattern.variables();
+        for message in others {
+            variables = &variables & &message.pattern.variables();
+        }
+    }
+
+    variables.extend(ENVELOPE_VARIABLES);
+    variables
 }
 
-/// Parses a variable reference such as `{term}`. The patterns of every key in `captured` must bind
-/// the variable.
+/// Parses a variable reference such as `{term}`. Both `when` and any `minus` must bind it.
 fn parse_variable(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     key: &str,
     text: &str,
-    captured: &[(&str, BTreeSet<&str>)],
+    captures: &Captures<'_>,
 ) -> Option<VarName> {
-    let Some(name) = text
+    let in_braces = text
         .strip_prefix('{')
-        .and_then(|text| text.strip_suffix('}'))
-    else {
-        at.error(
-            key,
-            format!(
-                "`{text}` is a literal string: use \"{{{text}}}\" to refer to a variable that \
-                 `when` captures"
-            ),
+        .and_then(|rest| rest.strip_suffix('}'));
+    let Some(name) = in_braces else {
+        let error = format!(
+            "`{text}` is a literal string: use \"{{{text}}}\" to refer to a variable that `when` \
+             captures"
         );
+        cursor.error(key, error);
         return None;
     };
-    if let Some((by, taken)) = captured.iter().find(|(_, taken)| !taken.contains(name)) {
-        let taken: Vec<String> = taken.iter().map(|name| format!("{{{name}}}")).collect();
-        at.error(
-            key,
-            format!(
-                "`{by}` does not capture {{{name}}}, only {}",
-                taken.join(", ")
-            ),
-        );
+
+    if !captures.when.contains(name) {
+        cursor.error(key, not_captured_message("when", name, &captures.when));
+        return None;
     }
-    let (_, in_when) = &captured[0];
-    in_when.contains(name).then(|| name.into())
+    if let Some(in_minus) = &captures.minus
+        && !in_minus.contains(name)
+    {
+        cursor.error(key, not_captured_message("minus", name, in_minus));
+    }
+    Some(name.into())
+}
+
+/// Returns the error for a variable that is not among the `variables` of the patterns in `key`.
+fn not_captured_message(key: &str, name: &str, variables: &BTreeSet<&str>) -> String {
+    let references: Vec<String> = variables
+        .iter()
+        .map(|variable| format!("{{{variable}}}"))
+        .collect();
+    let list = references.join(", ");
+    format!("`{key}` does not capture {{{name}}}, only {list}")
 }

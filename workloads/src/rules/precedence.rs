@@ -46,24 +46,12 @@ impl Precedence {
             _ => 1,
         };
         rule.for_each_match(&rule.related, message, |index, bindings| {
-            let group = self
-                .earlier
-                .get_or_insert(index, &rule.related[index].shared, bindings);
+            let shared = &rule.related[index].shared;
+            let group = self.earlier.get_or_insert(index, shared, bindings);
             if let Some(within_ns) = rule.within_ns {
-                let window_starts =
-                    (0..context.node_count()).map(|node| context.window_start_ns(node, within_ns));
-                let begin_ns = window_starts.min().unwrap_or(0);
-                while group.pop_front_if(|old| old.time_ns < begin_ns).is_some() {}
-            } else {
-                let mut on_link = group
-                    .iter()
-                    .filter(|old| (old.src, old.dest) == (sent.src, sent.dest));
-                let is_duplicate = group
-                    .back()
-                    .is_some_and(|last| (last.id, last.dest) == (sent.id, sent.dest));
-                if is_duplicate || on_link.nth(required - 1).is_some() {
-                    return;
-                }
+                remove_expired(group, within_ns, context);
+            } else if is_redundant(group, &sent, required) {
+                return;
             }
             group.push_back(sent);
         });
@@ -77,69 +65,58 @@ impl Precedence {
         context: &RuleContext,
         status: &mut RuleStatus<'_>,
     ) {
-        let (wanted, by_nodes) = match quorum {
-            Quorum::Messages(times) => (times, false),
-            Quorum::Nodes(nodes) => (nodes, true),
-            Quorum::Majority => (context.node_count() / 2 + 1, true),
-            Quorum::All => (context.node_count(), true),
-        };
+        let required = quorum.size(context.node_count());
         // In a single-node cluster, the node is a quorum on its own.
-        if by_nodes && wanted == 1 && quorum != Quorum::Nodes(1) {
+        if required == 1 && matches!(quorum, Quorum::Majority | Quorum::All) {
             return;
         }
-        let begin_ns = status
-            .rule
-            .within_ns
-            .map_or(0, |ns| context.window_start_ns(sent.src, ns));
+
+        let counts_nodes = !matches!(quorum, Quorum::Messages(_));
+        let begin_ns = match status.rule.within_ns {
+            Some(within_ns) => context.window_start_ns(sent.src, within_ns),
+            None => 0,
+        };
+
         self.found.clear();
         self.counted.clear();
-        for (index, other) in status.rule.related.iter().enumerate() {
-            let group = self
-                .earlier
-                .get_or_insert(index, &other.shared, bindings)
+        for (index, pattern) in status.rule.related.iter().enumerate() {
+            let group = self.earlier.get_or_insert(index, &pattern.shared, bindings);
+            let observed_messages = group
                 .iter()
-                .rev();
-            let recent = group.take_while(|earlier| earlier.time_ns >= begin_ns);
-            for earlier in
-                recent.filter(|earlier| context.delivered_clocks.precedes(earlier, sent.src))
-            {
+                .rev()
+                .take_while(|earlier| earlier.time_ns >= begin_ns)
+                .filter(|earlier| context.delivered_clocks.precedes(earlier, sent.src));
+            for earlier in observed_messages {
                 self.found.push(*earlier);
-                // The node that collects the responses also counts toward the quorum.
-                let node = |end| context.is_node(end).then_some(end as u64);
-                let counts = match by_nodes {
-                    true => [node(earlier.src), node(earlier.dest)],
-                    false => [Some(earlier.id), None],
-                };
-                for one in counts.into_iter().flatten() {
-                    if let Err(at) = self.counted.binary_search_by(|other| one.cmp(other)) {
-                        self.counted.insert(at, one);
+                if counts_nodes {
+                    // The node that collects the responses also counts toward the quorum.
+                    for participant in [earlier.src, earlier.dest] {
+                        if context.is_node(participant) {
+                            insert_descending(&mut self.counted, participant as u64);
+                        }
                     }
+                } else {
+                    insert_descending(&mut self.counted, earlier.id);
                 }
-                if self.counted.len() >= wanted {
+
+                if self.counted.len() >= required {
                     return;
                 }
             }
         }
-        status.record_violation(
-            context,
-            sent.src,
-            self.found.iter().take(MAX_WITNESS_MESSAGES).chain([sent]),
-            |rule| {
-                let (needed, count) = (
-                    rule.format_related(bindings) + &describe_window(rule),
-                    self.counted.len(),
-                );
-                match (count, by_nodes) {
-                    (0, _) => format!("had not observed {needed}"),
-                    (_, true) => {
-                        format!("had observed {needed} from {count} of the {wanted} required nodes")
-                    }
-                    (_, false) => {
-                        format!("had observed {needed} only {count} of the required {wanted} times")
-                    }
-                }
-            },
-        );
+
+        let count = self.counted.len();
+        let witness = self.found.iter().take(MAX_WITNESS_MESSAGES).chain([sent]);
+        status.record_violation(context, sent.src, witness, |rule| {
+            let needed = describe_related(rule, bindings);
+            if count == 0 {
+                format!("had not observed {needed}")
+            } else if counts_nodes {
+                format!("had observed {needed} from {count} of the {required} required nodes")
+            } else {
+                format!("had observed {needed} only {count} of the required {required} times")
+            }
+        });
     }
 
     /// Checks a `never_after` rule. Only messages that the node itself sent or read count, because
@@ -151,10 +128,10 @@ impl Precedence {
         context: &RuleContext,
         status: &mut RuleStatus<'_>,
     ) {
-        let begin_ns = status
-            .rule
-            .within_ns
-            .map_or(0, |ns| sent.time_ns.saturating_sub(ns));
+        let begin_ns = match status.rule.within_ns {
+            Some(within_ns) => sent.time_ns.saturating_sub(within_ns),
+            None => 0,
+        };
         let read_ns = context.read_horizon_ns(sent.src);
         let is_known = |earlier: &&MessageMeta| {
             let was_read = earlier.time_ns < read_ns || sent.request == Some(earlier.id);
@@ -162,35 +139,63 @@ impl Precedence {
                 && earlier.dest == sent.src
                 && (was_read || earlier.src == sent.src)
         };
-        let known = status
-            .rule
-            .related
-            .iter()
-            .enumerate()
-            .find_map(|(number, other)| {
-                self.earlier
-                    .get_or_insert(number, &other.shared, bindings)
-                    .iter()
-                    .find(is_known)
-                    .copied()
-            });
-        if let Some(earlier) = known {
-            status.record_violation(context, sent.src, [&earlier, sent], |rule| {
-                format!(
-                    "had already observed {}{}",
-                    rule.format_related(bindings),
-                    describe_window(rule)
-                )
-            });
+
+        for (index, pattern) in status.rule.related.iter().enumerate() {
+            let group = self.earlier.get_or_insert(index, &pattern.shared, bindings);
+            if let Some(earlier) = group.iter().find(is_known) {
+                status.record_violation(context, sent.src, [earlier, sent], |rule| {
+                    format!("had already observed {}", describe_related(rule, bindings))
+                });
+                return;
+            }
         }
     }
 }
 
-fn describe_window(rule: &Rule) -> String {
-    let text = rule
-        .within_ns
-        .map(|ns| format!(" in the last {} s", ns as f64 / 1e9));
-    text.unwrap_or_default()
+/// Removes the messages that have left the time window of every node.
+fn remove_expired(group: &mut VecDeque<MessageMeta>, within_ns: u64, context: &RuleContext) {
+    let begin_ns = (0..context.node_count())
+        .map(|node| context.window_start_ns(node, within_ns))
+        .min()
+        .unwrap_or(0);
+    while let Some(oldest) = group.front()
+        && oldest.time_ns < begin_ns
+    {
+        group.pop_front();
+    }
+}
+
+/// Returns whether a group ends with `sent`, or already has `required` messages on its link.
+fn is_redundant(group: &VecDeque<MessageMeta>, sent: &MessageMeta, required: usize) -> bool {
+    if let Some(last) = group.back()
+        && last.id == sent.id
+        && last.dest == sent.dest
+    {
+        return true;
+    }
+
+    let count_on_link = group
+        .iter()
+        .filter(|earlier| earlier.src == sent.src && earlier.dest == sent.dest)
+        .take(required)
+        .count();
+    count_on_link == required
+}
+
+/// Inserts `id` into a list in descending order, unless it is already there.
+fn insert_descending(ids: &mut Vec<u64>, id: u64) {
+    if let Err(position) = ids.binary_search_by(|other| id.cmp(other)) {
+        ids.insert(position, id);
+    }
+}
+
+/// Describes the related patterns of a rule, followed by its time window.
+fn describe_related(rule: &Rule, bindings: &Bindings<'_>) -> String {
+    let mut text = rule.format_related(bindings);
+    if let Some(within_ns) = rule.within_ns {
+        text += &format!(" in the last {} s", within_ns as f64 / 1e9);
+    }
+    text
 }
 
 impl Property for Precedence {
@@ -222,12 +227,12 @@ impl Property for Precedence {
     }
 
     fn on_kill(&mut self, node: ParticipantId) {
-        for group in self
-            .earlier
-            .values
-            .iter_mut()
-            .filter(|_| self.quorum.is_none())
-        {
+        if self.quorum.is_some() {
+            return;
+        }
+
+        // For `never_after`, a node forgets the messages that it received from others.
+        for group in &mut self.earlier.values {
             group.retain(|earlier| earlier.dest != node || earlier.src == node);
         }
     }

@@ -80,19 +80,20 @@ impl RuleStatus<'_> {
     ) {
         self.anomalies.push_with(|| {
             let description: String = describe(self.rule).chars().take(MAX_CHARS).collect();
-            let (title, node) = (&self.rule.title, &context.names[node]);
-            let mut anomaly = Anomaly::new(
-                AnomalyKind::BrokenRule,
-                format!("Rule \"{title}\" violated: {node} {description}."),
-            );
+            let title = &self.rule.title;
+            let name = &context.names[node];
+            let summary = format!("Rule \"{title}\" violated: {name} {description}.");
+
+            let mut anomaly = Anomaly::new(AnomalyKind::BrokenRule, summary);
             for sent in witness {
-                anomaly
-                    .messages
-                    .extend(sent.request.into_iter().chain([sent.id]));
+                if let Some(request) = sent.request {
+                    anomaly.messages.push(request);
+                }
+                anomaly.messages.push(sent.id);
             }
             anomaly.messages.sort_unstable();
             anomaly.messages.dedup();
-            anomaly.nodes.push(node.to_string());
+            anomaly.nodes.push(name.to_string());
             anomaly
         });
     }
@@ -117,23 +118,38 @@ impl<T: Default> GroupMap<T> {
         let key = &mut self.key_buffer;
         key.clear();
         key.extend((pattern as u32).to_le_bytes());
-        let mut push = |tag: u8, bytes: &[u8]| {
-            key.push(tag);
-            key.extend((bytes.len() as u32).to_le_bytes());
-            key.extend(bytes);
-        };
-        for value in names.iter().map(|name| bindings.get_or_null(name)) {
-            match (value, json_integer(value)) {
-                (Value::String(text), _) => push(0, text.as_bytes()),
-                (_, Some(number)) => push(1, &number.to_le_bytes()),
-                _ => push(2, canonical_json(value).as_bytes()),
-            }
+        for name in names {
+            append_to_key(key, bindings.get_or_null(name));
         }
-        let index = self.indices.get(&key[..]).copied().unwrap_or_else(|| {
-            self.indices.insert(key[..].into(), self.values.len());
-            self.values.push(T::default());
-            self.values.len() - 1
-        });
+
+        if let Some(&index) = self.indices.get(key.as_slice()) {
+            return &mut self.values[index];
+        }
+
+        let index = self.values.len();
+        self.indices.insert(key.as_slice().into(), index);
+        self.values.push(T::default());
         &mut self.values[index]
+    }
+}
+
+/// Appends a value to the key of a group, as a tag for its type, its length and its bytes.
+fn append_to_key(key: &mut Vec<u8>, value: &Value) {
+    const STRING: u8 = 0;
+    const INTEGER: u8 = 1;
+    const JSON: u8 = 2;
+
+    let mut append = |tag: u8, bytes: &[u8]| {
+        key.push(tag);
+        key.extend((bytes.len() as u32).to_le_bytes());
+        key.extend(bytes);
+    };
+
+    if let Value::String(text) = value {
+        append(STRING, text.as_bytes());
+    } else if let Some(number) = json_integer(value) {
+        append(INTEGER, &number.to_le_bytes());
+    } else {
+        append(JSON, canonical_json(value).as_bytes());
     }
 }

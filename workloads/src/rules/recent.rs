@@ -8,30 +8,36 @@ use rustc_hash::FxHashMap;
 const GENERATION_CAPACITY: usize = 1 << 20;
 
 /// A hash map with two generations. When the newer one is full, the older one is dropped.
-pub(crate) struct BoundedMap<K, V>([FxHashMap<K, V>; 2]);
+pub(crate) struct BoundedMap<K, V> {
+    newer: FxHashMap<K, V>,
+    older: FxHashMap<K, V>,
+}
 
 impl<K, V> Default for BoundedMap<K, V> {
     fn default() -> Self {
-        Self(Default::default())
+        Self {
+            newer: FxHashMap::default(),
+            older: FxHashMap::default(),
+        }
     }
 }
 
 impl<K: Hash + Eq, V> BoundedMap<K, V> {
     /// Inserts an entry, first dropping the older generation if the newer one is full.
     pub(crate) fn insert(&mut self, key: K, value: V) {
-        if self.0[0].len() == GENERATION_CAPACITY {
-            self.0[1] = std::mem::take(&mut self.0[0]);
+        if self.newer.len() == GENERATION_CAPACITY {
+            self.older = std::mem::take(&mut self.newer);
         }
-        self.0[0].insert(key, value);
+        self.newer.insert(key, value);
     }
 
     /// Returns the newest value for `key`.
     pub(crate) fn get(&self, key: &K) -> Option<&V> {
-        self.0.iter().find_map(|all| all.get(key))
+        self.newer.get(key).or_else(|| self.older.get(key))
     }
 
     /// Removes and returns the newest value for `key`.
     pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
-        self.0.iter_mut().find_map(|all| all.remove(key))
+        self.newer.remove(key).or_else(|| self.older.remove(key))
     }
 }

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 use super::context::RuleContext;
 use super::message::{Message, MessageMeta, ParticipantId};
 use super::property::{GroupMap, Property, RuleStatus};
-use super::rule::Rule;
 use crate::syntax::pattern::OwnedBindings;
 
 /// Obligations that are younger than this at the end of a run are ignored, unless the rule has its
@@ -43,6 +42,27 @@ fn responsible_node(sent: &MessageMeta, context: &RuleContext) -> ParticipantId 
     }
 }
 
+/// Counts an obligation that has been met, and records a violation if that took too long.
+fn check_deadline(
+    trigger: &MessageMeta,
+    follow_up: &MessageMeta,
+    context: &RuleContext,
+    status: &mut RuleStatus<'_>,
+) {
+    status.checked_count += 1;
+
+    let delay_ns = follow_up.time_ns - trigger.time_ns;
+    if let Some(within_ns) = status.rule.within_ns
+        && delay_ns > within_ns
+        && context.is_fault_free_since(trigger.time_ns)
+    {
+        status.record_violation(context, follow_up.src, [trigger, follow_up], |_| {
+            let delay_s = delay_ns as f64 / 1e9;
+            format!("took {delay_s:.3} s to send the required message")
+        });
+    }
+}
+
 impl LeadsTo {
     fn add_obligations(
         &mut self,
@@ -50,28 +70,27 @@ impl LeadsTo {
         context: &RuleContext,
         status: &mut RuleStatus<'_>,
     ) {
-        let (rule, sent): (&Rule, _) = (status.rule, message.sent);
+        let rule = status.rule;
+        let sent = message.sent;
+        let cause_id = sent.request.unwrap_or(sent.id);
         let is_between_nodes = context.is_node(sent.src) && context.is_node(sent.dest);
         rule.for_each_match(&rule.when, message, |_, bindings| {
             let mut is_met = false;
             self.last_id += 1;
-            for (index, other) in rule.related.iter().enumerate() {
-                let group = self.groups.get_or_insert(index, &other.shared, bindings);
+            for (index, pattern) in rule.related.iter().enumerate() {
+                let group = self.groups.get_or_insert(index, &pattern.shared, bindings);
                 group.waiting.push(self.last_id);
                 // The obligation is already met if the trigger is late or duplicated, or if the
                 // follow-up was sent while the request was being handled.
-                let is_late = is_between_nodes && !other.shared.is_empty();
-                is_met |= group
-                    .last
-                    .is_some_and(|last| is_late || last > sent.request.unwrap_or(sent.id));
+                let is_late = is_between_nodes && !pattern.shared.is_empty();
+                is_met |= group.last.is_some_and(|last| is_late || last > cause_id);
             }
-            match is_met {
-                true => status.checked_count += 1,
-                false => {
-                    _ = self
-                        .pending
-                        .insert(self.last_id, (sent, bindings.clone().into_owned()));
-                }
+
+            if is_met {
+                status.checked_count += 1;
+            } else {
+                let obligation = (sent, bindings.clone().into_owned());
+                self.pending.insert(self.last_id, obligation);
             }
         });
     }
@@ -84,31 +103,23 @@ impl Property for LeadsTo {
         context: &RuleContext,
         status: &mut RuleStatus<'_>,
     ) {
-        let (rule, sent) = (status.rule, &message.sent);
+        let rule = status.rule;
+        let sent = &message.sent;
         if !context.is_node(sent.src) {
             return;
         }
         rule.for_each_match(&rule.related, message, |index, bindings| {
-            let group = self
-                .groups
-                .get_or_insert(index, &rule.related[index].shared, bindings);
+            let shared = &rule.related[index].shared;
+            let group = self.groups.get_or_insert(index, shared, bindings);
             group.last = Some(sent.id);
-            let met = std::mem::take(&mut group.waiting).into_iter();
-            for (cause, _) in met.filter_map(|number| self.pending.remove(&number)) {
-                status.checked_count += 1;
-                let after_ns = sent.time_ns - cause.time_ns;
-                if rule.within_ns.is_some_and(|ns| after_ns > ns)
-                    && context.is_fault_free_since(cause.time_ns)
-                {
-                    status.record_violation(context, sent.src, [&cause, sent], |_| {
-                        format!(
-                            "took {:.3} s to send the required message",
-                            after_ns as f64 / 1e9
-                        )
-                    });
+
+            for id in std::mem::take(&mut group.waiting) {
+                if let Some((trigger, _)) = self.pending.remove(&id) {
+                    check_deadline(&trigger, sent, context, status);
                 }
             }
         });
+
         if !context.is_node(sent.dest) {
             self.add_obligations(message, context, status);
         }

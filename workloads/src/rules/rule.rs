@@ -61,6 +61,17 @@ pub(super) enum Quorum {
     All,
 }
 
+impl Quorum {
+    /// Returns the required number of messages or nodes, in a cluster of `node_count` nodes.
+    pub(super) fn size(self, node_count: usize) -> usize {
+        match self {
+            Self::Messages(count) | Self::Nodes(count) => count,
+            Self::Majority => node_count / 2 + 1,
+            Self::All => node_count,
+        }
+    }
+}
+
 /// A message pattern, split up so that messages of other types can be skipped quickly.
 #[derive(Debug)]
 pub(super) struct MessagePattern {
@@ -101,7 +112,27 @@ impl MessagePattern {
 
     /// Returns whether a message of type `kind` can match.
     pub(super) fn matches_type(&self, kind: &str) -> bool {
-        self.kind.as_ref().is_none_or(|own| own == kind)
+        self.kind.as_ref().is_none_or(|expected| expected == kind)
+    }
+
+    /// Returns whether the pattern captures the variable `name`, or needs it as an operand.
+    fn mentions(&self, name: &str) -> bool {
+        let variables = self.pattern.variables();
+        if variables.contains(name) {
+            return true;
+        }
+
+        // With all other variables bound, only `name` can be an unbound operand.
+        let mut other_variables = variables
+            .into_iter()
+            .chain(ENVELOPE_VARIABLES)
+            .filter(|variable| *variable != name)
+            .map(VarName::from)
+            .collect();
+
+        self.pattern
+            .first_unbound_operand(&mut other_variables)
+            .is_some()
     }
 }
 
@@ -113,8 +144,8 @@ impl Rule {
 
     /// Formats all patterns for display.
     pub(super) fn format_patterns(&self) -> Vec<String> {
-        let all = self.patterns();
-        all.map(|one| one.pattern.to_display_string(&Bindings::default()))
+        self.patterns()
+            .map(|message| message.pattern.to_display_string(&Bindings::default()))
             .collect()
     }
 
@@ -127,38 +158,37 @@ impl Rule {
             RuleCondition::LeadsTo => "leads to",
             _ => "allowed",
         };
-        let roles = self
-            .when
-            .iter()
-            .map(|_| "when")
-            .chain(std::iter::repeat(related_role));
-        let all = roles.zip(self.format_patterns());
-        all.map(|(role, one)| format!("{role} {one}")).collect()
+
+        let mut lines = Vec::new();
+        for (index, pattern) in self.format_patterns().into_iter().enumerate() {
+            let is_trigger = index < self.when.len();
+            let role = if is_trigger { "when" } else { related_role };
+            lines.push(format!("{role} {pattern}"));
+        }
+        lines
     }
 
     /// Returns whether the rule uses the variable `name`.
     pub(super) fn uses_variable(&self, name: &str) -> bool {
-        let own = match &self.condition {
-            RuleCondition::SameValue(own)
-            | RuleCondition::Lamport(own)
-            | RuleCondition::Monotonic { variable: own, .. } => own.as_str(),
-            _ => "",
+        let is_in_condition = match &self.condition {
+            RuleCondition::SameValue(variable)
+            | RuleCondition::Lamport(variable)
+            | RuleCondition::Monotonic { variable, .. } => variable == name,
+            _ => false,
         };
-        let is_used_in = |message: &MessagePattern| {
-            let variables = message.pattern.variables();
-            if variables.contains(name) {
-                return true;
-            }
-            let mut others = variables
-                .into_iter()
-                .chain(ENVELOPE_VARIABLES)
-                .filter(|other| *other != name)
-                .map(VarName::from)
-                .collect();
-            message.pattern.first_unbound_operand(&mut others).is_some()
-        };
+        is_in_condition
+            || self.per.iter().any(|variable| variable == name)
+            || self.patterns().any(|pattern| pattern.mentions(name))
+    }
 
-        own == name || self.per.iter().any(|other| other == name) || self.patterns().any(is_used_in)
+    /// Returns whether every message that matches `when` violates the rule.
+    pub(super) fn forbids_messages(&self) -> bool {
+        match &self.condition {
+            RuleCondition::AtMost { limit, sum } => {
+                *limit == 0 && sum.is_none() && self.related.is_empty()
+            }
+            _ => false,
+        }
     }
 
     /// Calls `on_match` with the pattern's index and the bindings for each match of `message`
@@ -169,64 +199,64 @@ impl Rule {
         message: &Message<'_>,
         mut on_match: impl FnMut(usize, &Bindings<'_>),
     ) {
-        let patterns = patterns.iter().enumerate();
-        for (index, pattern) in patterns.filter(|(_, pattern)| pattern.matches_type(message.kind)) {
-            let request_field = |name: &str| message.request.as_ref()?.get(name);
-            let request = pattern
+        for (index, pattern) in patterns.iter().enumerate() {
+            if !pattern.matches_type(message.kind) {
+                continue;
+            }
+
+            let request_value = |name: &str| message.request.as_ref()?.get(name);
+            let request_fields = pattern
                 .request
                 .iter()
-                .map(|(name, field)| (field, request_field(name)));
-            let own = pattern
+                .map(|(name, field)| (field, request_value(name)));
+            let own_fields = pattern
                 .fields
                 .iter()
                 .map(|(name, field)| (field, message.fields.get(name)));
-            let envelope = message
-                .envelope
-                .0
-                .iter()
-                .map(|(name, value)| (*name, value));
-            match_all(
-                request.chain(own),
-                &mut Bindings::from_borrowed(envelope),
-                &mut |bindings| {
-                    if self.interpolated_variables.is_empty() {
-                        on_match(index, bindings);
-                    } else {
-                        let mut bindings = bindings.clone();
-                        bindings.restore_numbers(&self.interpolated_variables);
-                        on_match(index, &bindings);
-                    }
-                    false
-                },
-            );
+            let fields = request_fields.chain(own_fields);
+
+            let mut envelope = Bindings::from_borrowed(message.envelope.iter());
+            match_all(fields, &mut envelope, &mut |bindings| {
+                if self.interpolated_variables.is_empty() {
+                    on_match(index, bindings);
+                } else {
+                    let mut bindings = bindings.clone();
+                    bindings.restore_numbers(&self.interpolated_variables);
+                    on_match(index, &bindings);
+                }
+                // Continue with the next match.
+                false
+            });
         }
     }
 
     /// Formats the related patterns, with their shared variables replaced by the values in
     /// `bindings`.
     pub(super) fn format_related(&self, bindings: &Bindings<'_>) -> String {
-        let all = self.related.iter().map(|other| {
-            let shared = other
+        let mut alternatives = Vec::new();
+        for message in &self.related {
+            let values = message
                 .shared
                 .iter()
                 .map(|name| (name.as_str(), bindings.get_or_null(name)));
-            other
-                .pattern
-                .to_display_string(&Bindings::from_borrowed(shared))
-        });
-        all.collect::<Vec<_>>().join(" or ")
+            let shared_bindings = Bindings::from_borrowed(values);
+            alternatives.push(message.pattern.to_display_string(&shared_bindings));
+        }
+        alternatives.join(" or ")
     }
 
     /// Formats the values that identify a group, as in ` for term 3`. Returns an empty string if
     /// the rule has no `per`.
     pub(super) fn format_group(&self, bindings: &Bindings<'_>) -> String {
-        let values = self
+        if self.per.is_empty() {
+            return String::new();
+        }
+
+        let values: Vec<String> = self
             .per
             .iter()
-            .map(|name| format!("{name} {}", bindings.get_or_null(name)));
-        match values.collect::<Vec<_>>() {
-            values if values.is_empty() => String::new(),
-            values => format!(" for {}", values.join(", ")),
-        }
+            .map(|name| format!("{name} {}", bindings.get_or_null(name)))
+            .collect();
+        format!(" for {}", values.join(", "))
     }
 }

@@ -16,62 +16,83 @@ use crate::syntax::toml_file::TomlFile;
 /// Checks a rule against a script. Steps include `n0>n1 a x=1` (sent and delivered), `n0~n1 a`
 /// (only sent), `deliver 0`, `drop 0`, `wait 60` (milliseconds), `pause n0`, `resume n0`, `kill n0`
 /// and `fault on`.
-fn run_script(rule: &str, script: &str) -> CheckResult {
-    let text = rule.replace("; ", "\n");
-    let rule = TomlFile::parse(&text, |file, rule: RawRule| {
-        rule.parse(&mut file.cursor(""), "Rule")
+fn run_script(rule_text: &str, script: &str) -> CheckResult {
+    let toml = rule_text.replace("; ", "\n");
+    let outcome = TomlFile::parse(&toml, |file, raw: RawRule| {
+        raw.parse(&mut file.cursor(""), "Rule")
     });
-    let rule = rule
+    let rule = outcome
         .expect("the rule is valid")
         .expect("the rule is complete");
-    let mut monitor = RulesMonitor::new(&[("rule", &rule)], &["n0", "n1", "n2"].map(String::from));
-    let (mut time_ns, mut messages) = (0, Vec::<MessageEvent>::new());
+
+    let mut run = ScriptedRun {
+        monitor: RulesMonitor::new(&[("rule", &rule)], &["n0", "n1", "n2"].map(String::from)),
+        time_ns: 0,
+        messages: Vec::new(),
+    };
     for step in script.split("; ") {
-        let words: Vec<&str> = step.split(' ').collect();
-        let number = || words[1].parse::<usize>().expect("a number");
-        let message_event = |message: &MessageEvent, step| {
-            Event::Message(MessageEvent {
-                time_ns,
-                kind: step,
-                ..message.clone()
-            })
-        };
-        let node = |kind| {
-            Event::Node(NodeEvent {
-                time_ns,
-                node: words[1].into(),
-                kind,
-            })
-        };
-        let event = match words[0] {
-            "wait" => {
-                time_ns += number() as u64 * 1_000_000;
-                continue;
-            }
-            "deliver" => message_event(&messages[number()], MessageEventKind::Deliver),
-            "drop" => message_event(&messages[number()], MessageEventKind::Drop),
-            "pause" => node(NodeEventKind::Paused),
-            "resume" => node(NodeEventKind::Resumed),
-            "kill" => node(NodeEventKind::Killed),
-            "fault" => Event::Fault(FaultEvent {
-                time_ns,
-                id: 0,
-                is_start: true,
-                spec: Box::new(FaultSpec::new(Fault::Loss, Vec::new())),
-            }),
-            link => {
-                let message = parse_message(messages.len() as u64, &words);
-                monitor.on_event(&message_event(&message, MessageEventKind::Send));
-                messages.push(message.clone());
-                if link.contains('~') {
-                    continue;
-                }
-                message_event(&message, MessageEventKind::Deliver)
-            }
-        };
-        monitor.on_event(&event);
+        run.execute(step);
     }
-    monitor.finish().remove(0)
+    run.monitor.finish().remove(0)
+}
+
+/// Turns the steps of a script into events for a monitor.
+struct ScriptedRun<'a> {
+    monitor: RulesMonitor<'a>,
+    time_ns: u64,
+    /// The messages so far, by ID.
+    messages: Vec<MessageEvent>,
+}
+
+impl ScriptedRun<'_> {
+    fn execute(&mut self, step: &str) {
+        let words: Vec<&str> = step.split(' ').collect();
+        let argument = words[1];
+        let number = || argument.parse::<usize>().expect("a number");
+
+        match words[0] {
+            "wait" => self.time_ns += number() as u64 * 1_000_000,
+            "deliver" => self.emit_message(number(), MessageEventKind::Deliver),
+            "drop" => self.emit_message(number(), MessageEventKind::Drop),
+            "pause" => self.emit_node_event(argument, NodeEventKind::Paused),
+            "resume" => self.emit_node_event(argument, NodeEventKind::Resumed),
+            "kill" => self.emit_node_event(argument, NodeEventKind::Killed),
+            "fault" => self.start_fault(),
+            link => {
+                let id = self.messages.len();
+                self.messages.push(parse_message(id as u64, &words));
+                self.emit_message(id, MessageEventKind::Send);
+                if !link.contains('~') {
+                    self.emit_message(id, MessageEventKind::Deliver);
+                }
+            }
+        }
+    }
+
+    fn emit_message(&mut self, id: usize, kind: MessageEventKind) {
+        self.monitor.on_event(&Event::Message(MessageEvent {
+            time_ns: self.time_ns,
+            kind,
+            ..self.messages[id].clone()
+        }));
+    }
+
+    fn emit_node_event(&mut self, node: &str, kind: NodeEventKind) {
+        self.monitor.on_event(&Event::Node(NodeEvent {
+            time_ns: self.time_ns,
+            node: node.into(),
+            kind,
+        }));
+    }
+
+    fn start_fault(&mut self) {
+        self.monitor.on_event(&Event::Fault(FaultEvent {
+            time_ns: self.time_ns,
+            id: 0,
+            is_start: true,
+            spec: Box::new(FaultSpec::new(Fault::Loss, Vec::new())),
+        }));
+    }
 }
 
 fn parse_message(id: u64, words: &[&str]) -> MessageEvent {
@@ -80,13 +101,16 @@ fn parse_message(id: u64, words: &[&str]) -> MessageEvent {
         let name = if name == "re" { "in_reply_to" } else { name };
         body[name] = serde_json::from_str(value).unwrap_or_else(|_| Value::from(value));
     }
+
+    let link = words[0];
+    let (src, dest) = link.split_once(['>', '~']).expect("a link");
     MessageEvent {
         time_ns: 0,
         id,
         kind: MessageEventKind::Send,
-        src: words[0][..2].into(),
-        dest: words[0][3..].into(),
-        is_internal: !words[0].contains('c'),
+        src: src.into(),
+        dest: dest.into(),
+        is_internal: !link.contains('c'),
         body: Arc::from(serde_json::value::to_raw_value(&body).expect("JSON")),
         note: None,
     }
@@ -159,6 +183,7 @@ fn unread_messages_do_not_cause_violations() {
             assert_verdicts(condition, &[(&script.replace('?', kind), verdict)]);
         }
     }
+
     assert_verdicts(
         "never_after = B",
         &[("n0~n1 b x=1; kill n0; n0>n2 a x=1", Invalid)],
@@ -251,20 +276,30 @@ proptest! {
     fn needs_holds_iff_causal_chain_exists(
         steps in prop::collection::vec((0..3usize, 0..3usize, 0..9usize), 0..25),
     ) {
-        let (mut script, mut knows, mut sent) = (Vec::new(), [false; 3], Vec::new());
-        for (src, dest, step) in steps {
-            if step < 4 || sent.is_empty() {
-                knows[src] |= step == 0;
-                sent.push((dest, knows[src]));
-                script.push(format!("n{src}~n{dest} {} x=1", if step == 0 { "b" } else { "z" }));
+        let mut script = Vec::new();
+        let mut knows_b = [false; 3];
+        // The receiver of each message, and whether its sender knew of a `b`.
+        let mut messages = Vec::new();
+
+        for (src, dest, action) in steps {
+            let is_send = action < 4 || messages.is_empty();
+            if is_send {
+                let kind = if action == 0 { "b" } else { "z" };
+                knows_b[src] |= kind == "b";
+                messages.push((dest, knows_b[src]));
+                script.push(format!("n{src}~n{dest} {kind} x=1"));
             } else {
-                let id = (step * 9 + src * 3 + dest) % sent.len();
-                knows[sent[id].0] |= sent[id].1;
+                // All three random numbers select the message.
+                let id = (action * 9 + src * 3 + dest) % messages.len();
+                let (receiver, is_tainted) = messages[id];
+                knows_b[receiver] |= is_tainted;
                 script.push(format!("deliver {id}"));
             }
         }
         script.push("n0>c1 a x=1".to_owned());
-        assert_verdicts("needs = B", &[(&script.join("; "), if knows[0] { Valid } else { Invalid })]);
+
+        let verdict = if knows_b[0] { Valid } else { Invalid };
+        assert_verdicts("needs = B", &[(&script.join("; "), verdict)]);
     }
 }
 
@@ -313,8 +348,12 @@ fn near_miss_of_a_type_value_or_node_is_unknown() {
             format!("when = {{ type = 'b' }}; never_after = {{ {pattern} }}"),
         ] {
             let result = run_script(&rule, script);
-            assert_eq!(result.verdict, hint.map_or(Valid, |_| Unknown), "{rule}");
-            assert!(result.summary.contains(hint.unwrap_or("")), "{rule}");
+            if let Some(hint) = hint {
+                assert_eq!(result.verdict, Unknown, "{rule}");
+                assert!(result.summary.contains(hint), "{rule}");
+            } else {
+                assert_eq!(result.verdict, Valid, "{rule}");
+            }
         }
     }
 }

@@ -12,12 +12,27 @@ use super::message::{Message, MessageMeta, ParticipantId};
 use super::property::{GroupMap, Property, RuleStatus};
 use crate::syntax::pattern::compare_values;
 
-/// Checks a `one` rule by comparing each value with the first one in its group. Holds the variable
-/// to compare, and the first message and value of each group.
-pub(super) struct SameValue<'a>(
-    pub(super) &'a str,
-    pub(super) GroupMap<Option<(MessageMeta, Value)>>,
-);
+/// The value of a rule's variable in one message.
+pub(super) struct Observation {
+    message: MessageMeta,
+    value: Value,
+}
+
+impl Observation {
+    fn new(message: MessageMeta, value: &Value) -> Self {
+        Self {
+            message,
+            value: value.clone(),
+        }
+    }
+}
+
+/// Checks a `one` rule by comparing each value with the first one in its group.
+pub(super) struct SameValue<'a> {
+    pub(super) variable: &'a str,
+    /// The first value of each group.
+    pub(super) first: GroupMap<Option<Observation>>,
+}
 
 impl Property for SameValue<'_> {
     fn on_send(
@@ -26,17 +41,21 @@ impl Property for SameValue<'_> {
         context: &RuleContext,
         status: &mut RuleStatus<'_>,
     ) {
-        let (name, sent) = (self.0, &message.sent);
+        let name = self.variable;
+        let sent = &message.sent;
         status.for_each_trigger(message, context, |status, bindings| {
-            let (value, group) = (
-                bindings.get_or_null(name),
-                self.1.get_or_insert(0, &status.rule.per, bindings),
-            );
-            let (first, agreed) = &*group.get_or_insert_with(|| (*sent, value.clone()));
-            if !number::json_eq(agreed, value) {
-                status.record_violation(context, sent.src, [first, sent], |rule| {
-                    let (group, other) = (rule.format_group(bindings), &context.names[first.src]);
-                    format!("sent {name} {value}{group}, but {other} had sent {agreed}")
+            let value = bindings.get_or_null(name);
+            let first = self
+                .first
+                .get_or_insert(0, &status.rule.per, bindings)
+                .get_or_insert_with(|| Observation::new(*sent, value));
+
+            if !number::json_eq(&first.value, value) {
+                status.record_violation(context, sent.src, [&first.message, sent], |rule| {
+                    let group = rule.format_group(bindings);
+                    let sender = &context.names[first.message.src];
+                    let expected = &first.value;
+                    format!("sent {name} {value}{group}, but {sender} had sent {expected}")
                 });
             }
         });
@@ -52,7 +71,7 @@ pub(super) struct Monotonic<'a> {
     pub(super) last: GroupMap<Vec<RecentValues>>,
 }
 
-type RecentValues = VecDeque<(MessageMeta, Value)>;
+type RecentValues = VecDeque<Observation>;
 
 /// The number of values to keep per sender. Older values matter because other nodes may not have
 /// seen the newest.
@@ -65,70 +84,115 @@ impl Property for Monotonic<'_> {
         context: &RuleContext,
         status: &mut RuleStatus<'_>,
     ) {
-        let (name, sent) = (self.variable, &message.sent);
-        // Real-time order also counts: a response to one client precedes any later client request.
-        let client_request = sent.request.filter(|_| !context.is_node(sent.dest));
-        let precedes = |(earlier, _): &&(MessageMeta, Value)| {
-            let precedes_request =
-                !context.is_node(earlier.dest) && client_request > Some(earlier.id);
-            precedes_request || context.read_clocks.precedes(earlier, sent.src)
-        };
+        let name = self.variable;
+        let sent = &message.sent;
         status.for_each_trigger(message, context, |status, bindings| {
-            let (value, group) = (
-                bindings.get_or_null(name),
-                self.last.get_or_insert(0, &status.rule.per, bindings),
-            );
-            let mut before = group
+            let value = bindings.get_or_null(name);
+            let group = self.last.get_or_insert(0, &status.rule.per, bindings);
+            let conflict = group
                 .iter()
-                .filter_map(|recent| recent.iter().rfind(precedes));
-            let conflict = before.find(|(_, before)| match compare_values(value, before) {
-                Some(Greater) => false,
-                Some(Equal) => self.strictly,
-                _ => true,
-            });
-            if let Some((earlier, before)) = conflict {
-                status.record_violation(context, sent.src, [earlier, sent], |rule| {
-                    format!(
-                        "sent {name} {value} after {before}{}",
-                        rule.format_group(bindings)
-                    )
+                .filter_map(|values| latest_before(values, sent, context))
+                .find(|earlier| !may_follow(value, &earlier.value, self.strictly));
+            if let Some(earlier) = conflict {
+                status.record_violation(context, sent.src, [&earlier.message, sent], |rule| {
+                    let scope = rule.format_group(bindings);
+                    format!("sent {name} {value} after {}{scope}", earlier.value)
                 });
             }
-            let kept = if group.len() == 1 { 1 } else { MAX_RECENT };
-            match group.iter_mut().find(|recent| recent[0].0.src == sent.src) {
-                Some(own) => {
-                    own.drain(..(own.len() + 1).saturating_sub(kept));
-                    own.push_back((*sent, value.clone()));
-                }
-                None => group.push([(*sent, value.clone())].into()),
-            }
+
+            remember(group, Observation::new(*sent, value));
         });
     }
 }
 
-/// Checks Lamport's clock condition. Holds the variable that carries the timestamp, and the
-/// timestamps that each node has received.
-pub(super) struct Lamport<'a>(
-    pub(super) &'a str,
-    pub(super) FxHashMap<ParticipantId, ReceivedTimestamps>,
-);
+/// Returns the latest of one sender's values that precedes the message `sent`.
+fn latest_before<'a>(
+    values: &'a RecentValues,
+    sent: &MessageMeta,
+    context: &RuleContext,
+) -> Option<&'a Observation> {
+    values.iter().rfind(|observation| {
+        let earlier = &observation.message;
+        // Real-time order also counts: a response to one client precedes any later client request.
+        let are_to_clients = !context.is_node(sent.dest) && !context.is_node(earlier.dest);
+        let precedes_request = are_to_clients && sent.request.is_some_and(|id| id > earlier.id);
+        precedes_request || context.read_clocks.precedes(earlier, sent.src)
+    })
+}
+
+/// Returns whether `value` exceeds `earlier`, or equals it and need not rise `strictly`.
+fn may_follow(value: &Value, earlier: &Value, strictly: bool) -> bool {
+    match compare_values(value, earlier) {
+        Some(Greater) => true,
+        Some(Equal) => !strictly,
+        _ => false,
+    }
+}
+
+/// Appends a value to the recent values of its sender.
+fn remember(group: &mut Vec<RecentValues>, observation: Observation) {
+    let sender = observation.message.src;
+    let capacity = if group.len() == 1 { 1 } else { MAX_RECENT };
+    let own_values = group
+        .iter_mut()
+        .find(|values| values[0].message.src == sender);
+    let Some(values) = own_values else {
+        group.push(VecDeque::from([observation]));
+        return;
+    };
+
+    while values.len() >= capacity {
+        values.pop_front();
+    }
+    values.push_back(observation);
+}
+
+/// Checks Lamport's clock condition.
+pub(super) struct Lamport<'a> {
+    /// The variable that carries the timestamp.
+    pub(super) variable: &'a str,
+    /// The timestamps that each node has received.
+    pub(super) received: FxHashMap<ParticipantId, ReceivedTimestamps>,
+}
 
 /// The timestamps that were delivered to one node.
 #[derive(Default)]
 pub(super) struct ReceivedTimestamps {
     unread: RecentValues,
-    greatest: Option<(MessageMeta, Value)>,
+    greatest: Option<Observation>,
 }
 
 impl ReceivedTimestamps {
-    fn mark_read(&mut self, until_ns: u64) {
-        while let Some(read) = self
-            .unread
-            .pop_front_if(|(sent, _)| sent.time_ns < until_ns)
+    /// Returns a timestamp that the node had read before it sent `time`, but did not exceed.
+    fn find_conflict(&self, sent: &MessageMeta, time: &Value) -> Option<&Observation> {
+        let conflicts =
+            |earlier: &Observation| compare_values(time, &earlier.value) != Some(Greater);
+        if let Some(greatest) = &self.greatest
+            && conflicts(greatest)
         {
-            let greatest = self.greatest.as_ref();
-            if greatest.is_none_or(|(_, time)| compare_values(&read.1, time) == Some(Greater)) {
-                self.greatest = Some(read);
+            return Some(greatest);
+        }
+
+        // A response proves that its request was read.
+        let request_id = sent.request?;
+        let request = self
+            .unread
+            .iter()
+            .rfind(|timestamp| timestamp.message.id == request_id)?;
+        conflicts(request).then_some(request)
+    }
+
+    fn mark_read(&mut self, until_ns: u64) {
+        let was_read = |timestamp: &mut Observation| timestamp.message.time_ns < until_ns;
+        while let Some(timestamp) = self.unread.pop_front_if(was_read) {
+            let is_greatest = match &self.greatest {
+                Some(greatest) => {
+                    compare_values(&timestamp.value, &greatest.value) == Some(Greater)
+                }
+                None => true,
+            };
+            if is_greatest {
+                self.greatest = Some(timestamp);
             }
         }
     }
@@ -141,24 +205,16 @@ impl Property for Lamport<'_> {
         context: &RuleContext,
         status: &mut RuleStatus<'_>,
     ) {
-        let (name, sent) = (self.0, &message.sent);
+        let name = self.variable;
+        let sent = &message.sent;
         status.for_each_trigger(message, context, |status, bindings| {
-            let (time, received) = (
-                bindings.get_or_null(name),
-                self.1.entry(sent.src).or_default(),
-            );
+            let received = self.received.entry(sent.src).or_default();
             received.mark_read(context.read_horizon_ns(sent.src));
-            // A response proves that its request was read.
-            let request = |id| received.unread.iter().rfind(|(other, _)| other.id == id);
-            let mut read = received
-                .greatest
-                .iter()
-                .chain(sent.request.and_then(request));
-            if let Some((earlier, received_time)) =
-                read.find(|(_, received_time)| compare_values(time, received_time) != Some(Greater))
-            {
-                status.record_violation(context, sent.src, [earlier, sent], |_| {
-                    format!("sent {name} {time} after receiving {received_time}")
+
+            let time = bindings.get_or_null(name);
+            if let Some(earlier) = received.find_conflict(sent, time) {
+                status.record_violation(context, sent.src, [&earlier.message, sent], |_| {
+                    format!("sent {name} {time} after receiving {}", earlier.value)
                 });
             }
         });
@@ -170,18 +226,18 @@ impl Property for Lamport<'_> {
         context: &RuleContext,
         status: &mut RuleStatus<'_>,
     ) {
-        let received = self.1.entry(message.sent.dest).or_default();
-        received.mark_read(context.read_horizon_ns(message.sent.dest));
-        status
-            .rule
-            .for_each_match(&status.rule.when, message, |_, bindings| {
-                received
-                    .unread
-                    .push_back((message.sent, bindings.get_or_null(self.0).clone()));
-            });
+        let sent = message.sent;
+        let received = self.received.entry(sent.dest).or_default();
+        received.mark_read(context.read_horizon_ns(sent.dest));
+
+        let rule = status.rule;
+        rule.for_each_match(&rule.when, message, |_, bindings| {
+            let time = bindings.get_or_null(self.variable);
+            received.unread.push_back(Observation::new(sent, time));
+        });
     }
 
     fn on_kill(&mut self, node: ParticipantId) {
-        self.1.remove(&node);
+        self.received.remove(&node);
     }
 }
