@@ -23,7 +23,6 @@ pub(super) struct RuleIndex<'a> {
 }
 
 /// The indices of the rules that apply to a message type, and the fields that they need.
-#[derive(Default)]
 pub(super) struct Interest<'a> {
     pub(super) on_send: Vec<usize>,
     pub(super) on_deliver: Vec<usize>,
