@@ -38,15 +38,19 @@ pub(crate) const EXIT_GRACE_PERIOD: Duration = Duration::from_secs(1);
 impl RunLimits {
     /// Returns the wall-clock limit for a run that lasts `length_s` seconds.
     pub(crate) fn wall_limit(self, length_s: f64) -> Duration {
-        let default = || Duration::from_secs_f64(BASE_WALL_LIMIT_S + 2.0 * length_s);
-        self.wall_limit_s.map_or_else(default, Duration::from_secs)
+        match self.wall_limit_s {
+            Some(limit_s) => Duration::from_secs(limit_s),
+            None => Duration::from_secs_f64(BASE_WALL_LIMIT_S + 2.0 * length_s),
+        }
     }
 
     /// Returns the CPU time limit per node for a run that lasts `length_s` seconds.
     #[must_use]
     pub fn cpu_limit(self, length_s: f64) -> Duration {
-        let default = || Duration::from_secs_f64(BASE_CPU_LIMIT_S + 2.0 * length_s);
-        self.cpu_limit_s.map_or_else(default, Duration::from_secs)
+        match self.cpu_limit_s {
+            Some(limit_s) => Duration::from_secs(limit_s),
+            None => Duration::from_secs_f64(BASE_CPU_LIMIT_S + 2.0 * length_s),
+        }
     }
 
     /// Returns the CPU time that a node may spend computing without responding.
@@ -59,12 +63,15 @@ impl RunLimits {
             Some(limit_s) => Duration::from_secs(limit_s) / 2,
             None => Duration::from_millis(timeout_ms).max(MIN_COMPUTE_LIMIT),
         };
+        let request = if self.has_looped && self.cpu_limit_s.is_none() {
+            COMPUTE_LIMIT_AFTER_LOOP
+        } else {
+            limit(options.timeout)
+        };
+
         ComputeLimits {
             init: limit(options.init_timeout),
-            request: match self.has_looped && self.cpu_limit_s.is_none() {
-                true => COMPUTE_LIMIT_AFTER_LOOP,
-                false => limit(options.timeout),
-            },
+            request,
         }
     }
 }
@@ -75,8 +82,15 @@ pub struct Cancellation {
     requests: mpsc::Receiver<Arc<str>>,
     /// The limits that apply to each run.
     pub limits: RunLimits,
-    /// Deadline of the current run, and its time limit.
-    deadline: Option<(Instant, Duration)>,
+    /// Deadline of the current run.
+    deadline: Option<Deadline>,
+}
+
+/// The time at which a run exceeds its wall-clock limit.
+#[derive(Debug, Clone, Copy)]
+struct Deadline {
+    time: Instant,
+    limit: Duration,
 }
 
 #[expect(
@@ -100,32 +114,40 @@ impl Cancellation {
         let limit = self.limits.wall_limit(length_s);
         tracing::debug!(?limit, "wall-clock limit set");
         deadline::start_step(limit);
-        self.deadline = Some((Instant::now() + limit, limit));
+        self.deadline = Some(Deadline {
+            time: Instant::now() + limit,
+            limit,
+        });
     }
 
     /// Waits until the run must stop, and returns the reason. Never completes if there is no
     /// deadline and no request arrives.
     pub async fn cancelled(&mut self) -> StopReason {
-        let deadline = self.deadline;
         let timeout = async {
-            match deadline {
-                Some((at, _)) if Instant::now() >= at => {}
-                Some((at, _)) => sleep_until(at).await,
-                None => std::future::pending().await,
+            let Some(deadline) = self.deadline else {
+                return std::future::pending().await;
+            };
+            if Instant::now() < deadline.time {
+                sleep_until(deadline.time).await;
             }
+            deadline.limit
         };
+
         let request = async {
             match self.requests.recv().await {
                 Some(reason) => reason,
                 None => std::future::pending().await,
             }
         };
+
         tokio::select! {
             biased;
             reason = request => StopReason::Interrupt(reason),
-            () = timeout => {
-                let limit = self.deadline.take().map_or(0, |(_, limit)| limit.as_secs());
-                StopReason::WallLimit(format!("it exceeded the time limit of {limit} s (--wall-limit)"))
+            limit = timeout => {
+                self.deadline = None;
+                let limit_s = limit.as_secs();
+                let message = format!("it exceeded the time limit of {limit_s} s (--wall-limit)");
+                StopReason::WallLimit(message)
             }
         }
     }
@@ -142,18 +164,20 @@ mod tests {
             wall_limit_s: Some(0),
             ..RunLimits::default()
         };
-        let mut stops = Cancellation::new(requests, limits);
-        stops.start_run(60.0);
+        let mut cancellation = Cancellation::new(requests, limits);
+        cancellation.start_run(60.0);
+
         sender
             .send(Arc::from("Ctrl-C"))
             .await
             .expect("an open channel");
         assert_eq!(
-            stops.cancelled().await,
+            cancellation.cancelled().await,
             StopReason::Interrupt(Arc::from("Ctrl-C"))
         );
+
         drop(sender);
-        let cause = stops.cancelled().await;
+        let cause = cancellation.cancelled().await;
         insta::assert_snapshot!(
             cause.to_string(),
             @"it exceeded the time limit of 0 s (--wall-limit)"
@@ -163,28 +187,25 @@ mod tests {
 
     #[test]
     fn limits_scale_with_duration_unless_overridden() {
-        let limits = RunLimits::default();
-        assert_eq!(limits.wall_limit(60.0), Duration::from_secs(420));
-        assert_eq!(limits.cpu_limit(60.0), Duration::from_secs(180));
         let options = RunOptions::default();
-        assert_eq!(
-            limits.compute_limits(&options).init,
-            Duration::from_secs(10)
-        );
-        assert_eq!(
-            limits.compute_limits(&options).request,
-            Duration::from_secs(5)
-        );
-        let given = RunLimits {
+
+        let defaults = RunLimits::default();
+        assert_eq!(defaults.wall_limit(60.0), Duration::from_secs(420));
+        assert_eq!(defaults.cpu_limit(60.0), Duration::from_secs(180));
+
+        let compute_limits = defaults.compute_limits(&options);
+        assert_eq!(compute_limits.init, Duration::from_secs(10));
+        assert_eq!(compute_limits.request, Duration::from_secs(5));
+
+        let overrides = RunLimits {
             wall_limit_s: Some(5),
             cpu_limit_s: Some(3),
             has_looped: false,
         };
-        assert_eq!(given.wall_limit(60.0), Duration::from_secs(5));
-        assert_eq!(given.cpu_limit(60.0), Duration::from_secs(3));
-        assert_eq!(
-            given.compute_limits(&options).request,
-            Duration::from_millis(1500)
-        );
+        assert_eq!(overrides.wall_limit(60.0), Duration::from_secs(5));
+        assert_eq!(overrides.cpu_limit(60.0), Duration::from_secs(3));
+
+        let compute_limits = overrides.compute_limits(&options);
+        assert_eq!(compute_limits.request, Duration::from_millis(1500));
     }
 }

@@ -105,6 +105,14 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         self.engine.next_deadline_ns()
     }
 
+    /// Returns the engine's next deadline or that of the backend, whichever comes first.
+    pub(super) fn earliest_deadline_ns(&self, backend_ns: Option<TimeNs>) -> Option<TimeNs> {
+        match (self.next_deadline_ns(), backend_ns) {
+            (Some(engine_ns), Some(backend_ns)) => Some(engine_ns.min(backend_ns)),
+            (engine_ns, backend_ns) => engine_ns.or(backend_ns),
+        }
+    }
+
     /// Returns whether a request is waiting for a response from `node`.
     pub(super) fn has_pending_request(&self, node: usize) -> bool {
         self.engine.has_pending_request(node)
@@ -123,20 +131,24 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     /// Appends to the stdout log of a server or a task. Returns false for a node or an adapter,
     /// whose output is meant for the engine.
     pub(super) fn log_stdout(&mut self, node: usize, bytes: &[u8], time_ns: TimeNs) -> bool {
-        let log = self.files.stdout.get_mut(node).and_then(Option::as_mut);
-        log.map(|log| {
-            log.record_timestamp(time_ns);
-            log.append(bytes);
-        })
-        .is_some()
+        let Some(Some(log)) = self.files.stdout.get_mut(node) else {
+            return false;
+        };
+        log.record_timestamp(time_ns);
+        log.append(bytes);
+        true
     }
 
     /// Passes an input to the engine and executes the resulting outputs.
     pub(super) fn step(&mut self, input: Input<'_>) {
-        if !matches!(input, Input::Line(_, line) if line.starts_with(assertions::BANNER)) {
-            self.engine.step(self.now_ns, input, &mut self.out);
-            self.execute_outputs();
+        if let Input::Line(_, line) = input
+            && line.starts_with(assertions::BANNER)
+        {
+            return;
         }
+
+        self.engine.step(self.now_ns, input, &mut self.out);
+        self.execute_outputs();
     }
 
     /// Passes new assertions and sanitizer reports to the engine. Programs that have made no
@@ -156,8 +168,10 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
 
     /// Queues the events for the new reports of a node.
     fn collect_reports(&mut self, node: usize, has_ended: bool) {
-        let file = self.files.assertions.get_mut(node);
-        let mut reports = file.map_or_else(Vec::new, |it| it.read(has_ended));
+        let mut reports = match self.files.assertions.get_mut(node) {
+            Some(file) => file.read(has_ended),
+            None => Vec::new(),
+        };
         self.backend
             .with_stderr(node, |log| reports.extend(log.sanitizer.take(has_ended)));
         for report in reports {
@@ -171,9 +185,9 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         if self.files.is_task.get(node) == Some(&true) {
             self.backend
                 .with_stderr(node, |log| log.reset_tail(TASK_STDERR_LINES));
-            self.files.stdout[node]
-                .iter_mut()
-                .for_each(|log| log.reset_tail(TASK_STDOUT_LINES));
+            if let Some(log) = &mut self.files.stdout[node] {
+                log.reset_tail(TASK_STDOUT_LINES);
+            }
         }
         self.backend.start(node);
     }
@@ -184,7 +198,9 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         self.collect_reports(node, true);
         let mut summary = summarize_exit(status, &stderr_tail);
         let stdout = self.files.stdout.get(node).and_then(Option::as_ref);
-        if let Some(log) = stdout.filter(|_| self.files.is_task[node]) {
+        if let Some(log) = stdout
+            && self.files.is_task[node]
+        {
             if status.is_failure() {
                 summary.failed_test = describe_failed_test(&log.tail(), &stderr_tail);
             } else if let Some(line) = find_empty_test_run(&log.tail(), &stderr_tail) {
@@ -192,10 +208,12 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                     .record_report(node, SelfReport::NoTests(line), &mut self.out);
             }
         }
-        let output = OutputTail::new(&match stdout {
+
+        let last_lines = match stdout {
             Some(log) if stderr_tail.is_empty() => log.tail(),
             _ => stderr_tail,
-        });
+        };
+        let output = OutputTail::new(&last_lines);
         let exit = ExitInfo { summary, output };
         self.step(Input::Exited(node, exit));
     }
@@ -206,8 +224,11 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     }
 
     fn execute_outputs(&mut self) {
-        let (mut not_reading, mut file) = (None, None);
+        // The engine learns these results only after all of its outputs have been executed.
+        let mut not_reading = None;
+        let mut file = None;
         let mut losses = Vec::new();
+
         let mut outputs = std::mem::take(&mut self.out);
         for output in outputs.drain(..) {
             match output {
@@ -241,10 +262,14 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 Output::Done => self.is_done = true,
             }
         }
+
         // The reports of restarted processes go out with the next step.
         outputs.append(&mut self.out);
         self.out = outputs;
-        losses.into_iter().for_each(|input| self.step(input));
+
+        for loss in losses {
+            self.step(loss);
+        }
         if let Some(node) = not_reading {
             self.step(Input::NotReading(node));
         }

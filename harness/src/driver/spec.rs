@@ -79,42 +79,43 @@ impl<'a> RunSpec<'a> {
             language: self.programs.first().and_then(Program::language),
             max_lines_per_second,
         };
-        let engine =
-            Engine::with_model_launcher(self.plan, self.scenario, limits, custom_model::launch);
-        engine
+        Engine::with_model_launcher(self.plan, self.scenario, limits, custom_model::launch)
             .with_script(self.script)
             .with_setup(self.setup.clone())
     }
 
     /// Creates the stdout logs of the servers and tasks. `home` gives the directory of a process.
-    pub(super) fn open_files(&self, home: impl Fn(usize) -> PathBuf) -> io::Result<RunFiles> {
+    pub(super) fn open_files(&self, home: &dyn Fn(usize) -> PathBuf) -> io::Result<RunFiles> {
         let layout = &self.plan.layout;
-        let open = |(id, process): (&String, &ProcessSpec)| {
-            if matches!(process.role, Role::Node | Role::Adapter(_)) {
-                return Ok(None);
-            }
-            let path = self.nodes_dir.join(format!("{id}.stdout.log"));
-            StderrLog::open(
-                &path,
-                self.limits.max_stderr_bytes,
-                self.limits.stderr_tail_lines,
-            )
-            .map(Some)
-        };
-        let logs = layout.ids.iter().zip(&layout.processes).map(open);
-        Ok(RunFiles {
+        let mut files = RunFiles {
             host_dirs: self.host_dirs.clone(),
-            is_task: layout
-                .processes
-                .iter()
-                .map(|it| it.role == Role::Task)
-                .collect(),
-            assertions: (0..layout.ids.len())
-                .map(|process| assertions::path(&self.programs[process], &home(process), process))
-                .map(AssertionFile::new)
-                .collect(),
-            stdout: logs.collect::<io::Result<_>>()?,
-        })
+            ..RunFiles::default()
+        };
+
+        for node in 0..layout.ids.len() {
+            let path = assertions::path(&self.programs[node], &home(node), node);
+            files.assertions.push(AssertionFile::new(path));
+        }
+        for (id, process) in layout.ids.iter().zip(&layout.processes) {
+            files.is_task.push(process.role == Role::Task);
+            files.stdout.push(self.open_stdout_log(id, process)?);
+        }
+        Ok(files)
+    }
+
+    /// Creates the stdout log of a process, unless its stdout carries messages.
+    fn open_stdout_log(&self, id: &str, process: &ProcessSpec) -> io::Result<Option<StderrLog>> {
+        if matches!(process.role, Role::Node | Role::Adapter(_)) {
+            return Ok(None);
+        }
+
+        let path = self.nodes_dir.join(format!("{id}.stdout.log"));
+        let log = StderrLog::open(
+            &path,
+            self.limits.max_stderr_bytes,
+            self.limits.stderr_tail_lines,
+        )?;
+        Ok(Some(log))
     }
 }
 

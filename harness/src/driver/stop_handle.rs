@@ -16,6 +16,11 @@ impl StopHandle<'_> {
         self.record(cause);
     }
 
+    /// Returns whether the recorded reason is an interrupt.
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.reason.as_ref().is_some_and(StopReason::is_interrupt)
+    }
+
     /// Records the reason for stopping.
     pub(crate) fn record(&mut self, cause: StopReason) {
         tracing::debug!(reason = %cause, "stopping the run");

@@ -42,6 +42,7 @@ pub fn run(
         language: None,
         max_lines_per_second: Some(MAX_LINES_PER_VIRTUAL_SECOND),
     };
+
     let hosts = (0..plan.layout.ids.len()).map(|index| Host::new(plan, index));
     let simulation = Simulation {
         hosts: hosts.collect(),
@@ -51,6 +52,7 @@ pub fn run(
         inputs: VecDeque::new(),
         deadlines: BTreeSet::new(),
     };
+
     let engine = Engine::new(plan, scenario, limits);
     let mut driver = Driver::start(engine, simulation, RunFiles::default(), sink);
     while !driver.is_done {
@@ -59,12 +61,13 @@ pub fn run(
             Some(QueuedInput::Started(node)) => Input::Started(*node),
             Some(QueuedInput::Line(node, line)) => Input::Line(*node, line),
             Some(QueuedInput::Sync(node, end_ns)) => Input::Sync(*node, *end_ns),
-            None if driver.advance_to_next_deadline() => Input::Tick,
-            None => Input::Idle,
+            None => driver.advance_to_next_deadline(),
         };
         driver.step(input);
     }
-    Ok(driver.finish().1)
+
+    let (_simulation, outcome) = driver.finish();
+    Ok(outcome)
 }
 
 /// A simulated machine. Its storage and clock survive restarts of its node.
@@ -122,23 +125,28 @@ struct Simulation<'a> {
 }
 
 impl Driver<'_, Simulation<'_>> {
-    /// Advances the clock to the next deadline, and runs the timers of nodes. Returns false if
-    /// there is no deadline.
-    fn advance_to_next_deadline(&mut self) -> bool {
+    /// Advances the clock to the next deadline, and runs the timers of nodes. Returns the input for
+    /// the engine, which is [`Input::Idle`] if there is no deadline.
+    fn advance_to_next_deadline(&mut self) -> Input<'static> {
         let nodes_ns = self.backend.deadlines.first().map(|(at_ns, _)| *at_ns);
-        let Some(at_ns) = nodes_ns.into_iter().chain(self.next_deadline_ns()).min() else {
-            return false;
+        let Some(at_ns) = self.earliest_deadline_ns(nodes_ns) else {
+            return Input::Idle;
         };
+
         self.now_ns = self.now_ns.max(at_ns);
         self.backend.run_timers(self.now_ns);
-        true
+        Input::Tick
     }
 }
 
 impl Simulation<'_> {
     fn run_timers(&mut self, now_ns: TimeNs) {
-        let due = self.deadlines.range(..=(now_ns, usize::MAX));
-        for node in due.map(|(_, node)| *node).collect::<BTreeSet<_>>() {
+        let mut due_nodes = BTreeSet::new();
+        for &(_, node) in self.deadlines.range(..=(now_ns, usize::MAX)) {
+            due_nodes.insert(node);
+        }
+
+        for node in due_nodes {
             let host = &mut self.hosts[node];
             if let Some(instance) = &mut host.instance {
                 let outputs = instance.on_timer(host.clock.local_time_ns(now_ns));
@@ -151,24 +159,32 @@ impl Simulation<'_> {
     /// node.
     fn reschedule(&mut self, node: usize) {
         let host = &mut self.hosts[node];
-        let due_ns = host.deadline_ns();
-        if let Some(old_ns) = std::mem::replace(&mut host.due_ns, due_ns) {
+        if let Some(old_ns) = host.due_ns {
             self.deadlines.remove(&(old_ns, node));
         }
-        self.deadlines.extend(due_ns.map(|at_ns| (at_ns, node)));
+
+        host.due_ns = host.deadline_ns();
+        if let Some(new_ns) = host.due_ns {
+            self.deadlines.insert((new_ns, node));
+        }
     }
 
     fn apply_outputs(&mut self, node: usize, outputs: &Outputs, now_ns: TimeNs) {
-        let Host {
-            instance, storage, ..
-        } = &mut self.hosts[node];
-        let policy = instance.as_ref().map(Instance::sync_policy);
-        let sync_end_ns = storage.append(&outputs.stored, policy.unwrap_or_default(), now_ns);
-        let lines = outputs
-            .lines()
-            .map(|line| QueuedInput::Line(node, Bytes::copy_from_slice(line)));
-        self.inputs.extend(lines);
-        if let Some(end_ns) = sync_end_ns.filter(|_| self.reports_syncs) {
+        let host = &mut self.hosts[node];
+        let policy = host
+            .instance
+            .as_ref()
+            .map(Instance::sync_policy)
+            .unwrap_or_default();
+        let sync_end_ns = host.storage.append(&outputs.stored, policy, now_ns);
+
+        for line in outputs.lines() {
+            self.inputs
+                .push_back(QueuedInput::Line(node, Bytes::copy_from_slice(line)));
+        }
+        if let Some(end_ns) = sync_end_ns
+            && self.reports_syncs
+        {
             self.inputs.push_back(QueuedInput::Sync(node, end_ns));
         }
         self.reschedule(node);
@@ -188,6 +204,7 @@ impl NodeBackend for Simulation<'_> {
             wall_offset_ns: host.clock.wall_offset_ns(),
             storage: &host.storage.bytes,
         };
+
         // Cannot fail, because `run` has already built this node once.
         host.instance = nodes::build(self.node, self.bug, setup).ok();
         self.inputs.push_back(QueuedInput::Started(node));
@@ -216,7 +233,10 @@ impl NodeBackend for Simulation<'_> {
     }
 
     fn lose_power(&mut self, node: usize, now_ns: TimeNs) -> Vec<LostChange> {
-        Vec::from_iter(self.hosts[node].storage.lose_power(now_ns))
+        match self.hosts[node].storage.lose_power(now_ns) {
+            Some(change) => vec![change],
+            None => Vec::new(),
+        }
     }
 
     fn pause(&mut self, node: usize) {

@@ -39,7 +39,9 @@ impl NodeClock {
     /// Returns the earliest time of the run at which the clock reads at least `local_ns`.
     pub(super) fn global_time_ns(&self, local_ns: u64) -> TimeNs {
         let remaining = i128::from(local_ns.saturating_sub(self.base_ns)) * MILLION;
-        self.since_ns + saturate_to_u64((remaining + self.rate_ppm() - 1) / self.rate_ppm())
+        let rate_ppm = self.rate_ppm();
+        let rounded_up_ns = (remaining + rate_ppm - 1) / rate_ppm;
+        self.since_ns + saturate_to_u64(rounded_up_ns)
     }
 
     /// Returns the offset to add to the monotonic reading to get the node's wall-clock time.
@@ -95,13 +97,15 @@ mod tests {
         #[test]
         fn global_time_is_earliest_matching_instant(
             drift_ppm in -50_000i64..50_000,
-            since in 0u64..1_000_000_000,
-            later in 1u64..1_000_000_000,
+            since_ns in 0u64..1_000_000_000,
+            elapsed_ns in 1u64..1_000_000_000,
         ) {
-            let clock = skewed_clock(0, drift_ppm, since);
-            let when = clock.global_time_ns(since + later);
-            prop_assert!(clock.local_time_ns(when) >= since + later);
-            prop_assert!(clock.local_time_ns(when - 1) < since + later);
+            let clock = skewed_clock(0, drift_ppm, since_ns);
+            let local_ns = since_ns + elapsed_ns;
+
+            let global_ns = clock.global_time_ns(local_ns);
+            prop_assert!(clock.local_time_ns(global_ns) >= local_ns);
+            prop_assert!(clock.local_time_ns(global_ns - 1) < local_ns);
         }
     }
 }

@@ -29,6 +29,7 @@ impl Storage {
         if bytes.is_empty() {
             return None;
         }
+
         self.complete_sync(now_ns);
         self.bytes.extend_from_slice(bytes);
         self.sync_end_ns = match policy {
@@ -42,19 +43,21 @@ impl Storage {
     /// Removes the unsynced bytes, and returns the loss.
     pub(super) fn lose_power(&mut self, now_ns: TimeNs) -> Option<LostChange> {
         self.complete_sync(now_ns);
-        let count = self.bytes.drain(self.synced_len..).count() as u64;
-        (count > 0).then(|| LostChange::Bytes {
+        let count = (self.bytes.len() - self.synced_len) as u64;
+        if count == 0 {
+            return None;
+        }
+
+        self.bytes.truncate(self.synced_len);
+        Some(LostChange::Bytes {
             path: nodes::STORAGE_FILE.to_owned(),
             count,
         })
     }
 
     fn complete_sync(&mut self, now_ns: TimeNs) {
-        if self
-            .sync_end_ns
-            .take_if(|end_ns| *end_ns <= now_ns)
-            .is_some()
-        {
+        if self.sync_end_ns.is_some_and(|end_ns| end_ns <= now_ns) {
+            self.sync_end_ns = None;
             self.synced_len = self.bytes.len();
         }
     }

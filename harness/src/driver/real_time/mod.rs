@@ -43,7 +43,8 @@ pub(crate) async fn run(
     stop: &mut StopHandle<'_>,
 ) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
     let (sender, mut events) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
-    let (ids, limits) = (&spec.plan.layout.ids, spec.limits.clone());
+    let ids = &spec.plan.layout.ids;
+    let limits = spec.limits.clone();
     tracing::debug!(bin = ?spec.plan.bin, cpu_limit = ?limits.max_cpu_time, "running in real time");
     let processes = ProcessBackend {
         supervisor: Supervisor::new(&spec.programs, spec.nodes_dir, ids, limits, sender)?,
@@ -51,17 +52,16 @@ pub(crate) async fn run(
         proxy,
         ids,
     };
+
     let cpus = std::thread::available_parallelism().map_or(2, |count| count.get().max(2));
     let start_time = Instant::now();
     processes
         .supervisor
         .enable_stderr_timestamps(start_time.into());
-    let mut driver = Driver::start(
-        spec.engine(cpus, None),
-        processes,
-        spec.open_files(|it| spec.nodes_dir.join(&ids[it]))?,
-        sink,
-    );
+    let engine = spec.engine(cpus, None);
+    let files = spec.open_files(&|node| spec.nodes_dir.join(&ids[node]))?;
+    let mut driver = Driver::start(engine, processes, files, sink);
+
     let mut batch = Vec::new();
     while !driver.is_done {
         driver.poll_reports();
@@ -91,6 +91,7 @@ pub(crate) async fn run(
             }
         }
     }
+
     let is_graceful = stop.reason.is_none() && driver.ends_gracefully();
     let (mut processes, checked_run) = driver.finish();
     let reports = processes.reports();
@@ -98,6 +99,7 @@ pub(crate) async fn run(
         let _expired =
             tokio::time::timeout(EXIT_GRACE_PERIOD, processes.wait_for_exits(&mut events)).await;
     }
+
     processes.supervisor.shutdown().await;
     Ok((reports, checked_run))
 }
@@ -137,6 +139,7 @@ impl Driver<'_, ProcessBackend<'_>> {
             tracing::trace!(node, incarnation, "event of a replaced process ignored");
             return;
         }
+
         match kind {
             NodeEventKind::Started { .. } => {
                 self.backend.proxy.watch_ports(node);
@@ -145,21 +148,30 @@ impl Driver<'_, ProcessBackend<'_>> {
             NodeEventKind::StartFailed(error) => self.step(Input::StartFailed(node, error)),
             NodeEventKind::Lines(batch) => {
                 for line in batch.iter() {
-                    if !(self.log_stdout(node, line, self.now_ns)
-                        && self.log_stdout(node, b"\n", self.now_ns))
-                    {
+                    let is_logged = self.log_stdout(node, line, self.now_ns);
+                    if is_logged {
+                        self.log_stdout(node, b"\n", self.now_ns);
+                    } else {
                         self.step(Input::Line(node, line));
                     }
                 }
             }
-            NodeEventKind::LineTooLong { prefix: text, .. } | NodeEventKind::PartialLine(text)
-                if self.log_stdout(node, &text, self.now_ns) => {}
             NodeEventKind::LineTooLong {
                 prefix,
                 limit_bytes,
-            } => self.step(Input::LineTooLong(node, &prefix, limit_bytes)),
+            } => {
+                let is_logged = self.log_stdout(node, &prefix, self.now_ns);
+                if !is_logged {
+                    self.step(Input::LineTooLong(node, &prefix, limit_bytes));
+                }
+            }
+            NodeEventKind::PartialLine(partial) => {
+                let is_logged = self.log_stdout(node, &partial, self.now_ns);
+                if !is_logged {
+                    self.step(Input::PartialLine(node, &partial));
+                }
+            }
             NodeEventKind::Unterminated(text) => self.record_unterminated(node, &text),
-            NodeEventKind::PartialLine(partial) => self.step(Input::PartialLine(node, &partial)),
             NodeEventKind::Exited(exit) => {
                 self.backend.nodes[node].exit = Some(exit);
                 self.on_exit(node, exit.status, self.backend.supervisor.stderr_tail(node));
@@ -173,10 +185,8 @@ impl ProcessBackend<'_> {
     fn stop_reason(&self, event: &NodeEvent) -> Option<StopReason> {
         match &event.kind {
             NodeEventKind::Exited(exit) => {
-                let (id, stderr) = (
-                    &self.ids[event.node],
-                    self.supervisor.stderr_tail(event.node),
-                );
+                let id = &self.ids[event.node];
+                let stderr = self.supervisor.stderr_tail(event.node);
                 StopReason::from_exit_status(id, exit.status)
                     .or_else(|| StopReason::from_stderr(id, &stderr))
             }
@@ -187,30 +197,38 @@ impl ProcessBackend<'_> {
 
     /// Closes every node's stdin, and discards events until all nodes have exited.
     async fn wait_for_exits(&mut self, events: &mut mpsc::Receiver<NodeEvent>) {
-        let nodes = 0..self.nodes.len();
-        for node in nodes.clone() {
+        for node in 0..self.nodes.len() {
             self.supervisor.resume(node);
             self.supervisor.close_stdin(node);
         }
-        let is_running = |node| {
-            self.supervisor
-                .process_state(node)
-                .is_some_and(ProcessState::accepts_input)
-        };
-        while nodes.clone().any(is_running) && events.recv().await.is_some() {}
+
+        while self.has_running_node() {
+            let event = events.recv().await;
+            if event.is_none() {
+                break;
+            }
+        }
+    }
+
+    /// Returns whether any node's process still accepts input.
+    fn has_running_node(&self) -> bool {
+        (0..self.nodes.len())
+            .filter_map(|node| self.supervisor.process_state(node))
+            .any(ProcessState::accepts_input)
     }
 
     fn reports(&self) -> Vec<NodeReport> {
-        let report = |(node, state): (usize, &NodeState)| NodeReport {
-            exit: state
-                .exit
-                .filter(|e| !e.killed_by_harness)
-                .map(|e| e.status),
-            starts: state.starts,
-            stderr_tail: self.supervisor.stderr_tail(node),
-            stderr_truncated: self.supervisor.is_stderr_truncated(node),
-        };
-        self.nodes.iter().enumerate().map(report).collect()
+        let mut reports = Vec::new();
+        for (node, state) in self.nodes.iter().enumerate() {
+            let own_exit = state.exit.filter(|exit| !exit.killed_by_harness);
+            reports.push(NodeReport {
+                exit: own_exit.map(|exit| exit.status),
+                starts: state.starts,
+                stderr_tail: self.supervisor.stderr_tail(node),
+                stderr_truncated: self.supervisor.is_stderr_truncated(node),
+            });
+        }
+        reports
     }
 }
 
@@ -230,11 +248,14 @@ impl NodeBackend for ProcessBackend<'_> {
 
     fn send(&mut self, node: usize, line: &[u8], _now_ns: TimeNs) -> bool {
         let line = line.strip_suffix(b"\n").unwrap_or(line);
-        let is_full = matches!(
-            self.supervisor.send(node, line),
-            Err(SendError::Full { .. })
-        );
-        !is_full || std::mem::replace(&mut self.nodes[node].reported_stdin_full, true)
+        let result = self.supervisor.send(node, line);
+
+        let is_full = matches!(result, Err(SendError::Full { .. }));
+        if is_full && !self.nodes[node].reported_stdin_full {
+            self.nodes[node].reported_stdin_full = true;
+            return false;
+        }
+        true
     }
 
     fn close_stdin(&mut self, node: usize) {

@@ -11,6 +11,9 @@ use std::path::{Path, PathBuf};
 /// connections.
 const PORT_RANGE: std::ops::Range<u16> = 12_000..32_000;
 
+/// The distance between the first ports that processes with consecutive IDs try.
+const PORTS_PER_PID: u32 = 97;
+
 /// A set of reserved ports. Each is protected by a lock file until this value is dropped.
 #[derive(Debug, Default)]
 pub(super) struct PortReservation {
@@ -28,14 +31,17 @@ impl PortReservation {
     }
 
     fn reserve_in(directory: &Path, count: usize) -> io::Result<Self> {
-        let (mut numbers, mut locks) = (Vec::new(), Vec::new());
         // Each process starts at a different offset, to reduce contention.
         let length = PORT_RANGE.end - PORT_RANGE.start;
-        let first = (std::process::id().wrapping_mul(97) % u32::from(length)) as u16;
+        let first = (std::process::id().wrapping_mul(PORTS_PER_PID) % u32::from(length)) as u16;
+
+        let mut numbers = Vec::new();
+        let mut locks = Vec::new();
         for offset in 0..length {
             if numbers.len() == count {
                 break;
             }
+
             let port = PORT_RANGE.start + (first + offset) % length;
             if let Some(lock) = try_lock_file(&directory.join(port.to_string()))
                 && is_free(port)
@@ -44,12 +50,14 @@ impl PortReservation {
                 locks.push(lock);
             }
         }
+
         if numbers.len() < count {
             return Err(io::Error::new(
                 io::ErrorKind::AddrInUse,
                 format!("not enough free ports in {PORT_RANGE:?} (need {count})"),
             ));
         }
+
         Ok(Self {
             numbers,
             _locks: locks,
@@ -98,6 +106,7 @@ mod tests {
         numbers.sort_unstable();
         numbers.dedup();
         assert_eq!(numbers.len(), 32);
+
         let first = reservations[0].numbers.clone();
         drop(reservations);
         let reused = PortReservation::reserve_in(directory.path(), 4).expect("ports are available");
@@ -107,14 +116,14 @@ mod tests {
     #[test]
     fn skips_port_in_use() {
         let directory = tempfile::tempdir().expect("create temp dir");
-        let free = PortReservation::reserve_in(directory.path(), 1)
-            .expect("port is available")
-            .numbers[0];
-        let other = TcpListener::bind((Ipv4Addr::LOCALHOST, free)).expect("port is free");
-        let next = PortReservation::reserve_in(directory.path(), 1)
-            .expect("port is available")
-            .numbers[0];
-        assert_ne!(next, free);
-        drop(other);
+        let first_free_port = || {
+            let reservation =
+                PortReservation::reserve_in(directory.path(), 1).expect("port is available");
+            reservation.numbers[0]
+        };
+
+        let port = first_free_port();
+        let _listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).expect("port is free");
+        assert_ne!(first_free_port(), port);
     }
 }

@@ -24,13 +24,25 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 /// Capacity of the channels from the proxy's tasks.
 const CHANNEL_CAPACITY: usize = 256;
 
-/// A connection that a node has opened, with the node and the address in the plan that it means.
-type Incoming = (usize, SocketAddr, TcpStream);
+/// A connection that a node has opened.
+struct Incoming {
+    node: usize,
+    /// The server's address in the plan.
+    to: SocketAddr,
+    stream: TcpStream,
+}
+
+/// A port in the plan, and the port on this host that stands for it.
+#[derive(Clone, Copy)]
+struct PortMapping {
+    planned: u16,
+    real: u16,
+}
 
 /// The listeners and connections of a run in real time. Dropping it closes all of them.
 pub(crate) struct Proxy {
-    /// For each node, its ports as (port in the plan, port on this host).
-    ports: Vec<Vec<(u16, u16)>>,
+    /// The ports of each node.
+    ports: Vec<Vec<PortMapping>>,
     /// The port of the listener for each (caller, server).
     links: BTreeMap<(usize, usize), u16>,
     ends: BTreeMap<End, mpsc::UnboundedSender<SocketCommand>>,
@@ -47,31 +59,31 @@ impl Proxy {
     /// Reserves ports for the processes, and listens on one port per link. A process with `listen`
     /// keeps its own ports.
     pub(crate) async fn open(layout: &Layout) -> io::Result<Self> {
-        let reservation =
-            PortReservation::reserve(layout.processes.iter().map(|it| it.ports.len()).sum())?;
-        let mut free = reservation.numbers.iter().copied();
-        let ports = layout
+        let port_count = layout
             .processes
             .iter()
-            .map(|spec| match spec.has_fixed_ports {
-                false => spec.ports.iter().copied().zip(&mut free).collect(),
-                true => spec.ports.iter().map(|port| (*port, *port)).collect(),
-            });
-        let ports: Vec<Vec<(u16, u16)>> = ports.collect();
+            .map(|process| process.ports.len())
+            .sum();
+        let reservation = PortReservation::reserve(port_count)?;
+        let ports = map_ports(layout, &reservation);
+
         let (incoming_sender, incoming) = mpsc::channel(CHANNEL_CAPACITY);
-        let (mut links, mut tasks) = (BTreeMap::new(), JoinSet::new());
-        for node in layout.hosts().filter(|_| layout.has_network) {
-            for (_, peer) in layout
-                .peers(node)
-                .into_iter()
-                .filter(|it| !ports[it.1].is_empty())
-            {
-                let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-                links.insert((node, peer), listener.local_addr()?.port());
-                let to = (ipv4_address(peer), ports[peer].first().map_or(0, |it| it.0));
-                tasks.spawn(accept(listener, node, to.into(), incoming_sender.clone()));
+        let mut links = BTreeMap::new();
+        let mut tasks = JoinSet::new();
+        if layout.has_network {
+            for node in layout.hosts() {
+                for (_, peer) in layout.peers(node) {
+                    let Some(port) = ports[peer].first() else {
+                        continue;
+                    };
+                    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
+                    links.insert((node, peer), listener.local_addr()?.port());
+                    let to = SocketAddr::from((ipv4_address(peer), port.planned));
+                    tasks.spawn(accept(listener, node, to, incoming_sender.clone()));
+                }
             }
         }
+
         let (event_sender, events) = mpsc::channel(CHANNEL_CAPACITY);
         Ok(Self {
             ports,
@@ -89,17 +101,16 @@ impl Proxy {
 
     /// Returns the ports on which a node must listen.
     pub(crate) fn ports(&self, node: usize) -> Vec<u16> {
-        self.ports[node].iter().map(|(_, real)| *real).collect()
+        self.ports[node].iter().map(|port| port.real).collect()
     }
 
     /// Returns the address at which `node` reaches `peer`.
     pub(crate) fn address(&self, node: usize, peer: usize) -> SocketAddr {
-        let port = self.links.get(&(node, peer));
-        (
-            Ipv4Addr::LOCALHOST,
-            *port.expect("the plan links the node to this peer"),
-        )
-            .into()
+        let port = self
+            .links
+            .get(&(node, peer))
+            .expect("the plan links the node to this peer");
+        SocketAddr::from((Ipv4Addr::LOCALHOST, *port))
     }
 
     /// Waits for the next event, and returns it with its node. Cancel-safe.
@@ -107,9 +118,10 @@ impl Proxy {
         while let Some(joined) = self.tasks.try_join_next() {
             task_output(joined);
         }
+
         tokio::select! {
             Some(event) = self.events.recv() => event,
-            Some((node, to, stream)) = self.incoming.recv() => {
+            Some(Incoming { node, to, stream }) = self.incoming.recv() => {
                 let connection = 2 * self.accepted_count;
                 self.accepted_count += 1;
                 let port = stream.peer_addr().map_or(0, |address| address.port());
@@ -136,8 +148,11 @@ impl Proxy {
                 to,
                 ..
             } => {
-                let port = self.ports[node].iter().find(|it| it.0 == to.port());
-                let address = (Ipv4Addr::LOCALHOST, port.map_or(0, |it| it.1));
+                let real_port = self.ports[node]
+                    .iter()
+                    .find(|port| port.planned == to.port())
+                    .map_or(0, |port| port.real);
+                let address = (Ipv4Addr::LOCALHOST, real_port);
                 let relay = self.add_end(node, End::server(connection));
                 self.tasks.spawn(relay.connect(address.into()));
                 return;
@@ -152,8 +167,11 @@ impl Proxy {
                 unreachable!("the proxy reports neither timeouts nor datagrams")
             }
         };
-        // Sending fails if the program has reset the connection, which is reported separately.
-        let _ = self.ends.get(&end).map(|relay| relay.send(command));
+
+        if let Some(relay) = self.ends.get(&end) {
+            // Sending fails if the program has reset the connection, which is reported separately.
+            let _ = relay.send(command);
+        }
         if is_last {
             self.ends.remove(&end);
         }
@@ -166,14 +184,9 @@ impl Proxy {
         };
         let events = self.event_sender.clone();
         let watcher = self.tasks.spawn(async move {
-            for (planned, real) in ports {
-                while TcpStream::connect((Ipv4Addr::LOCALHOST, real))
-                    .await
-                    .is_err()
-                {
-                    wait_before_retry().await;
-                }
-                let event = SocketEvent::Listening((ipv4_address(node), planned).into());
+            for port in ports {
+                wait_until_listening(port.real).await;
+                let event = SocketEvent::Listening((ipv4_address(node), port.planned).into());
                 let _ = events.send((node, event)).await;
             }
         });
@@ -182,10 +195,36 @@ impl Proxy {
 
     /// Stops watching the ports of a node that is killed.
     pub(super) fn stop_watching(&mut self, node: usize) {
-        self.port_watchers
-            .remove(&node)
-            .iter()
-            .for_each(AbortHandle::abort);
+        if let Some(watcher) = self.port_watchers.remove(&node) {
+            watcher.abort();
+        }
+    }
+}
+
+/// Assigns a reserved port to each port of each process, unless the process has fixed ports.
+fn map_ports(layout: &Layout, reservation: &PortReservation) -> Vec<Vec<PortMapping>> {
+    let mut free_ports = reservation.numbers.iter().copied();
+    let mut ports_by_node = Vec::new();
+    for process in &layout.processes {
+        let mut ports = Vec::new();
+        for &planned in &process.ports {
+            let real = if process.has_fixed_ports {
+                planned
+            } else {
+                free_ports.next().expect("enough ports are reserved")
+            };
+            ports.push(PortMapping { planned, real });
+        }
+        ports_by_node.push(ports);
+    }
+    ports_by_node
+}
+
+/// Connects to a port of this host until that succeeds.
+async fn wait_until_listening(port: u16) {
+    let address = (Ipv4Addr::LOCALHOST, port);
+    while TcpStream::connect(address).await.is_err() {
+        wait_before_retry().await;
     }
 }
 
@@ -197,7 +236,9 @@ async fn accept(
 ) {
     loop {
         match listener.accept().await {
-            Ok((stream, _)) => drop(sender.send((node, to, stream)).await),
+            Ok((stream, _)) => {
+                let _ = sender.send(Incoming { node, to, stream }).await;
+            }
             // For example, this process has run out of descriptors.
             Err(_) => wait_before_retry().await,
         }

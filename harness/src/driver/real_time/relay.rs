@@ -94,7 +94,10 @@ impl Relay {
                     Some(SocketCommand::Shutdown(_)) => self.needs_shutdown = true,
                     Some(SocketCommand::Throttle(_, is_on)) => self.is_throttled = is_on,
                     Some(SocketCommand::Release(_)) => self.is_released = true,
-                    _ => return Ok(setsockopt(stream, Linger, &RESET_ON_CLOSE)?),
+                    _ => {
+                        setsockopt(stream, Linger, &RESET_ON_CLOSE)?;
+                        return Ok(());
+                    }
                 },
                 ready = stream.readable(), if is_reading => {
                     ready?;
@@ -106,12 +109,16 @@ impl Relay {
                     self.outbox.advance(count.unwrap_or(0));
                 }
             }
-            if self.outbox.is_empty() && std::mem::take(&mut self.needs_shutdown) {
+
+            if self.needs_shutdown && self.outbox.is_empty() {
+                self.needs_shutdown = false;
                 stream.shutdown().await?;
             }
-            if self.is_congested != (self.outbox.len() > CHUNK_BYTES) {
-                self.is_congested = !self.is_congested;
-                self.report(SocketEvent::Congested(self.end, self.is_congested))
+
+            let is_congested = self.outbox.len() > CHUNK_BYTES;
+            if is_congested != self.is_congested {
+                self.is_congested = is_congested;
+                self.report(SocketEvent::Congested(self.end, is_congested))
                     .await;
             }
         }

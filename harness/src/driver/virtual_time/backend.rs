@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -18,7 +19,6 @@ use crate::driver::cancellation::EXIT_GRACE_PERIOD;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec};
 use crate::engine::TimeNs;
-use crate::program::Program;
 use crate::sandbox_policy::{SandboxFactory, path_aliases};
 use crate::supervisor::{LineSplitter, NodeLimits, OutputSegment, StderrLog};
 use crate::traced_process::{exceeded_limit, spawn};
@@ -32,7 +32,7 @@ pub(super) struct VirtualBackend<'a> {
     /// The program and the sandbox of each node.
     pub(super) sandboxes: Vec<Arc<SandboxFactory>>,
     pub(super) probes: &'a mut Probes,
-    pub(super) work_dirs: &'a WorkDirs,
+    work_dirs: &'a WorkDirs,
     nodes: Vec<Node>,
     pub(super) layout: &'a Layout,
     poll_count: u32,
@@ -51,6 +51,30 @@ struct Node {
     is_muted: bool,
 }
 
+impl Node {
+    /// Creates the state and the stderr log of a node that has not started yet.
+    fn new(id: &str, nodes_dir: &Path, limits: &NodeLimits) -> io::Result<Self> {
+        let log = nodes_dir.join(format!("{id}.stderr.log"));
+        Ok(Self {
+            lines: LineSplitter::new(limits.max_line_bytes),
+            stderr: StderrLog::open(&log, limits.max_stderr_bytes, limits.stderr_tail_lines)?,
+            starts: 0,
+            exit: None,
+            reported_stdin_full: false,
+            is_muted: false,
+        })
+    }
+
+    fn report(&self) -> NodeReport {
+        NodeReport {
+            exit: self.exit,
+            starts: self.starts,
+            stderr_tail: self.stderr.tail(),
+            stderr_truncated: self.stderr.is_truncated(),
+        }
+    }
+}
+
 impl<'a> VirtualBackend<'a> {
     pub(super) fn new(
         spec: &RunSpec<'a>,
@@ -58,47 +82,43 @@ impl<'a> VirtualBackend<'a> {
         work_dirs: &'a WorkDirs,
         probes: &'a mut Probes,
     ) -> io::Result<Self> {
-        let (ids, nodes_dir, limits) = (&spec.plan.layout.ids, spec.nodes_dir, spec.limits.clone());
-        if spec.plan.layout.has_network {
-            world.set_hosts(hosts(&spec.plan.layout));
+        let layout = &spec.plan.layout;
+        if layout.has_network {
+            world.set_hosts(hosts(layout));
         }
-        let (cwd, stubs_dir, hubs) = (
-            std::env::current_dir()?,
-            world.stub_directory(),
-            world.socket_hubs(),
-        );
-        let create = |program: &Program| {
-            SandboxFactory::new(&program.to_absolute(&cwd), nodes_dir)
+
+        let cwd = std::env::current_dir()?;
+        let stubs_dir = world.stub_directory();
+        let hubs = world.socket_hubs();
+        let sandboxes = SandboxFactory::per_node(&spec.programs, |program| {
+            SandboxFactory::new(&program.to_absolute(&cwd), spec.nodes_dir)
                 .with_tracer(stubs_dir.as_deref(), &hubs)
-        };
-        let sandboxes = SandboxFactory::per_node(&spec.programs, create);
-        world.set_aliases(path_aliases(
-            work_dirs.root(),
-            sandboxes.iter().map(|it| &it.program),
-        ));
-        std::fs::create_dir_all(nodes_dir)?;
-        let node = |id: &String| -> io::Result<Node> {
-            let log = nodes_dir.join(format!("{id}.stderr.log"));
-            Ok(Node {
-                lines: LineSplitter::new(limits.max_line_bytes),
-                stderr: StderrLog::open(&log, limits.max_stderr_bytes, limits.stderr_tail_lines)?,
-                starts: 0,
-                exit: None,
-                reported_stdin_full: false,
-                is_muted: false,
-            })
-        };
+        });
+        let programs = sandboxes.iter().map(|sandbox| &sandbox.program);
+        world.set_aliases(path_aliases(work_dirs.root(), programs));
+
+        std::fs::create_dir_all(spec.nodes_dir)?;
+        let mut nodes = Vec::new();
+        for id in &layout.ids {
+            nodes.push(Node::new(id, spec.nodes_dir, &spec.limits)?);
+        }
+
         Ok(Self {
-            nodes: ids.iter().map(node).collect::<io::Result<_>>()?,
+            nodes,
             sandboxes,
             pending_starts: VecDeque::new(),
             poll_count: 0,
             probes,
             work_dirs,
-            layout: &spec.plan.layout,
+            layout,
             world,
-            limits,
+            limits: spec.limits.clone(),
         })
+    }
+
+    /// Returns the working directory of a node's host.
+    pub(super) fn work_dir(&self, node: usize) -> &'a Path {
+        self.work_dirs.directory(self.layout.processes[node].host)
     }
 
     /// Lets the debugger stop before `next_ns`, or else takes the stacks of the first crash.
@@ -106,12 +126,13 @@ impl<'a> VirtualBackend<'a> {
     pub(super) fn inspect(&mut self, next_ns: TimeNs) -> bool {
         if let Some((request, mut session)) = self.probes.debugger.take() {
             session.poll(&request, self, next_ns);
-            return !self.probes.debugger.insert((request, session)).1.is_over;
+            let is_over = session.is_over;
+            self.probes.debugger = Some((request, session));
+            return !is_over;
         }
-        if let Some(node) = self
-            .world
-            .crashed_node()
-            .filter(|_| self.probes.wants_stacks())
+
+        if let Some(node) = self.world.crashed_node()
+            && self.probes.wants_stacks()
         {
             self.probes.stacks = self.take_stacks(node, false);
         }
@@ -129,20 +150,19 @@ impl<'a> VirtualBackend<'a> {
         if !self.poll_count.is_multiple_of(LIMIT_CHECK_INTERVAL) {
             return None;
         }
-        (0..self.nodes.len()).find_map(|node| {
-            let (factory, dir) = (
-                &self.sandboxes[node],
-                self.work_dirs.directory(self.layout.processes[node].host),
-            );
-            let status = ExitStatus::LimitExceeded(exceeded_limit(
-                self.world,
-                node,
-                factory,
-                dir,
-                self.limits.max_cpu_time,
-            )?);
-            StopReason::from_exit_status(&self.layout.ids[node], status)
-        })
+        (0..self.nodes.len()).find_map(|node| self.check_limits(node))
+    }
+
+    /// Returns a stop reason if `node` has reached its CPU time limit or its disk limit.
+    fn check_limits(&self, node: usize) -> Option<StopReason> {
+        let limit = exceeded_limit(
+            self.world,
+            node,
+            &self.sandboxes[node],
+            self.work_dir(node),
+            self.limits.max_cpu_time,
+        )?;
+        StopReason::from_exit_status(&self.layout.ids[node], ExitStatus::LimitExceeded(limit))
     }
 
     /// Returns whether the node was killed during the current batch of events.
@@ -180,46 +200,40 @@ impl<'a> VirtualBackend<'a> {
     }
 
     pub(super) fn append_stderr(&mut self, node: usize, bytes: &[u8], now_ns: TimeNs) {
-        self.nodes[node].stderr.record_timestamp(now_ns);
-        self.nodes[node]
-            .stderr
-            .append(&self.world.aliases().real_text(bytes));
+        let log = &mut self.nodes[node].stderr;
+        log.record_timestamp(now_ns);
+        log.append(&self.world.aliases().real_text(bytes));
     }
 
     /// Records that a node's process exited, and returns the last lines of its stderr. They have no
     /// real paths, because the journal quotes them.
     pub(super) fn record_exit(&mut self, node: usize, status: ExitStatus) -> Vec<String> {
         self.nodes[node].exit = Some(status);
-        let convert = |line: &String| {
-            String::from_utf8_lossy(&self.world.aliases().visible_text(line.as_bytes()))
-                .into_owned()
-        };
-        self.nodes[node].stderr.tail().iter().map(convert).collect()
+
+        let mut lines = Vec::new();
+        for line in self.nodes[node].stderr.tail() {
+            let visible_line = self.world.aliases().visible_text(line.as_bytes());
+            lines.push(String::from_utf8_lossy(&visible_line).into_owned());
+        }
+        lines
     }
 
     /// Kills all processes, after a grace period if `is_graceful`. The reports describe the nodes
     /// before this shutdown.
     pub(super) fn finish(mut self, is_graceful: bool) -> Vec<NodeReport> {
-        let report = |node: &Node| NodeReport {
-            exit: node.exit,
-            starts: node.starts,
-            stderr_tail: node.stderr.tail(),
-            stderr_truncated: node.stderr.is_truncated(),
-        };
-        let reports = self.nodes.iter().map(report).collect();
+        let reports = self.nodes.iter().map(Node::report).collect();
+
         if is_graceful {
             let aliases = self.world.aliases().clone();
             self.world.shut_down(EXIT_GRACE_PERIOD, |event| {
                 if let EventKind::Stderr(bytes) = event.kind {
-                    self.nodes[event.node]
-                        .stderr
-                        .record_timestamp(event.time_ns);
-                    self.nodes[event.node]
-                        .stderr
-                        .append(&aliases.real_text(&bytes));
+                    let log = &mut self.nodes[event.node].stderr;
+                    log.record_timestamp(event.time_ns);
+                    log.append(&aliases.real_text(&bytes));
                 }
             });
         }
+
         for node in 0..self.nodes.len() {
             self.world.kill(node);
         }
@@ -245,19 +259,20 @@ impl NodeBackend for VirtualBackend<'_> {
         state.starts += 1;
         state.exit = None;
         state.lines = LineSplitter::new(self.limits.max_line_bytes);
-        let started = spawn(
-            self.world,
-            node,
-            &self.sandboxes[node],
-            self.work_dirs.directory(self.layout.processes[node].host),
-        );
-        self.pending_starts.push_back((node, started));
+
+        let work_dir = self.work_dir(node);
+        let result = spawn(self.world, node, &self.sandboxes[node], work_dir);
+        self.pending_starts.push_back((node, result));
     }
 
     fn send(&mut self, node: usize, line: &[u8], _now_ns: TimeNs) -> bool {
         self.world.send(node, line);
         let is_full = self.world.buffered_stdin_bytes(node) > self.limits.stdin_backlog_bytes;
-        !is_full || std::mem::replace(&mut self.nodes[node].reported_stdin_full, true)
+        if is_full && !self.nodes[node].reported_stdin_full {
+            self.nodes[node].reported_stdin_full = true;
+            return false;
+        }
+        true
     }
 
     fn close_stdin(&mut self, node: usize) {
@@ -303,12 +318,14 @@ impl NodeBackend for VirtualBackend<'_> {
 
 /// Returns the hosts, with the processes on each.
 fn hosts(layout: &Layout) -> Vec<Host> {
-    let host = |host: usize| Host {
-        name: layout.ids[host].clone(),
-        ipv4: ipv4_address(host),
-        ipv6: ipv6_address(host),
-        forwarded_ports: layout.ports_on(host).collect(),
-        nodes: layout.processes_on(host).collect(),
-    };
-    layout.hosts().map(host).collect()
+    layout
+        .hosts()
+        .map(|host| Host {
+            name: layout.ids[host].clone(),
+            ipv4: ipv4_address(host),
+            ipv6: ipv6_address(host),
+            forwarded_ports: layout.ports_on(host).collect(),
+            nodes: layout.processes_on(host).collect(),
+        })
+        .collect()
 }

@@ -7,7 +7,7 @@ use checker::formatting::format_seconds;
 use results::document::NodeStacks;
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{JournalLine, JournalReader};
-use vtime::Runtime;
+use vtime::{Debuggee, Runtime};
 use workloads::Event;
 use workloads::event::{Language, MessageEvent, MessageEventKind};
 use workloads::scenario::Role;
@@ -21,6 +21,9 @@ const GO_SETUP: [&str; 2] = [
     "-ex=break runtime.fatalpanic",
     "-ex=break runtime.fatalthrow",
 ];
+
+/// The maximum length of a notice, which may quote a message.
+const MAX_NOTICE_CHARS: usize = 300;
 
 /// A tool for a stopped cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -76,8 +79,9 @@ pub(crate) struct Session {
     arrival: Option<MessageEvent>,
 }
 
-pub(super) fn say(text: &str) {
-    terminal::eprintln(&escape_and_truncate_end(text, 300));
+/// Prints a line about the session to stderr.
+pub(super) fn print_notice(text: &str) {
+    terminal::eprintln(&escape_and_truncate_end(text, MAX_NOTICE_CHARS));
 }
 
 impl Session {
@@ -87,27 +91,30 @@ impl Session {
         if self.started.is_some() || matches!(event, Event::Invoke(_) | Event::Complete(_)) {
             return;
         }
-        let is_same = |line| JournalLine::is_line_of(line, self.event_count - 1, event);
-        if !self.has_diverged
-            && !request
-                .recorded
-                .next_line()
-                .ok()
-                .flatten()
-                .is_some_and(is_same)
+        if !self.has_diverged {
+            self.check_for_divergence(&mut request.recorded, event);
+        }
+        if let Event::Message(message) = event
+            && request.point == Point::Message(message.id)
+            && message.kind != MessageEventKind::Send
         {
+            self.arrival = Some(message.clone());
+        }
+    }
+
+    /// Warns if `event` is not the next line of the original journal.
+    fn check_for_divergence(&mut self, journal: &mut JournalReader, event: &Event) {
+        let is_same = match journal.next_line() {
+            Ok(Some(line)) => JournalLine::is_line_of(line, self.event_count - 1, event),
+            Ok(None) | Err(_) => false,
+        };
+        if !is_same {
             self.has_diverged = true;
-            say(&format!(
+            print_notice(&format!(
                 "Warning: the replay diverged at {}, before the point, so what follows may differ \
                  from the run. `splitbrain replay` shows why.",
                 format_seconds(event.time_ns())
             ));
-        }
-        if let Event::Message(it) = event
-            && request.point == Point::Message(it.id)
-            && it.kind != MessageEventKind::Send
-        {
-            self.arrival = Some(it.clone());
         }
     }
 
@@ -118,55 +125,75 @@ impl Session {
         cluster: &mut VirtualBackend<'_>,
         next_ns: u64,
     ) {
+        let has_run_ended = next_ns == u64::MAX;
         let due_ns = match request.point {
-            Point::Time(ns) => (ns < next_ns).then_some(ns),
-            Point::Message(_) => self.arrival.as_ref().map(|it| it.time_ns),
-            Point::End => (next_ns == u64::MAX
-                || cluster.world.crashed_node() == Some(request.node))
-            .then(|| cluster.world.now_ns()),
+            Point::Time(time_ns) => (time_ns < next_ns).then_some(time_ns),
+            Point::Message(_) => self.arrival.as_ref().map(|message| message.time_ns),
+            Point::End => {
+                let is_due = has_run_ended || cluster.world.crashed_node() == Some(request.node);
+                is_due.then(|| cluster.world.now_ns())
+            }
         };
+
         self.is_over |= cluster.world.has_user_quit();
         self.forward_interrupt(request.node, cluster);
-        if let Some(ns) = due_ns.filter(|_| self.started.is_none() && !self.is_over) {
-            let needs_process = !matches!(request.tool, Some(Tool::Stacks | Tool::Shell));
-            if needs_process && next_ns != u64::MAX && cluster.world.focus(request.node).is_none() {
-                if !std::mem::replace(&mut self.awaits_start, true) {
-                    say(&format!(
-                        "{} is down at {}. Waiting for its next start.",
-                        cluster.layout.ids[request.node],
-                        format_seconds(ns)
-                    ));
-                }
-                return;
-            }
-            let ns = if self.awaits_start {
-                cluster.world.now_ns()
-            } else {
-                ns
-            };
-            let arrival = self
-                .arrival
-                .as_ref()
-                .map(|it| format!(", as {it}: {}", it.body));
-            say(&format!(
-                "Stopped at {}{}",
-                format_seconds(ns),
-                arrival.unwrap_or_default()
-            ));
-            self.started = Some(self.start_tool(request, cluster));
-            self.stacks.iter_mut().for_each(|it| it.time = ns);
-            self.is_over = cluster.world.has_user_quit()
-                || !matches!(self.started, Some(Ok(Tool::Gdb | Tool::Pdb)));
+        if self.started.is_some() || self.is_over {
+            return;
         }
+
+        let Some(due_ns) = due_ns else {
+            return;
+        };
+
+        let needs_process = !matches!(request.tool, Some(Tool::Stacks | Tool::Shell));
+        if needs_process && !has_run_ended && cluster.world.focus(request.node).is_none() {
+            if !self.awaits_start {
+                self.awaits_start = true;
+                print_notice(&format!(
+                    "{} is down at {}. Waiting for its next start.",
+                    cluster.layout.ids[request.node],
+                    format_seconds(due_ns)
+                ));
+            }
+            return;
+        }
+
+        let stop_ns = if self.awaits_start {
+            cluster.world.now_ns()
+        } else {
+            due_ns
+        };
+        self.stop_at(stop_ns, request, cluster);
+    }
+
+    /// Announces the stop, and starts the tool.
+    fn stop_at(&mut self, stop_ns: u64, request: &Request, cluster: &mut VirtualBackend<'_>) {
+        let time = format_seconds(stop_ns);
+        let notice = match &self.arrival {
+            Some(message) => format!("Stopped at {time}, as {message}: {}", message.body),
+            None => format!("Stopped at {time}"),
+        };
+        print_notice(&notice);
+
+        self.started = Some(self.start_tool(request, cluster));
+        for stacks in &mut self.stacks {
+            stacks.time = stop_ns;
+        }
+
+        let has_debugger = matches!(self.started, Some(Ok(Tool::Gdb | Tool::Pdb)));
+        self.is_over = cluster.world.has_user_quit() || !has_debugger;
     }
 
     /// Stops a running Python program after Ctrl-C. At the prompt, Ctrl-C only discards the line.
     fn forward_interrupt(&mut self, node: usize, cluster: &mut VirtualBackend<'_>) {
-        let old_count =
-            std::mem::replace(&mut self.pdb_prompt_count, cluster.world.pdb_prompt_count());
-        if os::take_interrupt()
+        let prompt_count = cluster.world.pdb_prompt_count();
+        let was_at_prompt = prompt_count != self.pdb_prompt_count;
+        self.pdb_prompt_count = prompt_count;
+
+        let is_interrupted = os::take_interrupt();
+        if is_interrupted
             && self.gdb.is_none()
-            && old_count == self.pdb_prompt_count
+            && !was_at_prompt
             && cluster.world.focus(node).is_some()
         {
             cluster.world.start_pdb("null");
@@ -178,63 +205,30 @@ impl Session {
         request: &Request,
         cluster: &mut VirtualBackend<'_>,
     ) -> io::Result<Tool> {
-        let (id, debuggee) = (
-            &cluster.layout.ids[request.node],
-            cluster.world.focus(request.node),
-        );
-        let runtime = match cluster.sandboxes[request.node].program.language() {
+        let node = request.node;
+        let id = &cluster.layout.ids[node];
+        let debuggee = cluster.world.focus(node);
+        let runtime = match cluster.sandboxes[node].program.language() {
             // The interpreter may be behind a launcher that has yet to run.
             Some(Language::Python) => Some(Runtime::Python),
-            _ => debuggee.as_ref().map(|it| it.runtime),
+            _ => debuggee.as_ref().map(|debuggee| debuggee.runtime),
         };
-        let tool = request.tool.unwrap_or(match runtime {
+
+        let default_tool = match runtime {
             Some(Runtime::Python) if request.point != Point::End => Tool::Pdb,
             Some(Runtime::Native | Runtime::Go) => Tool::Gdb,
             _ => Tool::Stacks,
-        });
-        let files = cluster
-            .work_dirs
-            .directory(cluster.layout.processes[request.node].host);
+        };
+        let tool = request.tool.unwrap_or(default_tool);
+
         match (tool, debuggee) {
-            (Tool::Shell, _) => {
-                say(&format!(
-                    "This shell is in the working directory of {id}. Leave it with `exit`."
-                ));
-                let mut shell = Command::new(std::env::var_os("SHELL").unwrap_or("sh".into()));
-                os::spawn_in_foreground(shell.current_dir(files))?.wait()?;
+            (Tool::Shell, _) => run_shell(node, cluster)?,
+            (Tool::Stacks, debuggee) if debuggee.is_some() || !request.is_node_chosen => {
+                self.collect_stacks(request, cluster);
             }
-            (Tool::Stacks, found) if found.is_some() || !request.is_node_chosen => {
-                let others = (0..cluster.node_count())
-                    .filter(|it| *it != request.node && !request.is_node_chosen);
-                self.stacks.extend(
-                    [request.node]
-                        .into_iter()
-                        .chain(others)
-                        .filter_map(|it| cluster.take_stacks(it, true)),
-                );
-            }
-            (Tool::Gdb, Some(debuggee)) => {
-                let (mut command, socket) = cluster.gdb_command(request.node, &debuggee, "")?;
-                if debuggee.runtime == Runtime::Go {
-                    command.args(GO_SETUP);
-                }
-                say(&format!(
-                    "Debugging {id}. Try `break FILE:LINE`, then `continue`. Files: {}",
-                    files.display()
-                ));
-                self.gdb = Some(InteractiveGdb::spawn(command)?);
-                cluster.world.attach_gdb(socket);
-            }
+            (Tool::Gdb, Some(debuggee)) => self.start_gdb(node, &debuggee, cluster)?,
             (Tool::Pdb, Some(_)) if runtime == Some(Runtime::Python) => {
-                say(&format!("Debugging {id}. Files: {}", files.display()));
-                os::catch_interrupts();
-                let reads_json = cluster.layout.processes[request.node].role == Role::Node;
-                let message = self.arrival.as_ref().filter(|it| {
-                    reads_json && *it.dest == **id && it.kind == MessageEventKind::Deliver
-                });
-                cluster
-                    .world
-                    .start_pdb(message.map_or("null", |it| it.body.get()));
+                self.start_pdb(node, cluster);
             }
             (_, Some(_)) => {
                 return Err(io::Error::other(format!(
@@ -249,4 +243,73 @@ impl Session {
         }
         Ok(tool)
     }
+
+    /// Takes the stacks of the requested node, and then of all others unless the user chose it.
+    fn collect_stacks(&mut self, request: &Request, cluster: &mut VirtualBackend<'_>) {
+        let mut nodes = vec![request.node];
+        if !request.is_node_chosen {
+            nodes.extend((0..cluster.node_count()).filter(|node| *node != request.node));
+        }
+
+        for node in nodes {
+            if let Some(stacks) = cluster.take_stacks(node, true) {
+                self.stacks.push(stacks);
+            }
+        }
+    }
+
+    /// Starts an interactive gdb, and attaches it to `node`.
+    fn start_gdb(
+        &mut self,
+        node: usize,
+        debuggee: &Debuggee,
+        cluster: &mut VirtualBackend<'_>,
+    ) -> io::Result<()> {
+        let (mut command, socket) = cluster.gdb_command(node, debuggee, "")?;
+        if debuggee.runtime == Runtime::Go {
+            command.args(GO_SETUP);
+        }
+
+        let id = &cluster.layout.ids[node];
+        let files = cluster.work_dir(node).display();
+        print_notice(&format!(
+            "Debugging {id}. Try `break FILE:LINE`, then `continue`. Files: {files}"
+        ));
+
+        self.gdb = Some(InteractiveGdb::spawn(command)?);
+        cluster.world.attach_gdb(socket);
+        Ok(())
+    }
+
+    /// Starts pdb in `node`, and passes it the message that has just arrived there, if any.
+    fn start_pdb(&self, node: usize, cluster: &mut VirtualBackend<'_>) {
+        let id = cluster.layout.ids[node].as_str();
+        let files = cluster.work_dir(node).display();
+        print_notice(&format!("Debugging {id}. Files: {files}"));
+        os::catch_interrupts();
+
+        let reads_json = cluster.layout.processes[node].role == Role::Node;
+        if let Some(message) = &self.arrival
+            && reads_json
+            && &*message.dest == id
+            && message.kind == MessageEventKind::Deliver
+        {
+            cluster.world.start_pdb(message.body.get());
+        } else {
+            cluster.world.start_pdb("null");
+        }
+    }
+}
+
+/// Runs the user's shell in the working directory of `node`, and waits for it to exit.
+fn run_shell(node: usize, cluster: &VirtualBackend<'_>) -> io::Result<()> {
+    let id = &cluster.layout.ids[node];
+    print_notice(&format!(
+        "This shell is in the working directory of {id}. Leave it with `exit`."
+    ));
+
+    let mut shell = Command::new(std::env::var_os("SHELL").unwrap_or("sh".into()));
+    shell.current_dir(cluster.work_dir(node));
+    os::spawn_in_foreground(&mut shell)?.wait()?;
+    Ok(())
 }

@@ -63,7 +63,7 @@ impl VirtualBackend<'_> {
             .stderr(OwnedFd::from(theirs));
         configure_pre_exec(&mut command);
 
-        let dir = self.work_dirs.directory(self.layout.processes[node].host);
+        let dir = self.work_dir(node);
         if let Some(sandbox) = self.sandboxes[node].for_debugger().create(dir)? {
             sandbox.wrap_command(&mut command);
         }

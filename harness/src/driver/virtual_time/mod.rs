@@ -61,59 +61,53 @@ pub(crate) async fn run(
 ) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
     let cpu_limit = spec.limits.max_cpu_time;
     tracing::debug!(bin = ?spec.plan.bin, ?cpu_limit, "running in virtual time");
-    if probes
-        .debugger
-        .as_ref()
-        .is_some_and(|it| matches!(it.0.tool, None | Some(debugger::Tool::Pdb)))
+    if let Some((request, _)) = &probes.debugger
+        && matches!(request.tool, None | Some(debugger::Tool::Pdb))
     {
         world.enable_pdb(|text| crate::terminal::Stream::Stdout.print(text))?;
     }
-    let nodes = VirtualBackend::new(spec, world, work_dirs, probes)?;
+
+    let backend = VirtualBackend::new(spec, world, work_dirs, probes)?;
     // Startup takes no virtual time, and a host-specific limit on starts would break determinism.
     let engine = spec.engine(usize::MAX, Some(MAX_LINES_PER_VIRTUAL_SECOND));
-    let mut driver = Driver::start(
-        engine,
-        nodes,
-        spec.open_files(|it| {
-            work_dirs
-                .directory(spec.plan.layout.processes[it].host)
-                .to_owned()
-        })?,
-        sink,
-    );
+    let files = spec.open_files(&|node| backend.work_dir(node).to_owned())?;
+    let mut driver = Driver::start(engine, backend, files, sink);
     let compute_limits = stop.cancellation.limits.compute_limits(&spec.plan.options);
     driver.run(stop, compute_limits).await;
+
     let is_graceful = stop.reason.is_none() && driver.ends_gracefully();
-    let (mut nodes, outcome) = driver.finish();
-    let hung = find_hang(&outcome.report.checks).and_then(|it| {
-        spec.plan
-            .layout
-            .ids
-            .iter()
-            .position(|id| Some(id) == it.nodes.first())
-    });
-    if let Some(node) = hung.filter(|_| !stop.reason.as_ref().is_some_and(StopReason::is_interrupt))
-    {
-        nodes.world.break_into_gdb();
-        if nodes.probes.wants_stacks() {
-            nodes.probes.stacks = nodes.take_stacks(node, false);
+    let (mut backend, outcome) = driver.finish();
+    if !stop.is_interrupted() {
+        if let Some(node) = find_hung_node(&outcome, &spec.plan.layout.ids) {
+            backend.world.break_into_gdb();
+            if backend.probes.wants_stacks() {
+                backend.probes.stacks = backend.take_stacks(node, false);
+            }
+        }
+
+        if let Some(reason) = &stop.reason
+            && backend.probes.debugger.is_some()
+        {
+            debugger::print_notice(&format!("The replay was cut short: {reason}"));
         }
     }
-    if let Some(reason) = stop.reason.as_ref().filter(|it| !it.is_interrupt())
-        && nodes.probes.debugger.is_some()
-    {
-        debugger::say(&format!("The replay was cut short: {reason}"));
-    }
-    nodes.inspect(TimeNs::MAX);
-    let reports = nodes.finish(is_graceful);
 
-    let is_interrupted = stop.reason.as_ref().is_some_and(StopReason::is_interrupt);
+    backend.inspect(TimeNs::MAX);
+    let reports = backend.finish(is_graceful);
+
     if let Some(failure @ Failure::Host(_)) = world.failure()
-        && !is_interrupted
+        && !stop.is_interrupted()
     {
         stop.record(traced_process::stop_reason(failure));
     }
     Ok((reports, outcome))
+}
+
+/// Returns the index of the node that the first hang is attributed to.
+fn find_hung_node(outcome: &EngineOutcome, ids: &[String]) -> Option<usize> {
+    let hang = find_hang(&outcome.report.checks)?;
+    let hung_id = hang.nodes.first()?;
+    ids.iter().position(|id| id == hung_id)
 }
 
 impl Driver<'_, VirtualBackend<'_>> {
@@ -129,6 +123,7 @@ impl Driver<'_, VirtualBackend<'_>> {
                 stop.record(failure);
                 self.step(Input::Interrupt);
             }
+
             if !self.is_done {
                 self.check_for_infinite_loops(limits);
             }
@@ -140,7 +135,8 @@ impl Driver<'_, VirtualBackend<'_>> {
 
     /// Runs the world for one time slice. Fails if the tracer cannot go on.
     fn run_time_slice(&mut self) -> Result<(), StopReason> {
-        let (time_slice, mut events) = (TimeSlice::start(), Vec::new());
+        let time_slice = TimeSlice::start();
+        let mut events = Vec::new();
         while !self.is_done && !time_slice.is_expired() {
             self.report_starts()?;
             self.inspect(self.now_ns)?;
@@ -149,10 +145,12 @@ impl Driver<'_, VirtualBackend<'_>> {
             if let Some(failure) = self.backend.world.failure() {
                 return Err(traced_process::stop_reason(failure));
             }
+            // Log output goes to its file, and only the other events reach the engine.
             events.retain(|event| !self.write_log(event));
             if events.is_empty() && progress == Progress::Unfinished {
                 continue;
             }
+
             if progress == Progress::Quiescent {
                 self.poll_reports();
             }
@@ -161,10 +159,11 @@ impl Driver<'_, VirtualBackend<'_>> {
             } else {
                 // The sort is stable, so simultaneous events stay in node order.
                 events.sort_by_key(|event| event.time_ns);
-                events
-                    .drain(..)
-                    .try_for_each(|event| self.on_node_event(event))?;
+                for event in events.drain(..) {
+                    self.on_node_event(event)?;
+                }
             }
+
             if progress == Progress::Quiescent {
                 self.backend.world.advance_to(self.now_ns);
             }
@@ -178,8 +177,11 @@ impl Driver<'_, VirtualBackend<'_>> {
         if poll_stop_request(stop).await {
             return true;
         }
-        let cause = self.backend.poll_limits();
-        cause.map(|cause| stop.record(cause)).is_some()
+        if let Some(cause) = self.backend.poll_limits() {
+            stop.record(cause);
+            return true;
+        }
+        false
     }
 
     fn check_for_infinite_loops(&mut self, limits: ComputeLimits) {
@@ -201,7 +203,7 @@ impl Driver<'_, VirtualBackend<'_>> {
     /// Advances the clock to the next deadline of the engine or the world.
     fn advance_to_next_deadline(&mut self) -> Result<(), StopReason> {
         let world_ns = self.backend.world.next_deadline_ns();
-        match world_ns.into_iter().chain(self.next_deadline_ns()).min() {
+        match self.earliest_deadline_ns(world_ns) {
             Some(at_ns) => {
                 self.inspect(at_ns)?;
                 self.now_ns = self.now_ns.max(at_ns);
@@ -213,16 +215,22 @@ impl Driver<'_, VirtualBackend<'_>> {
     }
 
     fn inspect(&mut self, next_ns: TimeNs) -> Result<(), StopReason> {
-        let goes_on = self.backend.inspect(next_ns).then_some(());
-        goes_on.ok_or_else(|| StopReason::Interrupt("the debugger was closed".into()))
+        let should_continue = self.backend.inspect(next_ns);
+        if should_continue {
+            Ok(())
+        } else {
+            Err(StopReason::Interrupt("the debugger was closed".into()))
+        }
     }
 
     fn report_starts(&mut self) -> Result<(), StopReason> {
-        while let Some((node, started)) = self.backend.pending_starts.pop_front() {
-            match started {
+        while let Some((node, result)) = self.backend.pending_starts.pop_front() {
+            match result {
                 Ok(()) => self.step(Input::Started(node)),
                 Err(error) => {
-                    StopReason::from_start_error(&error).map_or(Ok(()), Err)?;
+                    if let Some(reason) = StopReason::from_start_error(&error) {
+                        return Err(reason);
+                    }
                     self.step(Input::StartFailed(node, error));
                 }
             }
@@ -234,13 +242,13 @@ impl Driver<'_, VirtualBackend<'_>> {
     /// advance the clock.
     fn write_log(&mut self, event: &WorldEvent) -> bool {
         match &event.kind {
-            EventKind::Stdout(bytes) => return self.log_stdout(event.node, bytes, event.time_ns),
+            EventKind::Stdout(bytes) => self.log_stdout(event.node, bytes, event.time_ns),
             EventKind::Stderr(bytes) => {
                 self.backend.append_stderr(event.node, bytes, event.time_ns);
+                true
             }
-            _ => return false,
+            _ => false,
         }
-        true
     }
 
     fn on_node_event(&mut self, event: WorldEvent) -> Result<(), StopReason> {
@@ -252,6 +260,7 @@ impl Driver<'_, VirtualBackend<'_>> {
         {
             return Ok(());
         }
+
         self.now_ns = self.now_ns.max(event.time_ns);
         match event.kind {
             EventKind::Socket(event) => {
@@ -261,8 +270,8 @@ impl Driver<'_, VirtualBackend<'_>> {
                 self.step(Input::Socket(node, event));
             }
             EventKind::Stdout(bytes) => {
-                for piece in self.backend.split_lines(node, &bytes) {
-                    self.on_stdout_segment(node, &piece);
+                for segment in self.backend.split_lines(node, &bytes) {
+                    self.on_stdout_segment(node, &segment);
                 }
                 if let Some(text) = self.backend.unterminated_output(node) {
                     self.record_unterminated(node, &text);
@@ -277,8 +286,10 @@ impl Driver<'_, VirtualBackend<'_>> {
                 }
                 let status = traced_process::exit_status(exit);
                 let stderr_tail = self.backend.record_exit(node, status);
-                StopReason::from_stderr(&self.backend.layout.ids[node], &stderr_tail)
-                    .map_or(Ok(()), Err)?;
+                let id = &self.backend.layout.ids[node];
+                if let Some(reason) = StopReason::from_stderr(id, &stderr_tail) {
+                    return Err(reason);
+                }
                 self.on_exit(node, status, stderr_tail);
             }
         }

@@ -16,67 +16,79 @@ use crate::sandbox_policy::is_installed;
 /// The time for which gdb may be silent while it unwinds, and the limit on its CPU time.
 const UNWIND_TIMEOUT_S: u64 = 30;
 const MAX_OUTPUT_BYTES: u64 = 4 << 20;
+/// The maximum length of gdb's output in a note.
+const MAX_QUOTE_CHARS: usize = 200;
 
 /// Returns the first anomaly that shows that a node was silent for too long.
 pub(crate) fn find_hang(checks: &[CheckResult]) -> Option<&Anomaly> {
+    checks
+        .iter()
+        .flat_map(|check| &check.anomalies)
+        .find(|anomaly| is_hang(anomaly))
+}
+
+fn is_hang(anomaly: &Anomaly) -> bool {
     use AnomalyKind::{
         EndlessLoop, NeverReady, NoAnswer, NoInitOk, NoSetupOk, Stuck, TimedOut, Unavailable,
     };
-    checks
-        .iter()
-        .flat_map(|it| &it.anomalies)
-        .find(|it| match it.kind {
-            // These are also reported for responses with an error.
-            NoAnswer | Unavailable => it.messages.len() < 2 * it.ops.len(),
-            kind => [
-                Stuck,
-                EndlessLoop,
-                NoInitOk,
-                NoSetupOk,
-                NeverReady,
-                TimedOut,
-            ]
-            .contains(&kind),
-        })
+
+    match anomaly.kind {
+        // These are also reported for responses with an error.
+        NoAnswer | Unavailable => anomaly.messages.len() < 2 * anomaly.ops.len(),
+        Stuck | EndlessLoop | NoInitOk | NoSetupOk | NeverReady | TimedOut => true,
+        _ => false,
+    }
+}
+
+/// Explains why `dump`, the output of gdb or of the runtime, has no stacks.
+fn explain_missing_stacks(runtime: Runtime, dump: &str) -> String {
+    match runtime {
+        Runtime::Node => {
+            "Node.js printed no stack. It has none while it awaits a promise or input.".to_owned()
+        }
+        Runtime::Native => format!(
+            "gdb printed no stacks: {}",
+            escape_and_truncate_middle(dump.trim(), MAX_QUOTE_CHARS)
+        ),
+        _ => "The runtime printed no stacks.".to_owned(),
+    }
 }
 
 impl VirtualBackend<'_> {
     /// Returns the stacks of a node, or `None` if it is down. This may kill it, unless it has just
     /// crashed. gdb takes a while, so code without line numbers is unwound only if `is_thorough`.
     pub(super) fn take_stacks(&mut self, node: usize, is_thorough: bool) -> Option<NodeStacks> {
-        let (debuggee, time) = (self.world.focus(node)?, self.world.now_ns());
+        let debuggee = self.world.focus(node)?;
+        let time = self.world.now_ns();
         let runtime = if self.world.crashed_node() == Some(node) {
             Runtime::Native
         } else {
             debuggee.runtime
         };
+
         let lacks_lines = runtime == Runtime::Native && !debuggee.has_lines;
-        let text = match runtime {
-            _ if lacks_lines && !is_thorough => {
-                let is_own = !is_installed(&debuggee.executable)
-                    && !debuggee.executable.ends_with("splitbrain");
-                Ok(is_own.then(String::new)?)
-            }
-            Runtime::Native => self.unwind(node, &debuggee),
-            _ => Ok(self.world.dump_stacks(runtime)),
+        let dump = if runtime != Runtime::Native {
+            Ok(self.world.dump_stacks(runtime))
+        } else if debuggee.has_lines || is_thorough {
+            self.unwind(node, &debuggee)
+        } else if is_installed(&debuggee.executable) || debuggee.executable.ends_with("splitbrain")
+        {
+            // The advice to compile with -g applies only to the user's own programs.
+            return None;
+        } else {
+            Ok(String::new())
         };
-        let threads = parse_stack_dump(text.as_deref().unwrap_or(""), runtime, &debuggee.threads);
-        let note = match text {
+
+        let threads = parse_stack_dump(dump.as_deref().unwrap_or(""), runtime, &debuggee.threads);
+        let note = match dump {
             Err(error) => Some(format!("Native code could not be unwound: {error}.")),
-            _ if lacks_lines => {
+            Ok(_) if lacks_lines => {
                 Some("The executable has no debug information. Compile it with -g.".to_owned())
             }
-            _ if !threads.is_empty() => None,
-            _ if runtime == Runtime::Node => Some(
-                "Node.js printed no stack. It has none while it awaits a promise or input."
-                    .to_owned(),
-            ),
-            Ok(text) if runtime == Runtime::Native => Some(format!(
-                "gdb printed no stacks: {}",
-                escape_and_truncate_middle(text.trim(), 200)
-            )),
-            _ => Some("The runtime printed no stacks.".to_owned()),
+            Ok(dump) if threads.is_empty() => Some(explain_missing_stacks(runtime, &dump)),
+            Ok(_) => None,
         };
+
         Some(NodeStacks {
             node: self.layout.ids[node].clone(),
             time,
@@ -99,11 +111,16 @@ impl VirtualBackend<'_> {
         ] {
             command.args(["-ex", line]);
         }
+
         let mut output = tempfile::tempfile()?;
         command.stdout(output.try_clone()?);
         socket.set_read_timeout(Some(Duration::from_secs(UNWIND_TIMEOUT_S)))?;
-        let mut child = { command }.spawn()?;
+
+        let mut child = command.spawn()?;
+        // Close this process's copy of gdb's end of the socket, so that gdb's exit is noticed.
+        drop(command);
         self.world.attach_gdb(socket);
+
         // gdb has printed everything before it detaches, and may have exited.
         kill_group(&child);
         child.wait()?;

@@ -4,7 +4,6 @@
 //! The paths are `/tmp/splitbrain-USER/SLOT/NODE`, and each run locks its own slot. During the run,
 //! the run directory holds symlinks to them. Afterwards they are moved there.
 
-use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -23,75 +22,87 @@ const MAX_KEPT_BYTES: u64 = 4 << 20;
 
 /// The nodes' working directories for one run, in a locked slot.
 pub(crate) struct WorkDirs {
-    slot: PathBuf,
-    /// Each host's working directory and its final path in the run directory. The hosts that work
-    /// in the copy of the project have the same entry.
-    nodes: Vec<(PathBuf, PathBuf)>,
+    slot: Slot,
+    /// The directory of each host. The hosts that work in the copy of the project have equal
+    /// entries.
+    hosts: Vec<HostDir>,
+}
+
+/// A directory that no other run uses while this value exists.
+struct Slot {
+    path: PathBuf,
     _lock: Flock<File>,
+}
+
+/// A host's working directory and its final path in the run directory.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct HostDir {
+    work_dir: PathBuf,
+    final_dir: PathBuf,
 }
 
 impl WorkDirs {
     /// Locks a free slot, creates an empty directory for each host, and links it from `nodes_dir`.
     /// The directory for the copy of the project is linked next to `nodes_dir`.
     pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
-        let (slot, layout) = (
-            lock_free_slot(&create_private_dir(work_root())?.canonicalize()?)?,
-            &plan.layout,
-        );
-        let final_dir = |host: usize| match layout.is_in_project(host) {
-            true => nodes_dir.with_file_name(PROGRAMS_DIR),
-            false => nodes_dir.join(&layout.ids[host]),
-        };
+        let slot = lock_user_slot()?;
+
+        let mut final_dirs = Vec::new();
+        for host in plan.layout.hosts() {
+            if plan.layout.is_in_project(host) {
+                final_dirs.push(nodes_dir.with_file_name(PROGRAMS_DIR));
+            } else {
+                final_dirs.push(nodes_dir.join(&plan.layout.ids[host]));
+            }
+        }
+
         fs::create_dir_all(nodes_dir)?;
-        Self::create_in(slot, layout.hosts().map(final_dir))
+        Self::create_in(slot, final_dirs)
     }
 
     /// Locks a free slot for a worker, which divides it into slots again. Dropping the result
     /// deletes the files in it.
     pub(crate) fn acquire_empty() -> io::Result<Self> {
-        let slot = lock_free_slot(&create_private_dir(work_root())?.canonicalize()?)?;
-        fs::create_dir(&slot.0)?;
-        Self::create_in(slot, std::iter::empty())
+        let slot = lock_user_slot()?;
+        fs::create_dir(&slot.path)?;
+        Self::create_in(slot, Vec::new())
     }
 
     /// Creates a directory in `slot` for each of `final_dirs`, with the same name.
-    fn create_in(
-        (slot, lock): (PathBuf, Flock<File>),
-        final_dirs: impl Iterator<Item = PathBuf>,
-    ) -> io::Result<Self> {
-        let mut nodes = Vec::new();
+    fn create_in(slot: Slot, final_dirs: Vec<PathBuf>) -> io::Result<Self> {
+        let mut hosts = Vec::new();
         for final_dir in final_dirs {
-            let work_dir = slot.join(final_dir.file_name().expect("a directory has a name"));
+            let name = final_dir.file_name().expect("a directory has a name");
+            let work_dir = slot.path.join(name);
             if !work_dir.exists() {
                 fs::create_dir_all(&work_dir)?;
                 // Programs must not see the umask.
                 fs::set_permissions(&work_dir, fs::Permissions::from_mode(0o755))?;
                 symlink(&work_dir, &final_dir)?;
             }
-            nodes.push((work_dir, final_dir));
+            hosts.push(HostDir {
+                work_dir,
+                final_dir,
+            });
         }
-        Ok(Self {
-            slot,
-            nodes,
-            _lock: lock,
-        })
+        Ok(Self { slot, hosts })
     }
 
     /// Returns the parent of the working directories.
     pub(crate) fn root(&self) -> &Path {
-        &self.slot
+        &self.slot.path
     }
 
     /// Deletes the largest files down to [`MAX_KEPT_BYTES`], and lists them in `run_dir`.
     pub(crate) fn trim(&self, run_dir: &Path) {
-        trim_to_size(&self.slot, &[], MAX_KEPT_BYTES);
+        trim_to_size(self.root(), &[], MAX_KEPT_BYTES);
         // The list is missing if nothing was deleted.
-        let _ = fs::copy(self.slot.join(REMOVED_FILE), run_dir.join(REMOVED_FILE));
+        let _ = fs::copy(self.root().join(REMOVED_FILE), run_dir.join(REMOVED_FILE));
     }
 
     /// Returns a host's working directory.
-    pub(crate) fn directory(&self, node: usize) -> &Path {
-        &self.nodes[node].0
+    pub(crate) fn directory(&self, host: usize) -> &Path {
+        &self.hosts[host].work_dir
     }
 
     /// Moves the working directories into the run directory and releases the slot.
@@ -105,11 +116,18 @@ impl WorkDirs {
     }
 
     fn move_to_run_dir(&mut self) -> io::Result<()> {
+        let mut hosts = std::mem::take(&mut self.hosts);
+        hosts.sort_unstable();
+        hosts.dedup();
+
         let mut first_error = Ok(());
-        for (work_dir, final_dir) in BTreeSet::from_iter(std::mem::take(&mut self.nodes)) {
-            first_error = first_error.and(move_dir(&work_dir, &final_dir));
+        for host in hosts {
+            let result = move_dir(&host.work_dir, &host.final_dir);
+            first_error = first_error.and(result);
         }
-        first_error.and(remove_tree(&self.slot))
+
+        let removal = remove_tree(self.root());
+        first_error.and(removal)
     }
 }
 
@@ -120,17 +138,26 @@ impl Drop for WorkDirs {
     }
 }
 
-fn lock_free_slot(root: &Path) -> io::Result<(PathBuf, Flock<File>)> {
+/// Locks a free slot in the user's private directory.
+fn lock_user_slot() -> io::Result<Slot> {
+    let root = create_private_dir(work_root())?.canonicalize()?;
+    lock_free_slot(&root)
+}
+
+fn lock_free_slot(root: &Path) -> io::Result<Slot> {
     for number in 0..SLOT_COUNT {
-        let slot = root.join(format!("{number:02}"));
-        let lock = File::create(slot.with_extension("lock"))?;
-        if let Ok(lock) = Flock::lock(lock, FlockArg::LockExclusiveNonblock)
-            // Remove the leftovers of a killed run. If that fails, skip this slot.
-            && remove_tree(&slot).is_ok()
-        {
-            return Ok((slot, lock));
+        let path = root.join(format!("{number:02}"));
+        let lock_file = File::create(path.with_extension("lock"))?;
+        let Ok(lock) = Flock::lock(lock_file, FlockArg::LockExclusiveNonblock) else {
+            continue;
+        };
+
+        // Remove the leftovers of a killed run. If that fails, skip this slot.
+        if remove_tree(&path).is_ok() {
+            return Ok(Slot { path, _lock: lock });
         }
     }
+
     Err(io::Error::other(format!(
         "more than {SLOT_COUNT} concurrent runs"
     )))
@@ -144,11 +171,8 @@ fn move_dir(from: &Path, to: &Path) -> io::Result<()> {
         return Ok(());
     }
     make_writable(from);
-    match fs::rename(from, to) {
-        // `rename` fails across file systems, so fall back to copying.
-        Err(_) => copy_tree(from, to),
-        moved => moved,
-    }
+    // `rename` fails across file systems, so fall back to copying.
+    fs::rename(from, to).or_else(|_| copy_tree(from, to))
 }
 
 /// Copies files, directories and symlinks recursively. Continues after errors, and returns the
@@ -157,7 +181,8 @@ fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
     let mut first_error = Ok(());
     let mut stack = vec![(from.to_owned(), to.to_owned())];
     while let Some((from, to)) = stack.pop() {
-        first_error = first_error.and(copy_entry(&from, &to, &mut stack));
+        let result = copy_entry(&from, &to, &mut stack);
+        first_error = first_error.and(result);
     }
     first_error
 }
@@ -186,20 +211,16 @@ mod tests {
 
     fn acquire_in(root: &Path, run: &Path) -> io::Result<WorkDirs> {
         fs::create_dir_all(run)?;
-        WorkDirs::create_in(
-            lock_free_slot(root)?,
-            ["n0", "n1"].map(|id| run.join(id)).into_iter(),
-        )
+        WorkDirs::create_in(lock_free_slot(root)?, vec![run.join("n0"), run.join("n1")])
     }
 
     #[test]
     fn slots_are_exclusive_and_reused() {
         let temp = tempfile::tempdir().expect("a directory");
-        let acquire = |run: &str| {
-            let work_dirs = acquire_in(temp.path(), &temp.path().join(run));
-            work_dirs.expect("a slot is free")
-        };
-        let (first, second) = (acquire("a"), acquire("b"));
+        let acquire =
+            |run: &str| acquire_in(temp.path(), &temp.path().join(run)).expect("a slot is free");
+        let first = acquire("a");
+        let second = acquire("b");
         assert_eq!(first.directory(1), temp.path().join("00/n1"));
         assert_eq!(second.directory(1), temp.path().join("01/n1"));
         first.persist().expect("the directories can be moved");
@@ -214,13 +235,11 @@ mod tests {
         fs::write(work_dirs.directory(0).join("log"), "text").expect("written");
         let read = || fs::read_to_string(run.join("n0/log")).expect("readable");
         assert_eq!(read(), "text");
+
         work_dirs.persist().expect("the directories can be moved");
         assert_eq!(read(), "text");
-        assert!(
-            !fs::symlink_metadata(run.join("n0"))
-                .expect("the directory exists")
-                .is_symlink()
-        );
+        let metadata = fs::symlink_metadata(run.join("n0")).expect("the directory exists");
+        assert!(!metadata.is_symlink());
         assert!(!temp.path().join("00").exists());
     }
 
@@ -230,18 +249,15 @@ mod tests {
         fs::create_dir_all(temp.path().join("00/n0/old")).expect("left over");
         let run = temp.path().join("run");
         let work_dirs = acquire_in(temp.path(), &run).expect("a slot is free");
-        assert_eq!(
-            fs::read_dir(work_dirs.directory(0))
-                .expect("readable")
-                .count(),
-            0
-        );
+        let entries = fs::read_dir(work_dirs.directory(0)).expect("readable");
+        assert_eq!(entries.count(), 0);
     }
 
     #[test]
     fn copy_tree_keeps_symlinks_and_skips_fifos() {
         let temp = tempfile::tempdir().expect("a directory");
-        let (from, to) = (temp.path().join("from"), temp.path().join("to"));
+        let from = temp.path().join("from");
+        let to = temp.path().join("to");
         fs::create_dir_all(from.join("a/b")).expect("made");
         fs::write(from.join("a/b/file"), "text").expect("written");
         symlink("/dev/zero", from.join("endless")).expect("a link");
@@ -259,13 +275,15 @@ mod tests {
     #[test]
     fn copy_tree_continues_after_error() {
         let temp = tempfile::tempdir().expect("a directory");
-        let (from, to) = (temp.path().join("from"), temp.path().join("to"));
+        let from = temp.path().join("from");
+        let to = temp.path().join("to");
         fs::create_dir(&from).expect("a directory");
         for n in 0..10 {
             fs::write(from.join(format!("{n}-good")), "text").expect("written");
             fs::write(from.join(format!("{n}-blocked")), "text").expect("written");
             fs::create_dir_all(to.join(format!("{n}-blocked"))).expect("a directory");
         }
+
         copy_tree(&from, &to).expect_err("a file cannot replace a directory");
         assert!((0..10).all(|n| to.join(format!("{n}-good")).is_file()));
     }
