@@ -19,7 +19,11 @@ static KEY: OnceLock<Option<SecretKey>> = OnceLock::new();
 
 /// Returns the user's key, or `None` if it can be neither loaded nor created.
 pub(crate) fn secret_key() -> Option<SecretKey> {
-    *KEY.get_or_init(|| load_or_create_key(&state_dir()?).ok()?.try_into().ok())
+    *KEY.get_or_init(|| {
+        let dir = state_dir()?;
+        let bytes = load_or_create_key(&dir).ok()?;
+        SecretKey::try_from(bytes).ok()
+    })
 }
 
 /// Sets the key of a confined worker, which cannot reach the file.
@@ -39,8 +43,9 @@ pub(crate) fn plan_tag(plan: &Plan) -> Option<String> {
 /// Returns the tag that [`plan_tag`] will compute once the plan has been written and read again.
 /// Parsing JSON can change the last digit of a floating-point number.
 pub(crate) fn stored_plan_tag(plan: &Plan) -> Option<String> {
-    let json = serde_json::to_string(plan).ok()?;
-    plan_tag(&serde_json::from_str(&json).ok()?)
+    let json = serde_json::to_vec(plan).ok()?;
+    let stored_plan = serde_json::from_slice(&json).ok()?;
+    plan_tag(&stored_plan)
 }
 
 /// Returns the tag of an environment. It covers all other fields, and the tag of its plan.
@@ -59,7 +64,8 @@ pub(crate) fn environment_tag(
 /// directory or the key cannot be loaded.
 fn keyed_hash(message: &impl serde::Serialize) -> Option<String> {
     let key = secret_key()?;
-    Some(blake3::keyed_hash(&key, &serde_json::to_vec(message).ok()?).to_string())
+    let json = serde_json::to_vec(message).ok()?;
+    Some(blake3::keyed_hash(&key, &json).to_string())
 }
 
 /// Reads the user's secret key from `dir`, generating it on first use.
@@ -67,13 +73,11 @@ fn load_or_create_key(dir: &Path) -> io::Result<Vec<u8>> {
     let path = dir.join("key");
     if !path.exists() {
         DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
-        let mut new = tempfile::NamedTempFile::new_in(dir)?;
-        io::copy(
-            &mut File::open("/dev/urandom")?.take(blake3::KEY_LEN as u64),
-            &mut new,
-        )?;
+        let mut key_file = tempfile::NamedTempFile::new_in(dir)?;
+        let mut random_bytes = File::open("/dev/urandom")?.take(blake3::KEY_LEN as u64);
+        io::copy(&mut random_bytes, &mut key_file)?;
         // A concurrent run may have created the key first. In that case, use its key.
-        let _ = new.persist_noclobber(&path);
+        let _ = key_file.persist_noclobber(&path);
     }
     fs::read(path)
 }

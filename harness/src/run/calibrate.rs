@@ -11,7 +11,8 @@ use crate::program::Program;
 
 /// The cluster sizes that are tried, in order. A measurement needs a leader with two followers,
 /// which a cluster of three lacks while it has removed a member.
-const NODE_COUNTS: [usize; 2] = [3, 5];
+const NODE_COUNTS: [usize; 2] = [MIN_NODE_COUNT, 5];
+const MIN_NODE_COUNT: usize = 3;
 
 /// A failure of the harness or the machine during a calibration run.
 #[derive(Debug, thiserror::Error)]
@@ -42,16 +43,21 @@ pub async fn calibrate(
     if clock == ClockMode::Real {
         return Ok(None);
     }
+
     let scratch = tempfile::tempdir().map_err(RunError::Nodes)?;
+    let scenario = resolve_scenario(options).map_err(RunError::Workload)?;
     // A scenario may work only with its own number of nodes.
-    let node_counts = match resolve_scenario(options)
-        .map_err(RunError::Workload)?
-        .has_network()
-    {
-        true => &[options.node_count][..],
-        false => &NODE_COUNTS,
+    let node_counts: &[usize] = if scenario.has_network() {
+        &[options.node_count]
+    } else {
+        &NODE_COUNTS
     };
-    for &node_count in node_counts.iter().filter(|it| **it >= NODE_COUNTS[0]) {
+
+    for &node_count in node_counts {
+        if node_count < MIN_NODE_COUNT {
+            continue;
+        }
+
         let request = RunRequest {
             program: program.clone(),
             seed: Seed(0),
@@ -63,6 +69,7 @@ pub async fn calibrate(
             location: RunLocation::Exact(scratch.path().join(node_count.to_string())),
             verify: false,
         };
+
         let mut calibrator = Calibrator::default();
         let verdict = match run(&request, &mut |event| calibrator.on_event(event), stop).await {
             Err(RunError::Clock(_)) if clock == ClockMode::Auto => break,
@@ -70,10 +77,12 @@ pub async fn calibrate(
             Err(RunError::Plan(_)) => break,
             result => result?,
         };
+
         let is_complete = verdict.is_complete();
         if let Some(error) = verdict.error {
             return Err(CalibrationError::Incomplete(error));
         }
+
         let timing = calibrator.finish();
         if timing.is_some() || !is_complete {
             return Ok(timing);

@@ -20,6 +20,9 @@ const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the prog
 /// The name of the check that reports a limit of the simulation.
 pub(super) const SIMULATION_CHECK_NAME: &str = "simulation";
 
+/// Maximum number of nodes that a diagnostic names.
+const MAX_LISTED_NODES: usize = 3;
+
 /// The requested clock for a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
 pub enum ClockMode {
@@ -35,7 +38,11 @@ pub enum ClockMode {
 impl ClockMode {
     /// Returns whether runs on this machine use virtual time. With `Auto`, this starts a probe.
     pub(crate) fn is_virtual(self) -> bool {
-        self == Self::Virtual || self == Self::Auto && vtime::probe().is_ok()
+        match self {
+            Self::Auto => vtime::probe().is_ok(),
+            Self::Virtual => true,
+            Self::Real => false,
+        }
     }
 }
 
@@ -68,6 +75,7 @@ pub(super) fn select_clock(
     if clock == ClockMode::Real {
         return select_real_time("requested with --time real".to_owned(), plan, scenario);
     }
+
     let settings = Settings {
         seed: plan.environment_seed().stream("entropy").next_u64(),
         schedule: plan.thread_schedule(),
@@ -75,6 +83,7 @@ pub(super) fn select_clock(
         simulates_disks: plan.simulates_disks(),
         ..Settings::default()
     };
+
     match World::new(settings, plan.layout.ids.len()) {
         Ok(world) => Ok(SelectedClock::Virtual(Box::new(world))),
         Err(error) if clock == ClockMode::Virtual => Err(RunError::Clock(error)),
@@ -94,11 +103,16 @@ fn select_real_time(
 impl Reproducibility {
     /// Describes a real-time run. `reason` explains why virtual time is not used.
     pub(super) fn for_real_time(reason: String, plan: &Plan) -> Self {
+        let mut warnings = Vec::new();
+        if plan.layout.has_network {
+            warnings.push(WEAK_ISOLATION.to_owned());
+        }
+
         Self {
             mode: TimeMode::Real,
             level: DeterminismLevel::Real,
             level_reasons: vec![reason],
-            warnings: Vec::from_iter(plan.layout.has_network.then(|| WEAK_ISOLATION.to_owned())),
+            warnings,
             blind_spots: Vec::new(),
             virtual_s: None,
         }
@@ -132,35 +146,45 @@ impl Reproducibility {
 
     /// Returns a check that keeps the run from passing, if the simulation had a blind spot.
     pub(super) fn simulation_check(&self) -> Option<CheckResult> {
-        let more = match self.blind_spots.len() {
-            0 | 1 => String::new(),
-            count => format!(" ({} more like this)", count - 1),
+        let (blind_spot, others) = self.blind_spots.split_first()?;
+        let more = match others.len() {
+            0 => String::new(),
+            count => format!(" ({count} more like this)"),
         };
+
         let summary = format!(
-            "Not tested on {}{more}. A missing sync would go unnoticed. Configure the program to \
-             avoid this, or use the fault kill instead of power.",
-            self.blind_spots.first()?
+            "Not tested on {blind_spot}{more}. A missing sync would go unnoticed. Configure the \
+             program to avoid this, or use the fault kill instead of power."
         );
-        Some(
-            CheckResult::unknown(SIMULATION_CHECK_NAME, summary)
-                .with_category(CheckCategory::Setup),
-        )
+        let check = CheckResult::unknown(SIMULATION_CHECK_NAME, summary);
+        Some(check.with_category(CheckCategory::Setup))
     }
 }
 
 /// Formats each distinct diagnostic of this impact once, with the nodes that it applies to.
 fn describe_diagnostics(world: &World, plan: &Plan, impact: Impact) -> Vec<String> {
     let mut nodes_by_message: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for diagnostic in world.diagnostics().iter().filter(|it| it.impact == impact) {
-        let id = diagnostic.node.and_then(|node| plan.layout.ids.get(node));
-        nodes_by_message
-            .entry(diagnostic.message)
-            .or_default()
-            .extend(id.cloned());
+    for diagnostic in world.diagnostics().iter() {
+        if diagnostic.impact != impact {
+            continue;
+        }
+
+        let nodes = nodes_by_message.entry(diagnostic.message).or_default();
+        if let Some(node) = diagnostic.node
+            && let Some(id) = plan.layout.ids.get(node)
+        {
+            nodes.push(id.clone());
+        }
     }
-    let describe = |(message, nodes): (String, Vec<String>)| match nodes.is_empty() {
-        true => message,
-        false => format!("{}: {message}", format_truncated_list(nodes.into_iter(), 3)),
-    };
-    nodes_by_message.into_iter().map(describe).collect()
+
+    let mut descriptions = Vec::new();
+    for (message, nodes) in nodes_by_message {
+        if nodes.is_empty() {
+            descriptions.push(message);
+        } else {
+            let names = format_truncated_list(nodes.into_iter(), MAX_LISTED_NODES);
+            descriptions.push(format!("{names}: {message}"));
+        }
+    }
+    descriptions
 }

@@ -21,44 +21,25 @@ pub fn grade_command(
     items: &[String],
     flags: &str,
 ) -> String {
-    let only = items
-        .iter()
-        .map(|id| format!(" --item {}", shell_quote(id)));
-    let operands = shell_quote(suite) + &only.collect::<String>() + flags;
-    rerun_command(("grade", &operands), program, dir, seed)
-}
+    let mut command = format!("splitbrain grade {}", shell_quote(suite));
+    for id in items {
+        command += &format!(" --item {}", shell_quote(id));
+    }
+    command += flags;
 
-/// Returns a `splitbrain` command line that reruns `command` with the same seed on a program, a
-/// directory of programs, or both. `operands` must already be shell-quoted.
-#[must_use]
-pub fn rerun_command(
-    (command, operands): (&str, &str),
-    program: Option<&Program>,
-    dir: Option<&Path>,
-    seed: Seed,
-) -> String {
     let program = program.map(Program::as_given);
-    let mut text = format!("splitbrain {command} {operands}");
     if let Some(program) = program {
-        text += &format!(" --bin {}", shell_quote(&program.bin.to_string_lossy()));
+        command += &format!(" --bin {}", quote_path(&program.bin));
     }
     if let Some(dir) = dir {
-        text += &format!(" --dir {}", shell_quote(&dir.to_string_lossy()));
+        command += &format!(" --dir {}", quote_path(dir));
     }
-    text += &format!(
-        " --seed {}{}",
-        results::seed::display(&seed),
-        sandbox_policy::format_flags()
-    );
-    let args = program.map_or(&[][..], |program| &program.args);
-    if !args.is_empty() {
-        text.push_str(" --");
-        for arg in args {
-            text.push(' ');
-            text.push_str(&shell_quote(arg));
-        }
+
+    command += &format_seed_and_sandbox(seed);
+    if let Some(program) = program {
+        command += &format_program_args(&program.args);
     }
-    text
+    command
 }
 
 /// Returns the `splitbrain replay` command for the run in `directory`, with the sandbox flags.
@@ -74,38 +55,53 @@ pub fn replay_command(directory: &Path) -> String {
 /// copy includes any rules that a suite added to the workload.
 #[must_use]
 pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &Path) -> String {
-    let program = program.as_given();
-    let quote = |path: &Path| shell_quote(&path.to_string_lossy());
-    let mut words = vec![match options.workload_text.as_deref() {
+    let mut command = match options.workload_text.as_deref() {
         Some(text) if workloads::loader::is_scenario_file(text) => {
-            format!("splitbrain test {}", quote(&run.join(SCENARIO_FILE)))
+            format!("splitbrain test {}", quote_path(&run.join(SCENARIO_FILE)))
         }
-        Some(_) => format!("splitbrain test -w {}", quote(&run.join(WORKLOAD_FILE))),
+        Some(_) => format!(
+            "splitbrain test -w {}",
+            quote_path(&run.join(WORKLOAD_FILE))
+        ),
         None => format!("splitbrain test -w {}", options.workload),
-    }];
-    words.extend(
-        program
-            .has_bin()
-            .then(|| format!("--bin {}", quote(&program.bin))),
-    );
-    words.extend(
-        program
-            .cluster_dir
-            .iter()
-            .map(|dir| format!("--dir {}", quote(dir))),
-    );
-    let scenario = resolve_scenario(options).expect("the run has loaded its scenario");
-    let arguments = scenario
-        .without_ignored_options(options)
-        .to_arguments(&scenario.options);
-    words.extend(arguments.iter().map(|word| shell_quote(word)));
-    words.push("--seed".to_owned());
-    words.push(results::seed::display(&seed) + &sandbox_policy::format_flags());
-    if !program.args.is_empty() {
-        words.push("--".to_owned());
-        words.extend(program.args.iter().map(|a| shell_quote(a)));
+    };
+
+    let program = program.as_given();
+    if program.has_bin() {
+        command += &format!(" --bin {}", quote_path(&program.bin));
     }
-    words.join(" ")
+    if let Some(dir) = &program.cluster_dir {
+        command += &format!(" --dir {}", quote_path(dir));
+    }
+
+    let scenario = resolve_scenario(options).expect("the run has loaded its scenario");
+    let effective_options = scenario.without_ignored_options(options);
+    for argument in effective_options.to_arguments(&scenario.options) {
+        command += &format!(" {}", shell_quote(&argument));
+    }
+
+    command += &format_seed_and_sandbox(seed);
+    command += &format_program_args(&program.args);
+    command
+}
+
+/// Formats `--seed` and the sandbox flags, with a leading space.
+fn format_seed_and_sandbox(seed: Seed) -> String {
+    let seed = results::seed::display(&seed);
+    format!(" --seed {seed}{}", sandbox_policy::format_flags())
+}
+
+/// Formats `--` and the program's arguments with a leading space, if there are any.
+fn format_program_args(args: &[String]) -> String {
+    if args.is_empty() {
+        return String::new();
+    }
+    let words: Vec<String> = args.iter().map(|arg| shell_quote(arg)).collect();
+    format!(" -- {}", words.join(" "))
+}
+
+fn quote_path(path: &Path) -> String {
+    shell_quote(&path.to_string_lossy())
 }
 
 #[cfg(test)]

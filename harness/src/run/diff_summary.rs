@@ -13,66 +13,77 @@ pub(super) fn format_summary(comparison: &Comparison) -> String {
         }
         Comparison::Diverged(divergence) => divergence,
     };
+
     let number = format_thousands(divergence.line);
     let prefix = "A second run of the same plan diverged:";
-    let (first, second) = (divergence.first.as_ref(), divergence.second.as_ref());
-    let quote = |line: Option<&DescribedLine>| match line {
-        Some(line) => format!("`{}`", excerpt(&line.text, 0).0),
-        None => "missing".to_owned(),
-    };
-    if let (Some(a), Some(b)) = (first, second)
-        && let (Some(first_ns), Some(second_ns)) = (a.time_ns, b.time_ns)
-        && a.text == b.text
+    let first = quote_line(divergence.first.as_ref());
+    let second = quote_line(divergence.second.as_ref());
+
+    if let Some(first_line) = &divergence.first
+        && let Some(second_line) = &divergence.second
+        && let Some(first_ns) = first_line.time_ns
+        && let Some(second_ns) = second_line.time_ns
+        && first_line.text == second_line.text
     {
         return format!(
-            "{prefix} journal line {number}, {}, occurred at {} in the first run and at {} in the \
-             second.",
-            quote(first),
+            "{prefix} journal line {number}, {first}, occurred at {} in the first run and at {} in \
+             the second.",
             format_seconds(first_ns),
             format_seconds(second_ns)
         );
     }
+
     format!(
-        "{prefix} journal line {number}, at {}, was {} in the first run and {} in the \
+        "{prefix} journal line {number}, at {}, was {first} in the first run and {second} in the \
          second.",
-        format_seconds(divergence.time_ns),
-        quote(first),
-        quote(second)
+        format_seconds(divergence.time_ns)
     )
+}
+
+/// Quotes the start of a line, or says that the journal lacks it.
+fn quote_line(line: Option<&DescribedLine>) -> String {
+    let Some(line) = line else {
+        return "missing".to_owned();
+    };
+    let (start, _) = excerpt(&line.text, 0);
+    format!("`{start}`")
 }
 
 /// Maximum number of characters to display from a line.
 const MAX_LINE_CHARS: usize = 150;
+/// Number of characters that are always kept from the start of a line.
+const HEAD_CHARS: usize = 50;
+/// Number of characters between the gap in an excerpt and the character of interest.
+const CONTEXT_CHARS: usize = 40;
+/// Minimum number of characters that follow the character of interest before a cut.
+const MIN_TRAILING_CHARS: usize = 20;
+/// The marker for characters that are omitted from the middle of a line.
+const GAP: &str = " ... ";
 
-/// Shortens a long string to an excerpt around character `at`. Returns the excerpt and the column
-/// of that character in it.
-pub(crate) fn excerpt(text: &str, at: usize) -> (String, usize) {
+/// Shortens a long string to an excerpt around the character at `column`. Returns the excerpt and
+/// the column of that character in it.
+pub(crate) fn excerpt(text: &str, column: usize) -> (String, usize) {
     let length = text.chars().count();
     if length <= MAX_LINE_CHARS {
-        return (text.to_owned(), at);
+        return (text.to_owned(), column);
     }
+
     // Keep the start of the line, which has the time and the sender.
-    if at < MAX_LINE_CHARS - 20 {
-        let visible: String = text.chars().take(MAX_LINE_CHARS).collect();
-        return (format!("{visible} ..."), at);
+    if column < MAX_LINE_CHARS - MIN_TRAILING_CHARS {
+        let head: String = text.chars().take(MAX_LINE_CHARS).collect();
+        return (format!("{head} ..."), column);
     }
-    const HEAD_CHARS: usize = 50;
-    const CONTEXT_CHARS: usize = 40;
+
     let head: String = text.chars().take(HEAD_CHARS).collect();
-    let visible: String = text
-        .chars()
-        .skip(at - CONTEXT_CHARS)
-        .take(MAX_LINE_CHARS - HEAD_CHARS)
-        .collect();
-    let more = if at - CONTEXT_CHARS + MAX_LINE_CHARS - HEAD_CHARS < length {
-        " ..."
-    } else {
-        ""
-    };
-    (
-        format!("{head} ... {visible}{more}"),
-        HEAD_CHARS + 5 + CONTEXT_CHARS,
-    )
+    let window_start = column - CONTEXT_CHARS;
+    let window_chars = MAX_LINE_CHARS - HEAD_CHARS;
+    let window: String = text.chars().skip(window_start).take(window_chars).collect();
+
+    let mut excerpt = format!("{head}{GAP}{window}");
+    if window_start + window_chars < length {
+        excerpt += " ...";
+    }
+    (excerpt, HEAD_CHARS + GAP.len() + CONTEXT_CHARS)
 }
 
 /// Formats a number with commas between thousands.

@@ -40,30 +40,28 @@ pub(super) fn write_verdict(
     program: &Program,
     run: FinishedRun,
 ) -> VerdictDocument {
-    let EngineOutcome {
-        mut report,
-        milestones,
-        exceeded_limit: limit,
-        traffic,
-        syncs,
-        ..
-    } = run.outcome;
-    report.checks.extend(run.reproducibility.simulation_check());
-    let limit = limit.map(StopReason::Limit);
+    let mut report = run.outcome.report;
+    if let Some(check) = run.reproducibility.simulation_check() {
+        report.checks.push(check);
+    }
+
+    let limit = run.outcome.exceeded_limit.map(StopReason::Limit);
     let cause = run.stop_reason.as_ref().or(limit.as_ref());
     let base = base_verdict(directory, report.checks, run.recording, cause);
+
     let is_complete = base.is_complete() && base.error.is_none();
     let replayable = run.reproducibility.level == DeterminismLevel::Exact && is_complete;
     let has_network = plan.layout.has_network && run.reproducibility.mode == TimeMode::Real;
+    let suffix = early_stop_suffix(plan, run.outcome.milestones.violation_ns);
     let mut document = VerdictDocument {
-        summary: base.summary.clone() + &early_stop_suffix(plan, milestones.violation_ns),
+        summary: format!("{}{suffix}", base.summary),
         workload: match scenario.text {
             Some(_) => scenario.name.clone(),
             None => plan.options.workload.clone(),
         },
-        bin: match (&plan.bin[..], &plan.dir) {
-            ([], Some(dir)) => vec![dir.to_string_lossy().into_owned()],
-            (bin, _) => bin.to_vec(),
+        bin: match &plan.dir {
+            Some(dir) if plan.bin.is_empty() => vec![dir.to_string_lossy().into_owned()],
+            _ => plan.bin.clone(),
         },
         seed: plan.seed.to_string(),
         time_mode: run.reproducibility.mode,
@@ -79,12 +77,12 @@ pub(super) fn write_verdict(
         },
         options: plan.options.to_fields().into(),
         stats: Stats {
-            syncs,
+            syncs: run.outcome.syncs,
             ops: report.stats.ops,
             by_f: report.stats.by_f,
             during_faults: report.stats.during_faults,
             messages: report.stats.messages,
-            links: plan.layout.has_network.then_some(traffic),
+            links: plan.layout.has_network.then_some(run.outcome.traffic),
             latency_ms: report.stats.latency_ms,
             virtual_s: run.reproducibility.virtual_s,
             wall_s: run.wall_s,
@@ -92,7 +90,10 @@ pub(super) fn write_verdict(
         nodes: node_reports(plan, run.nodes),
         ..base
     };
-    document.evidence.stacks = run.stacks.filter(|_| document.verdict != Verdict::Valid);
+
+    if document.verdict != Verdict::Valid {
+        document.evidence.stacks = run.stacks;
+    }
     if document.time_mode == TimeMode::Real
         && driver::virtual_time::find_hang(&document.checks).is_some()
     {
@@ -100,6 +101,7 @@ pub(super) fn write_verdict(
             .warnings
             .push("only a run in virtual time shows the stacks of a node that hangs".to_owned());
     }
+
     save_verdict(&mut document, directory);
     document
 }
@@ -112,31 +114,36 @@ fn base_verdict(
     recording: RecordingSummary,
     cause: Option<&StopReason>,
 ) -> VerdictDocument {
-    let verdict = Verdict::merge(checks.iter().map(|check| check.verdict));
+    let checks_verdict = Verdict::merge(checks.iter().map(|check| check.verdict));
     let evidence = match recording.first_error {
         Some(error) => Err(error),
         None => directory.collect_evidence(&EvidenceQuery::from_checks(&checks)),
     };
+
     let (error, evidence) = match evidence {
         Ok(evidence) => (None, evidence),
-        Err(trouble) => (Some(trouble.to_string()), Evidence::default()),
+        Err(error) => (Some(error.to_string()), Evidence::default()),
     };
-    // A run that stopped early or was not fully recorded cannot be valid.
-    let is_complete = cause.is_none() && error.is_none();
+
+    let verdict = if cause.is_some_and(StopReason::excuses_violations) {
+        // A failure of the host may have caused the violations.
+        Verdict::Unknown
+    } else if cause.is_some() || error.is_some() {
+        // A run that stopped early or was not fully recorded cannot be valid.
+        checks_verdict.max(Verdict::Unknown)
+    } else {
+        checks_verdict
+    };
+
     VerdictDocument {
         schema: VerdictDocument::SCHEMA.to_owned(),
-        verdict: match is_complete {
-            // A failure of the host may have caused the violations.
-            _ if cause.is_some_and(StopReason::excuses_violations) => Verdict::Unknown,
-            true => verdict,
-            false => verdict.max(Verdict::Unknown),
-        },
-        summary: summary(&checks, verdict, cause, error.as_deref()),
+        verdict,
+        summary: summary(&checks, checks_verdict, cause, error.as_deref()),
         journal_hash: recording.journal_hash,
         evidence,
         interrupted: cause.is_some_and(StopReason::is_interrupt),
         limit: cause
-            .filter(|c| !c.is_interrupt())
+            .filter(|cause| !cause.is_interrupt())
             .map(StopReason::to_string),
         machine_failed: error.is_some() || matches!(cause, Some(StopReason::HostFailure(_))),
         machine_suspected: cause.is_some_and(StopReason::suspects_machine),
@@ -176,26 +183,31 @@ fn summary(
 /// Returns the summary suffix for a run that stopped at its first violation, or an empty string for
 /// any other run.
 fn early_stop_suffix(plan: &Plan, stopped_ns: Option<u64>) -> String {
-    stopped_ns.map_or_else(String::new, |ns| {
-        let (seconds, limit) = (ns as f64 / 1e9, plan.options.time_limit);
-        // Startup and the final phase do not count towards the time limit.
-        match seconds < limit {
-            true => format!(" (stopped at the first violation, after {seconds:.1} of {limit} s)"),
-            false => format!(" (stopped at the first violation, after {seconds:.1} s)"),
-        }
-    })
+    let Some(stopped_ns) = stopped_ns else {
+        return String::new();
+    };
+
+    let seconds = stopped_ns as f64 / 1e9;
+    let limit = plan.options.time_limit;
+    // Startup and the final phase do not count towards the time limit.
+    if seconds < limit {
+        format!(" (stopped at the first violation, after {seconds:.1} of {limit} s)")
+    } else {
+        format!(" (stopped at the first violation, after {seconds:.1} s)")
+    }
 }
 
 fn node_reports(plan: &Plan, reports: Vec<driver::NodeReport>) -> Vec<NodeReport> {
-    let report = |(id, node): (&String, driver::NodeReport)| NodeReport {
-        id: id.clone(),
-        exit: node.exit.map(to_node_exit),
-        starts: node.starts,
-        stderr: RunDir::relative_stderr_path(id),
-        stderr_truncated: node.stderr_truncated,
-        stderr_tail: node.stderr_tail,
-    };
-    plan.layout.ids.iter().zip(reports).map(report).collect()
+    std::iter::zip(&plan.layout.ids, reports)
+        .map(|(id, node)| NodeReport {
+            id: id.clone(),
+            exit: node.exit.map(to_node_exit),
+            starts: node.starts,
+            stderr: RunDir::relative_stderr_path(id),
+            stderr_truncated: node.stderr_truncated,
+            stderr_tail: node.stderr_tail,
+        })
+        .collect()
 }
 
 /// Converts an exit status to its form in the verdict document.

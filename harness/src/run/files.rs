@@ -43,21 +43,25 @@ pub(super) fn create_run_dir(
             RunDir::create(root, &scenario.name, &jiff::Zoned::now(), &seed)?
         }
     };
+
     let plan = plan_file::to_portable(plan);
     directory.write_plan(&plan)?;
     // The workload also has its own file, which people read and rerun commands name.
     if let Some(text) = &plan.options.workload_text {
-        directory.write_file(
-            scenario
-                .text
-                .as_ref()
-                .map_or(WORKLOAD_FILE, |_| SCENARIO_FILE),
-            text,
-        )?;
+        let name = if scenario.text.is_some() {
+            SCENARIO_FILE
+        } else {
+            WORKLOAD_FILE
+        };
+        directory.write_file(name, text)?;
     }
+
+    // A continuation is never replayed, and hashing the programs can take longer than it.
+    if plan.fork.is_some() {
+        return Ok((directory, None));
+    }
+
     let mut document = match clock {
-        // A continuation is never replayed, and hashing the programs can take longer than it.
-        _ if plan.fork.is_some() => return Ok((directory, None)),
         SelectedClock::Virtual(_) => environment::capture_virtual_time(program),
         SelectedClock::Real(_) => {
             environment::capture_real_time(program, &directory.path().join(NODES_DIR))
@@ -84,13 +88,16 @@ pub(super) fn complete_run_dir(
     program: &Program,
 ) {
     let mut warnings = Vec::new();
-    if let (Host::Virtual(world, _), Some(mut environment)) = (&host, environment) {
+    if let Host::Virtual(world, _) = &host
+        && let Some(mut environment) = environment
+    {
         let cluster_dir = program.cluster_dir.as_deref();
         environment::add_opened_files(&mut environment.document, world, spec, cluster_dir);
         if let Err(error) = environment.save(directory) {
             warnings.push(error.to_string());
         }
     }
+
     if let Err(error) = host.close() {
         warnings.push(format!(
             "some node files could not be moved to the run directory: {error}"

@@ -8,6 +8,7 @@ use vtime::World;
 use workloads::Event;
 use workloads::scenario::{Layout, ipv4_address};
 
+use super::BoxFuture;
 use super::clock::{Reproducibility, SelectedClock};
 use crate::diagnose::StopReason;
 use crate::driver::real_time::Proxy;
@@ -32,14 +33,16 @@ impl Host {
         nodes_dir: &Path,
     ) -> io::Result<Self> {
         std::fs::create_dir_all(nodes_dir)?;
-        Ok(match clock {
+        match clock {
             SelectedClock::Virtual(world) => {
-                Self::Virtual(world, WorkDirs::acquire(nodes_dir, plan)?)
+                let work_dirs = WorkDirs::acquire(nodes_dir, plan)?;
+                Ok(Self::Virtual(world, work_dirs))
             }
             SelectedClock::Real(reason) => {
-                Self::Real(reason, Some(Box::new(Proxy::open(&plan.layout).await?)))
+                let proxy = Proxy::open(&plan.layout).await?;
+                Ok(Self::Real(reason, Some(Box::new(proxy))))
             }
-        })
+        }
     }
 
     /// Returns the working directory of a host, if it is outside the run directory.
@@ -62,33 +65,34 @@ impl Host {
     pub(super) fn address(&self, layout: &Layout, node: usize, peer: usize) -> SocketAddr {
         match self {
             Self::Real(_, Some(proxy)) => proxy.address(node, peer),
-            _ => (
-                ipv4_address(peer),
-                layout.processes[peer].ports.first().copied().unwrap_or(0),
-            )
-                .into(),
+            _ => {
+                let port = layout.processes[peer].ports.first().copied().unwrap_or(0);
+                SocketAddr::from((ipv4_address(peer), port))
+            }
         }
     }
 
     /// Executes the run. Must be called only once.
-    pub(super) async fn drive(
-        &mut self,
-        spec: &RunSpec<'_>,
-        sink: &mut dyn FnMut(&Event),
-        mut stop: StopHandle<'_>,
-        probes: &mut virtual_time::Probes,
-    ) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
-        match self {
-            Self::Virtual(world, work_dirs) => {
-                virtual_time::run(spec, world, work_dirs, sink, &mut stop, probes).await
+    pub(super) fn drive<'a>(
+        &'a mut self,
+        spec: &'a RunSpec<'_>,
+        sink: &'a mut dyn FnMut(&Event),
+        mut stop: StopHandle<'a>,
+        probes: &'a mut virtual_time::Probes,
+    ) -> BoxFuture<'a, io::Result<(Vec<NodeReport>, EngineOutcome)>> {
+        Box::pin(async move {
+            match self {
+                Self::Virtual(world, work_dirs) => {
+                    virtual_time::run(spec, world, work_dirs, sink, &mut stop, probes).await
+                }
+                Self::Real(_, proxy) => {
+                    let proxy = proxy.take().expect("a host executes one run");
+                    let result = real_time::run(spec, *proxy, sink, &mut stop).await;
+                    kill_strays();
+                    result
+                }
             }
-            Self::Real(_, proxy) => {
-                let proxy = proxy.take().expect("a host executes one run");
-                let result = real_time::run(spec, *proxy, sink, &mut stop).await;
-                kill_strays();
-                result
-            }
-        }
+        })
     }
 
     /// Returns the fault of the machine that may have made the finished run fail, if there is one.
@@ -102,10 +106,15 @@ impl Host {
         if full_disk.is_some() || matches!(self, Self::Virtual(..)) {
             return full_disk;
         }
-        let mut nodes = spec.plan.layout.ids.iter().zip(nodes);
-        nodes.find_map(|(id, node)| {
-            StopReason::from_untraced_exit(id, node.exit?, &node.stderr_tail)
-        })
+
+        for (id, node) in spec.plan.layout.ids.iter().zip(nodes) {
+            if let Some(status) = node.exit
+                && let Some(fault) = StopReason::from_untraced_exit(id, status, &node.stderr_tail)
+            {
+                return Some(fault);
+            }
+        }
+        None
     }
 
     /// Returns the determinism level of the finished run.

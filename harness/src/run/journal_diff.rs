@@ -58,72 +58,67 @@ pub fn compare_journals(
 ) -> Result<Comparison, RunDirError> {
     let mut hasher = blake3::Hasher::new();
     let mut recent = RecentLines::default();
-    for number in 1.. {
-        let (ended, same) = match (first.next_line()?, second.next_line()?) {
-            (Some(a), Some(b)) if a == b => {
-                hasher.update(a).update(b"\n");
-                recent.push(number, a);
-                (false, true)
-            }
-            (None, None) => (true, true),
-            (None, Some(_)) => (true, false),
-            (a, b) => return Ok(divergence_at(number, a, b, &recent)),
+    let mut lines = 0;
+    let is_second_longer = loop {
+        let first_line = first.next_line()?;
+        let second_line = second.next_line()?;
+        let Some(line) = first_line else {
+            break second_line.is_some();
         };
-        if !ended {
-            continue;
+
+        lines += 1;
+        if first_line != second_line {
+            return Ok(divergence_at(lines, first_line, second_line, &recent));
         }
-        let truncated = first.is_truncated();
-        if same || truncated {
-            let hash = format!("blake3:{}", hasher.finalize().to_hex());
-            let lines = number - 1;
-            return Ok(Comparison::Identical {
-                lines,
-                hash,
-                truncated,
-            });
-        }
-        // The second journal is longer. Its extra line is still in the reader's buffer.
-        return Ok(divergence_at(number, None, second.last_line(), &recent));
+        hasher.update(line).update(b"\n");
+        recent.push(lines, line);
+    };
+
+    let truncated = first.is_truncated();
+    if is_second_longer && !truncated {
+        // The extra line is still in the reader's buffer.
+        return Ok(divergence_at(lines + 1, None, second.last_line(), &recent));
     }
-    unreachable!("a journal is finite")
+
+    let hash = format!("blake3:{}", hasher.finalize().to_hex());
+    Ok(Comparison::Identical {
+        lines,
+        hash,
+        truncated,
+    })
 }
 
 fn divergence_at(
     number: u64,
-    a: Option<&[u8]>,
-    b: Option<&[u8]>,
+    first_line: Option<&[u8]>,
+    second_line: Option<&[u8]>,
     recent: &RecentLines,
 ) -> Comparison {
-    let parse = |line: Option<&[u8]>| {
-        line.and_then(|l| {
-            JournalLine::parse(l).ok().map(|p| {
-                (
-                    p.event.time_ns(),
-                    Vec::from_iter(event_endpoints(&p.event).map(str::to_owned)),
-                )
-            })
-        })
-    };
-    let (parsed_a, parsed_b) = (parse(a), parse(b));
-    let times = [&parsed_a, &parsed_b].into_iter().flatten().map(|p| p.0);
+    let mut times_ns = Vec::new();
     let mut endpoints: Vec<String> = Vec::new();
-    for name in [&parsed_a, &parsed_b]
-        .into_iter()
-        .flatten()
-        .flat_map(|p| &p.1)
-    {
-        if !endpoints.contains(name) {
-            endpoints.push(name.clone());
-        }
+    for line in [first_line, second_line] {
+        let Some(Ok(JournalLine { event, .. })) = line.map(JournalLine::parse) else {
+            continue;
+        };
+        times_ns.push(event.time_ns());
+        for_each_endpoint(&event, |name| {
+            if !endpoints.iter().any(|endpoint| endpoint == name) {
+                endpoints.push(name.to_owned());
+            }
+        });
     }
-    let (mut first, mut second) = (a.map(DescribedLine::new), b.map(DescribedLine::new));
+
+    let mut first = first_line.map(DescribedLine::new);
+    let mut second = second_line.map(DescribedLine::new);
     if first == second {
         // The descriptions hide the difference, so show the raw lines.
-        (first, second) = (a.map(DescribedLine::raw), b.map(DescribedLine::raw));
+        first = first_line.map(DescribedLine::raw);
+        second = second_line.map(DescribedLine::raw);
     }
+
     Comparison::Diverged(Box::new(Divergence {
         line: number,
-        time_ns: times.min().unwrap_or_default(),
+        time_ns: times_ns.into_iter().min().unwrap_or_default(),
         first,
         second,
         context: recent.context_for(&endpoints),
@@ -131,14 +126,16 @@ fn divergence_at(
     }))
 }
 
-/// Returns the nodes and clients that an event involves: the sender and receiver, or a single node.
-fn event_endpoints(event: &Event) -> impl Iterator<Item = &str> {
-    let names = match event {
-        Event::Message(message) => [Some(&*message.src), Some(&*message.dest)],
-        Event::Node(event) => [Some(&*event.node), None],
-        _ => [None, None],
-    };
-    names.into_iter().flatten()
+/// Visits the nodes and clients that an event involves: the sender and receiver, or a single node.
+fn for_each_endpoint(event: &Event, mut visit: impl FnMut(&str)) {
+    match event {
+        Event::Message(message) => {
+            visit(&message.src);
+            visit(&message.dest);
+        }
+        Event::Node(event) => visit(&event.node),
+        _ => {}
+    }
 }
 
 /// The most recent journal lines for each node and client.
@@ -159,36 +156,42 @@ impl RecentLines {
         let Ok(parsed) = JournalLine::parse(line) else {
             return;
         };
-        let shared: Rc<[u8]> = line.into();
-        for name in event_endpoints(&parsed.event) {
-            if !self.by_endpoint.contains_key(name) {
-                if self.by_endpoint.len() >= MAX_ENDPOINTS {
-                    continue;
-                }
-                self.by_endpoint.insert(name.to_owned(), VecDeque::new());
-            }
-            if let Some(lines) = self.by_endpoint.get_mut(name) {
-                if lines.len() == CONTEXT_LINES {
-                    lines.pop_front();
-                }
-                lines.push_back((number, Rc::clone(&shared)));
-            }
+        let line: Rc<[u8]> = line.into();
+        for_each_endpoint(&parsed.event, |name| self.push_for(name, number, &line));
+    }
+
+    /// Adds a line to those of the endpoint `name`, unless there are too many endpoints.
+    fn push_for(&mut self, name: &str, number: u64, line: &Rc<[u8]>) {
+        if !self.by_endpoint.contains_key(name) && self.by_endpoint.len() < MAX_ENDPOINTS {
+            self.by_endpoint.insert(name.to_owned(), VecDeque::new());
         }
+
+        let Some(lines) = self.by_endpoint.get_mut(name) else {
+            return;
+        };
+
+        if lines.len() == CONTEXT_LINES {
+            lines.pop_front();
+        }
+        lines.push_back((number, Rc::clone(line)));
     }
 
     /// Describes the most recent lines that involve any of `names`, in journal order.
     fn context_for(&self, names: &[String]) -> Vec<String> {
-        let lines = names
+        let mut lines: Vec<&NumberedLine> = Vec::new();
+        for name in names {
+            if let Some(endpoint_lines) = self.by_endpoint.get(name) {
+                lines.extend(endpoint_lines);
+            }
+        }
+
+        lines.sort_unstable();
+        lines.dedup();
+
+        let start = lines.len().saturating_sub(CONTEXT_LINES);
+        lines[start..]
             .iter()
-            .filter_map(|name| self.by_endpoint.get(name))
-            .flatten();
-        let by_number: BTreeMap<u64, &Rc<[u8]>> =
-            lines.map(|(number, line)| (*number, line)).collect();
-        let last = by_number.len().saturating_sub(CONTEXT_LINES);
-        by_number
-            .values()
-            .skip(last)
-            .map(|line| DescribedLine::new(line).to_string())
+            .map(|(_, line)| DescribedLine::new(line).to_string())
             .collect()
     }
 }

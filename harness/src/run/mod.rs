@@ -34,6 +34,7 @@ pub mod transcript;
 mod verify;
 
 use std::path::PathBuf;
+use std::pin::Pin;
 use std::time::Instant;
 
 use checker::Verdict;
@@ -58,7 +59,7 @@ use clock::select_clock;
 use cluster::Preparation;
 pub(crate) use cluster::named_programs;
 pub use cluster::{MissingPackages, check_packages};
-pub use command::{grade_command, replay_command, rerun_command, test_command};
+pub use command::{grade_command, replay_command, test_command};
 pub use describe::DescribedLine;
 use host::Host;
 pub use journal_diff::{Comparison, Divergence, compare_journals};
@@ -108,6 +109,10 @@ pub enum RunLocation {
 
 /// A callback that receives every event during a run.
 pub type EventCallback<'a> = &'a mut dyn FnMut(&Event);
+
+/// A future behind a pointer. The body of an `async fn` can be compiled again in each codegen unit
+/// that awaits it, which is costly for the largest ones.
+type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
 
 /// An error that prevents a run from producing a verdict.
 #[derive(Debug, thiserror::Error)]
@@ -181,17 +186,42 @@ pub async fn run_plan(
     watcher: EventCallback<'_>,
     stop: &mut Cancellation,
 ) -> Result<VerdictDocument, RunError> {
-    let probes = &mut Probes::default();
-    let run = run_with_probes(plan, program, location, clock, watcher, stop, probes);
-    Ok(run.await?.0)
+    let mut probes = Probes::default();
+    let (verdict, _milestones) =
+        run_with_probes(plan, program, location, clock, watcher, stop, &mut probes).await?;
+    Ok(verdict)
 }
 
 /// Executes a plan like [`run_plan`], and also returns the times of its key moments.
+pub(crate) fn run_with_probes<'a>(
+    plan: &'a Plan,
+    program: &'a Program,
+    location: &'a RunLocation,
+    clock: ClockMode,
+    watcher: EventCallback<'a>,
+    stop: &'a mut Cancellation,
+    probes: &'a mut Probes,
+) -> BoxFuture<'a, Result<(VerdictDocument, Milestones), RunError>> {
+    Box::pin(execute(
+        plan, program, location, clock, watcher, stop, probes,
+    ))
+}
+
+/// Returns the duration from which the limits of a run are computed.
+fn nominal_duration_s(plan: &Plan) -> f64 {
+    if plan.layout.has_network {
+        plan.options.time_limit.max(cluster::NOMINAL_DURATION_S)
+    } else {
+        plan.options.time_limit
+    }
+}
+
+/// Implements [`run_with_probes`].
 #[expect(
     clippy::disallowed_methods,
     reason = "the verdict contains the wall time"
 )]
-pub(crate) async fn run_with_probes(
+async fn execute(
     plan: &Plan,
     program: &Program,
     location: &RunLocation,
@@ -201,16 +231,15 @@ pub(crate) async fn run_with_probes(
     probes: &mut Probes,
 ) -> Result<(VerdictDocument, Milestones), RunError> {
     let scenario = resolve_scenario(&plan.options)?;
-    let length_s = match plan.layout.has_network {
-        true => plan.options.time_limit.max(cluster::NOMINAL_DURATION_S),
-        false => plan.options.time_limit,
-    };
-    let started = Instant::now();
+    let length_s = nominal_duration_s(plan);
+    let start_time = Instant::now();
     stop.start_run(length_s);
+
     // Builds come first, because selecting virtual time ties this process to one CPU.
-    let build = match scenario.text.is_some() || plan.layout.has_network {
-        true => Some(Preparation::run(scenario, &plan.layout, program, clock, stop).await?),
-        false => None,
+    let build = if scenario.text.is_some() || plan.layout.has_network {
+        Some(Preparation::run(scenario, &plan.layout, program, clock, stop).await?)
+    } else {
+        None
     };
     let mut cause = build.as_ref().and_then(Preparation::stop_reason);
     let selected_clock = select_clock(clock, plan, scenario)?;
@@ -218,6 +247,7 @@ pub(crate) async fn run_with_probes(
         .as_ref()
         .map(Preparation::level_reasons)
         .unwrap_or_default();
+
     let (directory, environment) =
         files::create_run_dir(plan, scenario, location, program, &selected_clock)?;
     let nodes_dir = directory.path().join(NODES_DIR);
@@ -236,7 +266,12 @@ pub(crate) async fn run_with_probes(
         host_dirs: Vec::new(),
         setup: Setup::Ready,
     };
-    let inputs = build.map(|it| it.install(&mut spec, &host)).transpose()?;
+
+    let inputs = match build {
+        Some(build) => build.install(&mut spec, &host)?,
+        None => Default::default(),
+    };
+
     let mut sink = |event: &Event| {
         recorder.on_event(event);
         watcher(event);
@@ -245,26 +280,30 @@ pub(crate) async fn run_with_probes(
         cancellation: stop,
         reason: &mut cause,
     };
+
     let (nodes, outcome) = host.drive(&spec, &mut sink, stop, probes).await?;
-    let mut verdicts = outcome.report.checks.iter().map(|check| check.verdict);
-    if cause.is_none() && verdicts.any(|verdict| verdict == Verdict::Invalid) {
+    let checks = &outcome.report.checks;
+    if cause.is_none() && checks.iter().any(|check| check.verdict == Verdict::Invalid) {
         cause = host.find_fault(&spec, &nodes);
     }
+
     let milestones = outcome.milestones.clone();
     let result = document::FinishedRun {
         nodes,
         outcome,
         recording: recorder.finish(),
-        wall_s: started.elapsed().as_secs_f64(),
+        wall_s: start_time.elapsed().as_secs_f64(),
         stop_reason: cause,
         stacks: probes.stacks.take(),
         reproducibility: host.reproducibility(plan).with_reasons(level_reasons),
     };
+
     let mut verdict = document::write_verdict(plan, scenario, &directory, program, result);
     if !matches!(location, RunLocation::Unabridged(_)) {
-        inputs.unwrap_or_default().remove_unchanged();
+        inputs.remove_unchanged();
         host.trim_files(directory.path());
     }
+
     files::complete_run_dir(&directory, &mut verdict, environment, host, &spec, program);
     Ok((verdict, milestones))
 }

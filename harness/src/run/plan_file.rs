@@ -65,39 +65,55 @@ impl OpenRunError {
 /// Returns the plan as it is stored: with its tag, and without the path of the checkout.
 pub(super) fn to_portable(plan: &Plan) -> Plan {
     let mut plan = plan.clone();
-    let cwd = std::env::current_dir().ok().filter(|it| !is_shared(it));
-    let relative = |path: &Path| {
-        let rest = path.strip_prefix(cwd.as_ref()?).ok()?;
-        split_entry(path)
-            .0
-            .exists()
-            .then(|| Path::new(".").join(rest).components().collect::<PathBuf>())
-    };
-    for word in &mut plan.bin {
-        if let Some(path) = relative(word.as_ref()) {
-            *word = path.display().to_string();
+    if let Ok(cwd) = std::env::current_dir()
+        && !is_shared(&cwd)
+    {
+        for word in &mut plan.bin {
+            if let Some(path) = to_relative(word.as_ref(), &cwd) {
+                *word = path.display().to_string();
+            }
+        }
+
+        if let Some(dir) = &mut plan.dir
+            && let Some(path) = to_relative(dir, &cwd)
+        {
+            *dir = path;
         }
     }
-    plan.dir = plan.dir.map(|dir| relative(&dir).unwrap_or(dir));
+
     plan.is_graded = Trust::current().is_graded();
     plan.auth_tag = stored_plan_tag(&plan);
     plan
 }
 
+/// Returns `path` in the form `./NAME`, if it names something that exists in `cwd`.
+fn to_relative(path: &Path, cwd: &Path) -> Option<PathBuf> {
+    let relative = path.strip_prefix(cwd).ok()?;
+    let (file, _) = split_entry(path);
+    if !file.exists() {
+        return None;
+    }
+    Some(Path::new(".").join(relative).components().collect())
+}
+
 /// Reads a plan and validates it, because it may have been edited. `workload_text` replaces its
 /// workload or scenario.
 pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<Plan, OpenRunError> {
-    let (format, path) = (read_schema(path)?, path.to_owned());
+    let format = read_schema(path)?;
+    let path = path.to_owned();
     if format.as_deref() != Some(FORMAT) {
         return Err(RunDirError::UnsupportedFormat { path, format }.into());
     }
-    let mut plan: Plan = match serde_json::from_str(&read_text(&path)?) {
+
+    let json = read_text(&path)?;
+    let mut plan: Plan = match serde_json::from_slice(json.as_bytes()) {
         Ok(plan) => plan,
         Err(source) => return Err(OpenRunError::MalformedPlan { path, source }),
     };
     if let Some(text) = workload_text {
         plan.options.workload_text = Some(text.into());
     }
+
     if let Some(text) = &plan.options.workload_text {
         let scenario = workloads::load_scenario(&plan.options.workload, text)?;
         // Keep the parsed scenario with the text, so that no later step parses it again.
@@ -115,30 +131,35 @@ pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<Plan, O
 /// Returns the plans at `path`, in alphabetical order. In a directory, those are the plans of all
 /// runs, and all other JSON files except Splitbrain's results.
 pub(crate) fn find(path: &Path) -> std::io::Result<Vec<PathBuf>> {
-    let is_result = |path: &Path| {
-        read_schema(path)
-            .ok()
-            .flatten()
-            .is_some_and(|it| it.starts_with("splitbrain/") && !it.starts_with("splitbrain/run/"))
-    };
-    let (mut entries, mut all) = (
-        walkdir::WalkDir::new(path).sort_by_file_name().into_iter(),
-        Vec::new(),
-    );
-    while let Some(entry) = entries.next().transpose()? {
-        let (path, is_root) = (entry.path(), entry.depth() == 0);
-        if !is_root && entry.file_type().is_dir() && holds_program_files(path) {
+    let mut plans = Vec::new();
+    let mut entries = walkdir::WalkDir::new(path).sort_by_file_name().into_iter();
+    while let Some(entry) = entries.next() {
+        let entry = entry?;
+        let path = entry.path();
+        let is_root = entry.depth() == 0;
+        let is_subdirectory = !is_root && entry.file_type().is_dir();
+
+        if is_subdirectory && holds_program_files(path) {
             entries.skip_current_dir();
-        } else if (is_root || entry.file_type().is_dir()) && path.join(ENVIRONMENT_FILE).exists() {
-            all.push(path.join(PLAN_FILE));
+        } else if (is_root || is_subdirectory) && path.join(ENVIRONMENT_FILE).exists() {
+            plans.push(path.join(PLAN_FILE));
             entries.skip_current_dir();
-        } else if !path.is_dir()
-            && (is_root || path.extension().is_some_and(|it| it == "json") && !is_result(path))
-        {
-            all.push(entry.into_path());
+        } else if !path.is_dir() && (is_root || may_be_plan(path)) {
+            plans.push(entry.into_path());
         }
     }
-    Ok(all)
+    Ok(plans)
+}
+
+/// Returns whether `path` is a JSON file other than one of Splitbrain's results.
+fn may_be_plan(path: &Path) -> bool {
+    if path.extension().is_none_or(|extension| extension != "json") {
+        return false;
+    }
+    let Ok(Some(schema)) = read_schema(path) else {
+        return true;
+    };
+    schema.starts_with("splitbrain/run/") || !schema.starts_with("splitbrain/")
 }
 
 /// Returns whether `dir` is a part of a grade that the graded program has filled.
@@ -155,9 +176,9 @@ pub(crate) fn is_own(plan: &Plan) -> bool {
 
 /// Returns the program that a plan names.
 pub(crate) fn program(plan: &Plan) -> Program {
-    let named = plan
-        .bin
-        .split_first()
-        .map(|(bin, args)| Program::new(bin, args));
-    named.unwrap_or_default().with_cluster_dir(plan.dir.clone())
+    let program = match plan.bin.split_first() {
+        Some((bin, args)) => Program::new(bin, args),
+        None => Program::default(),
+    };
+    program.with_cluster_dir(plan.dir.clone())
 }

@@ -29,16 +29,18 @@ pub fn recheck(
     for event in EventReader::open(directory)? {
         checks.on_event(&event?);
     }
+
     let ended_early = plan.options.stop_on_violation && checks.is_violated();
     if !verdict.is_complete() || ended_early {
         checks.on_interrupt();
     }
+
     let mut check_results = checks.finish().checks;
-    let copied = verdict
-        .checks
-        .iter()
-        .filter(|check| is_independent_of_events(check));
-    check_results.extend(copied.cloned());
+    for check in &verdict.checks {
+        if is_independent_of_events(check) {
+            check_results.push(check.clone());
+        }
+    }
     updated_verdict(recorded, verdict, check_results).map_err(RunError::Directory)
 }
 
@@ -50,6 +52,7 @@ fn updated_verdict(
     if checks == verdict.checks {
         return Ok(verdict.clone());
     }
+
     let merged = Verdict::merge(checks.iter().map(|check| check.verdict));
     let is_complete = verdict.is_complete() && verdict.error.is_none();
     Ok(VerdictDocument {

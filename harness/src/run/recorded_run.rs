@@ -1,5 +1,6 @@
 //! A recorded run, opened for a replay.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use results::document::{EnvironmentDocument, FileRole, TimeMode};
@@ -45,15 +46,17 @@ impl RecordedRun {
             Some(parent) if real.is_file() => RunDir::open(&relative_to_cwd(parent))?,
             _ => RunDir::open(&relative_to_cwd(&real))?,
         };
-        let verdict = match directory.has_verdict() {
-            true => Some(directory.read_verdict()?),
-            false => None,
+
+        let verdict = if directory.has_verdict() {
+            Some(directory.read_verdict()?)
+        } else {
+            None
         };
-        let definition = directory
-            .definition_file()
-            .as_deref()
-            .map(read_text)
-            .transpose()?;
+        let definition = match directory.definition_file() {
+            Some(file) => Some(read_text(&file)?),
+            None => None,
+        };
+
         Ok(Self {
             plan: plan_file::load(&directory.path().join(PLAN_FILE), definition)?,
             verdict,
@@ -78,103 +81,133 @@ impl RecordedRun {
     /// Returns the directory to which the plan's paths are relative: the original one, unless it
     /// lacks the program or the run has moved with its checkout. Then it is the current one.
     fn project_dir(&self) -> PathBuf {
-        let (original, cwd) = (
-            Path::new(&self.environment.directory),
-            std::env::current_dir().unwrap_or_default(),
-        );
-        let paths = || {
-            self.plan
-                .bin
-                .iter()
-                .map(Path::new)
-                .chain(self.plan.dir.as_deref())
-        };
-        let count = |dir: &Path| {
-            paths()
-                .filter(|it| split_entry(&dir.join(it)).0.exists())
-                .count()
-        };
+        let original = Path::new(&self.environment.directory);
+        let cwd = std::env::current_dir().unwrap_or_default();
         let has_moved = self.directory.path().is_relative()
             && self.directory.parent_dir() != self.environment.parent_dir;
-        match (count(&cwd), has_moved) > (count(original), false) {
-            true => cwd,
-            false => original.to_owned(),
+
+        let paths_in_cwd = self.count_existing_paths(&cwd);
+        let paths_in_original = self.count_existing_paths(original);
+        if paths_in_cwd > paths_in_original || (paths_in_cwd == paths_in_original && has_moved) {
+            cwd
+        } else {
+            original.to_owned()
         }
+    }
+
+    /// Counts the paths of the plan that exist if they are resolved in `dir`.
+    fn count_existing_paths(&self, dir: &Path) -> usize {
+        let exists = |path: &Path| {
+            let path = dir.join(path);
+            let (file, _) = split_entry(&path);
+            file.exists()
+        };
+
+        let mut count = self
+            .plan
+            .bin
+            .iter()
+            .filter(|word| exists(word.as_ref()))
+            .count();
+        if self.plan.dir.as_deref().is_some_and(exists) {
+            count += 1;
+        }
+        count
     }
 
     /// Returns the recorded program and its arguments, with absolute paths.
     #[must_use]
     pub fn program(&self) -> Program {
-        let (mut program, dir) = (plan_file::program(&self.plan), self.project_dir());
+        let mut program = plan_file::program(&self.plan);
+        let dir = self.project_dir();
+
         // For a bare program name, use the path that it resolved to in the run, because `PATH` may
         // have changed since.
-        let mut files = self.environment.program.iter();
-        if let Some(found) = files.find(|file| file.role == FileRole::Program)
-            && let found = Path::new(&found.path)
-            && let found = dir.join(
-                found
-                    .strip_prefix(&self.environment.directory)
-                    .unwrap_or(found),
-            )
-            && program.is_bare_name()
-            && found.ends_with(&program.bin)
-            && found.is_file()
+        if program.is_bare_name()
+            && let Some(executable) = self.recorded_executable(&dir)
+            && executable.ends_with(&program.bin)
+            && executable.is_file()
         {
-            program.bin = found;
+            program.bin = executable;
         }
         program.to_absolute(&dir)
+    }
+
+    /// Returns the path of the executable that ran, given the current location of the project.
+    fn recorded_executable(&self, project_dir: &Path) -> Option<PathBuf> {
+        let files = &self.environment.program;
+        let executable = files.iter().find(|file| file.role == FileRole::Program)?;
+        let path = Path::new(&executable.path);
+        let relative = path
+            .strip_prefix(&self.environment.directory)
+            .unwrap_or(path);
+        Some(project_dir.join(relative))
     }
 
     /// Returns the environment variables for a replay. Those of another user apply only if programs
     /// here can read the runtimes that they selected.
     pub(crate) fn variables(&self) -> Option<RecordedVariables> {
-        let EnvironmentDocument {
-            directory,
-            variables,
-            libraries,
-            program,
-            ..
-        } = &self.environment;
         let is_own = self.is_recorded_by_current_user();
-        if !is_own {
-            let sandbox =
-                SandboxFactory::new(&self.program(), &self.directory.path().join(NODES_DIR));
-            let interpreters = program
-                .iter()
-                .filter(|it| it.role == FileRole::Interpreter)
-                .map(|it| &it.path);
-            let mut installed = libraries
-                .keys()
-                .chain(interpreters)
-                .map(Path::new)
-                .filter(|it| {
-                    it.is_absolute() && !it.starts_with(directory) && !it.starts_with("/etc")
-                });
-            installed
-                .all(|it| it.canonicalize().is_ok_and(|it| sandbox.can_read(&it)))
-                .then_some(())?;
+        if !is_own && !self.are_runtimes_readable() {
+            return None;
         }
-        let project = self.project_dir();
-        let rebase = |path: &str| match Path::new(path)
-            .strip_prefix(directory)
-            .map(|it| project.join(it))
-        {
-            Ok(moved) if project != *directory && moved.exists() => {
-                moved.components().as_path().display().to_string()
-            }
-            _ => path.to_owned(),
-        };
-        let values = variables.iter().map(|(name, list)| {
-            (
-                name.clone(),
-                Vec::from_iter(list.split(':').map(rebase)).join(":"),
-            )
-        });
+
+        let project_dir = self.project_dir();
+        let mut values = BTreeMap::new();
+        for (name, value) in &self.environment.variables {
+            let paths: Vec<String> = value
+                .split(':')
+                .map(|path| self.rebase(path, &project_dir))
+                .collect();
+            values.insert(name.clone(), paths.join(":"));
+        }
+
         Some(RecordedVariables {
-            values: values.collect(),
+            values,
             is_own,
-            project_dir: project,
+            project_dir,
         })
+    }
+
+    /// Returns whether programs here can read the run's installed libraries and interpreters.
+    fn are_runtimes_readable(&self) -> bool {
+        let nodes_dir = self.directory.path().join(NODES_DIR);
+        let sandbox = SandboxFactory::new(&self.program(), &nodes_dir);
+        let environment = &self.environment;
+        let interpreters = environment
+            .program
+            .iter()
+            .filter(|file| file.role == FileRole::Interpreter)
+            .map(|file| &file.path);
+
+        for name in environment.libraries.keys().chain(interpreters) {
+            let path = Path::new(name);
+            let is_installed = path.is_absolute()
+                && !path.starts_with(&environment.directory)
+                && !path.starts_with("/etc");
+            if is_installed
+                && !path
+                    .canonicalize()
+                    .is_ok_and(|file| sandbox.can_read(&file))
+            {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Returns the counterpart in `project_dir` of a path in the original project, or else `path`.
+    fn rebase(&self, path: &str, project_dir: &Path) -> String {
+        let original_dir = &self.environment.directory;
+        if *project_dir != *original_dir
+            && let Ok(relative) = Path::new(path).strip_prefix(original_dir)
+        {
+            let new_path = project_dir.join(relative);
+            if new_path.exists() {
+                return new_path.components().as_path().display().to_string();
+            }
+        }
+        path.to_owned()
     }
 
     /// Returns true if the run's MACs show that the current user recorded it with exactly this

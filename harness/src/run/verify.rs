@@ -25,12 +25,10 @@ pub(crate) const CRASH_POINTS_CHECK_NAME: &str = "crash-points";
 /// Returns whether a check describes other runs or the simulation, so that the run's own events
 /// cannot reproduce it.
 pub(crate) fn is_independent_of_events(check: &CheckResult) -> bool {
-    [
-        SIMULATION_CHECK_NAME,
-        REPLAY_CHECK_NAME,
-        CRASH_POINTS_CHECK_NAME,
-    ]
-    .contains(&check.name.as_str())
+    matches!(
+        check.name.as_str(),
+        SIMULATION_CHECK_NAME | REPLAY_CHECK_NAME | CRASH_POINTS_CHECK_NAME
+    )
 }
 
 /// Executes `plan` a second time, and adds a `replay` check to the verdict of the first run.
@@ -50,6 +48,7 @@ pub(super) async fn verify_determinism(
     if !verdict.is_complete() || verdict.time_mode == TimeMode::Real {
         return Ok(verdict);
     }
+
     let first = RunDir::open(Path::new(&verdict.run_dir))?;
     let second = second_run_dir(first.path());
     let second_verdict = run_plan(
@@ -65,11 +64,13 @@ pub(super) async fn verify_determinism(
         remove_second_run(&second);
         return Ok(verdict);
     }
+
     let comparison = compare_runs(&first, &RunDir::open(&second)?)?;
     let is_same = matches!(comparison, Comparison::Identical { .. });
     if is_same {
         remove_second_run(&second);
     }
+
     let mut verdict = with_check(verdict, replay_check(&comparison, &second));
     if !is_same {
         verdict.level = verdict.level.min(DeterminismLevel::Virtual);
@@ -79,6 +80,7 @@ pub(super) async fn verify_determinism(
         verdict.replayable = false;
         verdict.replay = test_command(program, plan.seed, &plan.options, first.path());
     }
+
     first.write_verdict(&verdict)?;
     Ok(verdict)
 }
@@ -116,7 +118,7 @@ fn replay_check(comparison: &Comparison, second: &Path) -> CheckResult {
 /// Appends `check` to the document, and updates its overall verdict and summary.
 pub(crate) fn with_check(mut verdict: VerdictDocument, check: CheckResult) -> VerdictDocument {
     verdict.checks.push(check);
-    let merged = Verdict::merge(verdict.checks.iter().map(|c| c.verdict));
+    let merged = Verdict::merge(verdict.checks.iter().map(|check| check.verdict));
     verdict.verdict = verdict.verdict.max(merged);
     if verdict.error.is_none() {
         verdict.summary = VerdictDocument::summarize(&verdict.checks);
@@ -153,6 +155,7 @@ mod tests {
               sends message 7 to n0: {\"ids\":[3,9]}` in the first run and missing in the second. \
               The second run is in runs/echo/x~."
         );
+
         let Comparison::Diverged(mut later) = divergence() else {
             panic!("expected a divergence");
         };
@@ -160,6 +163,7 @@ mod tests {
             time_ns: Some(12_035_000_000),
             ..line
         });
+
         let check = replay_check(&Comparison::Diverged(later), Path::new("x~"));
         insta::assert_snapshot!(
             check.summary,
@@ -167,6 +171,7 @@ mod tests {
               {\"ids\":[3,9]}`, occurred at 12.034000000 s in the first run and at 12.035000000 s \
               in the second. The second run is in x~."
         );
+
         let same = Comparison::Identical {
             lines: 1234,
             hash: "blake3:0".to_owned(),
@@ -174,6 +179,7 @@ mod tests {
         };
         let check = replay_check(&same, Path::new("x"));
         assert_eq!(check.verdict, Verdict::Valid);
+
         insta::assert_snapshot!(
             check.summary,
             @"A second run produced an identical journal (1,234 lines)."

@@ -234,7 +234,6 @@ impl Capture {
         for word in words {
             block.extend(word.to_le_bytes());
         }
-
         block.extend(data);
         block.resize(length - length_field.len(), 0);
         block.extend(length_field);

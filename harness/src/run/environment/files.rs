@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{self, File};
-use std::io::{self, Read, Seek};
+use std::io::{Read, Seek};
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use results::document::{EnvironmentDocument, FileRole, ProgramFile};
 use results::run_dir::{PROGRAMS_DIR, open_regular_file};
@@ -28,65 +29,88 @@ const MAX_SOURCE_BYTES: u64 = 64 << 20;
 const MAX_TOTAL_BYTES: u64 = 1 << 30;
 /// The directories of a project whose files are installed or generated.
 const PACKAGE_DIRS: [&str; 4] = ["site-packages", "node_modules", "__pycache__", OUTPUT_DIR];
+/// The directories whose files are created by the run or by the kernel.
+const GENERATED_DIRS: [&str; 3] = [NODES_ROOT, "/proc", "/sys"];
+/// The size of the header of Python's bytecode.
+const PYC_HEADER_BYTES: i64 = 16;
+/// The length of a fingerprint, in hexadecimal digits.
+const FINGERPRINT_DIGITS: usize = 12;
 
 /// Lists and hashes the executable, its interpreters, and any arguments that name files. Build
 /// output is left out, because it contains the path at which it was built.
 pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
-    let mut files = Vec::from_iter(
-        program
-            .has_bin()
-            .then(|| describe_file(FileRole::Program, &program.bin)),
-    );
+    let mut files = Vec::new();
+    if program.has_bin() {
+        files.push(describe_file(FileRole::Program, &program.bin));
+    }
+
     let mut script = program.bin.clone();
     for _ in 0..MAX_INTERPRETERS {
-        let found = shebang_interpreters(&script);
-        files.extend(
-            found
-                .iter()
-                .map(|path| describe_file(FileRole::Interpreter, path)),
-        );
-        match found.last() {
+        let interpreters = shebang_interpreters(&script);
+        for path in &interpreters {
+            files.push(describe_file(FileRole::Interpreter, path));
+        }
+        match interpreters.last() {
             Some(last) => script.clone_from(last),
             None => break,
         }
     }
-    let arguments = program.all_args();
-    let arguments = arguments.iter().map(Path::new);
-    let is_file = |path: &&Path| path.is_absolute() && path.is_file();
-    files.extend(
-        arguments
-            .filter(is_file)
-            .map(|path| describe_file(FileRole::Argument, path)),
-    );
-    files.retain(|it| !is_build_output(it.path.as_ref()));
+
+    for argument in program.all_args() {
+        let path = Path::new(&argument);
+        if path.is_absolute() && path.is_file() {
+            files.push(describe_file(FileRole::Argument, path));
+        }
+    }
+
+    files.retain(|file| !is_build_output(file.path.as_ref()));
     files
 }
 
 fn is_build_output(path: &Path) -> bool {
-    path.iter().any(|it| it == OUTPUT_DIR)
+    has_component(path, OUTPUT_DIR)
+}
+
+fn has_component(path: &Path, name: &str) -> bool {
+    path.iter().any(|component| component == name)
 }
 
 /// Returns the fingerprints of the sources that the program or the project was compiled from.
 pub(super) fn compiled_files(program: &Program) -> BTreeMap<String, String> {
     let argv = program_argv(program);
-    let built = argv
+    let build_root = argv
         .iter()
         .map(Path::new)
-        .filter(|it| is_build_output(it))
+        .filter(|path| is_build_output(path))
         .find_map(submission_root);
-    let mut all = BTreeMap::new();
+
+    let mut fingerprints = BTreeMap::new();
     let mut budget = SourceBudget::default();
-    for dir in built.into_iter().chain(program.cluster_dir.as_deref()) {
-        for path in compiled_sources(dir).filter(|it| !is_build_output(it)) {
-            let name = path
-                .strip_prefix(dir)
-                .unwrap_or(&path)
-                .display()
-                .to_string();
-            all.extend(budget.fingerprint(&path).map(|hash| (name, hash)));
+    if let Some(dir) = build_root {
+        add_compiled_sources(&mut fingerprints, dir, &mut budget);
+    }
+    if let Some(dir) = &program.cluster_dir {
+        add_compiled_sources(&mut fingerprints, dir, &mut budget);
+    }
+    fingerprints
+}
+
+/// Adds the fingerprint of each compiled source in `dir`, under its relative path.
+fn add_compiled_sources(
+    fingerprints: &mut BTreeMap<String, String>,
+    dir: &Path,
+    budget: &mut SourceBudget,
+) {
+    for path in compiled_sources(dir) {
+        if is_build_output(&path) {
+            continue;
+        }
+
+        if let Some(hash) = budget.fingerprint(&path) {
+            let name = path.strip_prefix(dir).unwrap_or(&path);
+            fingerprints.insert(name.display().to_string(), hash);
         }
     }
-    all
 }
 
 /// Adds the files that the programs have read, except those that the run itself has created. A file
@@ -97,58 +121,102 @@ pub(in crate::run) fn add_opened_files(
     spec: &RunSpec<'_>,
     project: Option<&Path>,
 ) {
-    let create = |it: &Program| {
-        SandboxFactory::new(&it.to_absolute(document.directory.as_ref()), spec.nodes_dir)
+    let cwd = Path::new(&document.directory);
+    let locator = FileLocator {
+        sandboxes: SandboxFactory::per_node(&spec.programs, |program| {
+            SandboxFactory::new(&program.to_absolute(cwd), spec.nodes_dir)
+        }),
+        project_copy: Path::new(NODES_ROOT).join(PROGRAMS_DIR),
+        project: project.and_then(|dir| dir.canonicalize().ok()),
+        program_files: &document.program,
     };
-    let sandboxes = SandboxFactory::per_node(&spec.programs, create);
-    let (copy, project) = (
-        Path::new(NODES_ROOT).join(PROGRAMS_DIR),
-        project.and_then(|it| it.canonicalize().ok()),
-    );
+
     let mut budget = SourceBudget::default();
     for path in world.opened_files() {
-        let visible = world.aliases().visible_path(path.as_os_str().as_bytes());
-        let visible = visible
-            .as_ref()
-            .map_or(&**path, |it| Path::new(OsStr::from_bytes(it)));
-        // An attempt to open a hidden file must not reveal anything about it.
-        let (name, file) = match (visible.strip_prefix(&copy), &project) {
-            (Ok(name), Some(dir)) => (
-                name.to_owned(),
-                dir.join(name)
-                    .canonicalize()
-                    .ok()
-                    .filter(|it| it.starts_with(dir)),
-            ),
-            _ if [NODES_ROOT, "/proc", "/sys"]
-                .iter()
-                .any(|it| visible.starts_with(it)) =>
-            {
-                continue;
+        let alias = world.aliases().visible_path(path.as_os_str().as_bytes());
+        let visible_path = match &alias {
+            Some(bytes) => Path::new(OsStr::from_bytes(bytes)),
+            None => path,
+        };
+        let Some(file) = locator.locate(path, visible_path) else {
+            continue;
+        };
+
+        let name = file.name.display().to_string();
+        let is_library =
+            is_package_file(&file.name) || (visible_path == path && is_system_file(path));
+        if is_library {
+            if let Some(hash) = fingerprint(&file.real_path, MAX_LIBRARY_BYTES) {
+                document.libraries.insert(name, hash);
             }
-            _ if document.program.iter().any(|it| *path == *it.path) => continue,
-            _ => (
-                relative_to_program(visible).unwrap_or_else(|| visible.to_owned()),
-                path.canonicalize()
-                    .ok()
-                    .filter(|file| sandboxes.iter().any(|it| it.can_read(file))),
-            ),
-        };
-        let is_library = name
+        } else if let Some(hash) = budget.fingerprint(&file.real_path) {
+            document.sources.insert(name, hash);
+        }
+    }
+}
+
+/// Returns whether a file of a project was installed or generated.
+fn is_package_file(name: &Path) -> bool {
+    PACKAGE_DIRS.iter().any(|dir| has_component(name, dir)) || name.ends_with("pyvenv.cfg")
+}
+
+/// Returns whether a file outside the project belongs to an installed library or runtime.
+fn is_system_file(path: &Path) -> bool {
+    has_component(path, "lib") || is_installed(path)
+}
+
+/// A file that a program has read.
+struct OpenedFile {
+    /// The name under which the environment lists it.
+    name: PathBuf,
+    real_path: PathBuf,
+}
+
+/// Finds the files behind the paths that the programs have opened.
+struct FileLocator<'a> {
+    sandboxes: Vec<Arc<SandboxFactory>>,
+    /// The copy of the project, as the programs see it.
+    project_copy: PathBuf,
+    /// The canonical path of the original project.
+    project: Option<PathBuf>,
+    /// The files that the environment already lists.
+    program_files: &'a [ProgramFile],
+}
+
+impl FileLocator<'_> {
+    /// Returns the file to record for `path`, which the programs know as `visible_path`.
+    ///
+    /// An attempt to open a hidden file must not reveal anything about it, so that gives `None`.
+    fn locate(&self, path: &Path, visible_path: &Path) -> Option<OpenedFile> {
+        if let Some(project) = &self.project
+            && let Ok(name) = visible_path.strip_prefix(&self.project_copy)
+        {
+            let real_path = project.join(name).canonicalize().ok()?;
+            if !real_path.starts_with(project) {
+                return None;
+            }
+
+            let name = name.to_owned();
+            return Some(OpenedFile { name, real_path });
+        }
+
+        if GENERATED_DIRS
             .iter()
-            .any(|it| PACKAGE_DIRS.iter().any(|dir| it == *dir))
-            || name.ends_with("pyvenv.cfg")
-            || visible == path && (path.iter().any(|it| it == "lib") || is_installed(path));
-        let Some(file) = file else { continue };
-        let (files, hash) = if is_library {
-            (
-                &mut document.libraries,
-                fingerprint(&file, MAX_LIBRARY_BYTES),
-            )
-        } else {
-            (&mut document.sources, budget.fingerprint(&file))
-        };
-        files.extend(hash.map(|hash| (name.display().to_string(), hash)));
+            .any(|dir| visible_path.starts_with(dir))
+        {
+            return None;
+        }
+        if self.program_files.iter().any(|file| *path == *file.path) {
+            return None;
+        }
+
+        let name = relative_to_program(visible_path).unwrap_or_else(|| visible_path.to_owned());
+        let real_path = path.canonicalize().ok()?;
+        let is_readable = self
+            .sandboxes
+            .iter()
+            .any(|sandbox| sandbox.can_read(&real_path));
+        is_readable.then_some(OpenedFile { name, real_path })
     }
 }
 
@@ -172,26 +240,23 @@ impl SourceBudget {
 fn fingerprint(path: &Path, max_bytes: u64) -> Option<String> {
     let mut file = open_regular_file(path, u64::MAX).ok()?;
     // The header of Python's bytecode has the time at which the package was installed.
-    if path.extension().is_some_and(|it| it == "pyc") {
-        file.seek_relative(16).ok()?;
+    if path.extension() == Some(OsStr::new("pyc")) {
+        file.seek_relative(PYC_HEADER_BYTES).ok()?;
     }
+
+    let length = file.metadata().ok()?.len();
+    let head = file.take(max_bytes.min(identifying_bytes(path)));
     let mut hasher = blake3::Hasher::new();
-    hasher.update(&file.metadata().ok()?.len().to_le_bytes());
-    Some(
-        hasher
-            .update_reader(file.take(max_bytes.min(identifying_bytes(path))))
-            .ok()?
-            .finalize()
-            .to_hex()[..12]
-            .to_owned(),
-    )
+    hasher.update(&length.to_le_bytes());
+    hasher.update_reader(head).ok()?;
+    Some(hasher.finalize().to_hex()[..FINGERPRINT_DIGITS].to_owned())
 }
 
 fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
     ProgramFile {
         role,
         path: path.to_string_lossy().into_owned(),
-        bytes: fs::metadata(path).map_or(0, |m| m.len()),
+        bytes: fs::metadata(path).map_or(0, |metadata| metadata.len()),
         hash: hash_file(path, identifying_bytes(path)),
     }
 }
@@ -199,16 +264,19 @@ fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
 /// Returns a hash that identifies this build of Splitbrain, or an empty string if the executable
 /// cannot be read.
 pub(super) fn current_exe_hash() -> String {
-    let path = std::env::current_exe();
-    path.map_or_else(|_| String::new(), |path| hash_file(&path, HEADER_BYTES))
+    match std::env::current_exe() {
+        Ok(path) => hash_file(&path, HEADER_BYTES),
+        Err(_) => String::new(),
+    }
 }
 
 /// Returns how much of a file must be hashed. For Splitbrain itself, which also serves as a node,
 /// hashing everything would take longer than a short run.
 fn identifying_bytes(path: &Path) -> u64 {
-    match path.ends_with("splitbrain") {
-        true => HEADER_BYTES,
-        false => u64::MAX,
+    if path.ends_with("splitbrain") {
+        HEADER_BYTES
+    } else {
+        u64::MAX
     }
 }
 
@@ -219,10 +287,13 @@ fn hash_file(path: &Path, max_bytes: u64) -> String {
         // Reading a FIFO or a device might never finish.
         return String::new();
     }
-    let read = || -> io::Result<String> {
-        let mut hasher = blake3::Hasher::new();
-        hasher.update_reader(File::open(path)?.take(max_bytes))?;
-        Ok(format!("blake3:{}", hasher.finalize().to_hex()))
+
+    let Ok(file) = File::open(path) else {
+        return String::new();
     };
-    read().unwrap_or_default()
+
+    match blake3::Hasher::new().update_reader(file.take(max_bytes)) {
+        Ok(hasher) => format!("blake3:{}", hasher.finalize().to_hex()),
+        Err(_) => String::new(),
+    }
 }

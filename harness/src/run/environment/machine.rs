@@ -54,16 +54,18 @@ pub(super) fn cpu_info() -> CpuInfo {
     let text = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let field = |name: &str| find_field(&text, name);
     let flags = field("flags").or(field("Features")).unwrap_or_default();
-    let has = |feature: &&&str| flags.split(' ').any(|flag| flag == **feature);
+    let model = field("model name").unwrap_or(std::env::consts::ARCH);
+
+    let mut features = Vec::new();
+    for &feature in CPU_FEATURES {
+        if flags.split(' ').any(|flag| flag == feature) {
+            features.push(feature.to_owned());
+        }
+    }
+
     CpuInfo {
-        model: field("model name")
-            .unwrap_or(std::env::consts::ARCH)
-            .to_owned(),
-        features: CPU_FEATURES
-            .iter()
-            .filter(has)
-            .map(|&f| f.to_owned())
-            .collect(),
+        model: model.to_owned(),
+        features,
     }
 }
 
@@ -81,20 +83,22 @@ pub(crate) fn inherit_privileges(privileges: Vec<String>) {
 
 fn read_privileges() -> Vec<String> {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let field = |name: &str| find_field(&status, name).unwrap_or_default().to_owned();
+    let field = |name: &str| find_field(&status, name).unwrap_or_default();
     let user = if Uid::effective().is_root() {
         "root"
     } else {
         "unprivileged user"
     };
+
     let mut privileges = vec![user.to_owned()];
-    if let Some(bits) = Some(field("CapEff")).filter(|bits| !bits.is_empty()) {
-        privileges.push(format!("capabilities {bits}"));
+    let capabilities = field("CapEff");
+    if !capabilities.is_empty() {
+        privileges.push(format!("capabilities {capabilities}"));
     }
     if field("NoNewPrivs") == "1" {
         privileges.push("no new privileges".to_owned());
     }
-    if !matches!(field("Seccomp").as_str(), "" | "0") {
+    if !matches!(field("Seccomp"), "" | "0") {
         privileges.push("under a seccomp filter".to_owned());
     }
     if let Some(container) = detect_container() {
@@ -116,11 +120,14 @@ fn detect_container() -> Option<&'static str> {
 
 /// Returns the value from the first line of the form `name: value`.
 fn find_field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
-    let parse_line = |line: &'a str| {
-        let (key, value) = line.split_once(':')?;
-        (key.trim() == name).then(|| value.trim())
-    };
-    text.lines().find_map(parse_line)
+    for line in text.lines() {
+        if let Some((key, value)) = line.split_once(':')
+            && key.trim() == name
+        {
+            return Some(value.trim());
+        }
+    }
+    None
 }
 
 fn read_trimmed(path: &str) -> Option<String> {

@@ -113,6 +113,7 @@ mod tests {
             args: vec!["-v".to_owned(), "config".to_owned()],
             ..Default::default()
         };
+
         let snapshot = || {
             let nodes = NodeEnvironment {
                 clock: "real",
@@ -123,14 +124,26 @@ mod tests {
             };
             capture(&program, nodes)
         };
+
         let before = snapshot();
-        let roles: Vec<FileRole> = before.program.iter().map(|f| f.role).collect();
-        use FileRole::{Argument, Interpreter, Program as Itself};
-        assert_eq!(roles, [Itself, Interpreter, Interpreter, Argument]);
+        let roles: Vec<FileRole> = before.program.iter().map(|file| file.role).collect();
+        assert_eq!(
+            roles,
+            [
+                FileRole::Program,
+                FileRole::Interpreter,
+                FileRole::Interpreter,
+                FileRole::Argument
+            ]
+        );
         assert!(before.program[1].path.ends_with("/env"));
         assert!(before.program[2].path.ends_with("/sh"));
-        assert!(before.program.iter().all(|f| f.hash.starts_with("blake3:")));
-        assert!(!before.kernel.is_empty() && !before.harness.hash.is_empty());
+
+        for file in &before.program {
+            assert!(file.hash.starts_with("blake3:"));
+        }
+        assert!(!before.kernel.is_empty());
+        assert!(!before.harness.hash.is_empty());
         assert_eq!(before, snapshot());
 
         std::fs::write(&script, "#!/usr/bin/env sh\necho 2\n").expect("written");

@@ -6,7 +6,7 @@
 
 use std::path::Path;
 
-use checker::history::Val;
+use checker::history::{Op, Val};
 use checker::{Budget, History, ModelKind, ProgramModel, Report, Settings, Verdict};
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{HISTORY_FILE, open_regular_file};
@@ -28,6 +28,20 @@ const MAX_CUSTOM_STEPS: u64 = 10 * MAX_STEPS;
 const MAX_STATE_CHARS: usize = 200;
 /// Maximum size of the history file.
 const MAX_BYTES: u64 = 32 << 20;
+
+/// The position of the first operation that cannot be linearized.
+const REJECTED_POSITION: i32 = -1;
+
+/// The place of an operation in a linearization.
+#[derive(Debug, PartialEq, Eq)]
+struct LinearizationPoint {
+    /// The line of the operation's invocation.
+    line: u32,
+    /// The 1-based position, or [`REJECTED_POSITION`].
+    position: i32,
+    /// The state after the operation, which is empty if it was rejected.
+    state: String,
+}
 
 /// A model that can linearize a history.
 pub enum Linearizer {
@@ -71,106 +85,149 @@ pub(super) fn annotate_run(dir: &Path, trace: &mut Trace) -> Option<()> {
     let recorded = RecordedRun::open(dir).ok()?;
     let launch_model = recorded.model_launcher();
     let workload = resolve_workload(&recorded.plan.options).ok()?;
-    let read = || {
-        Some(
-            checker::history::read(open_regular_file(&dir.join(HISTORY_FILE), MAX_BYTES).ok()?)
-                .ok()?
-                .0,
-        )
-    };
-    let (history, model, functions) = match workload.custom_model() {
-        Some(spec) => (
-            read()?,
-            Linearizer::Custom(Box::new(launch_model(&spec.path).ok()?)),
-            &spec.functions,
-        ),
-        None => {
-            let (spec, mut history) = (workload.linearizable_guarantee()?, read()?);
-            let settings = spec.settings(&mut history.values);
-            (
-                history,
-                Linearizer::BuiltIn(spec.guarantee.model, settings),
-                &spec.functions,
-            )
-        }
-    };
-    let is_covered = |number: &u32| {
-        let f = &*history.functions[usize::from(history.ops()[*number as usize].function)];
+
+    if let Some(spec) = workload.custom_model() {
+        let history = read_history(dir)?;
+        let model = launch_model(&spec.path).ok()?;
+        let linearizer = Linearizer::Custom(Box::new(model));
+        annotate(trace, &covered_ops(&history, &spec.functions), &linearizer);
+    } else {
+        let spec = workload.linearizable_guarantee()?;
+        let mut history = read_history(dir)?;
+        let settings = spec.settings(&mut history.values);
+        let linearizer = Linearizer::BuiltIn(spec.guarantee.model, settings);
+        annotate(trace, &covered_ops(&history, &spec.functions), &linearizer);
+    }
+    Some(())
+}
+
+/// Reads the history of the run in `dir`, up to its first malformed line.
+fn read_history(dir: &Path) -> Option<History> {
+    let file = open_regular_file(&dir.join(HISTORY_FILE), MAX_BYTES).ok()?;
+    let (history, _parse_error) = checker::history::read(file).ok()?;
+    Some(history)
+}
+
+/// Returns the operations whose function the model knows under the same name.
+fn covered_ops(history: &History, functions: &[(String, String)]) -> History {
+    let indices = find_ops(history, |op| {
+        let name = &*history.functions[usize::from(op.function)];
         functions
             .iter()
-            .any(|(recorded, in_model)| recorded == f && in_model == f)
-    };
-    let covered = history.subhistory((0..history.ops().len() as u32).filter(is_covered));
-    annotate(trace, &covered, &model);
-    Some(())
+            .any(|(in_history, in_model)| in_history == name && in_model == name)
+    });
+    history.subhistory(indices)
+}
+
+/// Returns the indices of the operations that satisfy `predicate`.
+fn find_ops(history: &History, predicate: impl Fn(&Op) -> bool) -> Vec<u32> {
+    let mut indices = Vec::new();
+    for (index, op) in history.ops().iter().enumerate() {
+        if predicate(op) {
+            indices.push(index as u32);
+        }
+    }
+    indices
 }
 
 /// Sets the position of each operation in `trace` within the linearization of its key. Linearizes
 /// at most `MAX_KEYS` keys, starting with those that have anomalies.
 pub(super) fn annotate(trace: &mut Trace, history: &History, model: &Linearizer) {
-    let (ops, mut keys) = (history.ops(), Vec::<Val>::new());
-    let indices = trace.anomalies.iter().flat_map(|anomaly| &anomaly.ops);
-    let anomalous = indices.filter_map(|index| {
-        ops.binary_search_by_key(&(index + 1), |op| op.call_line.into())
-            .ok()
-    });
-    for op in anomalous.map(|at| &ops[at]).chain(ops) {
-        if keys.len() < MAX_KEYS && !keys.contains(&op.key) {
-            keys.push(op.key);
+    for key in select_keys(trace, history.ops()) {
+        let indices = find_ops(history, |op| op.key == key);
+        if indices.len() > MAX_OPS {
+            continue;
         }
-    }
-    for key in keys {
-        let numbers: Vec<u32> = (0..)
-            .zip(ops)
-            .filter(|(_, op)| op.key == key)
-            .map(|(at, _)| at)
-            .collect();
-        let positions = (numbers.len() <= MAX_OPS)
-            .then(|| linearization_positions(&history.subhistory(numbers), model));
-        for (line, position, state) in positions.flatten().unwrap_or_default() {
-            if let Ok(at) = trace.ops.binary_search_by_key(&line.into(), |op| op.line) {
-                trace.ops[at].order = position;
-                trace.ops[at].state = escape_and_truncate_end(&state, MAX_STATE_CHARS);
+
+        let Some(points) = linearization_points(&history.subhistory(indices), model) else {
+            continue;
+        };
+
+        for point in points {
+            let line = u64::from(point.line);
+            if let Ok(index) = trace.ops.binary_search_by_key(&line, |op| op.line) {
+                trace.ops[index].order = point.position;
+                trace.ops[index].state = escape_and_truncate_end(&point.state, MAX_STATE_CHARS);
             }
         }
     }
 }
 
-/// Returns (invocation line, 1-based position, state afterwards) for each linearized operation. The
-/// first operation that cannot be linearized has position -1 and no state.
-fn linearization_positions(
-    history: &History,
-    model: &Linearizer,
-) -> Option<Vec<(u32, i32, String)>> {
-    let check_prefix = |end: u32| model.check(&history.prefix(end));
-    let is_invalid =
-        |end: u32| check_prefix(end).is_some_and(|report| report.verdict() == Verdict::Invalid);
-    let mut ends: Vec<(u32, u32)> = history
-        .ops()
-        .iter()
-        .map(|op| (op.ret_line, op.call_line))
-        .collect();
-    ends.sort_unstable();
-    let first_invalid = is_invalid(u32::MAX)
-        .then(|| ends.get(ends.partition_point(|(line, _)| !is_invalid(line + 1))))
-        .flatten();
-    let end = first_invalid.map_or(u32::MAX, |(line, _)| *line);
-    let before = check_prefix(end)?;
-    // A set has a separate order for each element, so there is no single order to show.
-    if !before.undecided.is_empty() || before.linearizations.len() > 1 {
+/// Returns the keys to linearize.
+fn select_keys(trace: &Trace, ops: &[Op]) -> Vec<Val> {
+    let mut keys = Vec::new();
+    let mut add_key = |key| {
+        if keys.len() < MAX_KEYS && !keys.contains(&key) {
+            keys.push(key);
+        }
+    };
+
+    for anomaly in &trace.anomalies {
+        for line_index in &anomaly.ops {
+            let line = line_index + 1;
+            if let Ok(index) = ops.binary_search_by_key(&line, |op| op.call_line.into()) {
+                add_key(ops[index].key);
+            }
+        }
+    }
+
+    for op in ops {
+        add_key(op.key);
+    }
+    keys
+}
+
+/// Returns a point for each linearized operation, and for the first one that cannot be linearized.
+fn linearization_points(history: &History, model: &Linearizer) -> Option<Vec<LinearizationPoint>> {
+    let rejected_op = first_rejected_op(history, model);
+    let prefix = history.prefix(rejected_op.map_or(u32::MAX, |op| op.ret_line));
+    let report = model.check(&prefix)?;
+    if !report.undecided.is_empty() {
         return None;
     }
-    let order = before
-        .linearizations
-        .first()
-        .map_or(&[][..], |(_, order)| order);
-    let mut states = model.format_states(&history.prefix(end), order).into_iter();
-    let points = order.iter().zip(1..).map(|(op, position)| {
-        let line = history.ops()[*op as usize].call_line;
-        (line, position, states.next().unwrap_or_default())
-    });
-    let rejected = first_invalid.map(|(_, line)| (*line, -1, String::new()));
-    Some(points.chain(rejected).collect())
+
+    let order: &[u32] = match report.linearizations.as_slice() {
+        [] => &[],
+        [(_, order)] => order,
+        // A set has a separate order for each element, so there is no single order to show.
+        _ => return None,
+    };
+
+    let mut states = model.format_states(&prefix, order).into_iter();
+    let mut points = Vec::new();
+    for (position, &op) in (1..).zip(order) {
+        points.push(LinearizationPoint {
+            line: history.ops()[op as usize].call_line,
+            position,
+            state: states.next().unwrap_or_default(),
+        });
+    }
+
+    if let Some(op) = rejected_op {
+        points.push(LinearizationPoint {
+            line: op.call_line,
+            position: REJECTED_POSITION,
+            state: String::new(),
+        });
+    }
+    Some(points)
+}
+
+/// Returns the first operation whose completion violates linearizability.
+fn first_rejected_op<'a>(history: &'a History, model: &Linearizer) -> Option<&'a Op> {
+    let is_invalid_before = |line: u32| {
+        model
+            .check(&history.prefix(line))
+            .is_some_and(|report| report.verdict() == Verdict::Invalid)
+    };
+    if !is_invalid_before(u32::MAX) {
+        return None;
+    }
+
+    let mut ops: Vec<&Op> = history.ops().iter().collect();
+    ops.sort_unstable_by_key(|op| (op.ret_line, op.call_line));
+    let valid_count = ops.partition_point(|op| !is_invalid_before(op.ret_line + 1));
+    ops.get(valid_count).copied()
 }
 
 #[cfg(test)]
@@ -185,15 +242,24 @@ mod tests {
         let slow = history.invoke("n0", "write", 1);
         history.ok("n1", "write", 2, 2);
         history.complete_ok(slow, 1);
-        for found in [1, 2, 1] {
-            history.ok("n1", "read", (), found);
+        for value in [1, 2, 1] {
+            history.ok("n1", "read", (), value);
         }
-        let positions = linearization_positions(
-            &history.into_history(),
-            &Linearizer::BuiltIn(ModelKind::Register, Settings::default()),
-        );
-        let expected = [(2, 1, "2"), (1, 2, "1"), (5, 3, "1"), (7, -1, "")];
-        let expected = expected.map(|(line, position, state)| (line, position, state.to_owned()));
-        assert_eq!(positions, Some(expected.to_vec()));
+
+        let model = Linearizer::BuiltIn(ModelKind::Register, Settings::default());
+        let points = linearization_points(&history.into_history(), &model);
+
+        let point = |line, position, state: &str| LinearizationPoint {
+            line,
+            position,
+            state: state.to_owned(),
+        };
+        let expected = vec![
+            point(2, 1, "2"),
+            point(1, 2, "1"),
+            point(5, 3, "1"),
+            point(7, -1, ""),
+        ];
+        assert_eq!(points, Some(expected));
     }
 }

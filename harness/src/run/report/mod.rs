@@ -6,9 +6,10 @@ mod linearization;
 use std::path::Path;
 
 use checker::History;
+use checker::history::Val;
 use checker::report::Anomaly;
 use results::campaign::CampaignDir;
-use results::document::{CheckDocument, GradeDocument, ItemResult};
+use results::document::{CheckDocument, GradeDocument};
 use results::outcome::{CommandOutcome, ResultDocument, STAFF_REPORT_FILE, write_grade_file};
 use results::render::{self, LinkBase};
 use results::run_dir::{JOURNAL_FILE, REPORT_FILE, RunDirError, write_atomically};
@@ -21,6 +22,8 @@ pub use linearization::Linearizer;
 const CONTEXT_OPS: usize = 500;
 /// Maximum number of violations in a history report.
 const MAX_ANOMALIES: usize = 20;
+/// Maximum number of operations of one violation in a history report. The last ones are kept.
+const MAX_OPS_PER_ANOMALY: usize = CONTEXT_OPS / 10;
 
 /// Renders the HTML report for an outcome.
 ///
@@ -52,10 +55,9 @@ pub fn save_html(outcome: &CommandOutcome) -> Result<(), RunDirError> {
         let page = render::staff_grade_page(grade, &LinkBase::default());
         write_atomically(&outcome.dir.join(STAFF_REPORT_FILE), page.as_bytes())?;
     }
-    write_atomically(
-        &outcome.dir.join(REPORT_FILE),
-        render_html(outcome, &LinkBase::default())?.as_bytes(),
-    )
+
+    let page = render_html(outcome, &LinkBase::default())?;
+    write_atomically(&outcome.dir.join(REPORT_FILE), page.as_bytes())
 }
 
 /// Writes a grade document, its HTML report, and the HTML reports of its runs.
@@ -78,13 +80,18 @@ pub fn save_grade_reports(dir: &Path, grade: &GradeDocument) -> Result<(), RunDi
         dir: dir.to_owned(),
         document: ResultDocument::Grade(grade.clone()),
     })?;
-    let runs = grade
-        .items
-        .iter()
-        .flat_map(ItemResult::leaves)
-        .flat_map(|item| &item.runs);
-    runs.chain(grade.start.as_deref())
-        .try_for_each(|run| save_html(&CommandOutcome::from_run(run)))
+
+    for item in &grade.items {
+        for leaf in item.leaves() {
+            for run in &leaf.runs {
+                save_html(&CommandOutcome::from_run(run))?;
+            }
+        }
+    }
+    if let Some(run) = &grade.start {
+        save_html(&CommandOutcome::from_run(run))?;
+    }
+    Ok(())
 }
 
 /// Loads the trace of a run. The trace is empty if there is no journal, because a campaign keeps
@@ -108,29 +115,60 @@ pub fn render_history_html(
     model: Option<&Linearizer>,
 ) -> String {
     let mut anomalies: Vec<_> = anomalies.iter().take(MAX_ANOMALIES).cloned().collect();
-    for Anomaly { ops, .. } in &mut anomalies {
-        ops.sort_unstable();
-        ops.drain(..ops.len().saturating_sub(CONTEXT_OPS / 10));
+    for anomaly in &mut anomalies {
+        anomaly.ops.sort_unstable();
+        let excess = anomaly.ops.len().saturating_sub(MAX_OPS_PER_ANOMALY);
+        anomaly.ops.drain(..excess);
     }
-    let involved: Vec<u32> = anomalies
-        .iter()
-        .flat_map(|anomaly| anomaly.ops.clone())
-        .collect();
-    let last = anomalies.first().and_then(|anomaly| anomaly.ops.last());
-    let centre = last.copied().unwrap_or(0);
-    let near = (0_u32..)
-        .zip(history.ops())
-        .filter(|(at, _)| at.abs_diff(centre) as usize <= CONTEXT_OPS || involved.contains(at));
-    let line_index = |op: u32| u64::from(history.ops()[op as usize].call_line).saturating_sub(1);
-    let keys = Vec::from_iter(anomalies.iter().flat_map(|it| it.txn_keys.clone()));
+
     let mut trace = Trace::default();
-    trace.anomalies.extend(
-        anomalies
-            .into_iter()
-            .map(|anomaly| anomaly.map_ops(line_index)),
-    );
-    let show = |value| history.values.display_payload(value, &keys);
-    trace.ops.extend(near.map(|(_, op)| Op {
+    add_ops(&mut trace, history, &anomalies);
+    let line_index = |op: u32| u64::from(history.ops()[op as usize].call_line).saturating_sub(1);
+    for anomaly in anomalies {
+        trace.anomalies.push(anomaly.map_ops(line_index));
+    }
+
+    for op in history.ops() {
+        let function = &history.functions[usize::from(op.function)];
+        let end = (op.ret_line > 0).then_some((op.ret_ns, op.outcome));
+        trace.timings.push(function, op.call_ns, end);
+    }
+
+    for (kind, start_ns, end_ns) in history.faults.timed_spans() {
+        trace.add_fault(kind, start_ns, end_ns);
+    }
+    if let Some(model) = model {
+        linearization::annotate(&mut trace, history, model);
+    }
+    render::history_page(check, Some(&trace))
+}
+
+/// Adds the operations of `anomalies` to the trace, and those near the first anomaly.
+fn add_ops(trace: &mut Trace, history: &History, anomalies: &[Anomaly<u32>]) {
+    let mut involved_ops = Vec::new();
+    let mut keys = Vec::new();
+    for anomaly in anomalies {
+        involved_ops.extend_from_slice(&anomaly.ops);
+        keys.extend_from_slice(&anomaly.txn_keys);
+    }
+
+    let center = anomalies
+        .first()
+        .and_then(|anomaly| anomaly.ops.last().copied())
+        .unwrap_or(0);
+
+    for (index, op) in (0_u32..).zip(history.ops()) {
+        let is_near = index.abs_diff(center) as usize <= CONTEXT_OPS;
+        if is_near || involved_ops.contains(&index) {
+            trace.ops.push(to_trace_op(history, op, &keys));
+        }
+    }
+}
+
+/// Converts an operation for display. `keys` are the keys of interest in a transaction.
+fn to_trace_op(history: &History, op: &checker::history::Op, keys: &[Val]) -> Op {
+    let show = |value| history.values.display_payload(value, keys);
+    Op {
         line: op.call_line.into(),
         end: (op.ret_line > 0).then_some((op.ret_line.into(), op.outcome)),
         start_ns: op.call_ns,
@@ -141,20 +179,5 @@ pub fn render_history_html(
         argument: show(op.argument),
         result: show(op.response),
         ..Op::default()
-    }));
-    for op in history.ops() {
-        let end = (op.ret_line > 0).then_some((op.ret_ns, op.outcome));
-        trace.timings.push(
-            &history.functions[usize::from(op.function)],
-            op.call_ns,
-            end,
-        );
     }
-    for (kind, start_ns, end_ns) in history.faults.timed_spans() {
-        trace.add_fault(kind, start_ns, end_ns);
-    }
-    if let Some(model) = model {
-        linearization::annotate(&mut trace, history, model);
-    }
-    render::history_page(check, Some(&trace))
 }

@@ -81,13 +81,14 @@ pub async fn run_transcript(
     clock: ClockMode,
     cancellation: &mut Cancellation,
 ) -> Result<TranscriptRun, RunError> {
-    let (started, plan) = (Instant::now(), plan_for(case)?);
+    let start_time = Instant::now();
+    let plan = plan_for(case)?;
     let scenario = resolve_scenario(&plan.options)?;
     // A program must not see the files of an earlier case.
-    plan.layout
-        .ids
-        .iter()
-        .try_for_each(|id| remove_tree(&dir.join(id)))?;
+    for id in &plan.layout.ids {
+        remove_tree(&dir.join(id))?;
+    }
+
     let spec = RunSpec {
         plan: &plan,
         scenario,
@@ -101,53 +102,59 @@ pub async fn run_transcript(
         host_dirs: Vec::new(),
         setup: Setup::Ready,
     };
+
     cancellation.start_run(NOMINAL_DURATION_S);
-    let mut host = Host::open(select_clock(clock, &plan, scenario)?, &plan, dir).await?;
+    let selected_clock = select_clock(clock, &plan, scenario)?;
+    let mut host = Host::open(selected_clock, &plan, dir).await?;
     let mut cause = None;
     let stop = StopHandle {
         cancellation,
         reason: &mut cause,
     };
+
     let mut probes = Probes {
         is_trial: true,
         ..Probes::default()
     };
     let (nodes, outcome) = host.drive(&spec, &mut |_| {}, stop, &mut probes).await?;
+
     let (output, end) = outcome.script.expect("the engine ran a transcript");
     let mut result = case.check(&output.lines);
     let report = worst_self_report(outcome.report.checks);
     if cause.is_none() && result.verdict == Verdict::Invalid {
         cause = host.find_fault(&spec, &nodes);
     }
+
     // The files only help with debugging, so the result stands without them.
     host.trim_files(dir);
     let _ = host.close();
+
     let (termination, node) = classify_end(case, end, cause, &nodes);
     let stderr_tail = nodes[node].stderr_tail.clone();
-    let outcome = note::CaseOutcome {
+    let case_outcome = note::CaseOutcome {
         case,
         termination: &termination,
         output: &output,
         stderr_tail: &stderr_tail,
         flush_hint: program.language().map(Language::flush_hint),
     };
-    result.note = outcome.format_note(&result);
-    if matches!(termination, Termination::Cancelled(_)) {
-        result.verdict = result.verdict.min(Verdict::Unknown);
-    } else if outcome.is_fatal() {
-        result.verdict = Verdict::Invalid;
-    }
+    case_outcome.apply_to(&mut result);
+
     let mut anomaly = None;
-    if let Some(report) = report.filter(|it| it.verdict > result.verdict) {
-        anomaly = report.anomalies.first().map(|it| it.kind);
-        (result.verdict, result.note) = (report.verdict, report.summary);
+    if let Some(report) = report
+        && report.verdict > result.verdict
+    {
+        anomaly = report.anomalies.first().map(|anomaly| anomaly.kind);
+        result.verdict = report.verdict;
+        result.note = report.summary;
     }
+
     Ok(TranscriptRun {
         result,
         termination,
         anomaly,
         stderr_tail,
-        elapsed: started.elapsed(),
+        elapsed: start_time.elapsed(),
     })
 }
 
@@ -170,12 +177,14 @@ fn plan_for(case: &Case) -> Result<Plan, RunError> {
 
 /// Returns the program of each node: a peer that the case names, or the program under test.
 fn programs_for(case: &Case, plan: &Plan, program: &Program) -> Vec<Program> {
-    let program_of = |id| {
-        case.peers
-            .get(id)
-            .map_or_else(|| program.clone(), |bin| Program::new(bin, &[]))
-    };
-    plan.layout.ids.iter().map(program_of).collect()
+    plan.layout
+        .ids
+        .iter()
+        .map(|id| match case.peers.get(id) {
+            Some(bin) => Program::new(bin, &[]),
+            None => program.clone(),
+        })
+        .collect()
 }
 
 /// Returns how a case ended, and the node whose stderr explains it.
@@ -185,23 +194,24 @@ fn classify_end(
     cause: Option<StopReason>,
     nodes: &[NodeReport],
 ) -> (Termination, usize) {
-    let own = case
+    let tested_node = case
         .nodes
         .iter()
         .position(|node| !case.peers.contains_key(node))
         .unwrap_or(0);
-    match (cause, end) {
-        (Some(cause), _) => (Termination::Cancelled(cause), own),
-        (None, Some(ScriptEnd::StartFailed(node, error))) => {
-            (Termination::StartFailed(error), node)
+    if let Some(cause) = cause {
+        return (Termination::Cancelled(cause), tested_node);
+    }
+
+    match end {
+        Some(ScriptEnd::StartFailed(node, error)) => (Termination::StartFailed(error), node),
+        Some(ScriptEnd::Exited(node)) => {
+            let status = nodes[node].exit.unwrap_or(ExitStatus::Unknown);
+            (Termination::Exited(status), node)
         }
-        (None, Some(ScriptEnd::Exited(node))) => (
-            Termination::Exited(nodes[node].exit.unwrap_or(ExitStatus::Unknown)),
-            node,
-        ),
-        (None, Some(ScriptEnd::Complete)) => (Termination::Stopped, own),
-        (None, Some(ScriptEnd::OutputLimitExceeded)) => (Termination::OutputLimitExceeded, own),
+        Some(ScriptEnd::Complete) => (Termination::Stopped, tested_node),
+        Some(ScriptEnd::OutputLimitExceeded) => (Termination::OutputLimitExceeded, tested_node),
         // The engine itself ends a case early only for a message storm.
-        (None, Some(ScriptEnd::TimedOut) | None) => (Termination::TimedOut, own),
+        Some(ScriptEnd::TimedOut) | None => (Termination::TimedOut, tested_node),
     }
 }

@@ -1,5 +1,6 @@
 //! Builds the explanatory note in the result of a transcript case.
 
+use checker::Verdict;
 use workloads::suite::transcript::{Case, TranscriptResult};
 
 use super::Termination;
@@ -16,9 +17,19 @@ pub(super) struct CaseOutcome<'a> {
 }
 
 impl CaseOutcome<'_> {
+    /// Updates the note and the verdict of `result` to reflect how the program terminated.
+    pub(super) fn apply_to(&self, result: &mut TranscriptResult) {
+        result.note = self.format_note(result);
+        if matches!(self.termination, Termination::Cancelled(_)) {
+            result.verdict = result.verdict.min(Verdict::Unknown);
+        } else if self.is_fatal() {
+            result.verdict = Verdict::Invalid;
+        }
+    }
+
     /// Returns true if the termination alone fails the case: the program did not start, or it
     /// crashed in a case that expects no output.
-    pub(super) fn is_fatal(&self) -> bool {
+    fn is_fatal(&self) -> bool {
         match self.termination {
             Termination::StartFailed(..) => true,
             Termination::Exited(status) => self.case.expected.is_empty() && status.is_failure(),
@@ -27,19 +38,28 @@ impl CaseOutcome<'_> {
     }
 
     /// Combines the note in `result` with the cause of termination and any hints.
-    pub(super) fn format_note(&self, result: &TranscriptResult) -> String {
+    fn format_note(&self, result: &TranscriptResult) -> String {
         if let Termination::StartFailed(error) = self.termination {
             return format!("could not be started: {}", error.describe_with_hint());
         }
-        let failed = !result.missing.is_empty();
+
+        let lacks_output = !result.missing.is_empty();
         let mut parts = vec![result.note.clone()];
-        match self.describe_crash() {
-            // Report the crash first, because it explains the missing output.
-            Some(crash) if failed => parts.insert(0, crash),
-            Some(crash) => parts.push(crash),
-            None => parts.extend(self.describe_stop(failed)),
+        if let Some(crash) = self.describe_crash() {
+            if lacks_output {
+                // Report the crash first, because it explains the missing output.
+                parts.insert(0, crash);
+            } else {
+                parts.push(crash);
+            }
+        } else if let Some(stop) = self.describe_stop(lacks_output) {
+            parts.push(stop);
         }
-        parts.extend(self.buffering_hint(result));
+
+        if let Some(hint) = self.buffering_hint(result) {
+            parts.push(hint);
+        }
+
         parts.retain(|part| !part.is_empty());
         parts.join("; ")
     }
@@ -47,22 +67,22 @@ impl CaseOutcome<'_> {
     /// Describes the crash if the program exited with a failure status.
     fn describe_crash(&self) -> Option<String> {
         let status = match self.termination {
-            Termination::Exited(status) => status,
+            Termination::Exited(status) if status.is_failure() => status,
             Termination::Cancelled(reason) => return Some(reason.to_string()),
             _ => return None,
         };
         let exit = summarize_exit(*status, self.stderr_tail);
-        let error = exit
-            .describe_error()
-            .map_or_else(String::new, |it| it + "; ");
-        let text = format!("{error}the program exited with {}", exit.describe_status());
-        status.is_failure().then_some(text)
+        let text = format!("the program exited with {}", exit.describe_status());
+        match exit.describe_error() {
+            Some(error) => Some(format!("{error}; {text}")),
+            None => Some(text),
+        }
     }
 
     /// Describes why the harness stopped the program, if that is relevant to the result.
-    fn describe_stop(&self, failed: bool) -> Option<String> {
+    fn describe_stop(&self, lacks_output: bool) -> Option<String> {
         match self.termination {
-            Termination::TimedOut if failed => {
+            Termination::TimedOut if lacks_output => {
                 Some(format!("timed out after {} ms", self.case.time_limit_ms()))
             }
             Termination::OutputLimitExceeded => Some(format!(
@@ -74,14 +94,19 @@ impl CaseOutcome<'_> {
     }
 
     fn buffering_hint(&self, result: &TranscriptResult) -> Option<String> {
-        let flush_hint = self.flush_hint.map_or(String::new(), |h| format!(": {h}"));
-        let silent = self.output.lines.is_empty() && !result.missing.is_empty();
-        let may_be_stuck = silent && *self.termination == Termination::TimedOut;
+        let flush_hint = match self.flush_hint {
+            Some(hint) => format!(": {hint}"),
+            None => String::new(),
+        };
+
+        let is_silent = self.output.lines.is_empty() && !result.missing.is_empty();
+        let may_be_stuck = is_silent && *self.termination == Termination::TimedOut;
         if may_be_stuck {
             return Some(format!(
                 "the output may be stuck in a buffer, so flush after each line{flush_hint}"
             ));
         }
+
         self.output.is_all_after_eof().then(|| {
             format!(
                 "the responses arrived only after stdin was closed, which never happens in a \

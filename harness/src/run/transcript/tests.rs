@@ -3,10 +3,12 @@
 use super::*;
 use crate::supervisor::tests::write_script;
 
-const INPUT: &str = "{\"src\":\"c0\",\"dest\":\"n1\",\"body\":{\"type\":\"init\",\"msg_id\":1}}\n\
-                     {\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"read\",\"msg_id\":2}}\n";
-const OUTPUT: &str = "{\"dest\":\"c0\",\"body\":{\"type\":\"init_ok\",\"in_reply_to\":1}}\n\
-                      {\"dest\":\"c1\",\"body\":{\"type\":\"read_ok\",\"in_reply_to\":2,\"value\":5}}\n";
+const INPUT: &str = r#"{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1}}
+{"src":"c1","dest":"n1","body":{"type":"read","msg_id":2}}
+"#;
+const OUTPUT: &str = r#"{"dest":"c0","body":{"type":"init_ok","in_reply_to":1}}
+{"dest":"c1","body":{"type":"read_ok","in_reply_to":2,"value":5}}
+"#;
 /// A script that responds correctly to each request as it arrives.
 const CORRECT_SCRIPT: &str = r#"
 read line; echo '{"dest":"c0","body":{"type":"init_ok","in_reply_to":1,"msg_id":0}}'
@@ -40,9 +42,12 @@ fn run_in(case: &Case, bin: &Path, dir: &Path) -> TranscriptRun {
         .enable_all()
         .build()
         .unwrap();
-    let mut stop = Cancellation::new(tokio::sync::mpsc::channel(1).1, Default::default());
+    let (_, stop_requests) = tokio::sync::mpsc::channel(1);
+    let mut stop = Cancellation::new(stop_requests, Default::default());
+    let out = dir.join("out");
+
     // Unit tests share a process, which only one virtual clock can use.
-    let (out, clock) = (dir.join("out"), ClockMode::Real);
+    let clock = ClockMode::Real;
     runtime
         .block_on(run_transcript(case, &program, &out, clock, &mut stop))
         .unwrap()
@@ -119,6 +124,7 @@ fn late_crash_fails_only_if_no_output_is_expected() {
     let shell = format!("{CORRECT_SCRIPT}\nexit 3");
     let crashed = run(&case(5000), &shell);
     assert_eq!(crashed.result.verdict, Verdict::Valid);
+
     insta::assert_snapshot!(
         crashed.result.note,
         @"the program exited with exit code 3 (stderr was empty)"
