@@ -26,6 +26,7 @@ pub(super) fn init() {
         ));
         return;
     };
+
     let format = tracing_subscriber::fmt::layer().with_writer(|| Stream::Stderr);
     let subscriber = tracing_subscriber::registry().with(format).with(filter);
     // This fails only if a program that embeds the CLI has installed its own subscriber.
@@ -36,12 +37,13 @@ pub(super) fn init() {
 /// the name of a module and log nothing.
 fn parse_filter(text: &str) -> Option<Targets> {
     let filter: Targets = text.parse().ok()?;
-    let is_known = |target: &str| {
-        let name = target.split("::").next();
-        name.is_some_and(|name| LOGGING_CRATES.contains(&name))
-    };
-    let is_valid = filter.iter().all(|(target, _)| is_known(target));
-    is_valid.then_some(filter)
+    for (target, _) in &filter {
+        let crate_name = target.split("::").next()?;
+        if !LOGGING_CRATES.contains(&crate_name) {
+            return None;
+        }
+    }
+    Some(filter)
 }
 
 #[cfg(test)]

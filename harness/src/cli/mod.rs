@@ -46,6 +46,7 @@ pub fn main() -> ExitCode {
     if !matches!(cli.command, Command::Node { .. } | Command::Variant(_)) {
         logging::init();
     }
+
     let exit = match catch_internal(|| run(&cli)) {
         Ok(exit) => exit,
         Err(FatalError { exit, message }) => {
@@ -58,9 +59,10 @@ pub fn main() -> ExitCode {
 
 /// Records how `--seed` was written, so that output uses the same notation.
 fn record_seed_notation(matches: &ArgMatches) {
-    let command = matches.subcommand().map(|(_, command)| command);
-    let values = command.and_then(|command| command.try_get_raw("seed").ok().flatten());
-    if let Some(text) = values.and_then(|mut values| values.next_back()) {
+    if let Some((_, command)) = matches.subcommand()
+        && let Ok(Some(mut values)) = command.try_get_raw("seed")
+        && let Some(text) = values.next_back()
+    {
         results::seed::set_cli_arg(&text.to_string_lossy());
     }
 }
@@ -78,21 +80,24 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalE
         Command::Campaign(args) if args.merge.is_empty() => (&args.limits, &args.out),
         _ => return Ok(()),
     };
+
     // `grade` puts this error into its reports.
     if !matches!(command, Command::Grade(_)) {
         crate::program::require_utf8_dirs(out.as_slice())
             .map_err(|error| FatalError::new(Exit::Config, error.to_string()))?;
     }
     limits.init_sandbox(out.as_slice())?;
+
     // The report of a campaign or of `grade --all` covers many runs, possibly from several
     // machines, so print this machine's sandbox status up front.
-    if matches!(command, Command::Campaign(_))
-        || matches!(command, Command::Grade(args) if args.all.is_some() && !args.dry_run)
-    {
-        output.info(&format!(
-            "Sandbox: {}",
-            crate::sandbox_policy::current_sandbox_info(false)
-        ));
+    let has_many_runs = match command {
+        Command::Campaign(_) => true,
+        Command::Grade(args) => args.all.is_some() && !args.dry_run,
+        _ => false,
+    };
+    if has_many_runs {
+        let sandbox = crate::sandbox_policy::current_sandbox_info(false);
+        output.info(&format!("Sandbox: {sandbox}"));
     }
     Ok(())
 }

@@ -14,15 +14,20 @@ pub(crate) fn kind_and_command(name: &str) -> Option<(&'static str, String)> {
         ("workload", "test -w")
     } else if suite::built_in(name).is_some() {
         ("suite", "grade")
+    } else if scenario::built_in(name).is_some() {
+        ("scenario", "test")
     } else {
-        scenario::built_in(name).map(|_| ("scenario", "test"))?
+        return None;
     };
     Some((kind, format!("splitbrain {command} {name}")))
 }
 
 /// Returns an error that names the correct command, if `name` is not of the `expected` kind.
 pub(crate) fn wrong_kind_error(name: &str, expected: &str) -> Option<FatalError> {
-    let (kind, command) = kind_and_command(name).filter(|(kind, _)| *kind != expected)?;
+    let (kind, command) = kind_and_command(name)?;
+    if kind == expected {
+        return None;
+    }
     Some(FatalError::usage(format!(
         "`{name}` is a {kind}, not a {expected}. Run it with `{command}`."
     )))
@@ -34,10 +39,12 @@ pub(crate) fn not_found_error<'a>(
     kind: &str,
     known: impl Iterator<Item = &'a str>,
 ) -> FatalError {
-    wrong_kind_error(name, kind).unwrap_or_else(|| {
-        let hint = format!("To use a {kind} file, specify its path: ./{name}.toml");
-        FatalError::usage(unknown_name_message(kind, name, known)).with_hint(&hint)
-    })
+    if let Some(error) = wrong_kind_error(name, kind) {
+        return error;
+    }
+
+    let hint = format!("To use a {kind} file, specify its path: ./{name}.toml");
+    FatalError::usage(unknown_name_message(kind, name, known)).with_hint(&hint)
 }
 
 #[cfg(test)]
@@ -50,17 +57,20 @@ mod tests {
     fn single_workload_suites_resolve_to_their_workload() {
         for built_in in suite::BUILT_IN {
             let items = built_in.parse().expect("a valid suite").items;
-            let mut used: Vec<_> = items
+            let mut workload_names: Vec<_> = items
                 .iter()
                 .filter_map(|item| match &item.kind {
                     ItemKind::Run(run) => Some(run.options.workload.as_str()),
                     _ => None,
                 })
                 .collect();
-            used.dedup();
-            if let [only] = &used[..] {
-                assert_eq!(workloads::canonical_workload_name(built_in.name), *only);
-                assert_eq!(suite::built_in(only).map(|s| s.name), Some(built_in.name));
+            workload_names.dedup();
+            if let [workload] = &workload_names[..] {
+                assert_eq!(workloads::canonical_workload_name(built_in.name), *workload);
+                assert_eq!(
+                    suite::built_in(workload).map(|suite| suite.name),
+                    Some(built_in.name)
+                );
             }
         }
     }

@@ -11,9 +11,10 @@ use crate::program::Program;
 /// or an archive. `exercise` is the name of the workload. Must be called outside a Tokio runtime.
 pub(crate) fn prepare(given: Program, exercise: &str) -> Result<Program, FatalError> {
     let name = given.bin.display().to_string();
-    let prepared =
-        build_runtime()?.block_on(prepare_program(given, exercise, &BuildOptions::default()));
-    prepared.map_err(|error| {
+    let options = BuildOptions::default();
+    let result = build_runtime()?.block_on(prepare_program(given, exercise, &options));
+
+    result.map_err(|error| {
         let details = match error.kind {
             PrepareErrorKind::AmbiguousProgram => "\nPass the one to run with --bin.".to_owned(),
             _ if error.output.len() > 1 => format!("\n\n{}", error.output.join("\n")),

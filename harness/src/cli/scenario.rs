@@ -42,25 +42,32 @@ fn load_with_files(
     let is_path = name.ends_with(".toml") || name.contains('/');
     if !is_path && let Ok(scenario) = scenario_by_name(name) {
         return Ok(Arc::clone(scenario));
-    } else if !is_path && !inputs::is_file(&path) {
-        let known = BUILT_IN.iter().map(|it| it.name).chain(workload_names());
+    }
+
+    if !is_path && !inputs::is_file(&path) {
+        let known = BUILT_IN
+            .iter()
+            .map(|scenario| scenario.name)
+            .chain(workload_names());
         return Err(names::not_found_error(name, "scenario", known));
     }
+
     let text = inputs::read_to_string(&path)
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
     if !is_scenario_file(&text) && workloads::loader::is_workload_file(&text) {
         return Ok(scenario_of(&workload::find(loader, base, name)?));
     }
-    let find =
-        |name: &str| workload::find(loader, &path.with_file_name(""), name).map_err(Box::from);
+
+    let dir = path.with_file_name("");
+    let find = |name: &str| workload::find(loader, &dir, name).map_err(Box::from);
     let invalid = |errors| FatalError::invalid_file("scenario", name, &errors);
-    let complete = inputs::remember(&path, Fact::SelfContainedText, || {
+    let complete_text = inputs::remember(&path, Fact::SelfContainedText, || {
         let scenario = loader
             .load_scenario_with(name, &text, &find)
             .map_err(invalid)?;
-        shipped_files::embed(&scenario, &path.with_file_name(""), is_in_suite)
+        shipped_files::embed(&scenario, &dir, is_in_suite)
     })?;
-    loader.load_scenario(name, &complete).map_err(invalid)
+    loader.load_scenario(name, &complete_text).map_err(invalid)
 }
 
 /// Like [`load`], for the argument of `-w`, which prefers a workload to a scenario of that name.
@@ -80,21 +87,21 @@ pub(crate) fn select_programs(
     scenario: &Scenario,
     base: &Path,
     program: Option<Program>,
-    dir: Option<PathBuf>,
+    mut dir: Option<PathBuf>,
 ) -> Result<Program, FatalError> {
     let name = &scenario.options.workload;
     if program.is_some() {
         validate_bin(scenario)?;
     } else if scenario.needs_bin() {
-        let hint =
-            format!("Run `splitbrain explain {name}` to see the requests that it must handle.");
-        let error = super::program::missing_bin_error();
-        return Err(if scenario.text.is_none() {
-            error.with_hint(&hint)
-        } else {
-            error
-        });
+        let mut error = super::program::missing_bin_error();
+        if scenario.text.is_none() {
+            error = error.with_hint(&format!(
+                "Run `splitbrain explain {name}` to see the requests that it must handle."
+            ));
+        }
+        return Err(error);
     }
+
     if dir.is_some() && scenario.commands(false).next().is_none() {
         let error = format!("--dir does not apply, because {name} has no commands of its own");
         return Err(
@@ -102,16 +109,14 @@ pub(crate) fn select_programs(
         );
     }
     check_packages(scenario).map_err(RunError::from)?;
-    let own = || {
-        Path::new(".")
-            .join(base)
-            .join(name)
-            .with_file_name("")
-            .components()
-            .collect()
-    };
-    let dir = dir.or_else(|| scenario.needs_project(program.is_some()).then(own));
-    dir.as_deref().map(validate_dir).transpose()?;
+
+    if dir.is_none() && scenario.needs_project(program.is_some()) {
+        let scenario_file = Path::new(".").join(base).join(name);
+        dir = Some(scenario_file.with_file_name("").components().collect());
+    }
+    if let Some(dir) = &dir {
+        validate_dir(dir)?;
+    }
     Ok(program.unwrap_or_default().with_cluster_dir(dir))
 }
 

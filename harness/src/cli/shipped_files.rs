@@ -34,6 +34,7 @@ pub(super) fn embed(
             format!("{}: {error}", scenario.options.workload),
         )
     };
+
     if is_in_suite {
         scenario
             .validate_prepare_files(is_beside)
@@ -56,6 +57,7 @@ pub(super) fn embed(
             as_table(table).insert("files".to_owned(), default.into());
         }
     }
+
     names.retain(|name| !scenario.contains_file(name));
     names.sort();
     names.dedup();
@@ -69,14 +71,16 @@ pub(super) fn embed(
             );
             FatalError::new(Exit::NoInput, message)
         })?;
-        subtable(subtable(&mut root, "embedded"), "shipped").extend(files);
+        let embedded = subtable(&mut root, "embedded");
+        subtable(embedded, "shipped").extend(files);
     }
+
     // Formatting the table loses the comments.
-    Ok(if root == original {
-        text.to_owned()
+    if root == original {
+        Ok(text.to_owned())
     } else {
-        root.to_string()
-    })
+        Ok(root.to_string())
+    }
 }
 
 /// Returns the text of each file at or below `dir/name`, by its path relative to `dir`.
@@ -88,11 +92,14 @@ fn read_tree(dir: &Path, name: &str, remaining_bytes: &mut u64) -> io::Result<Ta
              any other file in `command`."
         ))
     };
-    let entries = WalkDir::new(dir.join(name)).follow_links(true).into_iter();
+
     let is_clutter = |name: &str| name == "__pycache__" || name.starts_with('.');
-    let entries = entries.filter_entry(|entry| {
-        entry.depth() == 0 || !is_clutter(&entry.file_name().to_string_lossy())
-    });
+    let entries = WalkDir::new(dir.join(name))
+        .follow_links(true)
+        .into_iter()
+        .filter_entry(|entry| {
+            entry.depth() == 0 || !is_clutter(&entry.file_name().to_string_lossy())
+        });
 
     let mut files = Table::new();
     for entry in entries {

@@ -7,32 +7,40 @@ use clap::{ArgGroup, Args};
 use results::campaign::MANIFEST_FILE;
 use results::quote::escape_and_truncate_middle;
 use results::run_dir::{DirLock, PLAN_FILE, disk_usage, remove_tree};
-use results::store::{self, RetentionPolicy, RunFilter, StoreEntry};
+use results::store::{self, IndexedRun, RetentionPolicy, RunFilter, StoreEntry};
 use results::{Exit, render};
 use serde_json::json;
 use workloads::random::Seed;
 
 use super::FatalError;
 use super::flags::format::Format;
-use super::output::Output;
+use super::output::{DETAIL_INDENT, Output};
 use crate::batch::store::{DEFAULT_STORE_DIR, now, result_dir};
 use crate::sandbox_policy::cache_dir;
+
+/// The default of `list runs --limit`.
+const DEFAULT_LIST_LIMIT: u32 = 50;
+/// The maximum length of a listed path.
+const MAX_PATH_CHARS: usize = 1000;
 
 /// Returns the directory that `runs/latest` links to. `command` is the subcommand to suggest in the
 /// error message if there is none.
 pub(crate) fn latest_result(command: &str) -> Result<PathBuf, FatalError> {
-    let link = Path::new(DEFAULT_STORE_DIR).join("latest");
-    let target = link
-        .read_link()
-        .map(|target| Path::new(DEFAULT_STORE_DIR).join(target));
-    let found = Some(target.unwrap_or(link)).filter(|dir| dir.is_dir());
-    found.ok_or_else(|| {
-        let message = format!(
-            "no run found at {DEFAULT_STORE_DIR}/latest. Run `splitbrain test` first, or specify a run \
-             directory: splitbrain {command} DIR"
-        );
-        FatalError::new(Exit::NoInput, message)
-    })
+    let store_dir = Path::new(DEFAULT_STORE_DIR);
+    let link = store_dir.join("latest");
+    let dir = match link.read_link() {
+        Ok(target) => store_dir.join(target),
+        Err(_) => link,
+    };
+    if dir.is_dir() {
+        return Ok(dir);
+    }
+
+    let message = format!(
+        "no run found at {DEFAULT_STORE_DIR}/latest. Run `splitbrain test` first, or specify a run \
+         directory: splitbrain {command} DIR"
+    );
+    Err(FatalError::new(Exit::NoInput, message))
 }
 
 /// Returns the given run, or else the latest one.
@@ -47,11 +55,13 @@ pub(crate) fn run_or_latest(
     if let Some(run) = given {
         return Ok(run.to_owned());
     }
+
     let dir = latest_result(command)?;
     if !dir.join(PLAN_FILE).exists() {
-        let kind = match dir.join(MANIFEST_FILE).exists() {
-            true => "a campaign, not a single run",
-            false => "not a single run",
+        let kind = if dir.join(MANIFEST_FILE).exists() {
+            "a campaign, not a single run"
+        } else {
+            "not a single run"
         };
         return Err(FatalError::usage(format!(
             "the latest result, {}, is {kind}. Choose a run from `splitbrain list runs --verdict \
@@ -59,6 +69,7 @@ pub(crate) fn run_or_latest(
             dir.display()
         )));
     }
+
     output.info(&format!("Using the latest run, {}", dir.display()));
     Ok(dir)
 }
@@ -68,6 +79,7 @@ pub(crate) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, FatalError> {
     if !store::is_bundle(run) {
         return Ok(run.to_owned());
     }
+
     let dir = result_dir(None, "received", Seed(0))?;
     if let Err(error) = store::unpack(run, &dir) {
         remove_tree(&dir)?;
@@ -81,11 +93,12 @@ pub(crate) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, FatalError> {
 
 /// Parses an age such as `12h`, and returns the Unix time that long ago, in seconds.
 fn parse_age(text: &str) -> Result<i64, String> {
-    let then = text
-        .parse::<jiff::Span>()
-        .and_then(|span| now().checked_sub(span.abs()));
-    then.map(|then| then.timestamp().as_second())
-        .map_err(|_| "expected a duration such as 90m, 12h or 30d".to_owned())
+    if let Ok(age) = text.parse::<jiff::Span>()
+        && let Ok(time) = now().checked_sub(age.abs())
+    {
+        return Ok(time.timestamp().as_second());
+    }
+    Err("expected a duration such as 90m, 12h or 30d".to_owned())
 }
 
 /// The filters of `splitbrain list runs`.
@@ -132,9 +145,10 @@ pub(crate) struct RunFilters {
 impl RunFilters {
     /// Returns whether any argument was given that selects runs.
     pub(crate) fn is_set(&self) -> bool {
-        [&self.workload, &self.program, &self.verdict, &self.anomaly]
-            .iter()
-            .any(|it| it.is_some())
+        self.workload.is_some()
+            || self.program.is_some()
+            || self.verdict.is_some()
+            || self.anomaly.is_some()
             || self.seed.is_some()
             || self.since.is_some()
             || self.limit.is_some()
@@ -155,46 +169,53 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, FatalErro
         verdict: args.verdict.clone(),
         cause: args.anomaly.clone(),
         seed: args.seed.map(|seed| seed.to_string()),
-        limit: args.limit.unwrap_or(50),
+        limit: args.limit.unwrap_or(DEFAULT_LIST_LIMIT),
         ..RunFilter::default()
     };
+
     let (mut runs, count) = store::list_runs(&args.store, cache_dir().as_deref(), &filter)
         .map_err(|error| FatalError::new(Exit::Io, error.to_string()))?;
     for run in &mut runs {
         run.path = args.store.join(&run.path).display().to_string();
     }
-    // Paths are never wrapped, so that they can be copied.
-    let lines = runs.iter().map(|run| {
-        let facts = [&run.workload, &run.program, &run.cause].map(String::as_str);
-        let facts: Vec<&str> = facts.into_iter().filter(|fact| !fact.is_empty()).collect();
-        let description = if facts.is_empty() {
-            run.summary.clone()
-        } else {
-            facts.join(", ")
-        };
-        format!(
-            "{:7}  {}\n{:9}{}\n",
-            run.verdict.label(),
-            escape_and_truncate_middle(&run.path, 1000),
-            "",
-            escape_and_truncate_middle(&description, output.width - 9)
-        )
-    });
-    output.print(&match args.format {
+
+    let text = match args.format {
         Format::Json => {
             render::to_json(&json!({"schema": "splitbrain/runs/1", "count": count, "runs": runs}))?
         }
-        Format::Human => lines.collect(),
-    })?;
-    match count {
-        0 => output.info("No runs found."),
-        _ if count > filter.limit.into() => output.info(&format!(
+        Format::Human => runs
+            .iter()
+            .map(|run| format_run(run, output.width))
+            .collect(),
+    };
+    output.print(&text)?;
+
+    if count == 0 {
+        output.info("No runs found.");
+    } else if count > u64::from(filter.limit) {
+        output.info(&format!(
             "Showing the newest {} of {count} runs. Use --limit to see more.",
             filter.limit
-        )),
-        _ => {}
+        ));
     }
     Ok(Exit::Valid)
+}
+
+/// Formats a run as two lines: its verdict and path, and a description that fits in `width`.
+fn format_run(run: &IndexedRun, width: usize) -> String {
+    let mut facts: Vec<&str> = vec![&run.workload, &run.program, &run.cause];
+    facts.retain(|fact| !fact.is_empty());
+    let description = if facts.is_empty() {
+        run.summary.clone()
+    } else {
+        facts.join(", ")
+    };
+
+    // Paths are never wrapped, so that they can be copied.
+    let path = escape_and_truncate_middle(&run.path, MAX_PATH_CHARS);
+    let detail = escape_and_truncate_middle(&description, width - DETAIL_INDENT.len());
+    let verdict = run.verdict.label();
+    format!("{verdict:7}  {path}\n{DETAIL_INDENT}{detail}\n")
 }
 
 /// Arguments of `splitbrain prune`.
@@ -232,9 +253,11 @@ pub(crate) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, FatalErro
         max_count: args.keep,
         max_bytes: args.max_size.map(|mb| u64::from(mb) << 20),
     };
-    let (all, mut removed) = (store::list_entries(&args.store), 0);
-    for StoreEntry { path, .. } in retention.expired_entries(&all, |entry| disk_usage(&entry.path))
-    {
+    let entries = store::list_entries(&args.store);
+    let expired_entries = retention.expired_entries(&entries, |entry| disk_usage(&entry.path));
+
+    let mut removed_count = 0;
+    for StoreEntry { path, .. } in expired_entries {
         // Skip results that are still being written.
         let Ok(_lock) = DirLock::acquire(path) else {
             continue;
@@ -243,16 +266,15 @@ pub(crate) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, FatalErro
             remove_tree(path)?;
         }
         output.print(&format!("{}\n", path.display()))?;
-        removed += 1;
+        removed_count += 1;
     }
-    output.info(&format!(
-        "{} {removed} of {}.",
-        if args.dry_run {
-            "Would delete"
-        } else {
-            "Deleted"
-        },
-        pluralize(all.len(), "result")
-    ));
+
+    let action = if args.dry_run {
+        "Would delete"
+    } else {
+        "Deleted"
+    };
+    let total = pluralize(entries.len(), "result");
+    output.info(&format!("{action} {removed_count} of {total}."));
     Ok(Exit::Valid)
 }

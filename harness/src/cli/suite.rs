@@ -22,9 +22,9 @@ const MAX_DEPTH: usize = 4;
 
 /// Returns the names of the built-in suites, then those of the workloads that have no suite.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    let has_no_suite = |name: &&str| built_in(name).is_none();
     let suites = BUILT_IN.iter().map(|suite| suite.name);
-    suites.chain(workload_names().filter(has_no_suite))
+    let workloads = workload_names().filter(|name| built_in(name).is_none());
+    suites.chain(workloads)
 }
 
 /// Loads a built-in suite by name, or a suite file by path.
@@ -38,18 +38,21 @@ pub(crate) fn load(name: &str) -> Result<Suite, FatalError> {
     if let Ok(workload) = workload_by_name(name) {
         return Ok(Suite::from_workload(workload));
     }
+
     let path = Path::new(name);
     if !is_path(name) && !inputs::is_file(path) {
         return Err(super::names::not_found_error(name, "suite", names()));
     }
+
     let text = inputs::read_to_string(path)
-        .map_err(|e| FatalError::new(Exit::NoInput, format!("{name}: {e}")))?;
+        .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
 
     let files = FileLoader::default();
     if loader::is_workload_file(&text) {
         let workload = workload::find(&files, Path::new(""), name)?;
         return Ok(Suite::from_workload(&workload));
     }
+
     let base = path.parent().unwrap_or(Path::new(""));
     let find = |name: &str| scenario::load_for_suite(&files, base, name).map_err(Box::from);
     let mut suite = Suite::parse(&text, &find).map_err(invalid_file)?;
@@ -65,32 +68,38 @@ fn is_path(name: &str) -> bool {
 
 /// Resolves the relative paths in an item against `base`, the directory of the suite file.
 fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), FatalError> {
-    let resolve = |name: &mut String| {
-        if is_path(name) || names().all(|other| other != name) && inputs::is_file(&base.join(&name))
-        {
-            *name = base.join(&name).to_string_lossy().into_owned();
-        }
-    };
     match kind {
-        ItemKind::Suite(name) => resolve(name),
+        ItemKind::Suite(name) => {
+            let path = base.join(&name);
+            if is_path(name) || (!is_built_in(name) && inputs::is_file(&path)) {
+                *name = path.to_string_lossy().into_owned();
+            }
+        }
         ItemKind::Run(_) => {}
         ItemKind::Transcript(case) => {
             for peer in case.peers.values_mut() {
-                let missing = |e| {
-                    FatalError::new(
-                        Exit::NoInput,
-                        format!("cannot find the peer program {}: {e}", peer.display()),
-                    )
-                };
-                let path = base.join(&peer);
-                let locate = || path.canonicalize().map(|real| real.display().to_string());
-                *peer = inputs::remember(&path, Fact::Location, locate)
-                    .map_err(missing)?
-                    .into();
+                *peer = locate_peer(peer, base)?;
             }
         }
     }
     Ok(())
+}
+
+fn is_built_in(name: &str) -> bool {
+    names().any(|built_in_name| built_in_name == name)
+}
+
+/// Returns the canonical path of a transcript's peer program.
+fn locate_peer(peer: &Path, base: &Path) -> Result<PathBuf, FatalError> {
+    let path = base.join(peer);
+    let locate = || path.canonicalize().map(|real| real.display().to_string());
+    match inputs::remember(&path, Fact::Location, locate) {
+        Ok(location) => Ok(location.into()),
+        Err(error) => {
+            let message = format!("cannot find the peer program {}: {error}", peer.display());
+            Err(FatalError::new(Exit::NoInput, message))
+        }
+    }
 }
 
 /// Restricts the suite to the items with the given IDs. An empty list selects all items.
@@ -107,6 +116,7 @@ pub(crate) fn select_items(mut suite: Suite, items: &[String]) -> Result<Suite, 
             known.into_iter(),
         )));
     }
+
     suite
         .items
         .retain(|item| items.is_empty() || items.contains(&item.id));
@@ -162,10 +172,9 @@ impl GradeTarget {
     ///
     /// Loads every file that the items refer to, so that errors are reported before anything runs.
     pub(crate) fn build_request(&self, suite: Suite) -> Result<GradeRequest, FatalError> {
-        self.dir
-            .as_deref()
-            .map(scenario::validate_dir)
-            .transpose()?;
+        if let Some(dir) = &self.dir {
+            scenario::validate_dir(dir)?;
+        }
         self.build_nested_request(suite, 0)
     }
 
@@ -177,37 +186,49 @@ impl GradeTarget {
             );
             return Err(FatalError::new(Exit::Config, error));
         }
-        let own_items = || suite.items.iter().filter(|item| !item.is_sub_suite());
-        let scenarios = Vec::from_iter(own_items().filter_map(Item::network_scenario));
-        let has_stdio_items = scenarios.len() < own_items().count();
-        if self.program.is_none() && (has_stdio_items || scenarios.iter().any(|it| it.needs_bin()))
-        {
+
+        let mut scenarios = Vec::new();
+        let mut has_stdio_items = false;
+        for item in suite.items.iter().filter(|item| !item.is_sub_suite()) {
+            match item.network_scenario() {
+                Some(scenario) => scenarios.push(scenario),
+                None => has_stdio_items = true,
+            }
+        }
+
+        let needs_bin = has_stdio_items || scenarios.iter().any(|scenario| scenario.needs_bin());
+        if needs_bin && self.program.is_none() {
             return Err(super::program::missing_bin_error());
         }
+
         // A node that uses stdin and stdout cannot also serve as a member of a TCP cluster.
         let is_replacement = self.program.is_some() && !has_stdio_items;
         if is_replacement {
-            scenarios
-                .iter()
-                .try_for_each(|it| scenario::validate_bin(it))?;
+            for scenario in &scenarios {
+                scenario::validate_bin(scenario)?;
+            }
         }
-        if self.dir.is_none() && scenarios.iter().any(|it| it.needs_project(is_replacement)) {
+
+        let needs_dir = scenarios
+            .iter()
+            .any(|scenario| scenario.needs_project(is_replacement));
+        if needs_dir && self.dir.is_none() {
             return Err(missing_dir_error(&suite, is_replacement));
         }
-        let mut parts = BTreeMap::new();
+
+        let mut sub_suites = BTreeMap::new();
         for item in suite.items.iter().filter(|item| item.is_sub_suite()) {
-            parts.insert(
-                item.id.clone(),
-                self.build_sub_suite_request(&suite, item, depth)?,
-            );
+            let request = self.build_sub_suite_request(&suite, item, depth)?;
+            sub_suites.insert(item.id.clone(), request);
         }
-        let uses_dir = !scenarios.is_empty() || !parts.is_empty();
+
+        let uses_dir = !scenarios.is_empty() || !sub_suites.is_empty();
         Ok(GradeRequest {
             suite,
             program: self.program.clone(),
             replaces_cluster_programs: is_replacement,
-            programs_dir: self.dir.clone().filter(|_| uses_dir),
-            sub_suites: parts,
+            programs_dir: if uses_dir { self.dir.clone() } else { None },
+            sub_suites,
             item_programs: BTreeMap::new(),
             seed: self.seed,
             clock: self.clock,
@@ -235,35 +256,46 @@ impl GradeTarget {
                 ..suite.clone()
             },
         };
+
         let mut target = self.clone();
         if let Some(program) = &item.program {
-            let path = self.dir.as_deref().unwrap_or(Path::new(".")).join(program);
-            let wants_dir = inner.items.iter().all(|item| {
-                item.network_scenario().is_some_and(|it| !it.needs_bin()) || item.program.is_some()
-            });
-            // Treat a symlink that leaves the directory as a missing program, with a path that
-            // the submission cannot create.
-            let is_inside = self
-                .dir
-                .iter()
-                .all(|dir| crate::sandbox_policy::is_within(&path, dir));
-            let path = if is_inside {
-                path
+            let path = self.item_program_path(program.as_ref());
+            if inner.items.iter().all(takes_programs_from_dir) && !path.is_file() {
+                target.program = None;
+                target.dir = Some(path);
             } else {
-                Path::new("/(symlink outside the directory)").join(program)
-            };
-            match wants_dir && !path.is_file() {
-                true => (target.program, target.dir) = (None, Some(path)),
-                false => {
-                    target.program = Some(Program {
-                        folder: self.dir.clone(),
-                        ..Program::new(path, &[])
-                    });
-                }
+                target.program = Some(Program {
+                    folder: self.dir.clone(),
+                    ..Program::new(path, &[])
+                });
             }
         }
         target.build_nested_request(inner, depth + 1)
     }
+
+    /// Returns the path of the `program` that an item names.
+    fn item_program_path(&self, program: &Path) -> PathBuf {
+        let Some(dir) = &self.dir else {
+            return Path::new(".").join(program);
+        };
+
+        let path = dir.join(program);
+        if crate::sandbox_policy::is_within(&path, dir) {
+            path
+        } else {
+            // Treat a symlink that leaves the directory as a missing program, with a path that
+            // the submission cannot create.
+            Path::new("/(symlink outside the directory)").join(program)
+        }
+    }
+}
+
+/// Returns whether an item can run with a directory of programs instead of `--bin`.
+fn takes_programs_from_dir(item: &Item) -> bool {
+    let has_own_commands = item
+        .network_scenario()
+        .is_some_and(|scenario| !scenario.needs_bin());
+    has_own_commands || item.program.is_some()
 }
 
 /// Returns a usage error if no item of `request` uses the `--bin` or the `--dir` of `target`.
@@ -271,7 +303,8 @@ pub(crate) fn validate_programs(
     request: &GradeRequest,
     target: &GradeTarget,
 ) -> Result<(), FatalError> {
-    if target.program.is_some() && request.suite.items.iter().all(|it| it.program.is_some()) {
+    let items = &request.suite.items;
+    if target.program.is_some() && items.iter().all(|item| item.program.is_some()) {
         Err(FatalError::ignored_flag(
             "--bin",
             "every item names its own `program`",
@@ -288,7 +321,8 @@ pub(crate) fn validate_programs(
 
 /// Applies the strictness flags to every run in `request`, including those of nested suites.
 fn apply_strictness(strictness: &Strictness, request: &mut GradeRequest) -> Result<(), FatalError> {
-    let (mut runs, mut pending) = (Vec::new(), vec![request]);
+    let mut runs = Vec::new();
+    let mut pending = vec![request];
     while let Some(request) = pending.pop() {
         for item in &mut request.suite.items {
             if let ItemKind::Run(run) = &mut item.kind {
@@ -302,14 +336,16 @@ fn apply_strictness(strictness: &Strictness, request: &mut GradeRequest) -> Resu
 
 fn missing_dir_error(suite: &Suite, has_bin: bool) -> FatalError {
     let name = &suite.name;
-    FatalError::usage(match has_bin {
-        true => format!(
+    let message = if has_bin {
+        format!(
             "missing --dir DIR: {name} has foreground programs, which --bin does not replace. \
              Put each one in its own subdirectory of DIR."
-        ),
-        false => format!(
+        )
+    } else {
+        format!(
             "missing --dir DIR: {name} grades a cluster of programs. Put each program in its own \
              subdirectory of DIR, or use --bin PATH to run the same program in every role."
-        ),
-    })
+        )
+    };
+    FatalError::usage(message)
 }

@@ -4,9 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use results::Exit;
-use workloads::{Requirement, Workload, workload_by_name};
-
 use workloads::loader::{FileLoader, find_model_path};
+use workloads::{Workload, workload_by_name};
 
 use super::output::Output;
 use super::{FatalError, names};
@@ -23,9 +22,10 @@ pub(crate) fn find(
     if !name.ends_with(".toml") {
         return Ok(Arc::clone(workload_by_name(name)?));
     }
+
     let path = base.join(name);
-    let text = inputs::read_to_string(&path);
-    let text = text.map_err(|e| FatalError::new(Exit::NoInput, format!("{name}: {e}")))?;
+    let text = inputs::read_to_string(&path)
+        .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
     let text = inputs::remember(&path, Fact::SelfContainedText, || {
         resolve_model(text, &path)
     })?;
@@ -81,14 +81,11 @@ fn format_requirements(workload: &Workload, output: &Output) -> String {
     if workload.requirements.is_empty() {
         return String::new();
     }
+
     let mut text = "Requirements (these must also hold under injected faults):\n\n".to_owned();
-    for Requirement {
-        text: requirement,
-        check,
-        ..
-    } in &workload.requirements
-    {
-        text += &output.wrap(&format!("- {requirement} (check: {check})"));
+    for requirement in &workload.requirements {
+        let line = format!("- {} (check: {})", requirement.text, requirement.check);
+        text += &output.wrap(&line);
     }
     if workload.availability.threshold > 0.0 && !workload.availability.under_faults {
         let rule = "- Without faults, every node must complete nearly all requests of each type.";
@@ -104,30 +101,28 @@ pub(crate) fn format_spec(workload: &Workload, output: &Output) -> String {
     if !workload.doc.is_empty() {
         text += &format!("{}\n", output.wrap(&workload.doc));
     }
+
     text += &format_requirements(workload, output);
     text += &format_messages(workload, output);
     if workload.rpcs().iter().any(|rpc| rpc.replies.len() > 1) {
         text += "If a response matches several patterns, the most specific one applies.\n\n";
     }
+
     text += "Every node must follow the protocol, keep responding, and not crash.\n";
     for check in &workload.checks {
-        text += &format!(
-            "\n{}",
-            output.wrap(&format!("{}: {}", check.name, check.doc))
-        );
-        text.extend(
-            check
-                .message_patterns()
-                .iter()
-                .map(|message| format!("  {message}\n")),
-        );
+        text.push('\n');
+        text += &output.wrap(&format!("{}: {}", check.name, check.doc));
+        for pattern in check.message_patterns() {
+            text += &format!("  {pattern}\n");
+        }
     }
     text
 }
 
 /// Prints the specification of a workload, and the command that tests a program against it.
 pub(crate) fn print_spec(workload: &Workload, output: &Output) -> Result<Exit, FatalError> {
-    let (spec, name) = (format_spec(workload, output), &workload.options.workload);
+    let spec = format_spec(workload, output);
+    let name = &workload.options.workload;
     output.print(&format!(
         "{spec}\nTo test a program:\n\n  splitbrain test -w {name} --bin PROGRAM\n"
     ))?;

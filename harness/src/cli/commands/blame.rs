@@ -69,6 +69,7 @@ pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError>
         max_runs: args.max_runs,
         timeout: Duration::from_secs(args.timeout),
     };
+
     let mut executor = Executor::new(&args.limits, args.jobs, *output)?;
     let document = blame::blame(
         &recorded,
@@ -77,20 +78,24 @@ pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError>
         limits,
         &mut executor,
     )?;
+
     // The result is still printed if the run directory is read-only.
-    let saved = blame::save(&recorded, verdict, &document);
-    output.print(&match args.format {
+    let save_result = blame::save(&recorded, verdict, &document);
+    let text = match args.format {
         Format::Json => results::render::to_json(&document)?,
         Format::Human => report::format(&document, &recorded.directory, output.style())?,
-    })?;
-    let plot = recorded.directory.path().join(REPORT_FILE);
-    match (saved, args.format) {
-        (Ok(()), Format::Json) => {}
-        (Ok(()), Format::Human) => output.print(&format!("Plot: {}\n", plot.display()))?,
-        (Err(error), _) => output.info(&format!("Warning: the result was not saved: {error}")),
+    };
+    output.print(&text)?;
+    if let Err(error) = save_result {
+        output.info(&format!("Warning: the result was not saved: {error}"));
+    } else if args.format == Format::Human {
+        let plot = recorded.directory.path().join(REPORT_FILE);
+        output.print(&format!("Plot: {}\n", plot.display()))?;
     }
-    Ok(executor.signal_exit().unwrap_or(match document.finding {
+
+    let exit = match document.finding {
         BlameFinding::TurningPoint => Exit::Valid,
         _ => Exit::Unknown,
-    }))
+    };
+    Ok(executor.signal_exit().unwrap_or(exit))
 }

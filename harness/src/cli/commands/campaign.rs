@@ -118,6 +118,7 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalErr
             .reports
             .print_and_publish(&outcome, args.format, output);
     };
+
     let shard = resolve_shard(args.shard.as_deref(), output)?;
     let plan = load_plan(args, file)?;
     let manifest = plan.to_manifest(shard, &args.limits);
@@ -125,15 +126,11 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalErr
         print_runs(&plan, &manifest, args.format, output)?;
         return Ok(Exit::Valid);
     }
-    let mut cells = manifest
-        .cells
-        .iter()
-        .enumerate()
-        .filter(|(_, it)| it.control.is_none());
-    if !cells.any(|(index, cell)| (0..cell.planned).any(|run| shard.contains(index, run))) {
+    if !has_runs(&manifest, shard) {
         let error = format!("shard {shard} has no runs. Use fewer shards or more seeds");
         return Err(FatalError::new(Exit::NothingToRun, error));
     }
+
     let request = CampaignRequest {
         programs: build_programs(&plan)?,
         plan,
@@ -141,6 +138,7 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalErr
         fail_fast: args.fail_fast,
         log: &|kind, event| args.reports.log_event(kind, &event),
     };
+
     let mut executor = Executor::new(&args.limits, args.jobs, *output)?;
     let (outcome, _lock) = campaign::run(request, paths, &mut executor)?;
     let exit = args
@@ -149,14 +147,24 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalErr
     Ok(executor.signal_exit().unwrap_or(exit))
 }
 
+/// Returns whether the shard has any run other than the control runs.
+fn has_runs(manifest: &Manifest, shard: Shard) -> bool {
+    for (index, cell) in manifest.cells.iter().enumerate() {
+        if cell.control.is_none() && (0..cell.planned).any(|run| shard.contains(index, run)) {
+            return true;
+        }
+    }
+    false
+}
+
 /// Parses the value of `--shard`.
 fn resolve_shard(flag: Option<&str>, output: &Output) -> Result<Shard, FatalError> {
     match flag {
         None => Ok(Shard::WHOLE),
         Some("auto") => {
-            let found =
-                detect_shard(|name| std::env::var(name).ok().filter(|text| !text.is_empty()));
-            let (shard, source) = found.map_err(|error| {
+            let read_variable =
+                |name: &str| std::env::var(name).ok().filter(|text| !text.is_empty());
+            let (shard, source) = detect_shard(read_variable).map_err(|error| {
                 FatalError::usage(format!(
                     "--shard auto: {error}. Specify the shard, such as --shard 2/8"
                 ))
@@ -181,15 +189,22 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, FatalErro
     let campaign = Campaign::parse(&text, args.seed, &find)
         .map_err(|errors| FatalError::invalid_file("campaign", &name, &errors))?;
     let mut plan = CampaignPlan::new(campaign, base_dir, args.time);
-    // Control runs test the harness itself, so the strictness flags do not apply to them.
-    let cells = plan.campaign.cells.iter_mut();
-    let cells = cells.filter(|cell| cell.control.is_none());
-    args.strictness.apply_all(cells.map(|cell| {
-        if let (Some(fixed), Some(_)) = (&mut cell.fixed_options, args.strictness.recovery) {
-            fixed.insert("recovery".to_owned());
+
+    let mut runs = Vec::new();
+    for cell in &mut plan.campaign.cells {
+        // Control runs test the harness itself, so the strictness flags do not apply to them.
+        if cell.control.is_some() {
+            continue;
         }
-        &mut cell.options
-    }))?;
+        if let Some(fixed_options) = &mut cell.fixed_options
+            && args.strictness.recovery.is_some()
+        {
+            fixed_options.insert("recovery".to_owned());
+        }
+        runs.push(&mut cell.options);
+    }
+    args.strictness.apply_all(runs)?;
+
     plan.validate()
         .map_err(|error| FatalError::new(Exit::Config, format!("{name}: {error}")))?;
     Ok(plan)
@@ -197,15 +212,17 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, FatalErro
 
 /// Finds and builds the program of every cell.
 fn build_programs(plan: &CampaignPlan) -> Result<Vec<Program>, FatalError> {
-    let (mut built, mut programs) = (BTreeMap::new(), Vec::new());
+    let mut cache = BTreeMap::new();
+    let mut programs = Vec::new();
     for cell in &plan.campaign.cells {
-        let (spec, workload) = (&cell.program, &cell.options.workload);
-        let program = match built.entry((&spec.bin, &spec.args, &spec.dir, workload)) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => {
+        let spec = &cell.program;
+        let key = (&spec.bin, &spec.args, &spec.dir, &cell.options.workload);
+        let program = match cache.entry(key) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
                 let scenario = resolve_scenario(&cell.options)?;
                 let program = resolve_program(&plan.base_dir, spec, scenario)?;
-                new.insert(prepare(program, &scenario.name)?)
+                entry.insert(prepare(program, &scenario.name)?)
             }
         };
         programs.push(program.clone());
@@ -222,18 +239,23 @@ fn resolve_program(
         let error = FatalError::ignored_flag(flag, "`args` goes to the program");
         return Err(error.with_hint("Set the option in [[run]] instead."));
     }
+
     let program = match spec.bin.as_str() {
         "" => None,
         "splitbrain" => Some(Program::new(std::env::current_exe()?, &spec.args)),
         bin => Some(Program::new(bin, &spec.args).to_absolute(base_dir)),
     };
-    let dir = spec.dir.as_ref().map(|dir| base_dir.join(dir));
     if program.is_none() && scenario.needs_bin() {
-        let (name, workload) = (&spec.name, &scenario.name);
+        let name = &spec.name;
+        let workload = &scenario.name;
         let error = format!("the program {name} needs `bin` for the workload {workload}");
         return Err(FatalError::new(Exit::Config, error));
     }
-    let dir = dir.filter(|_| !scenario.needs_bin());
+
+    let dir = match &spec.dir {
+        Some(dir) if !scenario.needs_bin() => Some(base_dir.join(dir)),
+        _ => None,
+    };
     scenario::select_programs(scenario, base_dir, program, dir)
 }
 
@@ -246,31 +268,54 @@ fn print_runs(
 ) -> Result<(), FatalError> {
     let runs = plan.list_runs(manifest);
     if format == Format::Json {
-        let runs = runs.iter().map(|(cell, run)| {
-            json!({
-                "id": run.id, "program": cell.program, "control": cell.control, "seed": run.seed,
-                "options": run.options.to_fields(),
-            })
-        });
-        return output.print(&render::to_json(&json!({
+        let runs: Value = runs
+            .iter()
+            .map(|(cell, run)| run_to_json(cell, run))
+            .collect();
+        let document = json!({
             "schema": "splitbrain/campaign-plan/1",
             "plan_hash": manifest.plan_hash,
-            "runs": runs.collect::<Value>(),
-        }))?);
+            "runs": runs,
+        });
+        return output.print(&render::to_json(&document)?);
     }
-    let line = |(cell, run): &(&Cell, PlannedRun)| {
-        let faults = String::from_iter(run.options.nemesis.iter().map(|it| format!(" {it}")));
-        let role = cell.control.map_or("", |_| " (self-check)");
-        let (label, seed) = (cell.label(), results::seed::display(&run.seed));
-        format!(
-            "{}  {}{role}  {label}  seed {seed}{faults}\n",
-            run.id, cell.program
-        )
-    };
-    let more = match manifest.is_timed {
-        true => ", plus more seeds until the time limit",
-        false => "",
+
+    let more = if manifest.is_timed {
+        ", plus more seeds until the time limit"
+    } else {
+        ""
     };
     output.info(&format!("{} planned{more}", pluralize(runs.len(), "run")));
-    output.print(&String::from_iter(runs.iter().map(line)))
+
+    let text: String = runs
+        .iter()
+        .map(|(cell, run)| format_run(cell, run))
+        .collect();
+    output.print(&text)
+}
+
+/// Describes a planned run as a JSON object.
+fn run_to_json(cell: &Cell, run: &PlannedRun) -> Value {
+    json!({
+        "id": run.id,
+        "program": cell.program,
+        "control": cell.control,
+        "seed": run.seed,
+        "options": run.options.to_fields(),
+    })
+}
+
+/// Describes a planned run in one line.
+fn format_run(cell: &Cell, run: &PlannedRun) -> String {
+    let mut line = format!("{}  {}", run.id, cell.program);
+    if cell.control.is_some() {
+        line += " (self-check)";
+    }
+
+    let seed = results::seed::display(&run.seed);
+    line += &format!("  {}  seed {seed}", cell.label());
+    for fault in &run.options.nemesis {
+        line += &format!(" {fault}");
+    }
+    line + "\n"
 }

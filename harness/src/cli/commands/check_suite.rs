@@ -12,7 +12,7 @@ use workloads::{Variant, resolve_workload};
 
 use super::grade_progress::ProgressReporter;
 use crate::batch::executor::{Executor, LimitFlags};
-use crate::batch::grade::GradeTarget;
+use crate::batch::grade::{GradeRequest, GradeTarget};
 use crate::batch::mutation::reference::{is_reference_bug, reference_program};
 use crate::batch::mutation::suite_check::SuiteCheck;
 use crate::batch::mutation::wrapper;
@@ -79,8 +79,11 @@ pub(crate) struct CheckSuiteArgs {
 }
 
 fn variant_names() -> Vec<&'static str> {
-    let names = Variant::ALL.iter().map(|variant| variant.as_str());
-    names.chain(["all"]).collect()
+    Variant::ALL
+        .iter()
+        .map(|variant| variant.as_str())
+        .chain(["all"])
+        .collect()
 }
 
 impl CheckSuiteArgs {
@@ -120,51 +123,75 @@ pub(crate) fn run_variant(variant: &VariantArgs) -> Result<Exit, FatalError> {
 pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, FatalError> {
     let suite = suite::select_items(suite::load(&args.suite)?, &[])?;
     let seed = args.seed;
-    let request = |program: Option<Program>, dir| {
-        let prepare = |program| crate::cli::program::prepare(program, &suite.name);
-        let program = program.map(prepare).transpose()?;
-        let target = GradeTarget {
-            build: Default::default(),
-            program,
-            dir,
-            seed,
-            clock: ClockMode::Auto,
-            verify: false,
-        };
-        target.build_request(suite.clone())
-    };
-    let correct = request(correct_program(args, &suite)?, args.dir.clone())?;
+    let correct = grade_request(
+        &suite,
+        seed,
+        correct_program(args, &suite)?,
+        args.dir.clone(),
+    )?;
+
     let mut broken = Vec::new();
     for command in &args.broken {
         let (program, dir) = parse_broken_arg(command, args.dir.clone())?;
-        broken.push((command.as_str(), request(program, dir)?));
+        broken.push((command.as_str(), grade_request(&suite, seed, program, dir)?));
     }
-    let variants = Variant::ALL.iter().copied();
+
     let check = SuiteCheck {
         correct,
         broken,
-        variants: variants.filter(|it| args.is_selected(*it)).collect(),
+        variants: Variant::ALL
+            .iter()
+            .copied()
+            .filter(|variant| args.is_selected(*variant))
+            .collect(),
         includes_bugs: !args.has_selection(),
         fail_fast: args.fail_fast,
         seeds: (0..args.seeds)
-            .map(|n| Seed(seed.0.wrapping_add_signed(n)))
+            .map(|offset| Seed(seed.0.wrapping_add_signed(offset)))
             .collect(),
         dir: result_dir(None, &format!("check-{}", suite.name), seed)?,
     };
+
     let mut executor = Executor::new(&args.limits, None, *output)?;
-    let checked =
-        executor.block_on(async |stop| check.run(&mut ProgressReporter::new(output), stop).await);
-    let Some(mut document) = checked? else {
+    let mut progress = ProgressReporter::new(output);
+    let document = executor.block_on(async |stop| check.run(&mut progress, stop).await)?;
+    drop(progress);
+    let Some(mut document) = document else {
         return Ok(executor.signal_exit().unwrap_or(Exit::Interrupted));
     };
     document.seeds = check.seeds.iter().map(results::seed::display).collect();
     document.record = check.dir.display().to_string();
     document.exhaustive = !args.fail_fast && args.variant.is_empty();
-    output.print(&match args.format {
+
+    let text = match args.format {
         Format::Json => render::to_json(&document)?,
         Format::Human => render::suite_check_report(&document, output.style()),
-    })?;
+    };
+    output.print(&text)?;
     Ok(Exit::from_verdict(document.verdict))
+}
+
+/// Builds the program, if there is one, and returns the request for grading it.
+fn grade_request(
+    suite: &Suite,
+    seed: Seed,
+    program: Option<Program>,
+    dir: Option<PathBuf>,
+) -> Result<GradeRequest, FatalError> {
+    let program = match program {
+        Some(program) => Some(crate::cli::program::prepare(program, &suite.name)?),
+        None => None,
+    };
+
+    let target = GradeTarget {
+        build: Default::default(),
+        program,
+        dir,
+        seed,
+        clock: ClockMode::Auto,
+        verify: false,
+    };
+    target.build_request(suite.clone())
 }
 
 /// Returns the `--bin` program, or else the reference node for the suite's workloads.
@@ -172,21 +199,26 @@ fn correct_program(args: &CheckSuiteArgs, suite: &Suite) -> Result<Option<Progra
     if let Some(bin) = &args.bin {
         return Ok(Some(Program::new(bin, &args.args)));
     }
-    let workloads = suite.items.iter().filter_map(|item| match &item.kind {
-        ItemKind::Run(run) if args.dir.is_none() => resolve_workload(&run.options).ok(),
-        _ => None,
-    });
-    let bugs =
-        workloads.filter_map(|workload| workload.bugs.iter().find(|bug| is_reference_bug(bug)));
-    let mut nodes = bugs
-        .map(|bug| bug.node.as_str())
-        .collect::<BTreeSet<_>>()
-        .into_iter();
-    Ok(match (nodes.next(), nodes.next()) {
-        (None, _) => None,
-        (Some(node), None) => Some(reference_program(node, None)?),
-        (Some(_), Some(_)) => Some(reference_program("{workload}", None)?),
-    })
+    if args.dir.is_some() {
+        return Ok(None);
+    }
+
+    let mut nodes = BTreeSet::new();
+    for item in &suite.items {
+        if let ItemKind::Run(run) = &item.kind
+            && let Ok(workload) = resolve_workload(&run.options)
+            && let Some(bug) = workload.bugs.iter().find(|bug| is_reference_bug(bug))
+        {
+            nodes.insert(bug.node.as_str());
+        }
+    }
+
+    let node = match nodes.first() {
+        None => return Ok(None),
+        Some(&node) if nodes.len() == 1 => node,
+        Some(_) => "{workload}",
+    };
+    Ok(Some(reference_program(node, None)?))
 }
 
 /// Parses a `--broken` value, which is a directory, a file or a command line. Returns the program
@@ -196,9 +228,14 @@ fn parse_broken_arg(
     dir: Option<PathBuf>,
 ) -> Result<(Option<Program>, Option<PathBuf>), FatalError> {
     let path = Path::new(command);
+    if path.is_dir() {
+        return Ok((None, Some(path.to_owned())));
+    }
+    if path.is_file() {
+        return Ok((Some(Program::new(path, &[])), dir));
+    }
+
     match shlex::split(command).as_deref() {
-        _ if path.is_dir() => Ok((None, Some(path.to_owned()))),
-        _ if path.is_file() => Ok((Some(Program::new(path, &[])), dir)),
         Some([bin, rest @ ..]) => Ok((Some(Program::new(bin, rest)), dir)),
         _ => Err(FatalError::usage(format!(
             "invalid --broken value `{command}`: expected a path, or a command with balanced quotes"

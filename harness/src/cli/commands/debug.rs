@@ -56,22 +56,29 @@ pub(crate) struct DebugArgs {
 
 impl DebugArgs {
     fn to_request(&self, recorded: &RecordedRun) -> Result<Request, FatalError> {
-        let (events, ids) = (RunEvents::read(recorded)?, &recorded.plan.layout.ids);
-        let first = events.at_anomaly(matches!(self.with, Some(Tool::Stacks | Tool::Shell)));
-        let place = match (self.op, self.message, self.at) {
-            (Some(number), ..) => events.at_op(number)?,
-            (_, Some(id), _) => events.at_message(id)?,
-            (.., Some(ns)) => events.at_time(ns)?,
-            _ => first.clone(),
+        let events = RunEvents::read(recorded)?;
+        let ids = &recorded.plan.layout.ids;
+        let wants_result = matches!(self.with, Some(Tool::Stacks | Tool::Shell));
+        let anomaly = events.at_anomaly(wants_result);
+
+        let place = if let Some(number) = self.op {
+            events.at_op(number)?
+        } else if let Some(id) = self.message {
+            events.at_message(id)?
+        } else if let Some(time_ns) = self.at {
+            events.at_time(time_ns)?
+        } else {
+            anomaly.clone()
         };
+
+        let index_of = |name: &str| ids.iter().position(|id| id == name);
+        let node_at_point = place.process.as_deref().and_then(index_of);
+        let node_at_anomaly = anomaly.process.as_deref().and_then(index_of);
         let node = match &self.node {
             Some(name) => find_name(name, ids)?,
-            None => [place.process, first.process]
-                .iter()
-                .flatten()
-                .find_map(|it| find_name(it, ids).ok())
-                .unwrap_or(0),
+            None => node_at_point.or(node_at_anomaly).unwrap_or(0),
         };
+
         Ok(Request {
             point: place.point,
             node,
@@ -92,28 +99,26 @@ pub(crate) fn run(args: &DebugArgs, output: &Output) -> Result<Exit, FatalError>
             "Read it with `splitbrain log`, or find a seed that fails with --time virtual.",
         ));
     }
-    let (request, mut limits) = (args.to_request(&recorded)?, args.limits.clone());
+
+    let request = args.to_request(&recorded)?;
+    let mut limits = args.limits.clone();
     limits.wall_limit.get_or_insert(WALL_LIMIT_S);
     let program = args.program.resolve(&recorded, "debug", &run)?;
-    let (session, verdict) = debug(
-        &recorded,
-        &program,
-        request,
-        &mut Executor::new(&limits, None, *output)?,
-    )?;
+    let mut executor = Executor::new(&limits, None, *output)?;
+    let (session, verdict) = debug(&recorded, &program, request, &mut executor)?;
+    drop(executor);
+
     for stacks in &session.stacks {
-        output.print(&format!(
-            "\n{}",
-            render_stacks(stacks, usize::MAX, output.style())
-        ))?;
+        let text = render_stacks(stacks, usize::MAX, output.style());
+        output.print(&format!("\n{text}"))?;
     }
+
     let has_used_gdb = matches!(session.started, Some(Ok(Tool::Gdb)));
     if !verdict.interrupted && (!session.is_over || has_used_gdb) {
-        output.print(&format!(
-            "\nThe replay ended.\n{}",
-            output.wrap(&format!("{}: {}", verdict.verdict.label(), verdict.summary))
-        ))?;
+        let summary = output.wrap(&format!("{}: {}", verdict.verdict.label(), verdict.summary));
+        output.print(&format!("\nThe replay ended.\n{summary}"))?;
     }
+
     let problem = match session.started {
         Some(Err(error)) => error.to_string(),
         _ if session.pdb_prompt_count > 0 => return Ok(Exit::Valid),

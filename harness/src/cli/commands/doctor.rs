@@ -2,10 +2,11 @@
 
 use std::process::{Command, Stdio};
 
+use nix::sys::resource::{Resource, getrlimit, rlim_t};
 use results::Exit;
 
 use crate::cli::FatalError;
-use crate::cli::output::Output;
+use crate::cli::output::{Output, Row};
 use crate::os;
 use crate::os::ProcessInfo;
 
@@ -17,6 +18,11 @@ const INTERPRETERS: &[(&str, &str)] = &[
     ("ruby", "ruby"),
 ];
 
+/// The estimated number of file descriptors that the harness needs for itself.
+const HARNESS_DESCRIPTORS: rlim_t = 40;
+/// The number of file descriptors for the three pipes of a node.
+const DESCRIPTORS_PER_NODE: rlim_t = 6;
+
 /// Runs `splitbrain doctor`.
 pub(crate) fn run(output: &Output) -> Result<Exit, FatalError> {
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
@@ -25,33 +31,31 @@ pub(crate) fn run(output: &Output) -> Result<Exit, FatalError> {
     rows.extend(probe_sandbox());
     rows.extend(probe_orphan_cleanup());
     rows.push(row("open files", &probe_open_file_limit()));
-    rows.extend(
-        INTERPRETERS
-            .iter()
-            .map(|(program, package)| probe_interpreter(program, package)),
-    );
+    for (program, package) in INTERPRETERS {
+        rows.push(probe_interpreter(program, package));
+    }
+
     output.print(&output.render_list(["feature", "status"], &rows))?;
     Ok(Exit::Valid)
 }
 
-fn row(feature: &str, status: &str) -> (String, String) {
+fn row(feature: &str, status: &str) -> Row {
     (feature.to_owned(), status.to_owned())
 }
 
 /// Reports whether virtual time is available, and any remaining sources of nondeterminism.
-fn probe_virtual_time() -> Vec<(String, String)> {
+fn probe_virtual_time() -> Vec<Row> {
     let capabilities = match vtime::probe() {
         Ok(capabilities) => capabilities,
-        Err(vtime::Error::Unavailable {
-            reason: explanation,
-            hint,
-        }) => {
-            let message = "real time only. Runs take their full duration and are not deterministic, \
-                         so replay and shrink are unreliable. --nemesis skew is unavailable.";
-            return vec![row("time", message), row("", &explanation), row("", &hint)];
+        Err(vtime::Error::Unavailable { reason, hint }) => {
+            let message = "real time only. Runs take their full duration and are not \
+                           deterministic, so replay and shrink are unreliable. --nemesis skew is \
+                           unavailable.";
+            return vec![row("time", message), row("", &reason), row("", &hint)];
         }
         Err(error) => return vec![row("time", &format!("real time only: {error}"))],
     };
+
     let is_deterministic = capabilities.can_disable_aslr && capabilities.can_trap_tsc;
     let status = if is_deterministic {
         "virtual time with exact replay"
@@ -86,7 +90,7 @@ fn probe_virtual_time() -> Vec<(String, String)> {
 }
 
 /// Reports the sandbox level, with advice on enabling each missing layer.
-fn probe_sandbox() -> Vec<(String, String)> {
+fn probe_sandbox() -> Vec<Row> {
     let layers = sandbox::Layers::probe();
     let level = row(
         "sandbox",
@@ -97,6 +101,7 @@ fn probe_sandbox() -> Vec<(String, String)> {
                      memory, process or file limits. Use a Linux container to run untrusted code.";
         return vec![level, row("", message)];
     }
+
     let is_unrestricted = |resource| layers.gaps().contains(&resource);
     let advice = [
         (
@@ -124,56 +129,64 @@ fn probe_sandbox() -> Vec<(String, String)> {
             "seccomp is unavailable, so sockets and keyrings are not restricted.",
         ),
     ];
-    let warnings = advice
-        .into_iter()
-        .filter(|(applies, _)| *applies)
-        .map(|(_, message)| row("", message));
-    [level].into_iter().chain(warnings).collect()
+
+    let mut rows = vec![level];
+    for (applies, message) in advice {
+        if applies {
+            rows.push(row("", message));
+        }
+    }
+    rows
 }
 
 /// Reports whether processes that leave their process group can still be found and killed.
-fn probe_orphan_cleanup() -> Vec<(String, String)> {
-    let status = match (
-        os::set_child_subreaper(),
-        ProcessInfo::read(nix::unistd::getpid()),
-    ) {
-        (Err(error), _) => &format!("detached child processes may outlive a run: {error}"),
-        (_, None) => "child processes may outlive a run: cannot list processes (/proc, ps)",
-        _ if os::IS_LINUX => "child processes are cleaned up, including detached ones",
-        _ => "child processes are cleaned up (detached ones only if ps shows their environment)",
+fn probe_orphan_cleanup() -> Vec<Row> {
+    let subreaper = os::set_child_subreaper();
+    let can_list_processes = ProcessInfo::read(nix::unistd::getpid()).is_some();
+    let status = if let Err(error) = subreaper {
+        &format!("detached child processes may outlive a run: {error}")
+    } else if !can_list_processes {
+        "child processes may outlive a run: cannot list processes (/proc, ps)"
+    } else if os::IS_LINUX {
+        "child processes are cleaned up, including detached ones"
+    } else {
+        "child processes are cleaned up (detached ones only if ps shows their environment)"
     };
-    let warnings = [
-        "If Splitbrain is killed with SIGKILL, nodes keep running until they read EOF on stdin.",
-        "--cpu-limit does not count child processes that have already exited.",
-    ];
-    let warnings = warnings.into_iter().filter(|_| !os::IS_LINUX);
-    let warnings = warnings.map(|message| row("", message));
-    [row("orphans", status)]
-        .into_iter()
-        .chain(warnings)
-        .collect()
+
+    let mut rows = vec![row("orphans", status)];
+    if !os::IS_LINUX {
+        rows.push(row(
+            "",
+            "If Splitbrain is killed with SIGKILL, nodes keep running until they read EOF on \
+             stdin.",
+        ));
+        rows.push(row(
+            "",
+            "--cpu-limit does not count child processes that have already exited.",
+        ));
+    }
+    rows
 }
 
-/// Reports the open file limit and estimates how many nodes it allows. The estimate reserves 40
-/// descriptors for the harness, and six (three pipes) for each node.
+/// Reports the open file limit and estimates how many nodes it allows.
 fn probe_open_file_limit() -> String {
-    use nix::sys::resource::{Resource, getrlimit};
     match getrlimit(Resource::RLIMIT_NOFILE) {
-        Ok((soft, _)) => format!(
-            "{soft}, enough for about {} nodes",
-            soft.saturating_sub(40) / 6
-        ),
+        Ok((soft_limit, _)) => {
+            let node_count = soft_limit.saturating_sub(HARNESS_DESCRIPTORS) / DESCRIPTORS_PER_NODE;
+            format!("{soft_limit}, enough for about {node_count} nodes")
+        }
         Err(error) => format!("unknown: {error}"),
     }
 }
 
-fn probe_interpreter(program: &str, package: &str) -> (String, String) {
+fn probe_interpreter(program: &str, package: &str) -> Row {
+    let argument = if program == "go" {
+        "version"
+    } else {
+        "--version"
+    };
     let version = Command::new(program)
-        .arg(if program == "go" {
-            "version"
-        } else {
-            "--version"
-        })
+        .arg(argument)
         .stdin(Stdio::null())
         .output();
     let text = match version {

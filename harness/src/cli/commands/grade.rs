@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument, write_class_file};
 use results::run_dir::DirLock;
-use results::{Exit, RunDir, render};
+use results::{Exit, GradeDocument, RunDir, render};
 use serde_json::json;
 use workloads::random::Seed;
 use workloads::suite::Suite;
@@ -57,7 +57,8 @@ pub(crate) struct GradeArgs {
     pub(crate) all: Option<PathBuf>,
 
     /// With --all: number of submissions to grade in parallel [default: one per CPU]
-    #[arg(short, long, value_name = "N", requires = "all", value_parser = clap::value_parser!(u16).range(1..=64))]
+    #[arg(short, long, value_name = "N", requires = "all")]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) jobs: Option<u16>,
 
     /// With --all: list what would run for each submission, without building or running it.
@@ -87,37 +88,35 @@ impl GradeArgs {
             && self.dir.is_none()
             && !suite.challenges.is_empty()
             && !is_shared(Path::new("."));
-        self.program
-            .to_program()
-            .or_else(|| uses_cwd.then(|| Program::new(".", &self.program.args)))
+        match self.program.to_program() {
+            None if uses_cwd => Some(Program::new(".", &self.program.args)),
+            program => program,
+        }
     }
 
     /// Returns a usage error for a flag that has no effect on the programs.
     fn validate(&self, program: Option<&Program>) -> Result<(), FatalError> {
-        let bin = program.map(|it| it.bin.as_path());
+        let bin = program.map(|program| program.bin.as_path());
         self.program.validate(bin.is_some() || self.all.is_some())?;
-        match self
-            .recipe
-            .find_ignored_flag(bin)
-            .filter(|_| self.all.is_none())
+
+        if let Some(flag) = self.recipe.find_ignored_flag(bin)
+            && self.all.is_none()
         {
-            Some(flag) => Err(FatalError::ignored_flag(
-                flag,
-                "--bin does not name a project to search or build",
-            )),
-            None => Ok(()),
+            let reason = "--bin does not name a project to search or build";
+            return Err(FatalError::ignored_flag(flag, reason));
         }
+        Ok(())
     }
 
     /// Returns whether `--bin` is a student's submission on Gradescope or GitHub Classroom. It is
     /// not if the user names Splitbrain itself, to try the setup with a reference node.
     fn is_autograder(&self) -> bool {
-        let own = std::env::current_exe().ok();
-        let is_splitbrain =
-            |bin: &PathBuf| *bin == Path::new("splitbrain") || Some(bin) == own.as_ref();
-        self.program.reports.is_for_autograder()
-            && self.all.is_none()
-            && !self.program.bin.as_ref().is_some_and(is_splitbrain)
+        let current_exe = std::env::current_exe().ok();
+        let is_splitbrain = match &self.program.bin {
+            Some(bin) => bin == Path::new("splitbrain") || Some(bin) == current_exe.as_ref(),
+            None => false,
+        };
+        self.program.reports.is_for_autograder() && self.all.is_none() && !is_splitbrain
     }
 }
 
@@ -131,6 +130,7 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
     let suite = source.load()?;
     let program = args.to_program(&suite);
     args.validate(program.as_ref())?;
+
     // With a fixed default, a student sees the score that the teacher will, and a class resumes.
     let seed = args.program.seed.unwrap_or(Seed(1));
     let target = GradeTarget {
@@ -141,24 +141,27 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
         verify: args.program.verify,
         build: args.recipe.clone(),
     };
-    if let Some(all) = &args.all {
-        let request = ClassRequest {
-            submissions: all.clone(),
-            source,
-            suite,
-            target,
-            limits: args.program.limits.clone(),
-            args: args.program.args.clone(),
-            overrides: args.overrides.clone(),
-            out: args.program.out.clone(),
-            report_files: args.program.reports.files(),
-        };
-        return match args.dry_run {
-            true => print_class_plan(&request.dry_run()?, args.program.format, output),
-            false => grade_class(args, &request, output),
-        };
+    let Some(submissions) = &args.all else {
+        return grade_program(args, source, &suite, target, output);
+    };
+
+    let request = ClassRequest {
+        submissions: submissions.clone(),
+        source,
+        suite,
+        target,
+        limits: args.program.limits.clone(),
+        args: args.program.args.clone(),
+        overrides: args.overrides.clone(),
+        out: args.program.out.clone(),
+        report_files: args.program.reports.files(),
+    };
+
+    if args.dry_run {
+        print_class_plan(&request.dry_run()?, args.program.format, output)
+    } else {
+        grade_class(args, &request, output)
     }
-    grade_program(args, source, &suite, target, output)
 }
 
 /// Grades the programs of `--bin` and `--dir`.
@@ -203,9 +206,12 @@ fn grade_program(
         Err(error) => unprepared_grade(suite, &error),
     };
 
-    if let Some(run) = most_relevant_run(&document).filter(|_| out.is_none()) {
+    if let Some(run) = most_relevant_run(&document)
+        && out.is_none()
+    {
         RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
     }
+
     let outcome = CommandOutcome {
         dir,
         document: ResultDocument::Grade(document),
@@ -232,23 +238,32 @@ fn grade_class(
         &|kind, event| reports.log_event(kind, &event),
         &mut executor,
     )?;
-    let saved = write_class_file(&grader.dir, &grader.class);
-    let causes = [
-        PrepareErrorKind::NoProgram,
-        PrepareErrorKind::AmbiguousProgram,
-    ];
-    let needs_override = (grader.class.not_graded().flat_map(|it| &it.grade.items))
-        .any(|item| causes.iter().any(|it| it.as_str() == item.cause));
+
+    let save_result = write_class_file(&grader.dir, &grader.class);
+    let needs_override = grader
+        .class
+        .not_graded()
+        .any(|submission| lacks_program(&submission.grade));
     let outcome = CommandOutcome {
         dir: grader.dir,
         document: ResultDocument::Class(grader.class),
     };
+
     let exit = reports.print_and_publish(&outcome, *format, output)?;
     if needs_override {
         output.info(OVERRIDES_HINT);
     }
-    saved?;
+
+    save_result?;
     Ok(executor.signal_exit().unwrap_or(exit))
+}
+
+/// Returns whether an item was not graded because no program, or more than one, was found.
+fn lacks_program(grade: &GradeDocument) -> bool {
+    grade.items.iter().any(|item| {
+        item.cause == PrepareErrorKind::NoProgram.as_str()
+            || item.cause == PrepareErrorKind::AmbiguousProgram.as_str()
+    })
 }
 
 fn print_class_plan(
@@ -256,7 +271,7 @@ fn print_class_plan(
     format: Format,
     output: &Output,
 ) -> Result<Exit, FatalError> {
-    output.print(&match format {
+    let text = match format {
         Format::Json => {
             render::to_json(&json!({"schema": "splitbrain/class-plan/1", "submissions": plans}))?
         }
@@ -264,7 +279,9 @@ fn print_class_plan(
             let rows: Vec<_> = plans.iter().map(SubmissionPlan::to_row).collect();
             output.render_table(&["submission", "program", "build", "command"], &rows)
         }
-    })?;
+    };
+    output.print(&text)?;
+
     if plans.iter().any(|plan| plan.error.is_some()) {
         output.info(OVERRIDES_HINT);
     }

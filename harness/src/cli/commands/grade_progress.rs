@@ -92,7 +92,9 @@ impl<'a> LiveGrade<'a> {
     pub(super) fn finish(mut self, suite: &Suite) -> GradeDocument {
         self.progress.line = None;
         // The notes explain the scoring, so omit them if the program failed to start.
-        if let Some(notes) = suite.notes.as_ref().filter(|_| self.has_started_item) {
+        if let Some(notes) = &suite.notes
+            && self.has_started_item
+        {
             self.progress.output.info(&format!("{}\n", notes.trim()));
         }
         self.grade.interrupted |= !self.is_final;
@@ -105,14 +107,14 @@ impl<'a> LiveGrade<'a> {
         if self.grade.items.iter().any(is_known) {
             return;
         }
-        let items = self.grade.items.iter();
-        let items = items.map(|item| if item.id == result.id { result } else { item });
-        self.grade = GradeDocument::new(
-            &self.grade.suite,
-            &self.grade.title,
-            &[],
-            items.cloned().collect(),
-        );
+
+        let mut items = std::mem::take(&mut self.grade.items);
+        for item in &mut items {
+            if item.id == result.id {
+                *item = result.clone();
+            }
+        }
+        self.grade = GradeDocument::new(&self.grade.suite, &self.grade.title, &[], items);
 
         let event = json!({"name": result.id, "points": result.points, "verdict": result.verdict});
         // Ignore write errors here. The final write to the same file reports them.
@@ -124,17 +126,23 @@ impl<'a> LiveGrade<'a> {
 
 impl GradeListener for LiveGrade<'_> {
     fn on_notice(&mut self, notice: GradeNotice) {
-        match (notice, &self.progress.line) {
-            (GradeNotice::ItemStart(id), _) => {
+        match notice {
+            GradeNotice::ItemStart(id) => {
                 self.has_started_item = true;
                 self.progress.start_line(&id);
             }
-            (GradeNotice::Status(status), Some(line)) => line.set_status(&status),
-            (GradeNotice::Problem(text), Some(line)) if self.progress.output.verbose => {
-                line.println(&text);
+            GradeNotice::Status(status) => {
+                if let Some(line) = &self.progress.line {
+                    line.set_status(&status);
+                }
             }
-            (GradeNotice::Calibration(timing), _) => self.progress.on_calibration(timing),
-            (GradeNotice::ItemFinish(result), _) => self.record_item(&result),
+            GradeNotice::Problem(text) if self.progress.output.verbose => {
+                if let Some(line) = &self.progress.line {
+                    line.println(&text);
+                }
+            }
+            GradeNotice::Calibration(timing) => self.progress.on_calibration(timing),
+            GradeNotice::ItemFinish(result) => self.record_item(&result),
             _ => {}
         }
     }

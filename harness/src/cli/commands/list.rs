@@ -10,11 +10,12 @@ use workloads::fault::Fault;
 use workloads::scenario;
 
 use super::explain::concepts;
+use crate::batch::mutation::reference::ACK_ONLY_NODE;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::model_name::JEPSEN_CHECKERS;
 use crate::cli::output::{Output, Row};
 use crate::cli::store::RunFilters;
-use crate::cli::{FatalError, store};
+use crate::cli::{FatalError, store, suite};
 
 /// The kind of item that `splitbrain list` prints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -52,24 +53,28 @@ pub(crate) fn run(
             "filters and --format json are only supported by `list runs`",
         ));
     }
-    let (header, rows) = match kind {
-        ListKind::Workloads => (["workload", "description"], workload_rows()),
-        ListKind::Faults => (["fault", "description"], fault_rows()),
-        ListKind::Suites => (["suite", "description"], suite_rows()?),
-        ListKind::Scenarios => (["scenario", "description"], scenario_rows()?),
-        ListKind::Nodes => (["node", "description"], node_rows()),
-        ListKind::Bugs => (["bug", "description"], bug_rows()),
-        ListKind::Errors => (["error", "description"], error_rows()),
-        ListKind::Anomalies => (["anomaly", "description"], super::explain::anomaly_rows()),
-        ListKind::Models => return output.print(&render_models(output)).map(|()| Exit::Valid),
+
+    let (noun, rows) = match kind {
+        ListKind::Workloads => ("workload", workload_rows()),
+        ListKind::Faults => ("fault", fault_rows()),
+        ListKind::Suites => ("suite", suite_rows()?),
+        ListKind::Scenarios => ("scenario", scenario_rows()?),
+        ListKind::Nodes => ("node", node_rows()),
+        ListKind::Bugs => ("bug", bug_rows()),
+        ListKind::Errors => ("error", error_rows()),
+        ListKind::Anomalies => ("anomaly", super::explain::anomaly_rows()),
+        ListKind::Models => {
+            output.print(&render_models(output))?;
+            return Ok(Exit::Valid);
+        }
         ListKind::Runs => return store::list(filters, output),
     };
-    output.print(&output.render_list(header, &rows))?;
+    output.print(&output.render_list([noun, "description"], &rows))?;
     Ok(Exit::Valid)
 }
 
-fn row(name: impl Into<String>, text: impl Into<String>) -> Row {
-    (name.into(), text.into())
+fn row(name: &str, text: &str) -> Row {
+    (name.to_owned(), text.to_owned())
 }
 
 fn workload_rows() -> Vec<Row> {
@@ -81,31 +86,19 @@ fn workload_rows() -> Vec<Row> {
 fn fault_rows() -> Vec<Row> {
     Fault::ALL
         .iter()
-        .map(|f| row(f.as_str(), f.doc()))
+        .map(|fault| row(fault.as_str(), fault.doc()))
         .collect()
 }
 
 /// Renders the table of models. The two long lists of levels go in footnotes, to keep the rows
 /// short.
 fn render_models(output: &Output) -> String {
-    let levels =
-        |model| concepts::format_levels(Guarantee::supported_levels(model).iter().copied());
-    let rows = ModelKind::ALL.iter().map(|&model| {
-        let levels = match model {
-            _ if model.is_plain_register() => "all register levels".to_owned(),
-            _ if model.is_transactional() => "all isolation levels".to_owned(),
-            _ => levels(model),
-        };
-        vec![
-            model.as_str().to_owned(),
-            levels,
-            model.description().to_owned(),
-        ]
-    });
-    let rows: Vec<_> = rows.collect();
+    let rows: Vec<_> = ModelKind::ALL.iter().copied().map(model_row).collect();
     let jepsen = JEPSEN_CHECKERS
         .map(|(name, model, level)| format!("{name} ({} at {})", model.as_str(), level.as_str()));
-    let footnote = |name, model| output.wrap(&format!("{name} levels: {}", levels(model)));
+    let footnote =
+        |name, model| output.wrap(&format!("{name} levels: {}", supported_levels(model)));
+
     [
         output.render_table(&["model", "consistency levels", "description"], &rows),
         footnote("Register", ModelKind::Register),
@@ -119,52 +112,86 @@ fn render_models(output: &Output) -> String {
     .join("\n")
 }
 
-fn scenario_rows() -> Result<Vec<Row>, FatalError> {
-    let title = |built_in: &scenario::BuiltInScenario| {
-        let loaded = workloads::scenario_by_name(built_in.name)?;
-        Ok(row(built_in.name, &loaded.title))
+fn model_row(model: ModelKind) -> Vec<String> {
+    let levels = if model.is_plain_register() {
+        "all register levels".to_owned()
+    } else if model.is_transactional() {
+        "all isolation levels".to_owned()
+    } else {
+        supported_levels(model)
     };
-    scenario::BUILT_IN.iter().map(title).collect()
+
+    vec![
+        model.as_str().to_owned(),
+        levels,
+        model.description().to_owned(),
+    ]
+}
+
+fn supported_levels(model: ModelKind) -> String {
+    concepts::format_levels(Guarantee::supported_levels(model).iter().copied())
+}
+
+fn scenario_rows() -> Result<Vec<Row>, FatalError> {
+    let mut rows = Vec::new();
+    for built_in in scenario::BUILT_IN {
+        let scenario = workloads::scenario_by_name(built_in.name)?;
+        rows.push(row(built_in.name, &scenario.title));
+    }
+    Ok(rows)
 }
 
 fn suite_rows() -> Result<Vec<Row>, FatalError> {
-    let title = |name| {
-        let suite = crate::cli::suite::load(name)?;
+    let mut rows = Vec::new();
+    for name in suite::names() {
+        let suite = suite::load(name)?;
         let title = format!("{} ({} points)", suite.title, suite.max_points());
-        Ok(row(name, title))
-    };
-    crate::cli::suite::names().map(title).collect()
+        rows.push(row(name, &title));
+    }
+    Ok(rows)
 }
 
 fn node_rows() -> Vec<Row> {
-    let stdio = nodes::NODES.iter().chain(nodes::RAFT_VARIANTS);
-    let stdio = stdio.map(|n| row(n.name, n.title));
-    let in_python = built_in_workloads().filter(|w| nodes::exercise_program(&w.name).is_some());
-    stdio
-        .chain(in_python.map(|w| row(&w.name, format!("{} (requires python3)", w.title))))
-        .chain([row(
-            crate::batch::mutation::reference::ACK_ONLY_NODE,
-            "Acknowledges every request without acting on it",
-        )])
-        .chain(quorum::PROGRAMS.map(|(name, title)| row(name, title)))
-        .collect()
+    let mut rows = Vec::new();
+    for node in nodes::NODES.iter().chain(nodes::RAFT_VARIANTS) {
+        rows.push(row(node.name, node.title));
+    }
+
+    for workload in built_in_workloads() {
+        if nodes::exercise_program(&workload.name).is_some() {
+            let title = format!("{} (requires python3)", workload.title);
+            rows.push(row(&workload.name, &title));
+        }
+    }
+
+    rows.push(row(
+        ACK_ONLY_NODE,
+        "Acknowledges every request without acting on it",
+    ));
+    for (name, title) in quorum::PROGRAMS {
+        rows.push(row(name, title));
+    }
+    rows
 }
 
 fn bug_rows() -> Vec<Row> {
-    let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);
-    bugs.map(|bug| row(format!("{} --bug {}", bug.node, bug.name), &bug.doc))
+    built_in_workloads()
+        .flat_map(|workload| &workload.bugs)
+        .map(|bug| row(&format!("{} --bug {}", bug.node, bug.name), &bug.doc))
         .collect()
 }
 
 fn error_rows() -> Vec<Row> {
-    let definiteness = |definite: bool| if definite { "definite" } else { "indefinite" };
-    protocol::ERROR_CODES
-        .iter()
-        .map(|e| {
-            row(
-                format!("{} {}", e.code, e.name),
-                format!("{} ({})", e.doc, definiteness(e.definite)),
-            )
-        })
-        .collect()
+    let mut rows = Vec::new();
+    for error in protocol::ERROR_CODES {
+        let definiteness = if error.definite {
+            "definite"
+        } else {
+            "indefinite"
+        };
+        let name = format!("{} {}", error.code, error.name);
+        let description = format!("{} ({definiteness})", error.doc);
+        rows.push((name, description));
+    }
+    rows
 }

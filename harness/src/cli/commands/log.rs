@@ -12,6 +12,7 @@ use results::Exit;
 use results::quote::escape_and_truncate_end;
 use results::timeline::{Entry, Timeline, select_causes};
 use workloads::Event;
+use workloads::scenario::Layout;
 
 use crate::batch::rerun::debug::{check_time, unknown_op};
 use crate::cli::flags::format::Format;
@@ -22,6 +23,10 @@ use crate::run::recorded_run::RecordedRun;
 /// The length at which a line is cut off, except with `--verbose`.
 const MAX_CHARS: usize = 300;
 const BUFFER_BYTES: usize = 64 << 10;
+/// The maximum number of types that an error lists.
+const MAX_LISTED_TYPES: usize = 40;
+/// The maximum length of each of those types.
+const MAX_TYPE_CHARS: usize = 60;
 
 /// Arguments for `splitbrain log`.
 #[derive(Debug, Args)]
@@ -58,40 +63,53 @@ pub(crate) struct LogArgs {
 
 /// Parses a time in seconds.
 pub(super) fn parse_time_ns(text: &str) -> Result<u64, Box<dyn std::error::Error + Send + Sync>> {
-    Ok(
-        Duration::try_from_secs_f64(text.trim_end_matches('s').parse()?)?
-            .as_nanos()
-            .try_into()?,
-    )
+    let seconds = text.trim_end_matches('s').parse()?;
+    let duration = Duration::try_from_secs_f64(seconds)?;
+    Ok(u64::try_from(duration.as_nanos())?)
 }
 
 /// Returns the index of the argument of `--node`, or an error that lists the valid ones.
 pub(super) fn find_name(name: &str, valid: &[String]) -> Result<usize, FatalError> {
-    let error = || {
-        FatalError::usage(format!(
-            "the run has no node `{name}`. It has {}.",
-            valid.join(", ")
-        ))
-    };
-    valid.iter().position(|it| it == name).ok_or_else(error)
+    if let Some(index) = valid.iter().position(|candidate| candidate == name) {
+        return Ok(index);
+    }
+    let message = format!("the run has no node `{name}`. It has {}.", valid.join(", "));
+    Err(FatalError::usage(message))
 }
 
 impl LogArgs {
     fn matches(&self, entry: &Entry) -> bool {
-        let has_type = |name: &String| {
-            name == entry.kind()
-                || entry.message().is_some_and(|it| {
-                    // Searching the text first avoids parsing most bodies.
-                    name.split('/').all(|part| it.body.get().contains(part))
-                        && format!("/{}/", it.type_path()).contains(&format!("/{name}/"))
-                })
-        };
+        let time_ns = entry.time_ns();
+        let is_too_early = self.from.is_some_and(|from_ns| time_ns < from_ns);
         // Times are printed in microseconds.
-        Some(entry.time_ns()) >= self.from
-            && self.to.is_none_or(|ns| entry.time_ns() / 1000 <= ns / 1000)
-            && (self.node.is_empty() || self.node.iter().any(|it| entry.involves(it)))
-            && (self.types.is_empty() || self.types.iter().any(has_type))
+        let is_too_late = self.to.is_some_and(|to_ns| time_ns / 1000 > to_ns / 1000);
+        if is_too_early || is_too_late {
+            return false;
+        }
+
+        if !self.node.is_empty() && !self.node.iter().any(|name| entry.involves(name)) {
+            return false;
+        }
+        self.types.is_empty() || self.types.iter().any(|name| has_type(entry, name))
     }
+}
+
+/// Returns whether `name` is the kind of an entry, or a part of the type of its message.
+fn has_type(entry: &Entry, name: &str) -> bool {
+    if name == entry.kind() {
+        return true;
+    }
+
+    let Some(message) = entry.message() else {
+        return false;
+    };
+
+    // Searching the text first avoids parsing most bodies.
+    let body = message.body.get();
+    if !name.split('/').all(|part| body.contains(part)) {
+        return false;
+    }
+    format!("/{}/", message.type_path()).contains(&format!("/{name}/"))
 }
 
 /// Runs `splitbrain log`.
@@ -99,63 +117,94 @@ pub(crate) fn run(args: &LogArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "log", output)?;
     let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
     let layout = &recorded.plan.layout;
-    let others = layout
-        .clients
-        .iter()
-        .map(|it| &*it.name)
-        .chain(["c0"])
-        .chain(Service::ALL.map(Service::name))
-        .map(str::to_owned);
-    let names = Vec::from_iter(
-        layout
-            .ids
-            .iter()
-            .cloned()
-            .chain(others.filter(|it| !layout.ids.contains(it))),
-    );
-    args.node
-        .iter()
-        .try_for_each(|it| find_name(it, &names).map(drop))?;
-    let open = || Timeline::open(&recorded.directory, &layout.ids);
+    let names = valid_node_names(layout);
+    for name in &args.node {
+        find_name(name, &names)?;
+    }
+
+    let timeline = Timeline::open(&recorded.directory, &layout.ids)?;
     let entries: Box<dyn Iterator<Item = _>> = match args.op {
-        Some(number) => Box::new(causes_of(open()?, number, args.from)?.into_iter().map(Ok)),
-        None => Box::new(open()?),
+        Some(number) => {
+            let causes = causes_of(timeline, number, args.from)?;
+            Box::new(causes.into_iter().map(Ok))
+        }
+        None => Box::new(timeline),
     };
-    let width = layout.ids.iter().map(String::len).max().unwrap_or(0);
-    let width = width.min(MAX_CHARS);
+
+    let longest_id = layout.ids.iter().map(String::len).max().unwrap_or(0);
+    let place_width = longest_id.min(MAX_CHARS);
     let max_chars = if output.verbose {
         usize::MAX
     } else {
         MAX_CHARS
     };
-    let (mut text, mut is_empty) = (String::new(), true);
-    for entry in entries.filter(|it| it.as_ref().ok().is_none_or(|it| args.matches(it))) {
-        let entry = entry.inspect_err(|_| _ = output.print(&text))?;
-        let time_us = entry.time_ns() / 1000;
+
+    let mut text = String::new();
+    let mut is_empty = true;
+    for entry in entries {
+        let entry = match entry {
+            Ok(entry) => entry,
+            Err(error) => {
+                // Show the lines that precede the unreadable one.
+                let _ = output.print(&text);
+                return Err(error.into());
+            }
+        };
+        if !args.matches(&entry) {
+            continue;
+        }
+
         let _ = match args.format {
             Format::Json => writeln!(text, "{}", entry.to_json()),
-            Format::Human => {
-                let line = escape_and_truncate_end(
-                    &format!("{:width$}  {entry}", entry.place()),
-                    max_chars,
-                );
-                writeln!(
-                    text,
-                    "{:3}.{:06}  {line}",
-                    time_us / 1_000_000,
-                    time_us % 1_000_000
-                )
-            }
+            Format::Human => write_entry(&mut text, &entry, place_width, max_chars),
         };
         is_empty = false;
         if text.len() >= BUFFER_BYTES {
-            output.print(&std::mem::take(&mut text))?;
+            output.print(&text)?;
+            text.clear();
         }
     }
-    match is_empty {
-        true => explain_empty(open()?, args.from),
-        false => output.print(&text).map(|()| Exit::Valid),
+
+    if is_empty {
+        let timeline = Timeline::open(&recorded.directory, &layout.ids)?;
+        return explain_empty(timeline, args.from);
     }
+
+    output.print(&text)?;
+    Ok(Exit::Valid)
+}
+
+/// Returns the names that `--node` accepts: those of processes, clients and services.
+fn valid_node_names(layout: &Layout) -> Vec<String> {
+    let mut other_names: Vec<&str> = layout.clients.iter().map(|client| &*client.name).collect();
+    other_names.push("c0");
+    other_names.extend(Service::ALL.map(Service::name));
+
+    let mut names = layout.ids.clone();
+    for name in other_names {
+        if !layout.ids.iter().any(|id| id == name) {
+            names.push(name.to_owned());
+        }
+    }
+    names
+}
+
+/// Appends a line with the time, the place and the description of an entry.
+fn write_entry(
+    text: &mut String,
+    entry: &Entry,
+    place_width: usize,
+    max_chars: usize,
+) -> std::fmt::Result {
+    let time = Duration::from_nanos(entry.time_ns());
+    let full_line = format!("{:place_width$}  {entry}", entry.place());
+    let line = escape_and_truncate_end(&full_line, max_chars);
+    writeln!(
+        text,
+        "{:3}.{:06}  {line}",
+        time.as_secs(),
+        time.subsec_micros()
+    )
 }
 
 fn causes_of(
@@ -163,35 +212,50 @@ fn causes_of(
     number: u64,
     from_ns: Option<u64>,
 ) -> Result<Vec<Entry>, FatalError> {
-    let (mut entries, mut numbers, mut found) = (Vec::new(), Vec::new(), None);
+    let mut entries = Vec::new();
+    let mut other_numbers = Vec::new();
+    let mut invocation = None;
     for entry in timeline {
-        match entries.push_mut(entry?) {
-            Entry::Event(Event::Invoke(op)) if op.index + 1 == number => found = Some(op.clone()),
-            Entry::Event(Event::Invoke(op)) => numbers.push(op.index + 1),
-            Entry::Event(Event::Complete(op)) if op.invocation.index + 1 == number => break,
-            _ => {}
+        let entry = entry?;
+        if let Entry::Event(Event::Invoke(op)) = &entry {
+            if op.index + 1 == number {
+                invocation = Some(op.clone());
+            } else {
+                other_numbers.push(op.index + 1);
+            }
+        }
+
+        let is_completion = match &entry {
+            Entry::Event(Event::Complete(op)) => op.invocation.index + 1 == number,
+            _ => false,
+        };
+        entries.push(entry);
+        if is_completion {
+            break;
         }
     }
-    let op = found.ok_or_else(|| unknown_op(number, &numbers))?;
+
+    let op = invocation.ok_or_else(|| unknown_op(number, &other_numbers))?;
     Ok(select_causes(entries, &op, from_ns.unwrap_or(op.time_ns)))
 }
 
 /// Fails with the times or the types that the run does have.
 fn explain_empty(timeline: Timeline, from_ns: Option<u64>) -> Result<Exit, FatalError> {
-    let (mut types, mut end_ns) = (BTreeSet::new(), 0);
+    let mut types = BTreeSet::new();
+    let mut end_ns = 0;
     for entry in timeline.map_while(Result::ok) {
-        types.insert(
-            entry
-                .message()
-                .filter(|_| entry.kind() == "send")
-                .map_or(entry.kind().to_owned(), |it| {
-                    escape_and_truncate_end(&it.type_path(), 60)
-                }),
-        );
+        let name = match entry.message() {
+            Some(message) if entry.kind() == "send" => {
+                escape_and_truncate_end(&message.type_path(), MAX_TYPE_CHARS)
+            }
+            _ => entry.kind().to_owned(),
+        };
+        types.insert(name);
         end_ns = entry.time_ns();
     }
+
     check_time(from_ns.unwrap_or(0), end_ns)?;
-    let types = format_truncated_list(types.into_iter(), 40);
+    let types = format_truncated_list(types.into_iter(), MAX_LISTED_TYPES);
     Err(FatalError::new(
         Exit::NothingToRun,
         format!("no line matches. The run has the types {types}."),

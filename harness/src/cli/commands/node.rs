@@ -24,17 +24,23 @@ fn workload_of(name: &str) -> &str {
     if is_raft { "raft" } else { name }
 }
 
+/// Returns whether `bug` can be injected into the reference node `name`.
+fn has_bug(name: &str, bug: &str) -> bool {
+    built_in_bug_names(workload_of(name)).any(|known_bug| known_bug == bug)
+}
+
 /// Runs `splitbrain node`.
 pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, FatalError> {
     if crate::sandbox_policy::is_started_by_grader() {
         let message = "the reference nodes are not available to submissions";
         return Err(FatalError::new(Exit::Config, message));
     }
+
     let name = workloads::canonical_workload_name(name);
     match name {
         QUORUM_KV => map_http_result(run_replica(bug), name, bug),
         QUORUM_CLIENT if bug.is_none() => map_http_result(run_client(), name, bug),
-        _ if bug.is_some_and(|bug| built_in_bug_names(workload_of(name)).all(|it| it != bug)) => {
+        _ if bug.is_some_and(|bug| !has_bug(name, bug)) => {
             Err(FatalError::usage(unknown_node_message(name, bug)))
         }
         ACK_ONLY_NODE => run_ack_only_node(),
@@ -47,9 +53,11 @@ pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, FatalError> {
 
 fn run_ack_only_node() -> Result<Exit, FatalError> {
     for line in io::stdin().lines() {
-        let message: Value = serde_json::from_str(&line?).unwrap_or_default();
+        let message: Value = serde_json::from_slice(line?.as_bytes()).unwrap_or_default();
         let request = message.get("body").unwrap_or(&message);
-        if let (Some(kind), Some(id)) = (request["type"].as_str(), request.get("msg_id")) {
+        if let Some(kind) = request["type"].as_str()
+            && let Some(id) = request.get("msg_id")
+        {
             let body = json!({"type": format!("{kind}_ok"), "in_reply_to": id});
             let reply = json!({"src": message["dest"], "dest": message["src"], "body": body});
             writeln!(io::stdout(), "{reply}")?;
@@ -79,12 +87,15 @@ fn run_stdio_node(name: &str, bug: Option<&str>) -> Result<Exit, FatalError> {
 
 /// Waits up to `timeout`, rounded up to milliseconds, and returns whether stdin is readable.
 fn poll_stdin(timeout: Duration) -> io::Result<bool> {
-    let timeout = PollTimeout::try_from(timeout.as_nanos().div_ceil(1_000_000));
+    let timeout_ms = timeout.as_nanos().div_ceil(1_000_000);
+    let timeout = PollTimeout::try_from(timeout_ms).unwrap_or(PollTimeout::MAX);
+
     let stdin = io::stdin();
     let mut fds = [PollFd::new(stdin.as_fd(), PollFlags::POLLIN)];
-    match poll(&mut fds, timeout.unwrap_or(PollTimeout::MAX)) {
+    match poll(&mut fds, timeout) {
+        Ok(ready_count) => Ok(ready_count > 0),
         Err(Errno::EINTR) => Ok(false),
-        ready => Ok(ready? > 0),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -96,6 +107,7 @@ fn map_http_result(
     let Err(error) = result else {
         return Ok(Exit::Valid);
     };
+
     let exit = match error {
         HttpError::UnknownBug(_) => return Err(FatalError::usage(unknown_node_message(name, bug))),
         HttpError::Environment(_) => Exit::Config,
@@ -108,14 +120,18 @@ fn map_http_result(
 /// Returns the error message for an unknown node or bug, with suggestions of similar names.
 fn unknown_node_message(name: &str, bug: Option<&str>) -> String {
     let name = workload_of(name);
-    let known = workload_names();
-    let known = known.chain([QUORUM_CLIENT, ACK_ONLY_NODE]);
-    if !known.clone().any(|n| n == name) {
-        return unknown_name_message("node", name, known);
+    let nodes: Vec<&str> = workload_names()
+        .chain([QUORUM_CLIENT, ACK_ONLY_NODE])
+        .collect();
+    if !nodes.contains(&name) {
+        return unknown_name_message("node", name, nodes.into_iter());
     }
-    let bugs = built_in_bug_names(name);
-    match bugs.clone().next() {
-        Some(_) => unknown_name_message(&format!("{name} bug"), bug.unwrap_or_default(), bugs),
-        None => format!("{name} has no bugs to inject"),
+
+    let bugs: Vec<&str> = built_in_bug_names(name).collect();
+    if bugs.is_empty() {
+        return format!("{name} has no bugs to inject");
     }
+
+    let kind = format!("{name} bug");
+    unknown_name_message(&kind, bug.unwrap_or_default(), bugs.into_iter())
 }

@@ -15,10 +15,11 @@ use results::store::is_bundle;
 use crate::batch::executor::{Executor, LimitFlags};
 use crate::batch::rerun::replay::{Replay, Replayer};
 use crate::cli::flags::rerun_program::RerunProgram;
-use crate::cli::output::Output;
+use crate::cli::output::{DETAIL_INDENT, Output, cannot_create};
 use crate::cli::{FatalError, store};
 use crate::driver::virtual_time::capture::Capture;
 use crate::explore::replay::{format_report, is_reproduced};
+use crate::plan::Plan;
 use crate::program::Program;
 use crate::run::ClockMode;
 use crate::run::plan_file::{self, OpenRunError};
@@ -49,7 +50,8 @@ pub(crate) struct ReplayArgs {
     pcap: Option<PathBuf>,
 
     /// Maximum number of schedules to try before a failure counts as gone.
-    #[arg(long, value_name = "N", default_value_t = 31, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", default_value_t = 31)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) max_runs: u32,
 
     /// Clock to use. An exact replay requires virtual time.
@@ -71,16 +73,16 @@ pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError
     }
 }
 
+/// Returns whether `path` stands for a single run, as opposed to plans.
 fn is_run(path: &Path) -> bool {
-    let dir = path
-        .parent()
-        .filter(|_| path.is_file() && !path.ends_with(PLAN_FILE))
-        .unwrap_or(path);
+    let dir = match path.parent() {
+        Some(parent) if path.is_file() && !path.ends_with(PLAN_FILE) => parent,
+        _ => path,
+    };
     !path.exists()
         || is_bundle(path)
-        || [ENVIRONMENT_FILE, VERDICT_FILE]
-            .iter()
-            .any(|it| dir.join(it).exists())
+        || dir.join(ENVIRONMENT_FILE).exists()
+        || dir.join(VERDICT_FILE).exists()
 }
 
 impl ReplayArgs {
@@ -108,14 +110,12 @@ fn replay_run(run: &Path, args: &ReplayArgs, output: &Output) -> Result<Exit, Fa
                 "the run has no TCP. See `splitbrain log`",
             ));
         }
-        let file = File::create(path).map_err(|it| {
-            FatalError::new(Exit::CannotCreate, format!("{}: {it}", path.display()))
-        })?;
-        (replayer.capture, replayer.clock) = (
-            Some(Capture::new(file, &recorded.plan.layout)),
-            ClockMode::Virtual,
-        );
+
+        let file = File::create(path).map_err(|error| cannot_create(path, &error))?;
+        replayer.capture = Some(Capture::new(file, &recorded.plan.layout));
+        replayer.clock = ClockMode::Virtual;
     }
+
     let Replay {
         verdict,
         is_kept,
@@ -129,16 +129,16 @@ fn replay_run(run: &Path, args: &ReplayArgs, output: &Output) -> Result<Exit, Fa
         }
         Ok((journals, context)) => {
             output.print(&format_report(&journals, &context))?;
-            match (
-                context.is_program_changed,
-                is_reproduced(&journals, &context),
-            ) {
-                (true, _) => Exit::from_verdict(verdict.verdict),
-                (false, true) => Exit::Valid,
-                (false, false) => Exit::Invalid,
+            if context.is_program_changed {
+                Exit::from_verdict(verdict.verdict)
+            } else if is_reproduced(&journals, &context) {
+                Exit::Valid
+            } else {
+                Exit::Invalid
             }
         }
     };
+
     if is_kept {
         let dir = &verdict.run_dir;
         output.info(&format!(
@@ -148,13 +148,21 @@ fn replay_run(run: &Path, args: &ReplayArgs, output: &Output) -> Result<Exit, Fa
     Ok(exit)
 }
 
-/// Runs every plan as a regression test. All of them are read and built first.
-fn replay_plans(args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> {
+/// A plan that is ready to run as a regression test.
+struct RegressionTest {
+    program: Program,
+    plan: Plan,
+    file: PathBuf,
+}
+
+/// Reads the plans that the arguments name, and builds their programs.
+fn load_tests(args: &ReplayArgs) -> Result<Vec<RegressionTest>, FatalError> {
     let mut tests = Vec::new();
     for path in &args.runs {
         if !path.exists() {
             return Err(OpenRunError::NotFound { path: path.clone() }.into());
         }
+
         let files = plan_file::find(&store::unpack_if_bundle(path)?)?;
         if files.is_empty() {
             let error = FatalError::new(
@@ -163,35 +171,60 @@ fn replay_plans(args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> 
             );
             return Err(error.with_hint("Copy the plan.json of a failed run there."));
         }
+
         for file in files {
             let plan = plan_file::load(&file, None)?;
-            tests.push((
-                args.program.resolve_plan(&plan, &file, &args.runs)?,
+            let program = args.program.resolve_plan(&plan, &file, &args.runs)?;
+            tests.push(RegressionTest {
+                program,
                 plan,
                 file,
-            ));
+            });
         }
     }
-    let (mut executor, mut verdicts) = (Executor::new(&args.limits, None, *output)?, Vec::new());
-    for (number, (program, plan, file)) in (1_u32..).zip(&tests) {
-        let mut replayer = args.replayer(program, &mut executor);
-        if tests.len() > 1 {
-            replayer.out = replayer.out.map(|it| it.join(number.to_string()));
+    Ok(tests)
+}
+
+/// Runs every plan as a regression test. All of them are read and built first.
+fn replay_plans(args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> {
+    let tests = load_tests(args)?;
+    let mut executor = Executor::new(&args.limits, None, *output)?;
+
+    let mut verdicts = Vec::new();
+    for (number, test) in (1_u32..).zip(&tests) {
+        let mut replayer = args.replayer(&test.program, &mut executor);
+        if tests.len() > 1
+            && let Some(out) = &mut replayer.out
+        {
+            out.push(number.to_string());
         }
-        let (run, nearby) = replayer.replay_plan(plan)?;
-        let mut lines = vec![format!("{:7}  {}", run.verdict.label(), file.display())];
-        lines.extend(nearby.describe());
-        lines.extend(
-            (run.time_mode == TimeMode::Real).then(|| "It ran once, in real time.".to_owned()),
-        );
+        let (run, nearby) = replayer.replay_plan(&test.plan)?;
+
+        let mut details = Vec::new();
+        if let Some(description) = nearby.describe() {
+            details.push(description);
+        }
+        if run.time_mode == TimeMode::Real {
+            details.push("It ran once, in real time.".to_owned());
+        }
         if run.verdict != Verdict::Valid {
-            lines.push(escape_and_truncate_end(&run.summary, output.width - 9));
-            lines.push(format!("Report: {}/{REPORT_FILE}", run.run_dir));
+            let width = output.width - DETAIL_INDENT.len();
+            details.push(escape_and_truncate_end(&run.summary, width));
+            details.push(format!("Report: {}/{REPORT_FILE}", run.run_dir));
         }
-        output.print(&(lines.join("\n         ") + "\n"))?;
+
+        let mut text = format!("{:7}  {}\n", run.verdict.label(), test.file.display());
+        for detail in details {
+            text += &format!("{DETAIL_INDENT}{detail}\n");
+        }
+        output.print(&text)?;
         verdicts.push(run.verdict);
     }
-    let passed = verdicts.iter().filter(|it| **it == Verdict::Valid).count();
+
+    let passed = verdicts
+        .iter()
+        .filter(|verdict| **verdict == Verdict::Valid)
+        .count();
     output.print(&format!(
         "\n{passed} of {} passed.\n",
         pluralize(tests.len(), "plan")

@@ -12,7 +12,7 @@ use results::{Exit, RunDir, store};
 use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::report_flags::ReportFlags;
-use crate::cli::output::Output;
+use crate::cli::output::{Output, cannot_create};
 use crate::cli::store::{latest_result, unpack_if_bundle};
 use crate::run::report::save_html;
 
@@ -45,33 +45,25 @@ pub(crate) struct ReportArgs {
 
 /// Runs `splitbrain report`.
 pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, FatalError> {
-    let open =
-        |path: &PathBuf| Ok::<_, FatalError>(CommandOutcome::open(&unpack_if_bundle(path)?)?);
     let has_files = args.bundle.is_some() || args.reports.has_report_files();
-    let results = match args.results.is_empty() {
-        true => vec![latest_result("report")?],
-        false => args.results.clone(),
+    let results = if args.results.is_empty() {
+        vec![latest_result("report")?]
+    } else {
+        args.results.clone()
     };
     if has_files && (results.len() > 1 || args.compare.is_some()) {
         let error = "cannot write several results to one report file: specify a single result";
         return Err(FatalError::usage(error));
     }
+
     if let Some(before) = &args.compare {
         let [after] = &results[..] else {
             let error = "--compare requires exactly two results: splitbrain report --compare A B";
             return Err(FatalError::usage(error));
         };
-        let [before, after] = [open(before)?, open(after)?].map(|it| TestReport::from_outcome(&it));
-        let comparison = ReportComparison::new(&before, &after);
-        output.print(&match args.format {
-            Format::Json => render::to_json(&comparison)?,
-            Format::Human => comparison.to_table(output.style()),
-        })?;
-        return Ok(match comparison.regression_count() {
-            0 => Exit::Valid,
-            _ => Exit::Invalid,
-        });
+        return compare(&open(before)?, &open(after)?, args.format, output);
     }
+
     for path in &results {
         let outcome = open(path)?;
         if !has_files {
@@ -92,13 +84,42 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, FatalError
     Ok(Exit::Valid)
 }
 
+/// Opens a result directory or a bundle.
+fn open(path: &Path) -> Result<CommandOutcome, FatalError> {
+    let dir = unpack_if_bundle(path)?;
+    Ok(CommandOutcome::open(&dir)?)
+}
+
+/// Prints the differences between two results. A regression gives [`Exit::Invalid`].
+fn compare(
+    before: &CommandOutcome,
+    after: &CommandOutcome,
+    format: Format,
+    output: &Output,
+) -> Result<Exit, FatalError> {
+    let before = TestReport::from_outcome(before);
+    let after = TestReport::from_outcome(after);
+    let comparison = ReportComparison::new(&before, &after);
+
+    let text = match format {
+        Format::Json => render::to_json(&comparison)?,
+        Format::Human => comparison.to_table(output.style()),
+    };
+    output.print(&text)?;
+
+    if comparison.regression_count() == 0 {
+        Ok(Exit::Valid)
+    } else {
+        Ok(Exit::Invalid)
+    }
+}
+
 fn write_bundle(outcome: &CommandOutcome, file: &Path) -> Result<(), FatalError> {
     let ResultDocument::Run(_) = &outcome.document else {
         return Err(FatalError::usage(
             "--bundle requires a single run (see `splitbrain list runs`)",
         ));
     };
-    store::pack(RunDir::open(&outcome.dir)?.path(), file).map_err(|error| {
-        FatalError::new(Exit::CannotCreate, format!("{}: {error}", file.display()))
-    })
+    let run_dir = RunDir::open(&outcome.dir)?;
+    store::pack(run_dir.path(), file).map_err(|error| cannot_create(file, &error))
 }

@@ -34,6 +34,7 @@ pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, FatalError>
     let token = Token::generate()?;
     let front_page = token.front_page();
     let routes = dashboard::routes(root, token).map_err(|error| dir_error(&error))?;
+
     let port = args.port;
     let bind_error = |error| {
         let message =
@@ -41,8 +42,9 @@ pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, FatalError>
         FatalError::new(Exit::Io, message)
     };
     build_runtime()?.block_on(async {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
-        let listener = listener.map_err(bind_error)?;
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+            .await
+            .map_err(bind_error)?;
         output.print(&format!("http://{}{front_page}\n", listener.local_addr()?))?;
         axum::serve(listener, routes).await?;
         Ok(Exit::Valid)

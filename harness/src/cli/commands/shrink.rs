@@ -61,14 +61,17 @@ pub(crate) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, FatalError
     };
     let mut executor = Executor::new(&args.limits, None, *output)?;
     let shrunk = shrink(&recorded, &program, args.out.clone(), limits, &mut executor)?;
-    output.print(&match args.format {
+
+    let text = match args.format {
         Format::Json => format!("{:#}\n", report::to_json(&shrunk.shrinker, &shrunk.verdict)),
         Format::Human => format!(
             "{}\n{}",
             report::format_report(&shrunk.shrinker, shrunk.is_complete, output.style()),
             output.render_run_report(&shrunk.verdict)
         ),
-    })?;
+    };
+
+    output.print(&text)?;
     if !shrunk.is_reproducible {
         output.info(
             "\nWarning: the shrunk run did not reproduce exactly, so it may fail intermittently.",

@@ -51,7 +51,8 @@ pub(crate) struct TestArgs {
 
     /// Run up to N times with different seeds, stopping at the first run that does not pass. The
     /// JSON output includes every run.
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) test_count: u32,
 
     /// Rerun the seed once per sync, and cut the power to all nodes during that sync (virtual time
@@ -79,16 +80,15 @@ pub(crate) struct TestArgs {
 
 /// Runs `splitbrain test`.
 pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, FatalError> {
-    let (name, base) = (
-        args.run.workload().unwrap_or(DEFAULT_WORKLOAD),
-        Path::new(""),
-    );
+    let name = args.run.workload().unwrap_or(DEFAULT_WORKLOAD);
+    let base = Path::new("");
     args.program.validate(args.program.bin.is_some())?;
     let program = args.program.to_program();
     let scenario = match &args.scenario {
         Some(name) => scenario::load(&FileLoader::default(), base, name)?,
         None => scenario::load_workload(base, name)?,
     };
+
     let program = scenario::select_programs(&scenario, base, program, args.dir.clone())?;
     if args.run.workload().is_none() && args.scenario.is_none() {
         output.info(&format!(
@@ -106,16 +106,23 @@ fn run_seeds(
     output: &Output,
 ) -> Result<Exit, FatalError> {
     let mut options = args.run.to_options(&scenario.run_options())?;
-    if args.crash_points.is_some() && options.power_at_sync.replace(0).is_some() {
-        let error = "--crash-points cannot be combined with the option `power_at_sync`";
-        return Err(FatalError::usage(error));
+    if args.crash_points.is_some() {
+        if options.power_at_sync.is_some() {
+            let error = "--crash-points cannot be combined with the option `power_at_sync`";
+            return Err(FatalError::usage(error));
+        }
+        options.power_at_sync = Some(0);
     }
+
     args.run.validate(scenario, &options)?;
     let program = crate::cli::program::prepare(program, &scenario.name)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
-    // A single run locks its own directory.
-    let parent_dir = args.program.out.as_deref().filter(|_| args.test_count > 1);
-    let _lock = parent_dir.map(DirLock::acquire).transpose()?;
+    let _lock = match &args.program.out {
+        Some(dir) if args.test_count > 1 => Some(DirLock::acquire(dir)?),
+        // A single run locks its own directory.
+        _ => None,
+    };
+
     let mut executor = Executor::new(&args.program.limits, None, *output)?;
     let mut exit = Exit::Valid;
     let mut verdicts = Vec::new();
@@ -128,6 +135,7 @@ fn run_seeds(
             verify: args.program.verify,
             clock: args.program.time,
         };
+
         let label = progress_label(&request, number, args.test_count);
         let mut progress = Progress::new(output, &label);
         let mut watcher = |event: &Event| {
@@ -137,13 +145,14 @@ fn run_seeds(
         let mut verdict =
             executor.block_on(async |stop| run::run(&request, &mut watcher, stop).await)?;
         drop(progress);
+
         if let Some(max_points) = args.crash_points {
             let max_points = max_points.unwrap_or(u64::MAX);
             verdict = crash_points::sweep(&request, verdict, max_points, &mut executor)?;
         }
         print_result(&verdict, args, output)?;
         exit = match executor.signal_exit() {
-            Some(signalled) => signalled,
+            Some(signal_exit) => signal_exit,
             None if verdict.error.is_some() && verdict.verdict != Verdict::Invalid => Exit::Io,
             None => Exit::from_verdict(verdict.verdict),
         };
@@ -152,6 +161,7 @@ fn run_seeds(
             break;
         }
     }
+
     if args.test_count > 1 {
         print_summary(&MultiRunDocument::new(verdicts), args, output)?;
     }
@@ -164,19 +174,21 @@ fn print_summary(
     args: &TestArgs,
     output: &Output,
 ) -> Result<(), FatalError> {
+    if args.program.format == Format::Json {
+        return output.print(&render::multi_run_to_json(tests)?);
+    }
+
     let done = tests.runs.len();
     let requested = args.test_count;
-    match (args.program.format, &tests.failed[..]) {
-        (Format::Json, _) => output.print(&render::multi_run_to_json(tests)?),
-        (_, []) => output.print(&format!("\n{done} of {requested} runs passed.\n")),
-        (_, [seed, ..]) => {
+    let summary = match tests.failed.first() {
+        None => format!("{done} of {requested} runs passed"),
+        Some(seed) => {
             let seed = results::seed::display(seed);
             let verdict = tests.verdict.label();
-            output.print(&format!(
-                "\n{verdict}: stopped at run {done} of {requested} (--seed {seed}).\n"
-            ))
+            format!("{verdict}: stopped at run {done} of {requested} (--seed {seed})")
         }
-    }
+    };
+    output.print(&format!("\n{summary}.\n"))
 }
 
 fn print_result(
@@ -188,12 +200,16 @@ fn print_result(
         // With several runs, a single JSON document is printed at the end.
         Format::Json if args.test_count > 1 => {}
         Format::Json => output.print(&render::run_to_json(verdict)?)?,
-        Format::Human if let (points, max_points @ 1..) = Score::total(&verdict.checks) => {
-            let report = output.render_run_report(verdict);
-            output.print(&format!("{report}Points:   {points} of {max_points}\n"))?;
+        Format::Human => {
+            let mut report = output.render_run_report(verdict);
+            let (points, max_points) = Score::total(&verdict.checks);
+            if max_points > 0 {
+                report += &format!("Points:   {points} of {max_points}\n");
+            }
+            output.print(&report)?;
         }
-        Format::Human => output.print(&output.render_run_report(verdict))?,
     }
+
     args.program.reports.publish(
         &CommandOutcome::from_run(verdict),
         args.program.format,

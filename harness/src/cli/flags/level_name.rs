@@ -18,6 +18,7 @@ impl ValueEnum for LevelName {
     }
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.0.as_str()).aliases(self.0.aliases()))
+        let Self(level) = self;
+        Some(PossibleValue::new(level.as_str()).aliases(level.aliases()))
     }
 }

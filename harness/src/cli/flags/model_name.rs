@@ -26,10 +26,12 @@ pub(crate) enum ModelName {
 #[derive(Clone)]
 pub(crate) struct ModelNameParser;
 
+/// Returns each name of a built-in model, with the model and its default level.
 fn built_in() -> impl Iterator<Item = (&'static str, ModelKind, Level)> {
-    let models = ModelKind::ALL.iter();
-    let models = models.map(|model| (model.as_str(), *model, model.default_level()));
-    models.chain(JEPSEN_CHECKERS)
+    ModelKind::ALL
+        .iter()
+        .map(|model| (model.as_str(), *model, model.default_level()))
+        .chain(JEPSEN_CHECKERS)
 }
 
 impl TypedValueParser for ModelNameParser {
@@ -44,6 +46,7 @@ impl TypedValueParser for ModelNameParser {
         if let Some((_, model, level)) = built_in().find(|(name, ..)| value == *name) {
             return Ok(ModelName::BuiltIn(model, level));
         }
+
         if !value.to_string_lossy().contains(['/', '.']) {
             // This fails with a list of the names and a suggestion.
             PossibleValuesParser::new(built_in().map(|(name, ..)| name))
@@ -53,9 +56,8 @@ impl TypedValueParser for ModelNameParser {
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        let value = |(name, model, _): (_, ModelKind, _)| {
-            PossibleValue::new(name).help(model.description())
-        };
-        Some(Box::new(built_in().map(value)))
+        let values =
+            built_in().map(|(name, model, _)| PossibleValue::new(name).help(model.description()));
+        Some(Box::new(values))
     }
 }

@@ -31,7 +31,7 @@ const DISTINCTIVE_FLAGS: [&str; 12] = [
 /// Returns an argument for the program that was probably meant for Splitbrain.
 pub(crate) fn find_own_flag(args: &[String]) -> Option<&String> {
     args.iter()
-        .find(|arg| DISTINCTIVE_FLAGS.iter().any(|it| arg.starts_with(it)))
+        .find(|arg| DISTINCTIVE_FLAGS.iter().any(|flag| arg.starts_with(flag)))
 }
 
 /// Arguments shared by `test` and `grade`.
@@ -93,6 +93,7 @@ impl ProgramArgs {
             return Err(error
                 .with_hint("Move it before `--`. If the program needs it, use a wrapper script."));
         }
+
         if self.verify && !self.time.is_virtual() {
             return Err(FatalError::ignored_flag(
                 "--verify",
@@ -113,7 +114,6 @@ pub(crate) fn random_seed() -> Seed {
     let now = crate::batch::store::now().timestamp().as_nanosecond();
     let hash = blake3::hash(format!("{now} {}", std::process::id()).as_bytes());
     let bytes = hash.as_bytes();
-    Seed(u64::from(u32::from_le_bytes([
-        bytes[0], bytes[1], bytes[2], bytes[3],
-    ])))
+    let number = u32::from_le_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]);
+    Seed(u64::from(number))
 }

@@ -17,7 +17,7 @@ use serde_json::json;
 use crate::batch::grade::exit_code;
 use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
-use crate::cli::output::{Output, write_file};
+use crate::cli::output::{Output, cannot_create, write_file};
 use crate::run::report::{render_html, save_grade, save_html};
 
 /// GitHub's size limit for a step summary. A larger summary is rejected entirely.
@@ -62,35 +62,40 @@ pub(crate) struct ReportFlags {
     classroom: bool,
 }
 
-fn append_to_file(file: &Path, text: &str) -> Result<(), FatalError> {
-    let opened = File::options().create(true).append(true).open(file);
-    let written = opened.and_then(|mut opened| opened.write_all(text.as_bytes()));
-    written.map_err(|error| {
-        FatalError::new(Exit::CannotCreate, format!("{}: {error}", file.display()))
-    })
+fn append_to_file(path: &Path, text: &str) -> Result<(), FatalError> {
+    File::options()
+        .create(true)
+        .append(true)
+        .open(path)
+        .and_then(|mut file| file.write_all(text.as_bytes()))
+        .map_err(|error| cannot_create(path, &error))
 }
 
 impl ReportFlags {
     /// Returns whether any flag requests a report file that can hold only one result.
     pub(crate) fn has_report_files(&self) -> bool {
-        self.files().len() > usize::from(self.events.is_some())
+        !self.report_files().is_empty()
     }
 
     /// Returns the paths of all requested files.
     pub(crate) fn files(&self) -> Vec<PathBuf> {
-        let reports = [
+        let mut files = self.report_files();
+        if let Some(events) = &self.events {
+            files.push(events.clone());
+        }
+        files
+    }
+
+    /// Returns the paths of the requested files that can hold only one result.
+    fn report_files(&self) -> Vec<PathBuf> {
+        let flags = [
             &self.html,
             &self.junit,
             &self.gradescope,
             &self.markdown,
             &self.csv,
         ];
-        reports
-            .into_iter()
-            .chain([&self.events])
-            .flatten()
-            .cloned()
-            .collect()
+        flags.into_iter().filter_map(Option::clone).collect()
     }
 
     /// Returns whether a score for Gradescope or GitHub Classroom is requested.
@@ -115,10 +120,10 @@ impl ReportFlags {
         &self,
         grade: &results::GradeDocument,
     ) -> Result<(), FatalError> {
-        let file = self.gradescope.as_ref();
-        file.map_or(Ok(()), |file| {
-            write_file(file, render::grade_to_gradescope(grade))
-        })
+        match &self.gradescope {
+            Some(file) => write_file(file, render::grade_to_gradescope(grade)),
+            None => Ok(()),
+        }
     }
 
     /// Prints the result as a table or as JSON, then writes the HTML report and all requested
@@ -129,7 +134,8 @@ impl ReportFlags {
         format: Format,
         output: &Output,
     ) -> Result<Exit, FatalError> {
-        let (style, dir) = (output.style(), CampaignDir(&outcome.dir));
+        let style = output.style();
+        let dir = CampaignDir(&outcome.dir);
         let (table, exit) = match &outcome.document {
             ResultDocument::Run(run) => (output.render_run_report(run), run.verdict.into()),
             ResultDocument::Grade(grade) => (output.render_grade_report(grade), exit_code(grade)),
@@ -141,11 +147,14 @@ impl ReportFlags {
                 campaign.verdict.into(),
             ),
         };
+
         match format {
             Format::Json => output.print(&outcome.to_json()?)?,
             Format::Human => output.print(&table)?,
         }
-        self.publish(outcome, format, output).map(|()| exit)
+
+        self.publish(outcome, format, output)?;
+        Ok(exit)
     }
 
     /// Writes the HTML report and all requested reports. A failure to save the default HTML report
@@ -156,20 +165,18 @@ impl ReportFlags {
         format: Format,
         output: &Output,
     ) -> Result<(), FatalError> {
-        let saved = match &outcome.document {
+        let save_result = match &outcome.document {
             ResultDocument::Grade(grade) => save_grade(&outcome.dir, grade),
             _ => save_html(outcome),
         };
-        match (saved, format) {
-            (Ok(()), Format::Json) => {}
-            (Ok(()), Format::Human) => {
-                output.info(&format!(
-                    "Report:   {}",
-                    outcome.dir.join(REPORT_FILE).display()
-                ));
-            }
-            (Err(error), _) => output.info(&format!("Cannot write the HTML report: {error}")),
+
+        if let Err(error) = save_result {
+            output.info(&format!("Cannot write the HTML report: {error}"));
+        } else if format == Format::Human {
+            let page = outcome.dir.join(REPORT_FILE);
+            output.info(&format!("Report:   {}", page.display()));
         }
+
         self.write_reports(outcome, format, output)
     }
 
@@ -181,34 +188,13 @@ impl ReportFlags {
         format: Format,
         output: &Output,
     ) -> Result<(), FatalError> {
-        type Render<'a> = &'a dyn Fn(&Path) -> Result<Vec<u8>, FatalError>;
         let report = TestReport::from_outcome(outcome);
-        let junit = || match &outcome.document {
-            ResultDocument::Run(run) => render::run_to_junit(run),
-            ResultDocument::Grade(grade) => render::grade_to_junit(grade),
-            _ => render::report_to_junit(&report),
-        };
-        let files: [(_, Render<'_>); 4] = [
-            (&self.junit, &|_| Ok(junit()?.into())),
-            (&self.markdown, &|_| {
-                Ok(report.to_markdown(usize::MAX).into())
-            }),
-            (&self.csv, &|_| Ok(report.to_csv())),
-            (&self.html, &|file| {
-                Ok(render_html(outcome, &link_base(file, &outcome.dir))?.into())
-            }),
-        ];
-        let written = files.map(|(file, render)| {
-            file.as_ref()
-                .map_or(Ok(()), |file| write_file(file, render(file)?))
-        });
-        let gradescope = self.gradescope.iter();
-        let gradescope = gradescope.map(|path| write_gradescope(path, outcome, &report));
-        let written: Vec<_> = written.into_iter().chain(gradescope).collect();
-        report
-            .cases
-            .iter()
-            .try_for_each(|case| self.log_event("case", case))?;
+        let files_result = self.write_report_files(outcome, &report);
+
+        for case in &report.cases {
+            self.log_event("case", case)?;
+        }
+
         self.log_event(
             "end",
             &json!({"name": report.name, "verdict": report.verdict, "summary": report.summary}),
@@ -216,16 +202,62 @@ impl ReportFlags {
         if self.github {
             output.print_ci_commands(&report.to_annotations(), format)?;
             if let Some(file) = std::env::var_os("GITHUB_STEP_SUMMARY").map(PathBuf::from) {
-                let remaining_bytes =
-                    MAX_SUMMARY_BYTES.saturating_sub(file.metadata().map_or(0, |file| file.len()));
+                let used_bytes = file.metadata().map_or(0, |metadata| metadata.len());
+                let remaining_bytes = MAX_SUMMARY_BYTES.saturating_sub(used_bytes);
                 append_to_file(&file, &report.to_markdown(remaining_bytes as usize))?;
             }
         }
+
         if self.classroom {
             output.print_ci_commands(&report.to_classroom(), format)?;
         }
-        written.into_iter().collect()
+        files_result
     }
+
+    /// Writes every requested report file, and returns the first error.
+    fn write_report_files(
+        &self,
+        outcome: &CommandOutcome,
+        report: &TestReport,
+    ) -> Result<(), FatalError> {
+        let mut results = Vec::new();
+        if let Some(file) = &self.junit {
+            results.push(write_junit(file, outcome, report));
+        }
+        if let Some(file) = &self.markdown {
+            results.push(write_file(file, report.to_markdown(usize::MAX)));
+        }
+        if let Some(file) = &self.csv {
+            results.push(write_file(file, report.to_csv()));
+        }
+        if let Some(file) = &self.html {
+            results.push(write_html(file, outcome));
+        }
+        if let Some(path) = &self.gradescope {
+            results.push(write_gradescope(path, outcome, report));
+        }
+        results.into_iter().collect()
+    }
+}
+
+/// Writes the JUnit report of `outcome`.
+fn write_junit(
+    file: &Path,
+    outcome: &CommandOutcome,
+    report: &TestReport,
+) -> Result<(), FatalError> {
+    let xml = match &outcome.document {
+        ResultDocument::Run(run) => render::run_to_junit(run)?,
+        ResultDocument::Grade(grade) => render::grade_to_junit(grade)?,
+        _ => render::report_to_junit(report)?,
+    };
+    write_file(file, xml)
+}
+
+/// Writes a copy of the HTML report, whose links lead to the result directory.
+fn write_html(file: &Path, outcome: &CommandOutcome) -> Result<(), FatalError> {
+    let page = render_html(outcome, &link_base(file, &outcome.dir))?;
+    write_file(file, page)
 }
 
 /// Writes a Gradescope file to `path`. For a class, `path` is a directory with one file for each
@@ -242,6 +274,7 @@ fn write_gradescope(
         }
         _ => return write_file(path, report.to_gradescope()),
     };
+
     std::fs::create_dir_all(path).map_err(|error| {
         let message = format!(
             "cannot create the directory {}, for one Gradescope file per submission: {error}",
@@ -249,17 +282,30 @@ fn write_gradescope(
         );
         FatalError::new(Exit::CannotCreate, message)
     })?;
-    class.submissions.iter().try_for_each(|submission| {
+
+    for submission in &class.submissions {
         let file = path.join(format!("{}.json", submission.dir_name()));
-        write_file(&file, render::grade_to_gradescope(&submission.grade))
-    })
+        write_file(&file, render::grade_to_gradescope(&submission.grade))?;
+    }
+    Ok(())
 }
 
 /// Returns the relative path from the HTML file `page` to the result directory `dir`.
 fn link_base(page: &Path, dir: &Path) -> LinkBase {
-    let [from, to] = [page.parent().unwrap_or(page), dir]
-        .map(|path| Path::new(".").join(path).canonicalize().unwrap_or_default());
-    let shared = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
-    let up = from.iter().skip(shared).map(|_| "..".as_ref());
-    LinkBase(up.chain(to.iter().skip(shared)).collect())
+    // The parent of a bare file name is empty, which cannot be canonicalized without the dot.
+    let canonicalize = |path| Path::new(".").join(path).canonicalize().unwrap_or_default();
+    let from = canonicalize(page.parent().unwrap_or(page));
+    let to = canonicalize(dir);
+    let common_depth = from
+        .iter()
+        .zip(&to)
+        .take_while(|(from_name, to_name)| from_name == to_name)
+        .count();
+
+    let mut relative = PathBuf::new();
+    for _ in from.iter().skip(common_depth) {
+        relative.push("..");
+    }
+    relative.extend(to.iter().skip(common_depth));
+    LinkBase(relative)
 }

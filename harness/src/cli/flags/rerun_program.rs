@@ -52,12 +52,18 @@ impl RerunProgram {
         command: &str,
         run: &Path,
     ) -> Result<Program, FatalError> {
-        let (plan, is_own) = (&recorded.plan, recorded.is_recorded_by_current_user());
+        let plan = &recorded.plan;
+        let is_own = recorded.is_recorded_by_current_user();
         let program = self.select(plan, recorded.program())?;
-        let file = recorded.directory.definition_file();
-        let file = file.unwrap_or_else(|| recorded.directory.path().join(PLAN_FILE));
-        if is_own || self.confirm(plan, &program, &file, command, &[run.to_owned()])? {
-            recorded.variables().iter().for_each(restore_environment);
+        let file = recorded
+            .directory
+            .definition_file()
+            .unwrap_or_else(|| recorded.directory.path().join(PLAN_FILE));
+
+        let is_trusted =
+            is_own || self.confirm(plan, &program, &file, command, &[run.to_owned()])?;
+        if is_trusted && let Some(variables) = recorded.variables() {
+            restore_environment(&variables);
         }
         self.prepare(plan, program, run)
     }
@@ -78,10 +84,10 @@ impl RerunProgram {
 
     /// Applies the flags to the `recorded` program.
     fn select(&self, plan: &Plan, recorded: Program) -> Result<Program, FatalError> {
-        self.dir
-            .as_deref()
-            .map(scenario::validate_dir)
-            .transpose()?;
+        if let Some(dir) = &self.dir {
+            scenario::validate_dir(dir)?;
+        }
+
         let scenario = resolve_scenario(&plan.options)?;
         let has_commands = plan.has_commands();
         if self.dir.is_some() && !has_commands {
@@ -90,31 +96,38 @@ impl RerunProgram {
                 "the run has only the program of --bin",
             ));
         }
-        let dir = self
-            .dir
-            .clone()
-            .or_else(|| recorded.cluster_dir.clone())
-            .filter(|_| has_commands);
+
+        let dir = if has_commands {
+            self.dir.clone().or_else(|| recorded.cluster_dir.clone())
+        } else {
+            None
+        };
         let Some(bin) = &self.bin else {
             return Ok(recorded.with_cluster_dir(dir));
         };
+
         scenario::validate_bin(scenario)?;
-        let given = Program::new(bin, &self.args).with_cluster_dir(dir);
+        let program = Program::new(bin, &self.args).with_cluster_dir(dir);
         // Resolve a bare name in the current `PATH`, before the recorded one replaces it.
-        Ok(if given.is_bare_name() {
-            given.to_absolute(&std::env::current_dir()?)
-        } else {
-            given
-        })
+        if program.is_bare_name() {
+            return Ok(program.to_absolute(&std::env::current_dir()?));
+        }
+        Ok(program)
     }
 
     /// Builds the program. A recorded path that is missing is not a failure of the program.
     fn prepare(&self, plan: &Plan, program: Program, origin: &Path) -> Result<Program, FatalError> {
         let absolute = program.to_absolute(&std::env::current_dir()?);
-        let bin = (self.bin.is_none() && program.has_bin())
-            .then(|| (split_entry(&absolute.bin).0, "--bin"));
-        let dir = absolute.cluster_dir.as_deref().map(|it| (it, "--dir"));
-        if let Some((path, flag)) = bin.into_iter().chain(dir).find(|it| !it.0.exists()) {
+        let mut paths_by_flag = Vec::new();
+        if self.bin.is_none() && program.has_bin() {
+            let (file, _) = split_entry(&absolute.bin);
+            paths_by_flag.push(("--bin", file));
+        }
+        if let Some(dir) = &absolute.cluster_dir {
+            paths_by_flag.push(("--dir", dir));
+        }
+
+        if let Some((flag, path)) = paths_by_flag.iter().find(|(_, path)| !path.exists()) {
             let error = format!(
                 "{} needs {}, which does not exist",
                 quote(origin),
@@ -127,7 +140,7 @@ impl RerunProgram {
         Trust::of_run(plan.is_graded).install();
         if plan.is_graded {
             // The recorded paths contain names that the submission chose.
-            for (path, _) in bin.into_iter().chain(dir) {
+            for (_, path) in paths_by_flag {
                 refuse_outward_link(path, UntrustedPart::Unknown)
                     .map_err(|error| FatalError::new(Exit::BadData, error.message))?;
             }
@@ -145,35 +158,21 @@ impl RerunProgram {
         command: &str,
         operands: &[PathBuf],
     ) -> Result<bool, FatalError> {
-        if self.trust || self.bin.is_some() && plan.selects_only_bin() {
-            return Ok(self.trust);
+        if self.trust {
+            return Ok(true);
         }
-        let words = Vec::from_iter(program_argv(program).iter().map(quote));
-        let mut lines = Vec::from_iter((!words.is_empty()).then(|| words.join(" ")));
-        if !plan.selects_only_bin() {
-            lines.push(format!(
-                "the commands, files and settings in {}",
-                quote(file)
-            ));
-            lines.extend(
-                program
-                    .cluster_dir
-                    .iter()
-                    .map(|dir| format!("on a copy of {}", quote(dir))),
-            );
+        if self.bin.is_some() && plan.selects_only_bin() {
+            return Ok(false);
         }
-        let (run, lines) = (
-            Vec::from_iter(operands.iter().map(quote)).join(" "),
-            lines.join("\n  "),
-        );
+
+        let run = quote_all(operands);
+        let lines = describe_commands(plan, program, file).join("\n  ");
         let warning = format!("{run} was not recorded by you on this machine. It runs:\n  {lines}");
-        if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
-            Stream::Stderr.print(&format!("{warning}\nRun it? [y/N] "))?;
-            let answer = std::io::stdin().lines().next().transpose()?;
-            if matches!(answer.unwrap_or_default().trim(), "y" | "Y" | "yes") {
-                return Ok(true);
-            }
+        let has_agreed = ask_to_run(&warning)?;
+        if has_agreed {
+            return Ok(true);
         }
+
         let advice = if plan.selects_only_bin() {
             "name the program with --bin PATH, or add --trust"
         } else {
@@ -183,6 +182,42 @@ impl RerunProgram {
             "{warning}\nTo continue, {advice}:\n  splitbrain {command} {run} --trust"
         )))
     }
+}
+
+/// Returns lines that say what a plan runs. `file` holds its workload or scenario.
+fn describe_commands(plan: &Plan, program: &Program, file: &Path) -> Vec<String> {
+    let mut lines = Vec::new();
+    let argv = program_argv(program);
+    if !argv.is_empty() {
+        lines.push(quote_all(&argv));
+    }
+    if !plan.selects_only_bin() {
+        lines.push(format!(
+            "the commands, files and settings in {}",
+            quote(file)
+        ));
+        if let Some(dir) = &program.cluster_dir {
+            lines.push(format!("on a copy of {}", quote(dir)));
+        }
+    }
+    lines
+}
+
+/// Shows `warning`, and returns whether the user agrees to go on. Without a terminal, the answer
+/// is no.
+fn ask_to_run(warning: &str) -> std::io::Result<bool> {
+    if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+        return Ok(false);
+    }
+
+    Stream::Stderr.print(&format!("{warning}\nRun it? [y/N] "))?;
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+}
+
+fn quote_all(words: &[impl AsRef<Path>]) -> String {
+    words.iter().map(quote).collect::<Vec<_>>().join(" ")
 }
 
 fn quote(word: impl AsRef<Path>) -> String {

@@ -144,7 +144,8 @@ pub(crate) struct RunFlags {
 struct JepsenFlags {
     #[arg(long, hide = true, aliases = ["password", "ssh-private-key"])]
     username: Option<String>,
-    #[arg(long, hide = true, aliases = ["strict-host-key-checking", "leave-db-running", "logging-json"])]
+    #[arg(long, hide = true)]
+    #[arg(aliases = ["strict-host-key-checking", "leave-db-running", "logging-json"])]
     no_ssh: bool,
 }
 
@@ -154,14 +155,13 @@ struct FaultList(Vec<Fault>);
 
 /// Parses a comma-separated list of faults, ignoring whitespace and empty entries.
 fn parse_faults(text: &str) -> Result<FaultList, UnknownNameError> {
-    let words = text
-        .split(',')
-        .map(str::trim)
-        .filter(|word| !word.is_empty());
-    words
-        .map(str::parse)
-        .collect::<Result<_, _>>()
-        .map(FaultList)
+    let mut faults = Vec::new();
+    for word in text.split(',').map(str::trim) {
+        if !word.is_empty() {
+            faults.push(word.parse()?);
+        }
+    }
+    Ok(FaultList(faults))
 }
 
 impl RunFlags {
@@ -179,37 +179,58 @@ impl RunFlags {
         options
             .validate()
             .map_err(|error| FatalError::usage(error.to_string()))?;
+
         // A number of nodes, or a list with spaces, would count as one node.
-        if matches!(&self.nodes[..], [name] if name.parse::<u32>().is_ok() || name.contains(' ')) {
+        if let [name] = self.nodes.as_slice()
+            && (name.parse::<u32>().is_ok() || name.contains(' '))
+        {
             let error = "--nodes takes names such as n1,n2,n3. For a number, use --node-count";
             return Err(FatalError::usage(error));
         }
-        let assigned = || self.assignments.iter().filter_map(|it| it.split_once('='));
+
+        let assigned_keys: Vec<&str> = self
+            .assignments
+            .iter()
+            .filter_map(|assignment| assignment.split_once('='))
+            .map(|(key, _)| key)
+            .collect();
         // Repeating a flag adds to its list, so replacing the list would come as a surprise.
         let sets_list = |key: &str| sets_field(self, key) && json!(self)[key].is_array();
-        if let Some((key, _)) = assigned().find(|(key, _)| sets_list(key)) {
+        if let Some(key) = assigned_keys.iter().find(|key| sets_list(key)) {
             let flag = key.replace('_', "-");
             let error = format!("both --{flag} and --option set `{key}`: remove one of them");
             return Err(FatalError::usage(error));
         }
-        let is_given = |key: &str| sets_field(self, key) || assigned().any(|(own, _)| own == key);
+
+        let is_given = |key: &str| sets_field(self, key) || assigned_keys.contains(&key);
         refuse_ignored(&scenario.ignored_options(options, is_given))
     }
 
     /// Builds the run options. Omitted flags take their values from `default`.
     pub(crate) fn to_options(&self, default: &RunOptions) -> Result<RunOptions, FatalError> {
         let default = default.clone();
-        let name_count = Some(self.nodes.len()).filter(|count| *count > 0);
+        let node_count = match self.node_count {
+            Some(count) => count,
+            None if self.nodes.is_empty() => default.node_count,
+            None => self.nodes.len(),
+        };
+        let nemesis = match &self.nemesis {
+            Some(lists) => lists
+                .iter()
+                .flat_map(|FaultList(faults)| faults)
+                .copied()
+                .collect(),
+            None => default.nemesis,
+        };
+
         let mut options = RunOptions {
-            node_count: self.node_count.or(name_count).unwrap_or(default.node_count),
+            node_count,
             concurrency: self.concurrency.unwrap_or(default.concurrency),
             rate: self.rate.unwrap_or(default.rate),
             time_limit: self.time_limit.unwrap_or(default.time_limit),
             latency: self.latency.or(default.latency),
             latency_dist: self.latency_dist.unwrap_or(default.latency_dist),
-            nemesis: self.nemesis.as_ref().map_or(default.nemesis, |lists| {
-                lists.iter().flat_map(|it| it.0.clone()).collect()
-            }),
+            nemesis,
             nemesis_interval: self.nemesis_interval.unwrap_or(default.nemesis_interval),
             nemesis_target: self
                 .nemesis_target
@@ -232,6 +253,7 @@ impl RunFlags {
             stop_on_violation: self.stop_on_violation || default.stop_on_violation,
             ..default
         };
+
         self.strictness.apply(&mut options);
         for assignment in &self.assignments {
             let invalid = |error| FatalError::usage(format!("--option {assignment}: {error}"));
@@ -310,43 +332,46 @@ mod tests {
         );
     }
 
+    /// Returns the options of a workload file in which the option `key` has an effect. `line` is
+    /// added to its `[options]`.
+    fn load_options(key: &str, line: &str) -> RunOptions {
+        let base = if key == "topology" {
+            "broadcast"
+        } else {
+            "txn-list-append"
+        };
+        // Some options have an effect only together with another.
+        let context = match key {
+            "latency_dist" => "latency = 5",
+            "nemesis" => "",
+            _ => "nemesis = ['delay', 'power']",
+        };
+
+        let text = format!("workload.extends = '{base}'\n[options]\n{context}\n{line}");
+        load_workload("w.toml", &text).expect(line).options.clone()
+    }
+
     #[test]
     fn rerun_command_reproduces_every_option() {
         let schema = workloads::campaign::schema();
-        let keys = schema["properties"]["run"]["items"]["properties"].as_object();
-        let keys = keys.expect("the keys of a run").keys();
-        let keys: Vec<&String> = keys.filter(|key| *key != "workload").collect();
+        let keys: Vec<&String> = schema["properties"]["run"]["items"]["properties"]
+            .as_object()
+            .expect("the keys of a run")
+            .keys()
+            .filter(|key| *key != "workload")
+            .collect();
         assert_eq!(keys, VALUES.map(|(key, ..)| key));
 
         for (key, first, second) in VALUES {
-            let base = if key == "topology" {
-                "broadcast"
-            } else {
-                "txn-list-append"
-            };
-            // Some options have an effect only together with another.
-            let context = match key {
-                "latency_dist" => "latency = 5",
-                "nemesis" => "",
-                _ => "nemesis = ['delay', 'power']",
-            };
-            let file =
-                |line: &str| format!("workload.extends = '{base}'\n[options]\n{context}\n{line}");
-            let load = |line: &str| {
-                load_workload("w.toml", &file(line))
-                    .expect(line)
-                    .options
-                    .clone()
-            };
-            let variants = [
-                load(""),
-                load(&format!("{key} = {first}")),
-                load(&format!("{key} = {second}")),
-            ];
+            let with_default = load_options(key, "");
+            let with_first = load_options(key, &format!("{key} = {first}"));
+            let with_second = load_options(key, &format!("{key} = {second}"));
             assert_ne!(
-                variants[1].to_fields().get(key),
-                variants[0].to_fields().get(key)
+                with_first.to_fields().get(key),
+                with_default.to_fields().get(key)
             );
+
+            let variants = [with_default, with_first, with_second];
             // A workload file may have any value as its default, and a run may have any other.
             for defaults in &variants {
                 for options in &variants {
@@ -362,11 +387,13 @@ mod tests {
 
     #[test]
     fn parses_comma_separated_faults() {
-        let list = parse_faults(" partition , kill,loss")
-            .expect("the fault list is valid")
-            .0;
-        assert_eq!(list, [Fault::Partition, Fault::Kill, Fault::Loss]);
-        assert_eq!(parse_faults("").expect("an empty list is valid").0, []);
+        let FaultList(faults) =
+            parse_faults(" partition , kill,loss").expect("the fault list is valid");
+        assert_eq!(faults, [Fault::Partition, Fault::Kill, Fault::Loss]);
+
+        let FaultList(faults) = parse_faults("").expect("an empty list is valid");
+        assert_eq!(faults, []);
+
         insta::assert_snapshot!(
             parse_faults("partition,kil").expect_err("`kil` is not a fault"),
             @"unknown fault `kil`: did you mean kill?"

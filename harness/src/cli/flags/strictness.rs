@@ -1,9 +1,11 @@
 //! The flags that make checks stricter or more lenient, shared by `test`, `grade` and `campaign`.
 
+use std::collections::BTreeSet;
+
 use clap::Args;
 use results::quote::shell_quote;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 use workloads::options::{Availability, argument_name, unknown_name_message};
 use workloads::scenario::IgnoredOption;
 use workloads::{RunOptions, resolve_scenario};
@@ -54,74 +56,81 @@ impl Strictness {
     ///
     /// Returns a usage error if no run has a check named in `--without`, if a flag affects no run,
     /// or if a value is out of range.
-    pub(crate) fn apply_all<'a>(
-        &self,
-        runs: impl IntoIterator<Item = &'a mut RunOptions>,
-    ) -> Result<(), FatalError> {
-        let (mut known, mut ignored) = (std::collections::BTreeSet::new(), Vec::new());
+    pub(crate) fn apply_all(&self, runs: Vec<&mut RunOptions>) -> Result<(), FatalError> {
+        let flags = self.to_flags();
+        if runs.is_empty() && !flags.is_empty() {
+            return Err(FatalError::ignored_flag(
+                flags.trim(),
+                "all items are transcripts",
+            ));
+        }
+
+        let mut known_checks = BTreeSet::new();
+        let mut ignored_by_run = Vec::new();
         for options in runs {
             self.apply(options);
             let scenario = resolve_scenario(options)?;
-            ignored.push(scenario.ignored_options(options, |key| sets_field(self, key)));
+            ignored_by_run.push(scenario.ignored_options(options, |key| sets_field(self, key)));
+
             let checks: Vec<String> = scenario
                 .workload
                 .optional_checks()
                 .map(str::to_owned)
                 .collect();
             options.without.retain(|name| checks.contains(name));
-            known.extend(checks);
+            known_checks.extend(checks);
             options
                 .validate()
                 .map_err(|error| FatalError::usage(error.to_string()))?;
         }
-        if ignored.is_empty() && !self.to_flags().is_empty() {
-            return Err(FatalError::ignored_flag(
-                self.to_flags().trim(),
-                "all items are transcripts",
-            ));
+
+        refuse_ignored(&IgnoredOption::common_to(ignored_by_run))?;
+        for name in &self.without {
+            if !known_checks.contains(name) {
+                let message =
+                    unknown_name_message("check", name, known_checks.iter().map(String::as_str));
+                return Err(FatalError::usage(message));
+            }
         }
-        refuse_ignored(&IgnoredOption::common_to(ignored))?;
-        match self
-            .without
-            .iter()
-            .find(|name| !known.contains(name.as_str()))
-        {
-            Some(name) => Err(FatalError::usage(unknown_name_message(
-                "check",
-                name,
-                known.iter().map(String::as_str),
-            ))),
-            None => Ok(()),
-        }
+        Ok(())
     }
 
     /// Returns the flags as they are typed in a shell, each with a leading space.
     pub(crate) fn to_flags(&self) -> String {
-        let without = (!self.without.is_empty()).then(|| shell_quote(&self.without.join(",")));
-        let flags = [
-            self.lenient.then(|| " --lenient".to_owned()),
-            self.strict.then(|| " --strict".to_owned()),
-            self.availability
-                .map(|fraction| format!(" --availability {}", fraction.0)),
-            self.recovery
-                .map(|seconds| format!(" --recovery {seconds}")),
-            without.map(|checks| format!(" --without {checks}")),
-        ];
-        flags.into_iter().flatten().collect()
+        let mut flags = String::new();
+        if self.lenient {
+            flags += " --lenient";
+        }
+        if self.strict {
+            flags += " --strict";
+        }
+        if let Some(Availability(fraction)) = self.availability {
+            flags += &format!(" --availability {fraction}");
+        }
+        if let Some(seconds) = self.recovery {
+            flags += &format!(" --recovery {seconds}");
+        }
+        if !self.without.is_empty() {
+            flags += &format!(" --without {}", shell_quote(&self.without.join(",")));
+        }
+        flags
     }
 }
 
 /// Returns whether the command line has given a value to the field `key` of `flags`.
 pub(super) fn sets_field(flags: &impl Serialize, key: &str) -> bool {
-    ![json!(null), json!(false), json!([])].contains(&json!(flags)[key])
+    match &json!(flags)[key] {
+        Value::Null | Value::Bool(false) => false,
+        Value::Array(values) => !values.is_empty(),
+        _ => true,
+    }
 }
 
 /// Returns a usage error for the first of the options, if there is one.
 pub(super) fn refuse_ignored(options: &[IgnoredOption]) -> Result<(), FatalError> {
-    options.first().map_or(Ok(()), |it| {
-        Err(FatalError::ignored_flag(
-            &argument_name(&it.key),
-            &it.reason,
-        ))
-    })
+    let Some(option) = options.first() else {
+        return Ok(());
+    };
+    let flag = argument_name(&option.key);
+    Err(FatalError::ignored_flag(&flag, &option.reason))
 }

@@ -52,26 +52,37 @@ enum Layout {
 
 /// Parses the arguments of this process. Exits after printing help, the version or a usage error.
 pub(crate) fn get_matches(root: fn() -> Command) -> ArgMatches {
-    root().try_get_matches().unwrap_or_else(|error| {
-        let mut flags = std::env::args_os().take_while(|arg| arg != "--");
-        let layout = match error.kind() {
-            ErrorKind::DisplayHelp if !flags.any(|arg| arg == "-h") => Layout::Full,
-            ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
-                Layout::Brief
-            }
-            _ => escaped_usage_error(root(), error.kind()).exit(),
-        };
-        let help = build_command(root(), layout).try_get_matches().err();
-        help.unwrap_or(error).exit()
-    })
+    let error = match root().try_get_matches() {
+        Ok(matches) => return matches,
+        Err(error) => error,
+    };
+
+    let has_short_help_flag = std::env::args_os()
+        .take_while(|arg| arg != "--")
+        .any(|arg| arg == "-h");
+    let layout = match error.kind() {
+        ErrorKind::DisplayHelp if !has_short_help_flag => Layout::Full,
+        ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
+            Layout::Brief
+        }
+        kind => escaped_usage_error(root(), kind).exit(),
+    };
+
+    // `clap` returns the help as an error.
+    match build_command(root(), layout).try_get_matches() {
+        Err(help) => help.exit(),
+        Ok(_) => error.exit(),
+    }
 }
 
 /// Repeats a usage error with escaped arguments. `clap` prints them directly, and a wildcard may
 /// have expanded to the name of someone else's file.
 fn escaped_usage_error(root: Command, kind: ErrorKind) -> clap::Error {
     let args = std::env::args_os().map(|arg| escape_for_terminal(&arg.to_string_lossy()));
-    let error = root.try_get_matches_from(args).err();
-    error.unwrap_or_else(|| clap::Error::new(kind))
+    match root.try_get_matches_from(args) {
+        Err(error) => error,
+        Ok(_) => clap::Error::new(kind),
+    }
 }
 
 /// Writes the man page of `root`, followed by a page for each subcommand.
@@ -95,9 +106,14 @@ pub(crate) fn write_man_pages(root: Command, out: &mut dyn Write) -> io::Result<
 fn build_command(root: Command, layout: Layout) -> Command {
     // The automatic help and version flags cannot be given a heading.
     let flag = |name: &'static str, short, action, help: &'static str| {
-        let flag = Arg::new(name).short(short).long(name).global(true);
-        flag.action(action).help(help)
+        Arg::new(name)
+            .short(short)
+            .long(name)
+            .global(true)
+            .action(action)
+            .help(help)
     };
+
     let help = "Print help (-h for a summary, --help for all options)";
     let root = root
         .disable_help_flag(true)
@@ -117,9 +133,11 @@ fn apply_layout(command: Command, layout: Layout) -> Command {
     if layout == Layout::Manual {
         return command;
     }
+
     let template = help_template(&command, page, layout);
-    let command = command.help_template(template);
-    let command = command.mut_args(|arg| compact_help(arg, layout));
+    let command = command
+        .help_template(template)
+        .mut_args(|arg| compact_help(arg, layout));
     match layout {
         Layout::Brief => hide_nonessential(command, page),
         _ => command,
@@ -127,45 +145,79 @@ fn apply_layout(command: Command, layout: Layout) -> Command {
 }
 
 fn help_template(command: &Command, page: &HelpPage, layout: Layout) -> String {
-    let examples = page.examples.iter().map(|(purpose, line)| match layout {
-        Layout::Brief => format!("  {line}\n"),
-        _ => format!("  # {purpose}\n  {line}\n"),
-    });
-    let examples: String = examples.collect();
     let style = command.get_styles().get_header();
-    let head = format!("{{about}}\n\n{style}Examples:{style:#}\n{examples}");
+    let mut template = format!("{{about}}\n\n{style}Examples:{style:#}\n");
+    for (purpose, line) in &page.examples {
+        if layout != Layout::Brief {
+            template += &format!("  # {purpose}\n");
+        }
+        template += &format!("  {line}\n");
+    }
+
+    template += "\n{usage-heading} {usage}";
     // In the brief layout, a command without arguments has nothing to list.
-    match layout == Layout::Brief
-        && command.get_arguments().next().is_none()
-        && !command.has_subcommands()
-    {
-        true => head + "\n{usage-heading} {usage}{after-help}",
-        false => head + "\n{usage-heading} {usage}\n\n{all-args}{after-help}",
+    let has_arguments = command.get_arguments().next().is_some() || command.has_subcommands();
+    if layout != Layout::Brief || has_arguments {
+        template += "\n\n{all-args}";
+    }
+    template + "{after-help}"
+}
+
+/// The place of a flag in the help. The variants are in the order in which they are printed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum FlagPlace {
+    Essential { index: usize },
+    Ungrouped,
+    Grouped { group: usize, index: usize },
+    Global,
+}
+
+impl HelpPage {
+    /// Returns the first place at which this page lists a flag, or else its default place.
+    fn place_of(&self, flag: &Arg) -> FlagPlace {
+        let find_in = |names: &str| {
+            names
+                .split(' ')
+                .position(|name| flag.get_long() == Some(name))
+        };
+
+        if let Some(index) = find_in(&self.essential) {
+            return FlagPlace::Essential { index };
+        }
+        for (group, name) in self.groups.iter().enumerate() {
+            if let Some(index) = find_in(&HELP.group[name].flags) {
+                return FlagPlace::Grouped { group, index };
+            }
+        }
+        if flag.is_global_set() {
+            FlagPlace::Global
+        } else {
+            FlagPlace::Ungrouped
+        }
+    }
+
+    /// Returns the heading for a flag at `place`, or `None` for the default heading.
+    fn heading_of(&self, place: FlagPlace) -> Option<&'static str> {
+        match place {
+            FlagPlace::Essential { .. } | FlagPlace::Ungrouped => None,
+            FlagPlace::Grouped { group, .. } => Some(&HELP.group[&self.groups[group]].heading),
+            FlagPlace::Global => Some(GLOBAL_HEADING),
+        }
     }
 }
 
 /// Sorts the flags and assigns their headings: essential, ungrouped, grouped, and global.
 fn group_flags(mut command: Command, page: &HelpPage) -> Command {
-    let essential = page.essential.split(' ').map(|flag| (0, None, flag));
-    let grouped = page.groups.iter().flat_map(|name| {
-        let FlagGroup { heading, flags } = &HELP.group[name];
-        flags
-            .split(' ')
-            .map(|flag| (2, Some(heading.as_str()), flag))
-    });
-    let listed: Vec<_> = essential.chain(grouped).collect();
-    let sort_key = |arg: &Arg| match listed.iter().position(|l| arg.get_long() == Some(l.2)) {
-        Some(index) => (listed[index].0, index, listed[index].1),
-        None if arg.is_global_set() => (3, 0, Some(GLOBAL_HEADING)),
-        None => (1, 0, None),
-    };
-    let flags = command.get_arguments().filter(|arg| !arg.is_positional());
-    let mut flags: Vec<_> = flags
-        .map(|arg| (sort_key(arg), arg.get_id().clone()))
+    let mut flags: Vec<_> = command
+        .get_arguments()
+        .filter(|arg| !arg.is_positional())
+        .map(|flag| (page.place_of(flag), flag.get_id().clone()))
         .collect();
     flags.sort_by_key(|(place, _)| *place);
+
     // `mut_arg` moves the flag to the end, and clap prints headings in order of first use.
-    for (order, ((_, _, heading), id)) in flags.into_iter().enumerate() {
+    for (order, (place, id)) in flags.into_iter().enumerate() {
+        let heading = page.heading_of(place);
         command = command.mut_arg(id, |arg| arg.help_heading(heading).display_order(order));
     }
     command
@@ -174,57 +226,84 @@ fn group_flags(mut command: Command, page: &HelpPage) -> Command {
 /// Merges an argument's long help and possible values into its short help. If any argument had
 /// long help, clap would spread every flag over three or more lines.
 fn compact_help(arg: Arg, layout: Layout) -> Arg {
-    let long = arg.get_long_help().filter(|_| layout == Layout::Full);
-    let text = long.or(arg.get_help()).map(ToString::to_string);
-    let text = text.unwrap_or_default().replace("]\n\n", "]. ");
-    let mut text = text.replace("\n\n", " ").trim_end_matches('.').to_owned();
-    let values = arg.get_possible_values();
-    if arg.get_action().takes_values() && !arg.is_hide_possible_values_set() && !values.is_empty() {
-        let names: Vec<&str> = values.iter().map(PossibleValue::get_name).collect();
-        let width = names.iter().map(|name| name.len()).max().unwrap_or(0);
-        let row = |value: &PossibleValue| {
-            Some(format!(
-                "\n  {:width$}  {}",
-                value.get_name(),
-                value.get_help()?
-            ))
-        };
-        text += &match values.iter().map(row).collect::<Option<String>>() {
-            Some(rows) if arg.is_positional() && layout == Layout::Full => format!(":{rows}"),
-            _ => format!(" [values: {}]", names.join(", ")),
-        };
-    }
+    let help = match arg.get_long_help() {
+        Some(long_help) if layout == Layout::Full => Some(long_help),
+        _ => arg.get_help(),
+    };
+    let paragraphs = help.map(ToString::to_string).unwrap_or_default();
+    let mut text = paragraphs
+        .replace("]\n\n", "]. ")
+        .replace("\n\n", " ")
+        .trim_end_matches('.')
+        .to_owned();
+
     let takes_values = arg.get_action().takes_values();
+    let values = arg.get_possible_values();
+    if takes_values && !arg.is_hide_possible_values_set() && !values.is_empty() {
+        if arg.is_positional()
+            && layout == Layout::Full
+            && let Some(table) = format_value_table(&values)
+        {
+            text += &format!(":{table}");
+        } else {
+            let names: Vec<&str> = values.iter().map(PossibleValue::get_name).collect();
+            text += &format!(" [values: {}]", names.join(", "));
+        }
+    }
+
     arg.help(text)
         .long_help(None)
         .hide_possible_values(takes_values)
 }
 
+/// Formats each value with its help on a new line. Returns `None` if a value has no help.
+fn format_value_table(values: &[PossibleValue]) -> Option<String> {
+    let width = values
+        .iter()
+        .map(|value| value.get_name().len())
+        .max()
+        .unwrap_or(0);
+
+    let mut table = String::new();
+    for value in values {
+        let help = value.get_help()?;
+        table += &format!("\n  {:width$}  {help}", value.get_name());
+    }
+    Some(table)
+}
+
 /// Hides all but the essential flags and subcommands, and points to `--help` for the rest.
 fn hide_nonessential(command: Command, page: &HelpPage) -> Command {
     let is_essential = |name: &str| page.essential.split(' ').any(|other| other == name);
-    let visible = command.get_subcommands().filter(|sub| !sub.is_hide_set());
-    let others: Vec<&str> = visible.map(Command::get_name).collect();
-    let others: Vec<&str> = others.into_iter().filter(|n| !is_essential(n)).collect();
-    let footer = match others.is_empty() {
-        true => format!(
-            "Run `splitbrain {} --help` for all options.",
-            command.get_name()
-        ),
-        false => format!(
-            "More commands: {}. Run `splitbrain --help` for details.",
-            others.join(", ")
-        ),
+    let other_commands: Vec<&str> = command
+        .get_subcommands()
+        .filter(|subcommand| !subcommand.is_hide_set())
+        .map(Command::get_name)
+        .filter(|name| !is_essential(name))
+        .collect();
+    let footer = if other_commands.is_empty() {
+        let name = command.get_name();
+        format!("Run `splitbrain {name} --help` for all options.")
+    } else {
+        let names = other_commands.join(", ");
+        format!("More commands: {names}. Run `splitbrain --help` for details.")
     };
+
     command
         .after_help(footer)
-        .mut_args(|arg| match arg.get_long().is_none_or(is_essential) {
-            true => arg,
-            false => arg.hide(true),
+        .mut_args(|arg| {
+            if arg.get_long().is_none_or(is_essential) {
+                arg
+            } else {
+                arg.hide(true)
+            }
         })
-        .mut_subcommands(|sub| match is_essential(sub.get_name()) {
-            true => sub,
-            false => sub.hide(true),
+        .mut_subcommands(|subcommand| {
+            if is_essential(subcommand.get_name()) {
+                subcommand
+            } else {
+                subcommand.hide(true)
+            }
         })
 }
 
@@ -248,6 +327,7 @@ mod tests {
         for name in visible.chain([&root]).map(Command::get_name) {
             let examples = &HELP.command[name].examples;
             assert!((2..=4).contains(&examples.len()), "{name}");
+
             for (_, line) in examples {
                 let words = line
                     .split(' ')
@@ -264,16 +344,21 @@ mod tests {
     fn pages_name_only_existing_flags_and_commands() {
         let root = Cli::command();
         let has = |command: &Command, name: &str| {
-            let mut flags = command.get_arguments().filter_map(Arg::get_long);
-            flags.any(|flag| flag == name) || command.find_subcommand(name).is_some()
+            let has_flag = command
+                .get_arguments()
+                .any(|arg| arg.get_long() == Some(name));
+            has_flag || command.find_subcommand(name).is_some()
         };
+
         for (command, page) in &HELP.command {
             let subcommand = root.find_subcommand(command).unwrap_or(&root);
             assert_eq!(subcommand.get_name(), command);
+
             for name in page.essential.split_whitespace() {
                 assert!(has(subcommand, name), "{command}: {name}");
             }
         }
+
         for name in HELP.group.values().flat_map(|group| group.flags.split(' ')) {
             assert!(root.get_subcommands().any(|sub| has(sub, name)), "{name}");
         }

@@ -37,6 +37,12 @@ const DEFAULT_WIDTH: usize = 80;
 /// The maximum table width in columns. Wider tables are hard to read.
 const MAX_WIDTH: usize = 120;
 
+/// The minimum table width in columns.
+const MIN_WIDTH: usize = 40;
+
+/// The indentation of details under a line that starts with a padded verdict label.
+pub(crate) const DETAIL_INDENT: &str = "         ";
+
 /// A row of a two-column table: a name and its description.
 pub(crate) type Row = (String, String);
 
@@ -75,9 +81,10 @@ impl Output {
 
     /// Renders the report for a run, in full if `--verbose` is set.
     pub(crate) fn render_run_report(&self, verdict: &VerdictDocument) -> String {
-        match self.verbose {
-            true => render::full_run_report(verdict, self.style()),
-            false => render::run_report(verdict, self.style()),
+        if self.verbose {
+            render::full_run_report(verdict, self.style())
+        } else {
+            render::run_report(verdict, self.style())
         }
     }
 
@@ -89,9 +96,10 @@ impl Output {
 
     /// Renders the report for a graded suite, in full if `--verbose` is set.
     pub(crate) fn render_grade_report(&self, grade: &GradeDocument) -> String {
-        match self.verbose {
-            true => render::full_grade_report(grade, self.style()),
-            false => render::grade_report(grade, self.style()),
+        if self.verbose {
+            render::full_grade_report(grade, self.style())
+        } else {
+            render::grade_report(grade, self.style())
         }
     }
 
@@ -99,7 +107,7 @@ impl Output {
     pub(crate) fn render_list(&self, header: [&str; 2], rows: &[Row]) -> String {
         let rows: Vec<Vec<&str>> = rows
             .iter()
-            .map(|(a, b)| vec![a.as_str(), b.as_str()])
+            .map(|(name, description)| vec![name.as_str(), description.as_str()])
             .collect();
         render::render_list(&header, &rows, self.style())
     }
@@ -140,21 +148,31 @@ fn ignore_broken_pipe(result: io::Result<()>) -> Result<(), FatalError> {
 
 /// Returns the output width from `COLUMNS` or the terminal size, clamped to a readable range.
 fn detect_width() -> usize {
-    let columns = std::env::var("COLUMNS").ok().and_then(|c| c.parse().ok());
-    let measured = || terminal_size::terminal_size().map(|(columns, _)| usize::from(columns.0));
-    columns
-        .or_else(measured)
-        .unwrap_or(DEFAULT_WIDTH)
-        .clamp(40, MAX_WIDTH)
+    let width = if let Ok(text) = std::env::var("COLUMNS")
+        && let Ok(columns) = text.parse()
+    {
+        columns
+    } else if let Some((terminal_size::Width(columns), _)) = terminal_size::terminal_size() {
+        usize::from(columns)
+    } else {
+        DEFAULT_WIDTH
+    };
+    width.clamp(MIN_WIDTH, MAX_WIDTH)
 }
 
 /// Writes a report file, atomically if possible. Falls back to a direct write for symlinks and
 /// special files, or if the atomic write fails.
 pub(crate) fn write_file(file: &Path, text: impl AsRef<[u8]>) -> Result<(), FatalError> {
-    let is_special = file.symlink_metadata().is_ok_and(|found| !found.is_file());
+    let is_special = file
+        .symlink_metadata()
+        .is_ok_and(|metadata| !metadata.is_file());
     if !is_special && write_atomically(file, text.as_ref()).is_ok() {
         return Ok(());
     }
-    std::fs::write(file, text)
-        .map_err(|e| FatalError::new(Exit::CannotCreate, format!("{}: {e}", file.display())))
+    std::fs::write(file, text).map_err(|error| cannot_create(file, &error))
+}
+
+/// Returns the error for a file or directory that cannot be written.
+pub(crate) fn cannot_create(path: &Path, error: &io::Error) -> FatalError {
+    FatalError::new(Exit::CannotCreate, format!("{}: {error}", path.display()))
 }

@@ -40,6 +40,28 @@ struct JobCounts {
     failed: usize,
 }
 
+impl JobCounts {
+    /// Describes the progress, and estimates the remaining time. At least one job must be done.
+    fn describe(&self, label: &str, elapsed: Duration) -> String {
+        let remaining_jobs = self.total.saturating_sub(self.done);
+        let mut remaining_time = elapsed.mul_f64(remaining_jobs as f64 / self.done as f64);
+        if let Some(limit) = self.time_limit {
+            remaining_time = remaining_time.min(limit.saturating_sub(elapsed));
+        }
+
+        let count = if self.time_limit.is_some() {
+            self.done.to_string()
+        } else {
+            format!("{} of {}", self.done, self.total)
+        };
+        format!(
+            "{count} {label}, {} did not pass, {} left",
+            self.failed,
+            HumanDuration(remaining_time)
+        )
+    }
+}
+
 impl Progress {
     /// Creates a progress line that starts with `label`. The line is hidden if `output` disables
     /// progress.
@@ -49,8 +71,9 @@ impl Progress {
         } else {
             ProgressBar::hidden()
         };
-        let style = ProgressStyle::with_template("{spinner} {elapsed} {wide_msg}");
-        bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
+        let style = ProgressStyle::with_template("{spinner} {elapsed} {wide_msg}")
+            .unwrap_or_else(|_| ProgressStyle::default_spinner());
+        bar.set_style(style);
         set_message(&bar, &format!("{label}: starting"));
         bar.enable_steady_tick(Duration::from_millis(100));
         Self {
@@ -82,27 +105,17 @@ impl ProgressLine for Progress {
     }
 
     fn set_total(&mut self, total: usize, time_limit: Option<Duration>) {
-        (self.jobs.total, self.jobs.time_limit) = (total, time_limit);
+        self.jobs.total = total;
+        self.jobs.time_limit = time_limit;
     }
 
     fn on_job_finished(&mut self, name: &str, verdict: Verdict) {
         self.jobs.done += 1;
-        self.jobs.failed += usize::from(verdict != Verdict::Valid);
-        let (total, done, elapsed) = (self.jobs.total, self.jobs.done, self.elapsed());
-        let estimate = elapsed.mul_f64(total.saturating_sub(done) as f64 / done as f64);
-        let (total_text, remaining) = match self.jobs.time_limit {
-            Some(limit) => (String::new(), estimate.min(limit.saturating_sub(elapsed))),
-            None => (format!(" of {total}"), estimate),
-        };
-        set_message(
-            &self.bar,
-            &format!(
-                "{done}{total_text} {}, {} did not pass, {} left",
-                self.label,
-                self.jobs.failed,
-                HumanDuration(remaining)
-            ),
-        );
+        if verdict != Verdict::Valid {
+            self.jobs.failed += 1;
+        }
+
+        set_message(&self.bar, &self.jobs.describe(&self.label, self.elapsed()));
         if self.verbose {
             self.println(&format!("{name}: {}", verdict.label()));
         }

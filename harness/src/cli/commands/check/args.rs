@@ -112,13 +112,21 @@ pub(super) enum Subject {
 impl CheckArgs {
     /// Returns the time limit. A stream has none by default, because it may be endless.
     pub(super) fn timeout_s(&self) -> Option<u64> {
-        self.timeout
-            .or((!self.stop_on_violation).then_some(DEFAULT_TIMEOUT_S))
+        if self.stop_on_violation {
+            self.timeout
+        } else {
+            Some(self.timeout.unwrap_or(DEFAULT_TIMEOUT_S))
+        }
     }
 
     /// Returns the first value of `--level`.
     pub(super) fn level(&self) -> Option<Level> {
-        self.level.first().map(|name| name.0)
+        self.levels().next()
+    }
+
+    /// Returns all values of `--level`.
+    pub(super) fn levels(&self) -> impl Iterator<Item = Level> {
+        self.level.iter().map(|LevelName(level)| *level)
     }
 
     /// Returns a usage error if one of the given flags would have no effect on `subject`.
@@ -126,39 +134,44 @@ impl CheckArgs {
         let Some(flag) = self.find_ignored_flag(subject) else {
             return Ok(());
         };
-        Err(FatalError::usage(match subject {
+
+        let message = match subject {
             Subject::Run => format!(
-                "{flag} does not apply to a run, which is checked as it was recorded. To check only \
-                 its history, add --model."
+                "{flag} does not apply to a run, which is checked as it was recorded. To check \
+                 only its history, add --model."
             ),
             Subject::CustomModel => format!("{flag} does not apply to a custom model"),
             Subject::BuiltIn(Guarantee { model, level }) => {
-                let (model, level) = (model.as_str(), level.as_str());
+                let model = model.as_str();
+                let level = level.as_str();
                 format!("{flag} does not apply to the model {model} at the level {level}")
             }
-        }))
+        };
+        Err(FatalError::usage(message))
     }
 
     fn find_ignored_flag(&self, subject: Subject) -> Option<&'static str> {
         let (model, level) = match subject {
             Subject::Run => (None, None),
             Subject::CustomModel => (None, Some(Level::Linearizable)),
-            Subject::BuiltIn(it) => (Some(it.model), Some(it.level)),
+            Subject::BuiltIn(guarantee) => (Some(guarantee.model), Some(guarantee.level)),
         };
-        let (is_file, is) = (level.is_some(), |test: fn(_) -> _| model.is_some_and(test));
-        let has_order = level == Some(Level::Linearizable) && !is(ModelKind::is_transactional);
-        let has_initial = is(ModelKind::has_initial_value);
-        let has_cas = matches!(model, Some(ModelKind::CasRegister | ModelKind::Kv));
+
+        let is_file = level.is_some();
+        let is_built_in = model.is_some();
         let is_bank = model == Some(ModelKind::Bank);
+        let is_transactional = model.is_some_and(ModelKind::is_transactional);
+        let has_order = level == Some(Level::Linearizable) && !is_transactional;
+        let has_initial = model.is_some_and(ModelKind::has_initial_value);
+        let has_permits = model.is_some_and(ModelKind::has_permits);
+        let has_cas = matches!(model, Some(ModelKind::CasRegister | ModelKind::Kv));
         let has_memory_limit = self.memory_limit != DEFAULT_MEMORY_LIMIT_MIB;
+        let has_other_level = self.levels().any(|given_level| Some(given_level) != level);
+
         // Each row has a flag, whether it is given, and whether it applies.
         let flags = [
-            (
-                "--level",
-                self.level().is_some(),
-                model.is_some() || self.level.iter().all(|it| Some(it.0) == level),
-            ),
-            ("--all-levels", self.all_levels, model.is_some()),
+            ("--level", has_other_level, is_built_in),
+            ("--all-levels", self.all_levels, is_built_in),
             ("--independent", self.independent.is_some(), is_file),
             ("--ignore-time", self.ignore_time, is_file),
             ("--allow-negative", self.allow_negative, is_bank),
@@ -168,23 +181,19 @@ impl CheckArgs {
                 self.failed_cas_found_another,
                 has_cas,
             ),
-            (
-                "--stop-on-violation",
-                self.stop_on_violation,
-                model.is_some(),
-            ),
-            (
-                "--permits",
-                self.permits.is_some(),
-                is(ModelKind::has_permits),
-            ),
+            ("--stop-on-violation", self.stop_on_violation, is_built_in),
+            ("--permits", self.permits.is_some(), has_permits),
             ("--timeout", self.timeout.is_some(), is_file),
             ("--memory-limit", has_memory_limit, is_file),
             ("--html", self.html.is_some(), is_file),
             ("--dot", self.dot.is_some(), is_file),
             ("--order", self.order.is_some(), has_order),
         ];
-        let mut flags = flags.into_iter();
-        flags.find_map(|(flag, is_given, applies)| (is_given && !applies).then_some(flag))
+        for (flag, is_given, applies) in flags {
+            if is_given && !applies {
+                return Some(flag);
+            }
+        }
+        None
     }
 }

@@ -14,14 +14,14 @@ const MAX_SUGGESTED_LIMIT: u64 = 1_000_000;
 /// The required limit is extrapolated only if the search made steady progress. If it stalled, the
 /// cost of the remaining events is unknown.
 pub(super) fn suggest_limit(args: &CheckArgs, undecided: &UndecidedObject) -> String {
-    let (flag, given, next) = match undecided.exhausted {
+    let (flag, limit, next_try) = match undecided.exhausted {
         Exhausted::Time | Exhausted::Steps => {
-            let given = args.timeout_s().unwrap_or_default().max(1);
-            ("--timeout", given, given.saturating_mul(10).max(60))
+            let limit = args.timeout_s().unwrap_or_default().max(1);
+            ("--timeout", limit, limit.saturating_mul(10).max(60))
         }
         Exhausted::Memory => {
-            let given = (args.memory_limit as u64).max(1);
-            ("--memory-limit", given, given.saturating_mul(8).max(1024))
+            let limit = (args.memory_limit as u64).max(1);
+            ("--memory-limit", limit, limit.saturating_mul(8).max(1024))
         }
         Exhausted::PendingOps => {
             return "More time or memory will not help. Record a history with fewer concurrent \
@@ -29,22 +29,25 @@ pub(super) fn suggest_limit(args: &CheckArgs, undecided: &UndecidedObject) -> St
                 .to_owned();
         }
     };
-    let (explored, events) = (
-        undecided.explored_events as u64,
-        undecided.total_events as u64,
-    );
-    if let Some(hotspot) = undecided.hotspot.filter(|place| place.pending_ops > 1) {
+
+    let explored = undecided.explored_events as u64;
+    let events = undecided.total_events as u64;
+    if let Some(hotspot) = undecided.hotspot
+        && hotspot.pending_ops > 1
+    {
         return format!(
             "The search stalled at a point with {} pending operations, each of which can double \
-             the work. The required limit cannot be estimated. Try {flag} {next}.",
+             the work. The required limit cannot be estimated. Try {flag} {next_try}.",
             hotspot.pending_ops
         );
     }
+
     if explored == 0 || undecided.hotspot.is_some() {
-        return format!("The required limit cannot be estimated. Try {flag} {next}.");
+        return format!("The required limit cannot be estimated. Try {flag} {next_try}.");
     }
+
     // Extrapolate linearly, then double the result, because memory grows by doubling.
-    let estimate = given
+    let estimate = limit
         .saturating_mul(events)
         .saturating_mul(2)
         .div_ceil(explored);
@@ -53,6 +56,7 @@ pub(super) fn suggest_limit(args: &CheckArgs, undecided: &UndecidedObject) -> St
     } else {
         format!("{flag} {estimate} should be enough")
     };
+
     format!(
         "The search covered the first {explored} of {events} events. If the remaining events are \
          similar, {advice}."

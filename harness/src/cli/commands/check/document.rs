@@ -1,11 +1,11 @@
 //! Converts the checker's report into a `CheckDocument`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use checker::history::{History, Op, Val};
 use checker::models::ModelKind;
-use checker::report::{Anomaly, AnomalyKind, Report, Step};
+use checker::report::{Anomaly, AnomalyKind, Report, Step, UndecidedObject};
 use checker::{EventKind, Verdict};
 use results::document::{CheckDocument, WitnessOp, check};
 use results::quote::shell_quote;
@@ -21,31 +21,26 @@ pub(super) fn build_document(
     history: &History,
     report: &Report,
 ) -> CheckDocument {
-    let to_json = |value| (value != Val::NULL).then(|| history.values.to_json(value));
-    let violations = report.violations.iter().map(|anomaly| {
-        let mut anomaly = anomaly.clone();
-        let hint = initial_value_hint(model, history, &anomaly);
-        anomaly.steps.extend(hint.map(Step::from));
-        to_anomaly_view(history, anomaly)
-    });
+    let mut violations = Vec::new();
+    for violation in &report.violations {
+        let mut anomaly = violation.clone();
+        if let Some(hint) = initial_value_hint(model, history, violation) {
+            anomaly.steps.push(Step::from(hint));
+        }
+        violations.push(to_anomaly_view(history, anomaly));
+    }
+
     let undecided = report
         .undecided
         .iter()
-        .map(|undecided| check::UndecidedObject {
-            key: object_label(to_json(undecided.key), to_json(undecided.element)),
-            lacking: undecided.exhausted.reason().to_owned(),
-            fits_to_line: undecided.linearizable_to_line,
-            last_line: undecided.last_line,
-            explored_events: undecided.explored_events as u64,
-            events: undecided.total_events as u64,
-            proved: undecided
-                .verified_conditions
-                .iter()
-                .map(|c| (*c).to_owned())
-                .collect(),
-            needed: Some(budget_hint::suggest_limit(args, undecided)),
-        });
-    let methods = report.methods.iter();
+        .map(|object| to_undecided_view(args, history, object))
+        .collect();
+
+    let mut methods = BTreeMap::new();
+    for (&name, &count) in &report.methods {
+        methods.insert(name.to_owned(), count as u64);
+    }
+
     CheckDocument {
         schema: CheckDocument::SCHEMA.to_owned(),
         verdict: report.verdict(),
@@ -56,9 +51,7 @@ pub(super) fn build_document(
         operations: history.ops().len() as u64,
         judged: report.checked_ops as u64,
         objects: report.object_count as u64,
-        methods: methods
-            .map(|(name, n)| ((*name).to_owned(), *n as u64))
-            .collect(),
+        methods,
         coverage: check::Coverage {
             overlapping: report.coverage.overlapping as u64,
             most_open: report.coverage.max_pending as u64,
@@ -66,8 +59,8 @@ pub(super) fn build_document(
             indeterminate: report.coverage.indeterminate as u64,
             during_faults: report.coverage.during_faults.map(|count| count as u64),
         },
-        violations: violations.collect(),
-        undecided: undecided.collect(),
+        violations,
+        undecided,
         levels: Vec::new(),
         strongest: Vec::new(),
         weakest_violated: Vec::new(),
@@ -91,21 +84,51 @@ pub(super) fn mark_truncated(document: &mut CheckDocument, truncation: Truncatio
 }
 
 fn to_anomaly_view(history: &History, anomaly: Anomaly<u32>) -> check::AnomalyView {
-    let referenced: BTreeSet<&u32> = anomaly.ops.iter().collect();
-    let ops = anomaly.witness.iter();
-    let ops = ops.map(|op| convert_op(history, *op, referenced.contains(op), &anomaly.txn_keys));
-    let line = |op: u32| u64::from(history.ops()[op as usize].call_line);
-    let steps = anomaly.steps.into_iter();
-    let (steps, edges) = steps
-        .map(|step| (step.text, step.edge.map(|edge| edge.map_ops(line))))
-        .unzip();
+    let referenced_ops: BTreeSet<u32> = anomaly.ops.into_iter().collect();
+    let ops = anomaly
+        .witness
+        .iter()
+        .map(|op| convert_op(history, *op, referenced_ops.contains(op), &anomaly.txn_keys))
+        .collect();
+
+    let line_of = |op: u32| u64::from(history.ops()[op as usize].call_line);
+    let mut steps = Vec::new();
+    let mut edges = Vec::new();
+    for step in anomaly.steps {
+        steps.push(step.text);
+        edges.push(step.edge.map(|edge| edge.map_ops(line_of)));
+    }
+
     check::AnomalyView {
         kind: anomaly.kind,
         key: object_label(anomaly.key, anomaly.element),
         summary: anomaly.summary,
         steps,
         edges,
-        ops: ops.collect(),
+        ops,
+    }
+}
+
+/// Describes an object whose search did not finish.
+fn to_undecided_view(
+    args: &CheckArgs,
+    history: &History,
+    object: &UndecidedObject,
+) -> check::UndecidedObject {
+    let to_json = |value| (value != Val::NULL).then(|| history.values.to_json(value));
+    check::UndecidedObject {
+        key: object_label(to_json(object.key), to_json(object.element)),
+        lacking: object.exhausted.reason().to_owned(),
+        fits_to_line: object.linearizable_to_line,
+        last_line: object.last_line,
+        explored_events: object.explored_events as u64,
+        events: object.total_events as u64,
+        proved: object
+            .verified_conditions
+            .iter()
+            .map(|&condition| condition.to_owned())
+            .collect(),
+        needed: Some(budget_hint::suggest_limit(args, object)),
     }
 }
 
@@ -113,25 +136,35 @@ fn to_anomaly_view(history: &History, anomaly: Anomaly<u32>) -> check::AnomalyVi
 /// update had completed.
 fn initial_value_hint(model: &str, history: &History, violation: &Anomaly<u32>) -> Option<String> {
     let is_register = model.parse().is_ok_and(ModelKind::is_plain_register);
-    let read = &history.ops()[*violation.ops.first()? as usize];
+    if !is_register || violation.kind != AnomalyKind::ThinAirRead {
+        return None;
+    }
+
+    let first_op = *violation.ops.first()?;
+    let read = &history.ops()[first_op as usize];
     let is_read = |op: &Op| matches!(&*history.functions[usize::from(op.function)], "read" | "r");
     let is_earlier_update = |op: &Op| {
         !is_read(op) && op.key == read.key && op.outcome == EventKind::Ok && op.ret < read.call
     };
-    let is_unwritten = is_register && violation.kind == AnomalyKind::ThinAirRead && is_read(read);
-    (is_unwritten && !history.ops().iter().any(is_earlier_update)).then(|| {
-        let value = history.values.to_json(read.response);
-        let flag = shell_quote(&value);
-        format!("If the register's initial value is {value}, pass `--initial {flag}`.")
-    })
+    if !is_read(read) || history.ops().iter().any(is_earlier_update) {
+        return None;
+    }
+
+    let value = history.values.to_json(read.response);
+    let argument = shell_quote(&value);
+    Some(format!(
+        "If the register's initial value is {value}, pass `--initial {argument}`."
+    ))
 }
 
 /// Returns the label of the object with this key and element, or `None` if it has neither.
 fn object_label<T: Display>(key: Option<T>, element: Option<T>) -> Option<String> {
-    let parts = [("", key), ("element ", element)].into_iter();
-    let labels = parts.filter_map(|(noun, part)| Some(format!("{noun}{}", part?)));
-    let labels: Vec<String> = labels.collect();
-    (!labels.is_empty()).then(|| labels.join(", "))
+    match (key, element) {
+        (Some(key), Some(element)) => Some(format!("{key}, element {element}")),
+        (Some(key), None) => Some(key.to_string()),
+        (None, Some(element)) => Some(format!("element {element}")),
+        (None, None) => None,
+    }
 }
 
 /// Describes operation `index` for a node of a graph.
@@ -146,23 +179,24 @@ pub(super) fn label_op(history: &History, index: u32) -> String {
 /// explanation mentions it.
 fn convert_op(history: &History, index: u32, is_referenced: bool, keys: &[Val]) -> WitnessOp {
     let operation = &history.ops()[index as usize];
-    let function = &history.functions[usize::from(operation.function)];
+    let function = &*history.functions[usize::from(operation.function)];
     let show = |value| history.values.display_payload(value, keys);
     let description = match (operation.argument, operation.response) {
         // The response of a transaction repeats its request.
-        (_, response) if response != Val::NULL && &**function == "txn" => show(response),
-        (argument, _) if &**function == "txn" => show(argument),
-        (Val::NULL, Val::NULL) if &**function != "read" => function.to_string(),
+        (argument, Val::NULL) if function == "txn" => show(argument),
+        (_, response) if function == "txn" => show(response),
+        (Val::NULL, Val::NULL) if function != "read" => function.to_string(),
         (argument, Val::NULL) => format!("{function} {}", show(argument)),
         (Val::NULL, response) => format!("{function} {}", show(response)),
         (argument, response) if argument == response => format!("{function} {}", show(argument)),
         (argument, response) => format!("{function} {} = {}", show(argument), show(response)),
     };
+
     WitnessOp {
         line: operation.call_line,
         indices: [operation.call, operation.ret]
             .into_iter()
-            .filter_map(|it| history.numbering.get(it))
+            .filter_map(|position| history.numbering.get(position))
             .collect(),
         end_line: (!operation.is_indeterminate()).then_some(operation.ret_line),
         process: history

@@ -35,41 +35,51 @@ pub(super) fn find_history(dir: &Path) -> Option<&'static str> {
 /// Opens a history file, the history in a directory, or stdin if `file` is `-`.
 pub(super) fn open(file: &Path) -> Result<Box<dyn Read + Send>, FatalError> {
     if file.is_dir() {
-        let missing = || {
-            read_error(
-                file,
-                format!("the directory has no {HISTORY_FILE} or history.edn"),
-            )
-        };
-        let name = find_history(file).ok_or_else(missing)?;
-        let history = UntrustedDir::open(file)?.open_file(name, MAX_LOG_FILE_BYTES);
-        let history = history.map_err(|source| RunDirError::Read {
-            path: file.join(name),
-            source,
-        })?;
-        return Ok(Box::new(history));
+        return open_in_dir(file);
     }
     if file == Path::new("-") {
         return Ok(Box::new(stdin()));
     }
-    let is_pipe = file
+
+    let is_fifo = file
         .metadata()
         .is_ok_and(|metadata| metadata.file_type().is_fifo());
-    let opened = if is_pipe {
-        let (sender, opened) = channel();
-        let path = file.to_owned();
-        std::thread::spawn(move || sender.send(File::open(path)));
-        opened.recv_timeout(FIFO_OPEN_TIMEOUT).map_err(|_| {
-            let message = format!(
-                "no writer opened this pipe within {} s",
-                FIFO_OPEN_TIMEOUT.as_secs()
-            );
-            read_error(file, message)
-        })?
+    let input = if is_fifo {
+        open_fifo(file)?
     } else {
-        File::open(file)
+        File::open(file).map_err(|error| read_error(file, error))?
     };
-    Ok(Box::new(opened.map_err(|error| read_error(file, error))?))
+    Ok(Box::new(input))
+}
+
+/// Opens the history in a directory.
+fn open_in_dir(dir: &Path) -> Result<Box<dyn Read + Send>, FatalError> {
+    let Some(name) = find_history(dir) else {
+        let message = format!("the directory has no {HISTORY_FILE} or history.edn");
+        return Err(read_error(dir, message));
+    };
+
+    let history = UntrustedDir::open(dir)?
+        .open_file(name, MAX_LOG_FILE_BYTES)
+        .map_err(|source| RunDirError::Read {
+            path: dir.join(name),
+            source,
+        })?;
+    Ok(Box::new(history))
+}
+
+/// Opens a FIFO in another thread, and waits for at most [`FIFO_OPEN_TIMEOUT`].
+fn open_fifo(fifo: &Path) -> Result<File, FatalError> {
+    let (sender, receiver) = channel();
+    let path = fifo.to_owned();
+    std::thread::spawn(move || sender.send(File::open(path)));
+
+    let Ok(result) = receiver.recv_timeout(FIFO_OPEN_TIMEOUT) else {
+        let timeout_s = FIFO_OPEN_TIMEOUT.as_secs();
+        let message = format!("no writer opened this pipe within {timeout_s} s");
+        return Err(read_error(fifo, message));
+    };
+    result.map_err(|error| read_error(fifo, error))
 }
 
 /// Creates the error for an input file that cannot be read.

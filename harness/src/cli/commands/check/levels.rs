@@ -1,7 +1,7 @@
 //! Adds the results for each consistency level to a `CheckDocument`.
 
-use checker::Verdict;
 use checker::report::{LevelReport, LevelResult, Staleness};
+use checker::{Level, Verdict};
 use results::document::CheckDocument;
 use results::document::check::{LevelVerdict, StalenessStats};
 
@@ -9,10 +9,8 @@ use results::document::check::{LevelVerdict, StalenessStats};
 /// `document`.
 pub(super) fn add_level_results(document: &mut CheckDocument, level_report: &LevelReport) {
     document.levels = level_report.levels.iter().map(level_row).collect();
-    let strongest = level_report.strongest.iter();
-    document.strongest = strongest.map(|level| level.as_str().to_owned()).collect();
-    let violated = level_report.weakest_violated().into_iter();
-    document.weakest_violated = violated.map(|level| level.as_str().to_owned()).collect();
+    document.strongest = level_names(&level_report.strongest);
+    document.weakest_violated = level_names(&level_report.weakest_violated());
     if level_report.has_step_limited_levels {
         let note = "Some levels are undecided. Pass --all-levels to give them more time.";
         document.notes.push(note.to_owned());
@@ -20,22 +18,37 @@ pub(super) fn add_level_results(document: &mut CheckDocument, level_report: &Lev
     document.staleness = level_report.staleness.as_ref().map(staleness_stats);
 }
 
-fn level_row(level: &LevelResult) -> LevelVerdict {
-    let violation = level.violation.as_ref();
-    let summary = violation.map(|violation| violation.summary.clone());
-    let steps = violation.iter().flat_map(|violation| &violation.steps);
-    LevelVerdict {
-        level: level.level.as_str().to_owned(),
-        verdict: match level.holds {
-            Some(true) => Verdict::Valid,
-            Some(false) => Verdict::Invalid,
-            None => Verdict::Unknown,
-        },
-        reason: summary
-            .or_else(|| Some(format!("undecided: {}", level.unknown_reason.as_ref()?)))
-            .unwrap_or_default(),
-        steps: steps.map(|step| step.text.clone()).collect(),
+fn level_row(result: &LevelResult) -> LevelVerdict {
+    let verdict = match result.holds {
+        Some(true) => Verdict::Valid,
+        Some(false) => Verdict::Invalid,
+        None => Verdict::Unknown,
+    };
+    let mut row = LevelVerdict {
+        level: result.level.as_str().to_owned(),
+        verdict,
+        reason: String::new(),
+        steps: Vec::new(),
+    };
+
+    if let Some(violation) = &result.violation {
+        row.reason = violation.summary.clone();
+        row.steps = violation
+            .steps
+            .iter()
+            .map(|step| step.text.clone())
+            .collect();
+    } else if let Some(reason) = &result.unknown_reason {
+        row.reason = format!("undecided: {reason}");
     }
+    row
+}
+
+fn level_names(levels: &[Level]) -> Vec<String> {
+    levels
+        .iter()
+        .map(|level| level.as_str().to_owned())
+        .collect()
 }
 
 fn staleness_stats(staleness: &Staleness) -> StalenessStats {

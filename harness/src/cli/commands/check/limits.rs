@@ -37,39 +37,45 @@ impl CheckLimits {
         reason = "the timeout is measured in real time"
     )]
     pub(super) fn with_budget<T>(&self, check: impl FnOnce(&Budget<'_>) -> T) -> T {
-        let (start, spent, report_count) = (Instant::now(), self.spent.get(), AtomicU64::new(0));
-        let Self {
-            timeout, output, ..
-        } = *self;
-        let is_expired = || timeout.is_some_and(|it| spent + start.elapsed() >= it);
+        // The callbacks must be `Sync`, so they cannot borrow `self`.
+        let timeout = self.timeout;
+        let output = self.output;
+
+        let start = Instant::now();
+        let spent_before = self.spent.get();
+        let total_spent = || spent_before + start.elapsed();
+        let is_expired = || timeout.is_some_and(|timeout| total_spent() >= timeout);
+
+        let report_count = AtomicU64::new(0);
         let on_progress = |text: Arguments<'_>| {
-            let due = start.elapsed().as_secs() / PROGRESS_INTERVAL_S;
-            if report_count.fetch_max(due, Relaxed) < due {
-                output.info(&format!(
-                    "After {} s, the search has {text}.",
-                    (spent + start.elapsed()).as_secs()
-                ));
+            let due_count = start.elapsed().as_secs() / PROGRESS_INTERVAL_S;
+            let previous_count = report_count.fetch_max(due_count, Relaxed);
+            if previous_count < due_count {
+                let seconds = total_spent().as_secs();
+                output.info(&format!("After {seconds} s, the search has {text}."));
             }
         };
+
         let mut budget = Budget::new(self.memory_bytes, &is_expired);
         budget.on_progress = &on_progress;
         let result = check(&budget);
-        self.spent.set(spent + start.elapsed());
+        self.spent.set(total_spent());
         result
     }
 
     /// Returns a hint if the time limit was reached.
     pub(super) fn advice(&self, level: Level) -> Option<String> {
-        let seconds = self
-            .timeout
-            .filter(|it| self.spent.get() >= *it)?
-            .as_secs()
-            .max(1)
-            .saturating_mul(10);
-        let other = match level.is_isolation() {
-            true => "reveal the order of writes with `commit_ts` or with list appends",
-            false => "record a shorter history with fewer timeouts",
+        let timeout = self.timeout?;
+        if self.spent.get() < timeout {
+            return None;
+        }
+
+        let seconds = timeout.as_secs().max(1).saturating_mul(10);
+        let alternative = if level.is_isolation() {
+            "reveal the order of writes with `commit_ts` or with list appends"
+        } else {
+            "record a shorter history with fewer timeouts"
         };
-        Some(format!("Try --timeout {seconds}, or {other}."))
+        Some(format!("Try --timeout {seconds}, or {alternative}."))
     }
 }

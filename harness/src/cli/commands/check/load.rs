@@ -44,10 +44,7 @@ pub(super) fn load(
     limits: &CheckLimits,
 ) -> Result<LoadedHistory, FatalError> {
     let mut notes = Vec::new();
-    let online::ReadOutcome {
-        parsed: (history, error),
-        violation,
-    } = match online_model {
+    let outcome = match online_model {
         Some(model) => online::read_until_violation(args, model, limits)?,
         None => {
             let mut reader = BufReader::new(input::open(&args.file)?);
@@ -55,30 +52,33 @@ pub(super) fn load(
                 .fill_buf()
                 .map_err(|error| input::read_error(&args.file, error))?;
             notes = describe_misnamed_fields(head);
-            let parsed = checker::history::read(reader);
-            let parsed = parsed.map_err(|error| input::read_error(&args.file, error))?;
+            let parsed = checker::history::read(reader)
+                .map_err(|error| input::read_error(&args.file, error))?;
             online::ReadOutcome {
                 parsed,
                 violation: None,
             }
         }
     };
+
+    let (history, error) = outcome.parsed;
     let mut loaded = LoadedHistory {
         history,
         truncation: error.map(|error| Truncation::new(error.line, &error)),
-        violation,
+        violation: outcome.violation,
         notes,
     };
+
     if online_model.is_none() {
         loaded.split_tuples(args);
         loaded.restore_time_order(args);
     }
     if loaded.history.ops().is_empty() {
-        let empty = || "the history contains no operations".to_owned();
-        return Err(bad_data_error(
-            args,
-            loaded.truncation.map_or_else(empty, |it| it.reason),
-        ));
+        let reason = match loaded.truncation {
+            Some(truncation) => truncation.reason,
+            None => "the history contains no operations".to_owned(),
+        };
+        return Err(bad_data_error(args, reason));
     }
     Ok(loaded)
 }
@@ -86,22 +86,28 @@ pub(super) fn load(
 /// Returns a note for each optional field that the JSON lines in `head` lack, although they have
 /// one with a similar name. Other tools add fields of their own, so this cannot be an error.
 fn describe_misnamed_fields(head: &[u8]) -> Vec<String> {
-    let parse = |line| serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(line).ok();
-    let events = head.split(|byte| *byte == b'\n').filter_map(parse);
-    let names = BTreeSet::from_iter(events.flat_map(BTreeMap::into_keys));
-    let describe = |(field, short): (&str, &str)| {
-        let is_field = |name: &String| name.trim_end_matches('?').eq_ignore_ascii_case(field);
-        let is_similar = |name: &&String| *name == short || name.to_lowercase().contains(field);
-        let other = names
+    let mut names = BTreeSet::new();
+    for line in head.split(|byte| *byte == b'\n') {
+        if let Ok(event) = serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(line) {
+            names.extend(event.into_keys());
+        }
+    }
+
+    let mut notes = Vec::new();
+    for (field, synonym) in [("key", "k"), ("time", "ts"), ("final", "last")] {
+        let is_present = names
             .iter()
-            .find(is_similar)
-            .filter(|_| !names.iter().any(is_field))?;
-        Some(format!(
-            "The field {other:?} was ignored. Did you mean \"{field}\"?"
-        ))
-    };
-    let fields = [("key", "k"), ("time", "ts"), ("final", "last")];
-    fields.into_iter().filter_map(describe).collect()
+            .any(|name| name.trim_end_matches('?').eq_ignore_ascii_case(field));
+        let similar_name = names
+            .iter()
+            .find(|name| *name == synonym || name.to_lowercase().contains(field));
+        if !is_present && let Some(name) = similar_name {
+            notes.push(format!(
+                "The field {name:?} was ignored. Did you mean \"{field}\"?"
+            ));
+        }
+    }
+    notes
 }
 
 impl LoadedHistory {
@@ -126,7 +132,8 @@ impl LoadedHistory {
             self.history.sort_by_time();
             self.notes.push(format!(
                 "`time` runs backwards at line {line}, so the events were sorted by time. Op and \
-                 line numbers refer to that order. Pass --ignore-time to keep the order of the file."
+                 line numbers refer to that order. Pass --ignore-time to keep the order of the \
+                 file."
             ));
         }
     }

@@ -12,10 +12,10 @@ mod online;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use checker::history::{History, Val, ValueTable};
+use checker::history::{History, ValueTable};
 use checker::models::{FailedCas, ModelKind, Settings};
 use checker::report::{Report, UnsupportedOp, to_dot};
-use checker::{Budget, Guarantee, Level, Verdict};
+use checker::{Guarantee, Level, Verdict};
 use results::Exit;
 use results::document::CheckDocument;
 use results::run_dir::{PLAN_FILE, VERDICT_FILE};
@@ -42,9 +42,10 @@ const MAX_OPS_FOR_LEVELS: usize = 50_000;
 pub(crate) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
     let has = |name| args.file.join(name).exists();
     let is_run = has(PLAN_FILE) || has(VERDICT_FILE) || input::find_history(&args.file).is_none();
-    match args.model.is_none() && args.file.is_dir() && is_run {
-        true => check_run(args, output),
-        false => check_file(args, output),
+    if args.model.is_none() && args.file.is_dir() && is_run {
+        check_run(args, output)
+    } else {
+        check_file(args, output)
     }
 }
 
@@ -57,6 +58,7 @@ fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
                    check the recorded history";
         return Err(bad_data_error(args, message));
     };
+
     let verdict = recheck(&recorded, verdict)?;
     match args.format {
         Format::Human => output.print(&output.render_run_report(&verdict))?,
@@ -70,69 +72,79 @@ fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
     reason = "measures the elapsed time for the report"
 )]
 fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
-    let (read_start, limits) = (Instant::now(), CheckLimits::new(args, *output));
+    let read_start = Instant::now();
+    let limits = CheckLimits::new(args, *output);
     let requested = requested_guarantee(args)?;
-    let online_model = requested
-        .filter(|_| args.stop_on_violation)
-        .map(|it| it.model);
+    let online_model = match requested {
+        Some(guarantee) if args.stop_on_violation => Some(guarantee.model),
+        _ => None,
+    };
     let mut loaded = load::load(args, online_model, &limits)?;
     crate::os::release_free_memory();
     let read_s = read_start.elapsed().as_secs_f64();
 
     let check_start = Instant::now();
-    let (name, report, linearizer) = match (&args.model, requested) {
-        (Some(ModelName::Program(path)), _) => check_custom(args, path, &loaded.history, &limits),
-        (_, Some(guarantee)) => check_built_in(args, guarantee, &mut loaded, &limits)?,
-        (_, None) => check_built_in(
-            args,
-            detect_guarantee(args, &mut loaded)?,
-            &mut loaded,
-            &limits,
-        )?,
+    let outcome = if let Some(ModelName::Program(path)) = &args.model {
+        check_custom(args, path, &loaded.history, &limits)
+    } else {
+        let guarantee = match requested {
+            Some(guarantee) => guarantee,
+            None => detect_guarantee(args, &mut loaded)?,
+        };
+        check_built_in(args, guarantee, &mut loaded, &limits)?
     };
-    let LoadedHistory {
-        history,
-        truncation,
-        violation,
-        notes,
-    } = loaded;
-    let mut document = build_document(args, &name, &history, &report);
-    document.notes.splice(..0, notes);
-    if report.verdict() == Verdict::Unknown && report.undecided.is_empty() {
-        document.notes.extend(limits.advice(report.level));
+
+    let report = &outcome.report;
+    let mut document = build_document(args, &outcome.model_name, &loaded.history, report);
+    document.notes = [loaded.notes, document.notes].concat();
+    if report.verdict() == Verdict::Unknown
+        && report.undecided.is_empty()
+        && let Some(advice) = limits.advice(report.level)
+    {
+        document.notes.push(advice);
     }
-    if violation.is_some() {
+    if loaded.violation.is_some() {
         document.summary += " Checking stopped at the first violation.";
     }
     if let Some(by_level) = &report.levels {
         levels::add_level_results(&mut document, by_level);
     }
-    if let Some(truncation) = truncation {
+    if let Some(truncation) = loaded.truncation {
         document::mark_truncated(&mut document, truncation);
     }
+
     document.read_s = read_s;
     document.check_s = check_start.elapsed().as_secs_f64();
-    if let Some(file) = &args.order {
-        write_file(file, format_linearizations(&history, &report))?;
-    }
-    if let Some(file) = &args.dot {
-        write_file(
-            file,
-            to_dot(&report.violations, |op| document::label_op(&history, op)),
-        )?;
-    }
-    if let Some(file) = &args.html {
-        let page =
-            render_history_html(&document, &report.violations, &history, linearizer.as_ref());
-        write_file(file, page)?;
-    }
-    let is_isolation = report.level.is_isolation();
-    let shows_levels = args.all_levels || args.level().is_some() && !is_isolation;
+
+    write_requested_files(args, &loaded.history, &outcome, &document)?;
+    let shows_levels = args.all_levels || (args.level().is_some() && !report.level.is_isolation());
     match args.format {
         Format::Human => output.print(&output.render_history_report(&document, shows_levels))?,
         Format::Json => output.print(&results::render::to_json(&document)?)?,
     }
     Ok(exit_code(&document))
+}
+
+/// Writes the files of `--order`, `--dot` and `--html`.
+fn write_requested_files(
+    args: &CheckArgs,
+    history: &History,
+    outcome: &CheckOutcome,
+    document: &CheckDocument,
+) -> Result<(), FatalError> {
+    let violations = &outcome.report.violations;
+    if let Some(file) = &args.order {
+        write_file(file, format_linearizations(history, &outcome.report))?;
+    }
+    if let Some(file) = &args.dot {
+        let graph = to_dot(violations, |op| document::label_op(history, op));
+        write_file(file, graph)?;
+    }
+    if let Some(file) = &args.html {
+        let page = render_history_html(document, violations, history, outcome.linearizer.as_ref());
+        write_file(file, page)?;
+    }
+    Ok(())
 }
 
 /// Returns the guarantee that the flags name, unless the model is custom or must be detected.
@@ -142,14 +154,17 @@ fn requested_guarantee(args: &CheckArgs) -> Result<Option<Guarantee>, FatalError
         Some(ModelName::Program(path)) if !path.exists() => {
             Err(input::read_error(path, "no such model"))
         }
-        Some(ModelName::Program(_)) => args.validate(Subject::CustomModel).map(|()| None),
+        Some(ModelName::Program(_)) => {
+            args.validate(Subject::CustomModel)?;
+            Ok(None)
+        }
         None => Ok(None),
     }
 }
 
 fn with_level(args: &CheckArgs, model: ModelKind, default: Level) -> Result<Guarantee, FatalError> {
-    for level in &args.level {
-        Guarantee::new(model, level.0)
+    for level in args.levels() {
+        Guarantee::new(model, level)
             .map_err(|error| FatalError::usage(format!("--level: {error}")))?;
     }
     let guarantee = Guarantee {
@@ -170,45 +185,59 @@ fn detect_guarantee(args: &CheckArgs, loaded: &mut LoadedHistory) -> Result<Guar
         )));
     };
     let guarantee = with_level(args, model, level)?;
-    let others = String::from_iter(
-        args.level
-            .iter()
-            .skip(1)
-            .map(|it| format!(",{}", it.0.as_str())),
-    );
-    let (model, level) = (
+
+    let mut flags = format!(
+        "--model {} --level {}",
         model.as_str(),
-        guarantee.level.as_str().to_owned() + &others,
+        guarantee.level.as_str()
     );
-    loaded.notes.insert(
-        0,
-        format!("Detected the model, and checked with --model {model} --level {level}."),
-    );
+    for other_level in args.levels().skip(1) {
+        flags += &format!(",{}", other_level.as_str());
+    }
+
+    let note = format!("Detected the model, and checked with {flags}.");
+    loaded.notes.insert(0, note);
     Ok(guarantee)
 }
 
-/// The name of the model, the report, and the means to show a linearization.
-type Checked = (String, Report, Option<Linearizer>);
+/// The result of checking a history against a model.
+struct CheckOutcome {
+    model_name: String,
+    report: Report,
+    /// The means to show a linearization.
+    linearizer: Option<Linearizer>,
+}
 
-fn check_custom(args: &CheckArgs, path: &Path, history: &History, limits: &CheckLimits) -> Checked {
-    let name = path.display().to_string();
-    let timeout = limits.timeout.map_or(MODEL_TIMEOUT, |limit| {
-        limit.clamp(Duration::from_secs(1), MODEL_TIMEOUT)
-    });
+fn check_custom(
+    args: &CheckArgs,
+    path: &Path,
+    history: &History,
+    limits: &CheckLimits,
+) -> CheckOutcome {
+    let model_name = path.display().to_string();
+    let timeout = match limits.timeout {
+        Some(limit) => limit.clamp(Duration::from_secs(1), MODEL_TIMEOUT),
+        None => MODEL_TIMEOUT,
+    };
+
     match start_model(path, timeout) {
         Ok(model) => {
             let report =
                 limits.with_budget(|budget| model.check(history, budget, args.order.is_some()));
-            (name, report, Some(Linearizer::Custom(Box::new(model))))
+            CheckOutcome {
+                model_name,
+                report,
+                linearizer: Some(Linearizer::Custom(Box::new(model))),
+            }
         }
-        Err(error) => (
-            name,
-            Report {
+        Err(error) => CheckOutcome {
+            model_name,
+            report: Report {
                 unknown_reason: Some(error.to_string()),
                 ..Report::default()
             },
-            None,
-        ),
+            linearizer: None,
+        },
     }
 }
 
@@ -217,52 +246,70 @@ fn check_built_in(
     guarantee: Guarantee,
     loaded: &mut LoadedHistory,
     limits: &CheckLimits,
-) -> Result<Checked, FatalError> {
+) -> Result<CheckOutcome, FatalError> {
     let mut settings = build_settings(args, &mut loaded.history.values)?;
     let mut report = match loaded.violation.clone() {
         Some(violation) => online::violation_report(violation, &loaded.history),
         None => check_supported_prefix(args, guarantee, &mut settings, loaded, limits)?,
     };
-    for level in args.level.iter().skip(1).map(|it| it.0) {
+
+    // The last level that does not pass gets the report, and the others get a note.
+    let model = guarantee.model;
+    for level in args.levels().skip(1) {
         if report.verdict() == Verdict::Invalid {
             break;
         }
-        let mut other = check_supported_prefix(
-            args,
-            Guarantee { level, ..guarantee },
-            &mut settings,
-            loaded,
-            limits,
-        )?;
-        if other.verdict() != Verdict::Valid {
-            std::mem::swap(&mut report, &mut other);
+
+        let next_guarantee = Guarantee { model, level };
+        let next_report =
+            check_supported_prefix(args, next_guarantee, &mut settings, loaded, limits)?;
+        if next_report.verdict() == Verdict::Valid {
+            loaded.notes.push(next_report.summary());
+        } else {
+            loaded.notes.push(report.summary());
+            report = next_report;
         }
-        loaded.notes.push(other.summary());
     }
-    let guarantee = Guarantee {
-        level: report.level,
-        ..guarantee
+    check_other_levels(args, model, &settings, loaded, limits, &mut report);
+
+    let is_linearized = report.level == Level::Linearizable && !model.is_transactional();
+    Ok(CheckOutcome {
+        model_name: model.as_str().to_owned(),
+        report,
+        linearizer: is_linearized.then_some(Linearizer::BuiltIn(model, settings)),
+    })
+}
+
+/// Adds the results of the model's other levels to a report with a violation, if the flags call
+/// for them.
+fn check_other_levels(
+    args: &CheckArgs,
+    model: ModelKind,
+    settings: &Settings,
+    loaded: &mut LoadedHistory,
+    limits: &CheckLimits,
+    report: &mut Report,
+) {
+    let Some(violation) = report.violations.first() else {
+        return;
     };
-    let is_default_level =
-        args.level().is_none() && guarantee.level == guarantee.model.default_level();
-    if let (Some(violation), None) = (report.violations.first(), &report.levels)
-        && (is_default_level && !args.stop_on_violation || args.all_levels)
-    {
-        let check = |budget: &Budget<'_>| {
-            guarantee.check_other_levels(violation, &settings, &loaded.history, budget)
-        };
-        match loaded.history.ops().len() <= MAX_OPS_FOR_LEVELS || args.all_levels {
-            true => report.levels = limits.with_budget(check),
-            false => loaded.notes.extend(
-                (Guarantee::supported_levels(guarantee.model).len() > 1)
-                    .then(|| "Pass --all-levels to see which weaker levels hold.".to_owned()),
-            ),
-        }
+
+    let level = report.level;
+    let is_default_level = args.level().is_none() && level == model.default_level();
+    let wants_levels = args.all_levels || (is_default_level && !args.stop_on_violation);
+    if !wants_levels || report.levels.is_some() {
+        return;
     }
-    let is_linearized =
-        guarantee.level == Level::Linearizable && !guarantee.model.is_transactional();
-    let linearizer = is_linearized.then_some(Linearizer::BuiltIn(guarantee.model, settings));
-    Ok((guarantee.model.as_str().to_owned(), report, linearizer))
+
+    if args.all_levels || loaded.history.ops().len() <= MAX_OPS_FOR_LEVELS {
+        let guarantee = Guarantee { model, level };
+        report.levels = limits.with_budget(|budget| {
+            guarantee.check_other_levels(violation, settings, &loaded.history, budget)
+        });
+    } else if Guarantee::supported_levels(model).len() > 1 {
+        let note = "Pass --all-levels to see which weaker levels hold.";
+        loaded.notes.push(note.to_owned());
+    }
 }
 
 fn exit_code(document: &CheckDocument) -> Exit {
@@ -279,30 +326,28 @@ fn check_supported_prefix(
     args: &CheckArgs,
     guarantee: Guarantee,
     settings: &mut Settings,
-    LoadedHistory {
-        history,
-        truncation,
-        ..
-    }: &mut LoadedHistory,
+    loaded: &mut LoadedHistory,
     limits: &CheckLimits,
 ) -> Result<Report, FatalError> {
     let mut first_error: Option<UnsupportedOp> = None;
     loop {
-        settings.is_complete = truncation.is_none();
-        let unsupported =
-            match limits.with_budget(|budget| guarantee.check(settings, history, budget)) {
-                Ok(report) => return Ok(report),
-                Err(error) => error,
-            };
+        settings.is_complete = loaded.truncation.is_none();
+        let result =
+            limits.with_budget(|budget| guarantee.check(settings, &loaded.history, budget));
+        let unsupported = match result {
+            Ok(report) => return Ok(report),
+            Err(error) => error,
+        };
+
         let line = unsupported.line;
-        *history = history.prefix(line);
+        loaded.history = loaded.history.prefix(line);
         // Truncation removes later responses, which can make another operation unsupported in the
         // next iteration. Always report the first error.
         let first_error = first_error.get_or_insert(unsupported);
-        if history.ops().is_empty() {
+        if loaded.history.ops().is_empty() {
             return Err(bad_data_error(args, first_error));
         }
-        *truncation = Some(Truncation::new(line, first_error));
+        loaded.truncation = Some(Truncation::new(line, first_error));
     }
 }
 
@@ -312,7 +357,7 @@ fn bad_data_error(args: &CheckArgs, reason: impl std::fmt::Display) -> FatalErro
 
 fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings, FatalError> {
     let text = args.initial.as_deref().unwrap_or("null");
-    let initial = serde_json::from_str(text)
+    let initial = serde_json::from_slice(text.as_bytes())
         .map_err(|error| FatalError::usage(format!("--initial {text}: {error}")))?;
     Ok(Settings {
         initial: values.intern(&initial),
@@ -332,11 +377,14 @@ fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings,
 /// Formats the `--order` file, which has one JSON line per linearized object. Each operation is
 /// identified by the line number of its invocation.
 fn format_linearizations(history: &History, report: &Report) -> String {
-    let line = |op: &u32| history.ops()[*op as usize].call_line;
-    let format_object = |(key, order): &(Val, Vec<u32>)| {
-        let lines: Vec<u32> = order.iter().map(line).collect();
+    let mut text = String::new();
+    for (key, order) in &report.linearizations {
         let key = history.values.to_json(*key);
-        format!("{{\"key\":{key},\"lines\":{}}}\n", json!(lines))
-    };
-    report.linearizations.iter().map(format_object).collect()
+        let lines: Vec<u32> = order
+            .iter()
+            .map(|&op| history.ops()[op as usize].call_line)
+            .collect();
+        text += &format!("{{\"key\":{key},\"lines\":{}}}\n", json!(lines));
+    }
+    text
 }

@@ -29,8 +29,9 @@ pub(crate) fn run(name: &str, as_file: bool, output: &Output) -> Result<Exit, Fa
     } else {
         let text = explain_anomaly(name, output)
             .or(concept)
-            .or_else(|| usage_hint(name));
-        output.print(&text.ok_or_else(|| unknown_name_error(name))?)?;
+            .or_else(|| usage_hint(name))
+            .ok_or_else(|| unknown_name_error(name))?;
+        output.print(&text)?;
     }
     Ok(Exit::Valid)
 }
@@ -63,11 +64,14 @@ fn unknown_name_error(name: &str) -> FatalError {
     known.extend(anomalies.iter().map(|(name, _)| name.as_str()));
     known.sort_unstable();
     known.dedup();
-    let suggestion = match similar_names(name, &known).join(" or ") {
-        near if near.is_empty() => near,
-        near => format!(": did you mean {near}?"),
-    };
-    FatalError::usage(format!("unknown name `{name}`{suggestion}")).with_hint(
+
+    let mut message = format!("unknown name `{name}`");
+    let suggestions = similar_names(name, &known);
+    if !suggestions.is_empty() {
+        message += &format!(": did you mean {}?", suggestions.join(" or "));
+    }
+
+    FatalError::usage(message).with_hint(
         "To see all names, run one of:\n  splitbrain list anomalies\n  \
          splitbrain list workloads\n  \
          splitbrain list models\n  splitbrain list faults",
@@ -76,6 +80,8 @@ fn unknown_name_error(name: &str) -> FatalError {
 
 /// Returns the name and description of every anomaly and protocol problem.
 pub(crate) fn anomaly_rows() -> Vec<Row> {
-    let row = |kind: &AnomalyKind| (kind.to_string(), kind.meaning().to_owned());
-    AnomalyKind::ALL.iter().map(row).collect()
+    AnomalyKind::ALL
+        .iter()
+        .map(|kind| (kind.to_string(), kind.meaning().to_owned()))
+        .collect()
 }
