@@ -16,7 +16,9 @@
 //! - `api`, `inspection`: the caller's commands and queries.
 //! - `run`: the main loop, its events, and the grace period at the end of a run.
 //! - `dispatch`: a thread's time slice, from resuming until it next blocks.
-//! - `startup`, `lifecycle`: program startup, clone, exec and exit.
+//! - `startup`, `lifecycle`: node startup, clone, exec and exit.
+//! - `registration`: the records of new processes and threads.
+//! - `after_exec`: the initial stack, the clock page and the CPU features of a new program.
 //! - `waits`: parking and waking threads.
 //! - `time`: the global clock, per-process clocks and timers.
 //! - `signals`: signal delivery and its effect on blocked threads.
@@ -34,6 +36,7 @@
 //!
 //! `fields` and `mappings` parse C structures and `/proc/PID/maps`.
 
+mod after_exec;
 mod api;
 mod debug;
 mod disk;
@@ -51,6 +54,7 @@ mod mappings;
 mod network;
 mod network_actions;
 mod nodes;
+mod registration;
 mod run;
 mod signals;
 mod sites;
