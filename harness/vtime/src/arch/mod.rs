@@ -58,13 +58,16 @@ pub(crate) fn get_registers(tid: Tid) -> Option<Registers> {
 /// Returns the floating-point registers of a stopped tracee (`NT_PRFPREG`), padded with zeros.
 #[expect(unsafe_code, reason = "calls ptrace")]
 pub(crate) fn float_registers(tid: Tid) -> [u8; 528] {
+    const NT_PRFPREG: usize = 2;
+
     let mut bytes = [0; 528];
     let mut iov = libc::iovec {
         iov_base: bytes.as_mut_ptr().cast(),
         iov_len: bytes.len(),
     };
+    let iov_address = (&raw mut iov) as usize;
     // SAFETY: the kernel writes at most to the buffer that `iov` describes.
-    let _result = unsafe { ptrace(libc::PTRACE_GETREGSET, tid, 2, (&raw mut iov) as usize) };
+    let _result = unsafe { ptrace(libc::PTRACE_GETREGSET, tid, NT_PRFPREG, iov_address) };
     bytes
 }
 

@@ -10,11 +10,16 @@ const CALLING_THREAD: Pid = Pid::from_raw(0);
 /// Pins the calling thread to one CPU. Returns a guard that restores the previous affinity.
 pub(crate) fn pin_to_one_cpu() -> io::Result<AffinityGuard> {
     let previous = sched_getaffinity(CALLING_THREAD)?;
+    let is_allowed = |cpu: &usize| previous.is_set(*cpu) == Ok(true);
+
     // Prefer the current CPU if it is allowed, so that concurrent worlds stay spread out.
-    let mut candidates = sched_getcpu().into_iter().chain(0..CpuSet::count());
-    let cpu = candidates.find(|&cpu| previous.is_set(cpu) == Ok(true));
+    let cpu = match sched_getcpu() {
+        Ok(current) if is_allowed(&current) => current,
+        _ => (0..CpuSet::count()).find(is_allowed).unwrap_or(0),
+    };
+
     let mut pinned = CpuSet::new();
-    pinned.set(cpu.unwrap_or(0))?;
+    pinned.set(cpu)?;
     sched_setaffinity(CALLING_THREAD, &pinned)?;
     Ok(AffinityGuard(previous))
 }

@@ -29,10 +29,8 @@ pub(crate) fn pipe() -> io::Result<(OwnedFd, OwnedFd)> {
 
 /// Sets `O_NONBLOCK` on a pipe end and converts it to a `File`.
 pub(crate) fn into_nonblocking_file(end: OwnedFd) -> io::Result<File> {
-    fcntl(
-        &end,
-        FcntlArg::F_SETFL(status_flags(&end)? | OFlag::O_NONBLOCK),
-    )?;
+    let flags = status_flags(&end)? | OFlag::O_NONBLOCK;
+    fcntl(&end, FcntlArg::F_SETFL(flags))?;
     Ok(File::from(end))
 }
 
@@ -71,18 +69,26 @@ pub(crate) fn pidfd_getfd(pidfd: &OwnedFd, fd: i32) -> io::Result<OwnedFd> {
 /// Polls `(descriptor, requested events)` pairs with a single non-blocking `poll`, and returns
 /// whether each has any events. A `None` descriptor has none.
 pub(crate) fn poll_all(fds: &[(Option<BorrowedFd<'_>>, c_short)]) -> Vec<bool> {
-    let mut entries: Vec<PollFd<'_>> = fds
-        .iter()
-        .filter_map(|&(fd, events)| Some(PollFd::new(fd?, PollFlags::from_bits_retain(events))))
-        .collect();
+    let mut entries = Vec::new();
+    for &(fd, events) in fds {
+        if let Some(fd) = fd {
+            entries.push(PollFd::new(fd, PollFlags::from_bits_retain(events)));
+        }
+    }
     if !entries.is_empty() {
         let _result = nix::poll::poll(&mut entries, PollTimeout::ZERO);
     }
+
     // `any` returns `None` for events that nix does not know, such as `POLLRDHUP`.
     let mut results = entries.iter().map(|entry| entry.any().unwrap_or(true));
-    fds.iter()
-        .map(|(fd, _)| fd.is_some() && results.next() == Some(true))
-        .collect()
+    let mut has_events = Vec::with_capacity(fds.len());
+    for (fd, _) in fds {
+        match fd {
+            Some(_) => has_events.push(results.next() == Some(true)),
+            None => has_events.push(false),
+        }
+    }
+    has_events
 }
 
 /// Polls a descriptor for the `wanted` events without blocking, and returns `revents`. Does not use
@@ -122,11 +128,12 @@ pub(crate) fn socket_timeout_ns(fd: &OwnedFd, option: c_int) -> u64 {
         libc::SO_SNDTIMEO => getsockopt(fd, sockopt::SendTimeout),
         _ => getsockopt(fd, sockopt::ReceiveTimeout),
     };
-    timeout.map_or(0, |it| {
-        (it.tv_sec() as u64)
-            .saturating_mul(1_000_000_000)
-            .saturating_add(it.tv_usec() as u64 * 1_000)
-    })
+    let Ok(timeout) = timeout else {
+        return 0;
+    };
+
+    let whole_ns = (timeout.tv_sec() as u64).saturating_mul(1_000_000_000);
+    whole_ns.saturating_add(timeout.tv_usec() as u64 * 1_000)
 }
 
 /// Calls `epoll_wait` without blocking. Returns up to `max_events` events as raw `epoll_event`
@@ -168,7 +175,9 @@ mod tests {
 
     #[test]
     fn polls_report_rdhup_and_skip_missing_descriptors() {
-        let socket = OwnedFd::from(UnixStream::pair().unwrap().0);
+        let (stream, peer) = UnixStream::pair().unwrap();
+        drop(peer);
+        let socket = OwnedFd::from(stream);
         let (empty, _writer) = pipe().unwrap();
         assert_ne!(poll(&socket, libc::POLLRDHUP) & libc::POLLRDHUP, 0);
         let fds = [

@@ -112,26 +112,35 @@ pub(crate) fn default_signals(tid: Tid) -> u64 {
 /// Returns the union of signal masks in `/proc/TID/status`.
 fn status_masks(tid: Tid, names: &[&str]) -> u64 {
     let status = procfs::read_text(tid, "status").unwrap_or_default();
-    let field = |name: &str| {
-        let line = status.lines().find_map(|line| line.strip_prefix(name));
-        line.and_then(|value| u64::from_str_radix(value.trim(), 16).ok())
-            .unwrap_or(0)
-    };
-    names.iter().fold(0, |mask, name| mask | field(name))
+    let mut union = 0;
+    for name in names {
+        if let Some(value) = status.lines().find_map(|line| line.strip_prefix(name))
+            && let Ok(mask) = u64::from_str_radix(value.trim(), 16)
+        {
+            union |= mask;
+        }
+    }
+    union
 }
 
 /// Returns whether a stopped thread or its process has a queued signal, or that is unknown. This is
 /// much cheaper than [`pending_signals`].
 pub(crate) fn may_have_pending_signal(tid: Tid) -> bool {
     const PEEKSIGINFO_SHARED: u32 = 1;
-    [0, PEEKSIGINFO_SHARED].into_iter().any(|flags| {
-        // `struct ptrace_peeksiginfo_args`: a 64-bit offset, the flags and the number of signals.
-        let (args, mut info): ([u32; 4], SignalInfo) = ([0, 0, flags, 1], [0; 128]);
-        let (args_at, info_at) = (args.as_ptr() as usize, info.as_mut_ptr() as usize);
-        // SAFETY: `args` is readable, and `info` has room for the one `siginfo_t` that it requests.
-        let result = unsafe { ptrace(libc::PTRACE_PEEKSIGINFO, tid, args_at, info_at) };
-        result.is_err() || info != [0; 128]
-    })
+    may_have_queued_signal(tid, 0) || may_have_queued_signal(tid, PEEKSIGINFO_SHARED)
+}
+
+/// Returns whether the signal queue that `flags` selects has an entry or is unreadable.
+fn may_have_queued_signal(tid: Tid, flags: u32) -> bool {
+    // `struct ptrace_peeksiginfo_args`: a 64-bit offset, the flags and the number of signals.
+    let args: [u32; 4] = [0, 0, flags, 1];
+    let args_address = args.as_ptr() as usize;
+    let mut info: SignalInfo = [0; 128];
+    let info_address = info.as_mut_ptr() as usize;
+
+    // SAFETY: `args` is readable, and `info` has room for the one `siginfo_t` that it requests.
+    let result = unsafe { ptrace(libc::PTRACE_PEEKSIGINFO, tid, args_address, info_address) };
+    result.is_err() || info != [0; 128]
 }
 
 /// The raw bytes of a `siginfo_t`.
@@ -140,17 +149,17 @@ pub(crate) type SignalInfo = [u8; 128];
 /// Returns the `siginfo_t` of the signal that caused the tracee's current stop.
 pub(crate) fn signal_info(tid: Tid) -> Option<SignalInfo> {
     let mut info: SignalInfo = [0; 128];
-    let at = info.as_mut_ptr() as usize;
+    let address = info.as_mut_ptr() as usize;
     // SAFETY: `info` is writable and has the size of a `siginfo_t`.
-    unsafe { ptrace(libc::PTRACE_GETSIGINFO, tid, UNUSED, at) }.ok()?;
+    unsafe { ptrace(libc::PTRACE_GETSIGINFO, tid, UNUSED, address) }.ok()?;
     Some(info)
 }
 
 /// Replaces the `siginfo_t` of the signal that caused the tracee's current stop.
 pub(crate) fn set_signal_info(tid: Tid, info: &SignalInfo) {
-    let at = info.as_ptr() as usize;
+    let address = info.as_ptr() as usize;
     // SAFETY: `info` has the size of a `siginfo_t` and is only read.
-    let _result = unsafe { ptrace(libc::PTRACE_SETSIGINFO, tid, UNUSED, at) };
+    let _result = unsafe { ptrace(libc::PTRACE_SETSIGINFO, tid, UNUSED, address) };
 }
 
 /// Waits until the tracee stops or terminates.
@@ -174,6 +183,7 @@ fn decode_status(tid: Tid, status: c_int) -> Stop {
     if libc::WIFSIGNALED(status) {
         return Stop::Exited(ExitStatus::Signal(libc::WTERMSIG(status)));
     }
+
     let signal = libc::WSTOPSIG(status);
     match status >> 16 {
         libc::PTRACE_EVENT_SECCOMP => Stop::Seccomp,
@@ -195,24 +205,30 @@ fn decode_status(tid: Tid, status: c_int) -> Stop {
 /// Returns the `ptrace` event message, which is the new thread's ID after a clone or fork.
 fn event_message(tid: Tid) -> Tid {
     let mut value: libc::c_ulong = 0;
-    let at = (&raw mut value) as usize;
+    let address = (&raw mut value) as usize;
     // SAFETY: `value` is a writable `c_ulong`.
-    let _result = unsafe { ptrace(libc::PTRACE_GETEVENTMSG, tid, UNUSED, at) };
+    let _result = unsafe { ptrace(libc::PTRACE_GETEVENTMSG, tid, UNUSED, address) };
     value as Tid
 }
 
 /// Reads the tracee's memory. Returns `false` if any part of the range is unreadable.
 pub(crate) fn read_memory(tid: Tid, address: u64, buffer: &mut [u8]) -> bool {
-    let (base, len) = (address as usize, buffer.len());
-    let mut local = [IoSliceMut::new(buffer)];
-    process_vm_readv(Pid::from_raw(tid), &mut local, &[RemoteIoVec { base, len }]) == Ok(len)
+    let remote = RemoteIoVec {
+        base: address as usize,
+        len: buffer.len(),
+    };
+    let local = IoSliceMut::new(buffer);
+    process_vm_readv(Pid::from_raw(tid), &mut [local], &[remote]) == Ok(remote.len)
 }
 
 /// Writes the tracee's memory. Returns `false` if any part of the range is not writable.
 pub(crate) fn write_memory(tid: Tid, address: u64, bytes: &[u8]) -> bool {
-    let (base, len) = (address as usize, bytes.len());
-    let local = [IoSlice::new(bytes)];
-    process_vm_writev(Pid::from_raw(tid), &local, &[RemoteIoVec { base, len }]) == Ok(len)
+    let remote = RemoteIoVec {
+        base: address as usize,
+        len: bytes.len(),
+    };
+    let local = IoSlice::new(bytes);
+    process_vm_writev(Pid::from_raw(tid), &[local], &[remote]) == Ok(remote.len)
 }
 
 /// Writes `bytes` as 8-byte words with `PTRACE_POKEDATA`, which also works on read-only pages. The
@@ -220,12 +236,20 @@ pub(crate) fn write_memory(tid: Tid, address: u64, bytes: &[u8]) -> bool {
 /// length is not a multiple of 8.
 pub(crate) fn poke(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     let (words, rest) = bytes.as_chunks();
-    let write = |(word, at): (&[u8; 8], usize)| {
+    if !rest.is_empty() {
+        return false;
+    }
+
+    for (index, word) in words.iter().enumerate() {
+        let word_address = address as usize + 8 * index;
+        let value = usize::from_le_bytes(*word);
         // SAFETY: the address is in the tracee, and the word is passed by value.
-        unsafe { ptrace(libc::PTRACE_POKEDATA, tid, at, usize::from_le_bytes(*word)) }.is_ok()
-    };
-    let addresses = (address as usize..).step_by(8);
-    rest.is_empty() && words.iter().zip(addresses).all(write)
+        let result = unsafe { ptrace(libc::PTRACE_POKEDATA, tid, word_address, value) };
+        if result.is_err() {
+            return false;
+        }
+    }
+    true
 }
 
 /// Sends a signal to one thread.
@@ -254,6 +278,7 @@ pub(crate) fn queue_timer_signal(
     info[8..12].copy_from_slice(&libc::SI_TIMER.to_le_bytes());
     info[16..20].copy_from_slice(&timer.to_le_bytes());
     info[24..32].copy_from_slice(&value.to_le_bytes());
+
     let info = info.as_ptr();
     // SAFETY: the buffer has the size of a `siginfo_t` and outlives the calls.
     unsafe {
@@ -298,9 +323,14 @@ pub(crate) fn thread_ids(process: Tid) -> Vec<Tid> {
     let Ok(entries) = std::fs::read_dir(format!("/proc/{process}/task")) else {
         return Vec::new();
     };
-    entries
-        .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok())
-        .collect()
+
+    let mut tids = Vec::new();
+    for entry in entries.flatten() {
+        if let Ok(tid) = entry.file_name().to_string_lossy().parse() {
+            tids.push(tid);
+        }
+    }
+    tids
 }
 
 /// Returns the size of a page of memory.

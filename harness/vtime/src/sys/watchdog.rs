@@ -30,10 +30,12 @@ impl Ticker {
         let signal = libc::SIGRTMAX() - 3;
         let signals = install_noop_handler(signal)?;
         signals.thread_block()?;
+
         let mut event = SigEvent::new(SigevNotify::SigevNone).sigevent();
         event.sigev_notify = libc::SIGEV_THREAD_ID;
         event.sigev_signo = signal;
         event.sigev_notify_thread_id = gettid().as_raw();
+
         let mut timer = Timer::new(ClockId::CLOCK_MONOTONIC, SigEvent::from(&event))?;
         let interval = Expiration::Interval(Duration::from_millis(TICK_MS).into());
         timer.set(interval, TimerSetTimeFlags::empty())?;
@@ -66,6 +68,7 @@ fn install_noop_handler(signal: libc::c_int) -> io::Result<SigSet> {
         action.sa_sigaction = noop_handler as *const () as usize;
         libc::sigaction(signal, &raw const action, std::ptr::null_mut())
     })?;
+
     let mut set = *SigSet::empty().as_ref();
     // SAFETY: `set` was initialized by `sigemptyset`, and `sigaddset` keeps it valid.
     unsafe {
@@ -109,12 +112,18 @@ pub(crate) fn process_cpu_ticks(tid: i32) -> u64 {
 /// Returns the state and the sum of the first `field_count` CPU time fields, which are `utime`,
 /// `stime`, `cutime` and `cstime`.
 fn read_stat(tid: i32, field_count: usize) -> Option<ThreadStat> {
+    const FIELDS_BETWEEN_STATE_AND_UTIME: usize = 10;
+
     let stat = procfs::read_text(tid, "stat").ok()?;
-    let mut fields = stat.rsplit(')').next()?.split_ascii_whitespace();
+    // The name is in parentheses, and can itself contain spaces and parentheses.
+    let after_name = stat.rsplit(')').next()?;
+
+    let mut fields = after_name.split_ascii_whitespace();
     let state = fields.next()?.chars().next()?;
-    let times = fields.skip(10).take(field_count);
-    Some(ThreadStat {
-        state,
-        cpu_ticks: times.filter_map(|f| f.parse::<u64>().ok()).sum(),
-    })
+    let cpu_ticks = fields
+        .skip(FIELDS_BETWEEN_STATE_AND_UTIME)
+        .take(field_count)
+        .filter_map(|field| field.parse::<u64>().ok())
+        .sum();
+    Some(ThreadStat { state, cpu_ticks })
 }

@@ -25,13 +25,12 @@ pub(crate) const HIDDEN_HWCAPS: [u64; 2] = [1 << 11, 1 << 16];
 /// Each execve resets the trap and generates new random keys. Returns whether the hardware random
 /// number generator is hidden.
 pub(crate) fn hide_cpu_entropy(inject: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
-    let counter = [libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV].map(|word| word as u64);
-    for [option, value] in [counter, [PR_PAC_SET_ENABLED_KEYS, PAC_ADDRESS_KEYS]] {
-        // Errors are ignored. If the kernel rejects `PR_SET_TSC`, that was already noticed when the
-        // process was launched. `PR_PAC_SET_ENABLED_KEYS` fails on CPUs without pointer
-        // authentication.
-        let _result = inject(libc::SYS_prctl, [option, value, 0, 0, 0, 0]);
-    }
+    let prctl = |option: u64, value: u64| inject(libc::SYS_prctl, [option, value, 0, 0, 0, 0]);
+
+    // If the kernel rejects this, that was already noticed when the process was launched.
+    let _result = prctl(libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64);
+    // This fails on CPUs without pointer authentication.
+    let _result = prctl(PR_PAC_SET_ENABLED_KEYS, PAC_ADDRESS_KEYS);
     true
 }
 

@@ -26,7 +26,8 @@ pub(crate) const REDIRECT_BYTES: usize = 16;
 
 /// Returns the code that overwrites a vDSO function with a jump to `entry`.
 pub(crate) fn encode_vdso_redirect(entry: u64) -> [u8; REDIRECT_BYTES] {
-    let (high, low) = ((entry >> 32) as u32, u32::from(entry as u16));
+    let high = (entry >> 32) as u32;
+    let low = u32::from(entry as u16);
     let code = [
         0xd503_245f,             // bti c: required landing pad for indirect calls
         0xd2c0_0010 | high << 5, // movz x16, #high, lsl #32

@@ -22,6 +22,12 @@ const NT_ARM_SYSTEM_CALL: usize = 0x404;
 /// System call number that makes the kernel skip the call and not restart it.
 const NO_SYSCALL: i32 = -1;
 
+/// The register that holds the return address.
+const LINK_REGISTER: usize = 30;
+
+/// The size of the 32 vector registers, `fpsr` and `fpcr`.
+const FLOAT_BYTES: usize = 520;
+
 /// Registers of a stopped thread, accessed by their role in the system call ABI.
 #[derive(Clone, Copy)]
 pub(crate) struct Registers {
@@ -51,20 +57,16 @@ impl Registers {
     /// # Safety
     /// `request` must be `PTRACE_GETREGSET` or `PTRACE_SETREGSET`.
     unsafe fn transfer(&mut self, request: c_uint, tid: Tid) -> io::Result<()> {
-        let sets = [
-            (
-                NT_PRSTATUS,
-                (&raw mut self.general).cast(),
-                size_of::<user_regs_struct>(),
-            ),
-            (
-                NT_ARM_SYSTEM_CALL,
-                (&raw mut self.syscall_number).cast(),
-                size_of::<i32>(),
-            ),
-        ];
-        for (kind, iov_base, iov_len) in sets {
-            let mut iov = iovec { iov_base, iov_len };
+        let general = iovec {
+            iov_base: (&raw mut self.general).cast(),
+            iov_len: size_of::<user_regs_struct>(),
+        };
+        let syscall_number = iovec {
+            iov_base: (&raw mut self.syscall_number).cast(),
+            iov_len: size_of::<i32>(),
+        };
+
+        for (kind, mut iov) in [(NT_PRSTATUS, general), (NT_ARM_SYSTEM_CALL, syscall_number)] {
             // SAFETY: `iov` describes a field of `self` for which every bit pattern is valid.
             unsafe { ptrace(request, tid, kind, (&raw mut iov) as usize) }?;
         }
@@ -84,18 +86,19 @@ impl Registers {
     /// Abandons any system call, and sets up a call of `function` that returns to address 0.
     pub(crate) fn prepare_call(&mut self, function: u64, _memory: TraceeMemory) {
         self.prepare_syscall(function, 0);
-        (self.general.sp, self.general.regs[30]) = (self.general.sp & !15, 0);
+        self.general.sp &= !15;
+        self.general.regs[LINK_REGISTER] = 0;
     }
 
     /// Returns these registers and the floating-point ones, as in gdb's `g` packet.
     pub(crate) fn to_gdb_format(self, floats: &[u8]) -> Vec<u8> {
-        let general = Vec::from_iter(self.values().into_iter().flat_map(u64::to_le_bytes));
-        [
-            &general[..],
-            &(self.general.pstate as u32).to_le_bytes(),
-            &floats[..520],
-        ]
-        .concat()
+        let mut packet: Vec<u8> = Vec::new();
+        for value in self.values() {
+            packet.extend(value.to_le_bytes());
+        }
+        packet.extend((self.general.pstate as u32).to_le_bytes());
+        packet.extend_from_slice(&floats[..FLOAT_BYTES]);
+        packet
     }
 
     /// Returns the general-purpose registers, the stack pointer and the instruction pointer.

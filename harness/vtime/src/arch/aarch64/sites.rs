@@ -78,19 +78,21 @@ pub(crate) fn build_patch(
     bytes: [u8; SITE_BYTES],
     trampoline_address: u64,
 ) -> Option<SitePatch> {
-    let (before, rest) = bytes.split_first_chunk()?;
-    let is_kind = |(mask, kind): (u32, u32)| u32::from_le_bytes(*before) & mask == kind;
-    if rest != SYSCALL_INSTRUCTION || !RELOCATABLE_INSTRUCTIONS.into_iter().any(is_kind) {
+    let (before, rest) = bytes.split_first_chunk::<4>()?;
+    if rest != SYSCALL_INSTRUCTION || !is_relocatable(u32::from_le_bytes(*before)) {
         return None;
     }
+
     let mut trampoline = TRAMPOLINE_CODE.to_vec();
     trampoline[..4].copy_from_slice(before);
-    for (at, to) in [
+    for (offset, target) in [
         (SYSCALL_BRANCH_OFFSET, site_address + 4),
         (RETURN_BRANCH_OFFSET, site_address + SYSCALL_END_OFFSET),
     ] {
-        trampoline[at..][..4].copy_from_slice(&encode_branch(trampoline_address + at as u64, to)?);
+        let branch = encode_branch(trampoline_address + offset as u64, target)?;
+        trampoline[offset..offset + 4].copy_from_slice(&branch);
     }
+
     let mut code = bytes;
     code[..4].copy_from_slice(&encode_branch(site_address, trampoline_address)?);
     Some(SitePatch {
@@ -102,8 +104,21 @@ pub(crate) fn build_patch(
 
 /// Encodes a `b` instruction, or returns `None` if the target is out of range.
 fn encode_branch(from: u64, to: u64) -> Option<[u8; 4]> {
-    let words = (to.wrapping_sub(from) >> 2) as u32 & 0x03ff_ffff;
-    (from.abs_diff(to) < JUMP_RANGE_BYTES).then_some((0x1400_0000 | words).to_le_bytes())
+    const OPCODE: u32 = 0x1400_0000;
+    const DISTANCE_MASK: u32 = 0x03ff_ffff;
+
+    if from.abs_diff(to) >= JUMP_RANGE_BYTES {
+        return None;
+    }
+    let distance_words = (to.wrapping_sub(from) >> 2) as u32 & DISTANCE_MASK;
+    Some((OPCODE | distance_words).to_le_bytes())
+}
+
+/// Returns whether `instruction` is known to have the same effect at any address.
+fn is_relocatable(instruction: u32) -> bool {
+    RELOCATABLE_INSTRUCTIONS
+        .into_iter()
+        .any(|(mask, expected)| instruction & mask == expected)
 }
 
 #[cfg(test)]
@@ -117,19 +132,27 @@ mod tests {
         build_patch(libc::SYS_getpid, 0x40_0000, bytes, trampoline_address)
     }
 
+    fn instruction_at(code: &[u8], offset: usize) -> u32 {
+        u32::from_le_bytes(code[offset..offset + 4].try_into().unwrap())
+    }
+
     #[test]
     fn site_branches_to_trampoline_and_back() {
         let patch = patch_site(MOV_X8, 0x40_1000).expect("the site is patchable");
         assert_eq!(patch.code, [0x00, 0x04, 0x00, 0x14, 0x01, 0, 0, 0xd4]);
+        assert_eq!(instruction_at(TRAMPOLINE_CODE, SYSCALL_BRANCH_OFFSET), 0);
+        assert_eq!(instruction_at(TRAMPOLINE_CODE, RETURN_BRANCH_OFFSET), 0);
+
         let trampoline = patch.trampoline.expect("the patch has a trampoline");
-        let word = |code: &[u8], at: usize| u32::from_le_bytes(code.as_chunks().0[at / 4]);
+        assert_eq!(instruction_at(&trampoline, 0), MOV_X8);
         assert_eq!(
-            [SYSCALL_BRANCH_OFFSET, RETURN_BRANCH_OFFSET].map(|at| word(TRAMPOLINE_CODE, at)),
-            [0, 0]
+            instruction_at(&trampoline, SYSCALL_BRANCH_OFFSET),
+            0x17ff_fbf8
         );
-        let changed =
-            [0, SYSCALL_BRANCH_OFFSET, RETURN_BRANCH_OFFSET].map(|at| word(&trampoline, at));
-        assert_eq!(changed, [MOV_X8, 0x17ff_fbf8, 0x17ff_fbf6]);
+        assert_eq!(
+            instruction_at(&trampoline, RETURN_BRANCH_OFFSET),
+            0x17ff_fbf6
+        );
     }
 
     #[test]

@@ -11,6 +11,11 @@ use crate::memory::TraceeMemory;
 /// subleaf, so programs pass arbitrary values for it.
 const MAX_CPUID_CACHE_ENTRIES: usize = 4096;
 
+/// The encodings of the emulated instructions.
+const RDTSC: [u8; 2] = [0x0f, 0x31];
+const RDTSCP: [u8; 3] = [0x0f, 0x01, 0xf9];
+const CPUID: [u8; 2] = [0x0f, 0xa2];
+
 /// Bits to clear in `AT_HWCAP` and `AT_HWCAP2`. There are none, because programs detect x86-64
 /// features with `cpuid`.
 pub(crate) const HIDDEN_HWCAPS: [u64; 2] = [0, 0];
@@ -18,10 +23,8 @@ pub(crate) const HIDDEN_HWCAPS: [u64; 2] = [0, 0];
 /// After execve, injects an `arch_prctl` call that makes `cpuid` fault. `rdtsc` has faulted since
 /// the process was launched. Returns whether the hardware random number generator is hidden.
 pub(crate) fn hide_cpu_entropy(inject: impl Fn(i64, [u64; 6]) -> Option<i64>) -> bool {
-    inject(
-        libc::SYS_arch_prctl,
-        [tracer_traps::ARCH_SET_CPUID, 0, 0, 0, 0, 0],
-    ) == Some(0)
+    let args = [tracer_traps::ARCH_SET_CPUID, 0, 0, 0, 0, 0];
+    inject(libc::SYS_arch_prctl, args) == Some(0)
 }
 
 /// Emulates `rdtsc`, `rdtscp` and `cpuid`.
@@ -39,25 +42,28 @@ impl InstructionEmulator {
         memory: TraceeMemory,
         read_clock_ns: impl FnOnce() -> u64,
     ) -> Option<Registers> {
-        let at = registers.instruction_pointer();
-        let code = memory.read_vec(at, 3).or_else(|| memory.read_vec(at, 2))?;
-        let [a, b, c, _] = registers.general_registers();
-        match code[..] {
-            [0x0f, 0x31, ..] | [0x0f, 0x01, 0xf9] => {
-                let tsc = read_clock_ns();
-                let is_rdtscp = code[1] == 0x01;
-                let rcx = if is_rdtscp { 0 } else { c };
-                registers.set_general_registers([tsc & 0xffff_ffff, b, rcx, tsc >> 32]);
-                registers.skip_instruction(if is_rdtscp { 3 } else { 2 });
-            }
-            [0x0f, 0xa2, ..] => {
-                let masked = self.masked_cpuid(a as u32, c as u32);
-                registers.set_general_registers(
-                    [masked.eax, masked.ebx, masked.ecx, masked.edx].map(u64::from),
-                );
-                registers.skip_instruction(2);
-            }
-            _ => return None,
+        // A two-byte instruction may be the last one before an unmapped page.
+        let address = registers.instruction_pointer();
+        let code = memory
+            .read_vec(address, 3)
+            .or_else(|| memory.read_vec(address, 2))?;
+
+        let [rax, rbx, rcx, _] = registers.general_registers();
+        if code.starts_with(&RDTSC) {
+            let tsc = read_clock_ns();
+            registers.set_general_registers([tsc & 0xffff_ffff, rbx, rcx, tsc >> 32]);
+            registers.skip_instruction(&RDTSC);
+        } else if code.starts_with(&RDTSCP) {
+            let tsc = read_clock_ns();
+            let cpu = 0;
+            registers.set_general_registers([tsc & 0xffff_ffff, rbx, cpu, tsc >> 32]);
+            registers.skip_instruction(&RDTSCP);
+        } else if code.starts_with(&CPUID) {
+            let CpuidResult { eax, ebx, ecx, edx } = self.masked_cpuid(rax as u32, rcx as u32);
+            registers.set_general_registers([eax, ebx, ecx, edx].map(u64::from));
+            registers.skip_instruction(&CPUID);
+        } else {
+            return None;
         }
         Some(registers)
     }

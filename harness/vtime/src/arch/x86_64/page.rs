@@ -28,8 +28,9 @@ pub(crate) const REDIRECT_BYTES: usize = 8;
 
 /// Returns the code that overwrites a vDSO function: `mov eax, entry; jmp rax`.
 pub(crate) fn encode_vdso_redirect(entry: u64) -> [u8; REDIRECT_BYTES] {
-    let [a, b, c, d, ..] = entry.to_le_bytes();
-    [0xb8, a, b, c, d, 0xff, 0xe0, 0x90]
+    let mut code = [0xb8, 0, 0, 0, 0, 0xff, 0xe0, 0x90];
+    code[1..5].copy_from_slice(&(entry as u32).to_le_bytes());
+    code
 }
 
 #[cfg(test)]

@@ -12,6 +12,12 @@ use super::SYSCALL_INSTRUCTION;
 use crate::memory::TraceeMemory;
 use crate::sys::trace::{Tid, ptrace};
 
+/// The area below the stack pointer that a function may use without reserving it.
+const RED_ZONE_BYTES: u64 = 128;
+
+/// System call number that makes the kernel skip the call and not restart it.
+const NO_SYSCALL: u64 = u64::MAX;
+
 /// The registers of a stopped tracee, with accessors for the system call ABI.
 #[derive(Clone, Copy)]
 pub(crate) struct Registers(user_regs_struct);
@@ -40,25 +46,34 @@ impl Registers {
     /// Abandons any system call, and sets up a call of `function` that returns to address 0.
     pub(crate) fn prepare_call(&mut self, function: u64, memory: TraceeMemory) {
         self.prepare_syscall(function, 0);
-        // Skip the red zone.
-        self.0.rsp = (self.0.rsp & !15).wrapping_sub(136);
+        // Align the stack, skip the red zone, and push the return address.
+        self.0.rsp = (self.0.rsp & !15).wrapping_sub(RED_ZONE_BYTES + 8);
         memory.write(self.0.rsp, &[0; 8]);
     }
 
     /// Returns these registers and the floating-point ones, as in gdb's `g` packet.
     pub(crate) fn to_gdb_format(self, floats: &[u8]) -> Vec<u8> {
-        let general = Vec::from_iter(self.values().into_iter().flat_map(u64::to_le_bytes));
+        let xmm = &floats[160..416];
+        let mxcsr = &floats[24..28];
+
+        let mut packet: Vec<u8> = Vec::new();
+        for value in self.values() {
+            packet.extend(value.to_le_bytes());
+        }
+        packet.extend((self.0.eflags as u32).to_le_bytes());
         // The segment and x87 registers are left zero.
-        let (flags, xmm, mxcsr) = (self.0.eflags as u32, &floats[160..416], &floats[24..28]);
-        [&general[..], &flags.to_le_bytes(), &[0; 136], xmm, mxcsr].concat()
+        packet.extend_from_slice(&[0; 136]);
+        packet.extend_from_slice(xmm);
+        packet.extend_from_slice(mxcsr);
+        packet
     }
 
     /// Returns the general-purpose registers, the stack pointer and the instruction pointer.
     pub(crate) fn values(&self) -> Vec<u64> {
-        let r = &self.0;
+        let regs = &self.0;
         vec![
-            r.rax, r.rbx, r.rcx, r.rdx, r.rsi, r.rdi, r.rbp, r.rsp, r.r8, r.r9, r.r10, r.r11,
-            r.r12, r.r13, r.r14, r.r15, r.rip,
+            regs.rax, regs.rbx, regs.rcx, regs.rdx, regs.rsi, regs.rdi, regs.rbp, regs.rsp,
+            regs.r8, regs.r9, regs.r10, regs.r11, regs.r12, regs.r13, regs.r14, regs.r15, regs.rip,
         ]
     }
 
@@ -70,16 +85,22 @@ impl Registers {
 
     /// Returns the system call argument at `index`, which must be below 6.
     pub(crate) fn arg(&self, index: usize) -> u64 {
-        let r = &self.0;
-        [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9][index]
+        let regs = &self.0;
+        [regs.rdi, regs.rsi, regs.rdx, regs.r10, regs.r8, regs.r9][index]
     }
 
     /// Sets the system call argument at `index`, which must be below 6.
     pub(crate) fn set_arg(&mut self, index: usize, value: u64) {
-        let r = &mut self.0;
-        *[
-            &mut r.rdi, &mut r.rsi, &mut r.rdx, &mut r.r10, &mut r.r8, &mut r.r9,
-        ][index] = value;
+        let regs = &mut self.0;
+        let args = [
+            &mut regs.rdi,
+            &mut regs.rsi,
+            &mut regs.rdx,
+            &mut regs.r10,
+            &mut regs.r8,
+            &mut regs.r9,
+        ];
+        *args[index] = value;
     }
 
     /// Restores an argument register on system call exit.
@@ -100,7 +121,7 @@ impl Registers {
 
     /// Skips the system call and sets its return value.
     pub(crate) fn skip_syscall(&mut self, value: i64) {
-        self.0.orig_rax = u64::MAX;
+        self.0.orig_rax = NO_SYSCALL;
         self.0.rax = value.cast_unsigned();
     }
 
@@ -140,7 +161,7 @@ impl Registers {
     /// instruction at `address`.
     pub(crate) fn prepare_syscall(&mut self, address: u64, number: i64) {
         self.0.rip = address;
-        self.0.orig_rax = u64::MAX;
+        self.0.orig_rax = NO_SYSCALL;
         self.0.rax = number.cast_unsigned();
     }
 
@@ -150,12 +171,15 @@ impl Registers {
     }
 
     /// Sets `rax`, `rbx`, `rcx` and `rdx`.
-    pub(super) fn set_general_registers(&mut self, [a, b, c, d]: [u64; 4]) {
-        (self.0.rax, self.0.rbx, self.0.rcx, self.0.rdx) = (a, b, c, d);
+    pub(super) fn set_general_registers(&mut self, [rax, rbx, rcx, rdx]: [u64; 4]) {
+        self.0.rax = rax;
+        self.0.rbx = rbx;
+        self.0.rcx = rcx;
+        self.0.rdx = rdx;
     }
 
-    /// Advances `rip` past an instruction of `length` bytes.
-    pub(super) fn skip_instruction(&mut self, length: u64) {
-        self.0.rip += length;
+    /// Advances `rip` past `instruction`.
+    pub(super) fn skip_instruction(&mut self, instruction: &[u8]) {
+        self.0.rip += instruction.len() as u64;
     }
 }

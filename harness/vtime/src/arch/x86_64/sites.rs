@@ -45,6 +45,9 @@ const CMP_BYTE: [u8; 2] = [0x80, 0x3d];
 const JE_SHORT: u8 = 0x74;
 const JMP_SHORT: u8 = 0xeb;
 
+/// The opcode of `jmp` with a 32-bit distance.
+const JMP_NEAR: u8 = 0xe9;
+
 /// `mov r9, [rsp + 8]`, which loads the last argument in libc's `syscall` function.
 const MOV_R9: [u8; 5] = [0x4c, 0x8b, 0x4c, 0x24, 0x08];
 
@@ -84,46 +87,70 @@ pub(crate) fn build_patch(
     if !rest.starts_with(&SYSCALL_INSTRUCTION) {
         return None;
     }
+
     let bytes_from = |start: usize| std::array::from_fn(|index| bytes[start + index]);
     if call == libc::SYS_read && is_single_threaded_fast_path(before) {
-        let mut code: [u8; 8] = bytes_from(SYSCALL_OFFSET - 4);
+        let je_offset = SYSCALL_OFFSET - 4;
+        let mut code: [u8; 8] = bytes_from(je_offset);
         code[0] = JMP_SHORT;
         return Some(SitePatch {
-            address: site_address + SYSCALL_OFFSET as u64 - 4,
+            address: site_address + je_offset as u64,
             code,
             trampoline: None,
         });
     }
-    let start = SYSCALL_OFFSET - replaceable_len(call, before)?;
-    let at = site_address + start as u64;
-    let mut trampoline = TRAMPOLINE_CODE.to_vec();
-    trampoline[..8].copy_from_slice(&(site_address + SYSCALL_OFFSET as u64).to_le_bytes());
-    trampoline[8..16].copy_from_slice(&(site_address + SYSCALL_END_OFFSET).to_le_bytes());
-    trampoline[DISPLACED_CODE_OFFSET..][..SYSCALL_OFFSET - start].copy_from_slice(&before[start..]);
-    let distance =
-        (trampoline_address + DISPLACED_CODE_OFFSET as u64).wrapping_sub(at + JUMP_BYTES as u64);
-    let distance = i32::try_from(distance.cast_signed()).ok()?;
-    let mut code: [u8; 8] = bytes_from(start);
-    code[0] = 0xe9;
-    code[1..JUMP_BYTES].copy_from_slice(&distance.to_le_bytes());
-    let trampoline = Some(trampoline);
+
+    let jump_offset = SYSCALL_OFFSET - replaceable_len(call, before)?;
+    let jump_address = site_address + jump_offset as u64;
+    let target = trampoline_address + DISPLACED_CODE_OFFSET as u64;
+    let mut code: [u8; 8] = bytes_from(jump_offset);
+    code[..JUMP_BYTES].copy_from_slice(&encode_jump(jump_address, target)?);
     Some(SitePatch {
-        address: at,
+        address: jump_address,
         code,
-        trampoline,
+        trampoline: Some(build_trampoline(site_address, &before[jump_offset..])),
     })
+}
+
+/// Fills in the template with the addresses of a site and the code that its jump displaced.
+fn build_trampoline(site_address: u64, displaced_code: &[u8]) -> Vec<u8> {
+    let syscall_address = site_address + SYSCALL_OFFSET as u64;
+    let return_address = site_address + SYSCALL_END_OFFSET;
+
+    let mut trampoline = TRAMPOLINE_CODE.to_vec();
+    trampoline[..8].copy_from_slice(&syscall_address.to_le_bytes());
+    trampoline[8..16].copy_from_slice(&return_address.to_le_bytes());
+    trampoline[DISPLACED_CODE_OFFSET..][..displaced_code.len()].copy_from_slice(displaced_code);
+    trampoline
+}
+
+/// Encodes a `jmp` instruction, or returns `None` if the target is out of range.
+fn encode_jump(from: u64, to: u64) -> Option<[u8; JUMP_BYTES]> {
+    let next_instruction = from + JUMP_BYTES as u64;
+    let distance = i32::try_from(to.wrapping_sub(next_instruction).cast_signed()).ok()?;
+    Some(encode_instruction(JMP_NEAR, distance.cast_unsigned()))
+}
+
+/// Encodes an instruction that consists of an opcode and a 32-bit operand.
+fn encode_instruction(opcode: u8, operand: u32) -> [u8; 5] {
+    let mut code = [opcode, 0, 0, 0, 0];
+    code[1..].copy_from_slice(&operand.to_le_bytes());
+    code
 }
 
 /// Returns the number of bytes before `syscall` that a jump can replace. They must be whole
 /// instructions that no other code jumps into.
 fn replaceable_len(call: i64, before: &[u8]) -> Option<usize> {
-    let [a, b, c, d] = u32::try_from(call).ok()?.to_le_bytes();
-    let number = [MOV_EAX, a, b, c, d];
-    let (earlier, edi) = before.split_at(SYSCALL_OFFSET - 4);
-    if before.ends_with(&number) || before.ends_with(&MOV_R9) {
-        Some(5)
-    } else if earlier.ends_with(&number) && edi.starts_with(&MOV_EDI) {
-        Some(9)
+    let number = u32::try_from(call).ok()?;
+    let mov_number = encode_instruction(MOV_EAX, number);
+    let (earlier, last_four) = before.split_at(SYSCALL_OFFSET - 4);
+
+    if before.ends_with(&mov_number) {
+        Some(mov_number.len())
+    } else if before.ends_with(&MOV_R9) {
+        Some(MOV_R9.len())
+    } else if earlier.ends_with(&mov_number) && last_four.starts_with(&MOV_EDI) {
+        Some(mov_number.len() + last_four.len())
     } else if before.ends_with(&GO_MOV_ARGS) {
         Some(GO_MOV_ARGS.len())
     } else if call == libc::SYS_read

@@ -65,14 +65,16 @@ impl Drop for TrapGuard {
 /// Turns faulting on if this thread holds a [`TrapGuard`]. Makes no system call if it is already
 /// on.
 pub(crate) fn enable() {
-    if IS_WANTED.get() && !IS_ON.replace(true) {
+    if IS_WANTED.get() && !IS_ON.get() {
+        IS_ON.set(true);
         set_trap_modes(libc::PR_TSC_SIGSEGV, 0);
     }
 }
 
 /// Turns faulting off until the next [`enable`].
 pub(crate) fn disable() {
-    if IS_ON.replace(false) {
+    if IS_ON.get() {
+        IS_ON.set(false);
         set_trap_modes(libc::PR_TSC_ENABLE, 1);
     }
 }
@@ -128,15 +130,24 @@ mod tests {
     fn tracer_threads_can_still_execute_trapped_instructions() {
         let vendor = || std::arch::x86_64::__cpuid(0).ebx;
         let can_trap_tsc = host::has(Feature::TscFaulting);
-        let (expected, guard) = (vendor(), TrapGuard::new());
+        let expected = vendor();
+        let guard = TrapGuard::new();
+
         enable();
         assert!(is_faulting_enabled() || !can_trap_tsc);
         assert!(host_time_ns() > 0);
+
         enable();
         assert_eq!(vendor(), expected);
+
+        // A new thread inherits the setting.
         enable();
-        let inherited = std::thread::spawn(move || (host_time_ns() > 0, vendor()));
-        assert_eq!(inherited.join().ok(), Some((true, expected)));
+        let thread = std::thread::spawn(move || {
+            assert!(host_time_ns() > 0);
+            assert_eq!(vendor(), expected);
+        });
+        thread.join().unwrap();
+
         enable();
         drop(guard);
         enable();

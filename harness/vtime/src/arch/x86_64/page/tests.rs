@@ -45,25 +45,25 @@ fn page_functions_behave_like_the_vdso() {
     let directory = tempfile::tempdir().expect("a directory");
     let path = |name: &str| directory.path().join(name);
     std::fs::write(path("caller.c"), CALLER_SOURCE).expect("failed to write the source");
-    let bases =
+
+    let offsets =
         std::array::from_fn(|clock| 1_700_000_000_000_000_000 + clock as u64 * 1_000_000_000);
-    let moment = PageState {
+    let state = PageState {
         local_ns: 500_000_000,
         limit_ns: 500_011_000,
         ..PageState::default()
     };
-    std::fs::write(path("page"), &build(moment, &bases)[..]).expect("failed to write the page");
+    std::fs::write(path("page"), &build(state, &offsets)[..]).expect("failed to write the page");
+
     let mut cc = Command::new("cc");
-    if run_tool(
-        cc.arg("-O1")
-            .arg(path("caller.c"))
-            .arg("-o")
-            .arg(path("caller")),
-    )
-    .is_none()
-    {
+    cc.arg("-O1")
+        .arg(path("caller.c"))
+        .arg("-o")
+        .arg(path("caller"));
+    if run_tool(&mut cc).is_none() {
         return;
     }
+
     let output = run_tool(Command::new(path("caller")).arg(path("page"))).expect("failed to run");
     let expected = "0 0 1700000000.500001000\n\
                     1 0 1700000001.500001001\n\

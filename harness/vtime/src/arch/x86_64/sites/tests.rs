@@ -59,7 +59,8 @@ fn patches_generic_site_of_go() {
 fn single_threaded_read_is_redirected_to_multithreaded_path() {
     let before = [0x80, 0x3d, 1, 2, 3, 4, 0, 0x74, 0x17, 0x31, 0xc0];
     let patch = patch_site(libc::SYS_read, &before).expect("a site");
-    assert_eq!((patch.address, &patch.trampoline), (0x1000_0007, &None));
+    assert_eq!(patch.address, 0x1000_0007);
+    assert_eq!(patch.trampoline, None);
     assert_eq!(patch.code, [0xeb, 0x17, 0x31, 0xc0, 0x0f, 0x05, 0xcc, 0xcc]);
     assert_eq!(patch_site(libc::SYS_read, &before[1..]), None);
 }
