@@ -17,14 +17,38 @@ pub(crate) const PROGRAM_ROOT: &str = "/virtual-program";
 const ANCESTORS: usize = 5;
 /// The bytes that can follow the name of a directory, in a path or in a list or quotation of paths.
 const TERMINATORS: &[u8] = b"/:\"'\n\0";
+/// The bytes that can precede a path in a text.
+const SEPARATORS: &[u8] = b" \t\n\0\"'(=:,";
+
+/// A prefix of paths, and its replacement.
+#[derive(Debug, Clone)]
+struct Translation {
+    from: Vec<u8>,
+    to: Vec<u8>,
+}
+
+impl Translation {
+    fn new(from: &Path, to: &Path) -> Self {
+        Self {
+            from: from.as_os_str().as_bytes().to_vec(),
+            to: to.as_os_str().as_bytes().to_vec(),
+        }
+    }
+
+    /// Returns whether `text` starts with the prefix, and a name ends there.
+    fn matches(&self, text: &[u8]) -> bool {
+        let Some(rest) = text.strip_prefix(self.from.as_slice()) else {
+            return false;
+        };
+        rest.first().is_none_or(|byte| TERMINATORS.contains(byte))
+    }
+}
 
 /// A table of real directories, and of the names under which programs see them.
 #[derive(Debug, Clone, Default)]
 pub struct PathAliases {
-    /// Pairs of a visible and a real prefix.
-    to_real: Vec<[Vec<u8>; 2]>,
-    /// Pairs of a real and a visible prefix.
-    to_visible: Vec<[Vec<u8>; 2]>,
+    to_real: Vec<Translation>,
+    to_visible: Vec<Translation>,
     program_count: usize,
 }
 
@@ -46,45 +70,48 @@ impl PathAliases {
         if self.visible_path(top.as_os_str().as_bytes()).is_some() {
             return;
         }
+
         self.program_count += 1;
-        let number = (self.program_count > 1).then(|| format!("-{}", self.program_count));
-        let name = [
-            PROGRAM_ROOT,
-            &number.unwrap_or_default(),
-            &"/_".repeat(ANCESTORS),
-        ]
-        .concat();
-        let ancestors = dir.ancestors().chain(std::iter::repeat(Path::new("/")));
-        for (visible, real) in Path::new(&name)
-            .ancestors()
-            .zip(ancestors)
-            .take(ANCESTORS + 1)
-        {
+        let root = match self.program_count {
+            1 => PROGRAM_ROOT.to_owned(),
+            number => format!("{PROGRAM_ROOT}-{number}"),
+        };
+        let alias = PathBuf::from(root + &"/_".repeat(ANCESTORS));
+
+        let mut real = dir;
+        for visible in alias.ancestors().take(ANCESTORS + 1) {
             self.insert(visible, real, real.starts_with(top));
+            real = real.parent().unwrap_or(Path::new("/"));
         }
-        if let Some(entry) = top.file_name().filter(|_| !dir.starts_with(top)) {
-            self.insert(&Path::new(&name).join(entry), top, true);
+
+        if !dir.starts_with(top)
+            && let Some(entry) = top.file_name()
+        {
+            self.insert(&alias.join(entry), top, true);
         }
     }
 
     /// Gives `path`, which leads through a symbolic link, the name of its `canonical` form.
     pub fn add_synonym(&mut self, path: &Path, canonical: &Path) {
-        let visible = self.visible_path(canonical.as_os_str().as_bytes());
-        self.to_visible
-            .extend(visible.map(|it| [path.as_os_str().as_bytes().to_vec(), it]));
+        if let Some(visible) = self.visible_path(canonical.as_os_str().as_bytes()) {
+            self.to_visible.push(Translation {
+                from: path.as_os_str().as_bytes().to_vec(),
+                to: visible,
+            });
+        }
     }
 
     fn insert(&mut self, visible: &Path, real: &Path, is_two_way: bool) {
-        let [visible, real] = [visible, real].map(|it| it.as_os_str().as_bytes().to_vec());
-        self.to_visible
-            .extend(is_two_way.then(|| [real.clone(), visible.clone()]));
-        self.to_real.push([visible, real]);
+        if is_two_way {
+            self.to_visible.push(Translation::new(real, visible));
+        }
+        self.to_real.push(Translation::new(visible, real));
     }
 
     /// Returns the real path for one that a program uses, or `None` if they are the same.
     #[must_use]
     pub fn real_path(&self, path: &[u8]) -> Option<Vec<u8>> {
-        longest_prefix(&self.to_real, path).map(|[old, new]| [new, &path[old.len()..]].concat())
+        replace_prefix(&self.to_real, path)
     }
 
     /// Returns the real path for a relative one that starts with a component of an alias, as when a
@@ -94,20 +121,25 @@ impl PathAliases {
         path: &Path,
         base: impl FnOnce() -> Option<PathBuf>,
     ) -> Option<Vec<u8>> {
-        let first = path
-            .iter()
-            .next()
-            .filter(|it| *it == "_" || it.as_bytes().starts_with(b"virtual-"))?;
-        let base = base().filter(|it| !it.join(first).exists())?;
-        let names = self
-            .to_real
-            .iter()
-            .filter(|it| it[1] == base.as_os_str().as_bytes())
-            .map(|it| &it[0][..]);
-        let parent = if first == "_" {
-            names.max_by_key(|it| it.len())?
+        let first = path.iter().next()?;
+        if first != "_" && !first.as_bytes().starts_with(b"virtual-") {
+            return None;
+        }
+        let base = base()?;
+        if base.join(first).exists() {
+            return None;
+        }
+
+        let parent: &[u8] = if first == "_" {
+            self.to_real
+                .iter()
+                .filter(|translation| translation.to == base.as_os_str().as_bytes())
+                .map(|translation| translation.from.as_slice())
+                .max_by_key(|alias| alias.len())?
+        } else if base == Path::new("/") {
+            b""
         } else {
-            (base == Path::new("/")).then_some(&b""[..])?
+            return None;
         };
         self.real_path(&[parent, b"/", path.as_os_str().as_bytes()].concat())
     }
@@ -115,7 +147,7 @@ impl PathAliases {
     /// Returns the name that programs see for a real path, or `None` if they are the same.
     #[must_use]
     pub fn visible_path(&self, path: &[u8]) -> Option<Vec<u8>> {
-        longest_prefix(&self.to_visible, path).map(|[old, new]| [new, &path[old.len()..]].concat())
+        replace_prefix(&self.to_visible, path)
     }
 
     /// Translates every path in a program's output, such as a stack trace, for the user.
@@ -134,44 +166,55 @@ impl PathAliases {
 /// Returns a visible path relative to the directory of the first program, if it has that alias.
 #[must_use]
 pub fn relative_to_program(visible: &Path) -> Option<PathBuf> {
-    let names = visible.strip_prefix(PROGRAM_ROOT).ok()?.iter();
-    let depth = names
-        .clone()
-        .take(ANCESTORS)
-        .take_while(|it| *it == "_")
-        .count();
-    Some(
-        std::iter::repeat_n("..".as_ref(), ANCESTORS - depth)
-            .chain(names.skip(depth))
-            .collect(),
-    )
-}
-
-fn longest_prefix<'a>(pairs: &'a [[Vec<u8>; 2]], text: &[u8]) -> Option<&'a [Vec<u8>; 2]> {
-    let is_end = |rest: &[u8]| rest.first().is_none_or(|it| TERMINATORS.contains(it));
-    let matching = pairs
+    let below_root = visible.strip_prefix(PROGRAM_ROOT).ok()?;
+    let depth = below_root
         .iter()
-        .filter(|[old, _]| text.strip_prefix(&old[..]).is_some_and(is_end));
-    matching.max_by_key(|[old, _]| old.len())
+        .take(ANCESTORS)
+        .take_while(|name| *name == "_")
+        .count();
+
+    let mut relative = PathBuf::new();
+    for _ in depth..ANCESTORS {
+        relative.push("..");
+    }
+    relative.extend(below_root.iter().skip(depth));
+    Some(relative)
 }
 
-fn replace_all(pairs: &[[Vec<u8>; 2]], text: &[u8]) -> Vec<u8> {
-    let (mut result, mut copied) = (Vec::with_capacity(text.len()), 0);
-    for at in memchr::memchr_iter(b'/', text) {
-        let is_start = text[..at]
-            .last()
-            .is_none_or(|it| b" \t\n\0\"'(=:,".contains(it))
-            || text[..at].ends_with(b"file://");
-        if at >= copied
-            && is_start
-            && let Some([old, new]) = longest_prefix(pairs, &text[at..])
+fn longest_prefix<'a>(translations: &'a [Translation], text: &[u8]) -> Option<&'a Translation> {
+    translations
+        .iter()
+        .filter(|translation| translation.matches(text))
+        .max_by_key(|translation| translation.from.len())
+}
+
+/// Translates the longest matching prefix of `path`. Returns `None` if none matches.
+fn replace_prefix(translations: &[Translation], path: &[u8]) -> Option<Vec<u8>> {
+    let translation = longest_prefix(translations, path)?;
+    let rest = &path[translation.from.len()..];
+    Some([&translation.to, rest].concat())
+}
+
+fn replace_all(translations: &[Translation], text: &[u8]) -> Vec<u8> {
+    let mut result = Vec::with_capacity(text.len());
+    let mut copied_len = 0;
+    for slash in memchr::memchr_iter(b'/', text) {
+        if slash >= copied_len
+            && can_precede_path(&text[..slash])
+            && let Some(translation) = longest_prefix(translations, &text[slash..])
         {
-            result.extend(text[copied..at].iter().chain(new));
-            copied = at + old.len();
+            result.extend_from_slice(&text[copied_len..slash]);
+            result.extend_from_slice(&translation.to);
+            copied_len = slash + translation.from.len();
         }
     }
-    result.extend_from_slice(&text[copied..]);
+    result.extend_from_slice(&text[copied_len..]);
     result
+}
+
+/// Returns whether a slash after `text` starts a path.
+fn can_precede_path(text: &[u8]) -> bool {
+    text.last().is_none_or(|byte| SEPARATORS.contains(byte)) || text.ends_with(b"file://")
 }
 
 #[cfg(test)]

@@ -4,6 +4,20 @@ use crate::sys::trace::{Tid, read_memory, write_memory};
 
 const SECOND_NS: u64 = 1_000_000_000;
 
+/// The smallest page size of the supported architectures.
+const PAGE_BYTES: u64 = 4096;
+
+/// The length after which the search for the end of a string stops.
+const MAX_STRING_BYTES: usize = 4096;
+
+/// The number of bytes of a string that are read at once.
+const STRING_CHUNK_BYTES: usize = 256;
+
+/// Returns the distance from `address` to the start of the next page.
+fn bytes_left_in_page(address: u64) -> usize {
+    (PAGE_BYTES - address % PAGE_BYTES) as usize
+}
+
 /// The memory of a stopped thread's process.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TraceeMemory(pub(crate) Tid);
@@ -24,7 +38,7 @@ impl TraceeMemory {
     /// Reads up to the first page that is not mapped.
     pub(crate) fn read_to_unmapped(self, mut address: u64) -> Vec<u8> {
         let mut bytes = Vec::new();
-        while let Some(chunk) = self.read_vec(address, (4096 - address % 4096) as usize) {
+        while let Some(chunk) = self.read_vec(address, bytes_left_in_page(address)) {
             address += chunk.len() as u64;
             bytes.extend(chunk);
         }
@@ -53,30 +67,26 @@ impl TraceeMemory {
 
     fn read_time_ns(self, address: u64, unit_ns: u64) -> Option<u64> {
         let bytes: [u8; 16] = self.read_array(address)?;
-        let [seconds, fraction] = [0, 8].map(|at| {
-            let field = std::array::from_fn(|index| bytes[at + index]);
-            u64::from_le_bytes(field)
-        });
-        let seconds = u64::try_from(seconds.cast_signed()).ok()?;
-        if fraction >= SECOND_NS / unit_ns {
+        let (fields, _) = bytes.as_chunks();
+        let seconds = i64::from_le_bytes(fields[0]);
+        let fraction = u64::from_le_bytes(fields[1]);
+        if seconds < 0 || fraction >= SECOND_NS / unit_ns {
             return None;
         }
-        Some(
-            seconds
-                .saturating_mul(SECOND_NS)
-                .saturating_add(fraction * unit_ns),
-        )
+
+        let whole_ns = seconds.cast_unsigned().saturating_mul(SECOND_NS);
+        Some(whole_ns.saturating_add(fraction * unit_ns))
     }
 
     /// Reads a NUL-terminated string without its terminator. Gives up after about 4096 bytes.
     pub(crate) fn read_c_string(self, address: u64) -> Option<Vec<u8>> {
         let mut string = Vec::new();
-        while string.len() < 4096 {
-            let at = address + string.len() as u64;
+        while string.len() < MAX_STRING_BYTES {
+            let chunk_address = address + string.len() as u64;
             // Stop at the page boundary: the next page may be unmapped.
-            let chunk_len = (4096 - at % 4096).min(256) as usize;
-            let chunk = self.read_vec(at, chunk_len)?;
-            if let Some(end) = chunk.iter().position(|b| *b == 0) {
+            let chunk_len = bytes_left_in_page(chunk_address).min(STRING_CHUNK_BYTES);
+            let chunk = self.read_vec(chunk_address, chunk_len)?;
+            if let Some(end) = chunk.iter().position(|byte| *byte == 0) {
                 string.extend_from_slice(&chunk[..end]);
                 return Some(string);
             }

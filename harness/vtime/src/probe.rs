@@ -33,13 +33,14 @@ pub(crate) fn probe_with_program(path: &str) -> Result<HostCapabilities, Error> 
         shm_parent: None,
     };
     world.start(0, &command)?;
+
     let pidfd = world
         .tasks
         .processes()
         .values()
         .find_map(|process| process.pidfd.as_ref());
     Ok(HostCapabilities {
-        has_pidfd_getfd: pidfd.is_some_and(|h| fd::pidfd_getfd(h, 0).is_ok()),
+        has_pidfd_getfd: pidfd.is_some_and(|pidfd| fd::pidfd_getfd(pidfd, 0).is_ok()),
         ..world.machine.capabilities
     })
 }
@@ -54,7 +55,9 @@ impl World {
         let force_injected_polls = settings.force_injected_polls;
         let mut world = Self::new_unprobed(settings, nodes)?;
         world.machine.capabilities = capabilities;
-        world.machine.capabilities.has_pidfd_getfd &= !force_injected_polls;
+        if force_injected_polls {
+            world.machine.capabilities.has_pidfd_getfd = false;
+        }
         Ok(world)
     }
 }

@@ -37,15 +37,19 @@ impl End {
     /// Returns the client's end of a connection.
     #[must_use]
     pub fn client(connection: ConnectionId) -> Self {
-        let side = Side::Client;
-        Self { connection, side }
+        Self {
+            connection,
+            side: Side::Client,
+        }
     }
 
     /// Returns the server's end of a connection.
     #[must_use]
     pub fn server(connection: ConnectionId) -> Self {
-        let side = Side::Server;
-        Self { connection, side }
+        Self {
+            connection,
+            side: Side::Server,
+        }
     }
 
     /// Returns the other end of the same connection.

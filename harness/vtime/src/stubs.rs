@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::ops::Range;
 use std::os::unix::ffi::OsStringExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::{fs, io};
 
@@ -31,7 +31,9 @@ impl StubDir {
     /// Returns the directory's path, creating the directory if necessary. Returns `None` on
     /// failure.
     pub(crate) fn ensure_directory(&mut self) -> Option<PathBuf> {
-        self.directory = self.directory.take().or_else(create_directory);
+        if self.directory.is_none() {
+            self.directory = create_directory();
+        }
         self.directory.clone()
     }
 
@@ -39,7 +41,7 @@ impl StubDir {
     pub(crate) fn contains(&self, path: &str) -> bool {
         self.directory
             .as_ref()
-            .is_some_and(|it| std::path::Path::new(path).starts_with(it))
+            .is_some_and(|directory| Path::new(path).starts_with(directory))
     }
 
     /// Creates a stub file with this content and returns its path, which is valid until the next
@@ -90,8 +92,9 @@ fn create_directory() -> Option<PathBuf> {
         let name = format!("splitbrain-standins-{}-{count}", std::process::id());
         let path = std::env::temp_dir().join(name);
         match fs::create_dir(&path) {
+            Ok(()) => return Some(path),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-            result => return result.ok().map(|()| path),
+            Err(_) => return None,
         }
     }
 }

@@ -68,8 +68,10 @@ pub(crate) struct PageState {
     pub(crate) empty_polls: u32,
     /// Number of system calls that the page has handled in this time slice. It wraps around.
     pub(crate) calls: u16,
-    /// The virtual process ID and the virtual ID of the running thread, in that order.
-    pub(crate) ids: [i32; 2],
+    /// The virtual process ID.
+    pub(crate) pid: i32,
+    /// The virtual ID of the running thread.
+    pub(crate) tid: i32,
     /// Whether reads must trap so that the tracer can fix up their results.
     pub(crate) trap_reads: bool,
     /// Whether another thread of the process is runnable, in which case yields must trap.
@@ -84,9 +86,14 @@ pub(crate) const STATE_BYTES: usize = 40;
 impl PageState {
     /// Takes the fields that the page's code changes from a serialized state.
     pub(crate) fn update(&mut self, bytes: [u8; STATE_BYTES]) {
-        let word = |at: usize| u64::from_le_bytes(std::array::from_fn(|index| bytes[at + index]));
-        (self.local_ns, self.empty_polls) = (word(0), word(16) as u32);
-        (self.calls, self.wake_slot) = (word(30) as u16, word(32));
+        let word_at = |offset: usize| {
+            let word = std::array::from_fn(|index| bytes[offset + index]);
+            u64::from_le_bytes(word)
+        };
+        self.local_ns = word_at(0);
+        self.empty_polls = word_at(16) as u32;
+        self.calls = word_at(30) as u16;
+        self.wake_slot = word_at(32);
     }
 
     /// Serializes the state in the layout that the page's code expects.
@@ -95,8 +102,8 @@ impl PageState {
         bytes[..8].copy_from_slice(&self.local_ns.to_le_bytes());
         bytes[8..16].copy_from_slice(&self.limit_ns.to_le_bytes());
         bytes[16..20].copy_from_slice(&self.empty_polls.to_le_bytes());
-        bytes[20..24].copy_from_slice(&self.ids[0].to_le_bytes());
-        bytes[24..28].copy_from_slice(&self.ids[1].to_le_bytes());
+        bytes[20..24].copy_from_slice(&self.pid.to_le_bytes());
+        bytes[24..28].copy_from_slice(&self.tid.to_le_bytes());
         bytes[28] = u8::from(self.trap_reads);
         bytes[29] = u8::from(self.has_runnable_sibling);
         bytes[30..32].copy_from_slice(&self.calls.to_le_bytes());
@@ -107,12 +114,15 @@ impl PageState {
 
 /// Builds the initial contents of the page.
 pub(crate) fn build(state: PageState, clock_offsets: &[u64; 12]) -> Box<[u8; INIT_BYTES]> {
+    let clocks_start = (CLOCK_OFFSETS - ADDRESS) as usize;
+    let random_start = (RANDOM_U32 - ADDRESS) as usize;
+
     let mut page = Box::new([0; INIT_BYTES]);
     page[..STATE_BYTES].copy_from_slice(&state.to_bytes());
-    for (slot, offset) in page[0x40..].chunks_exact_mut(8).zip(clock_offsets) {
+    for (slot, offset) in page[clocks_start..].chunks_exact_mut(8).zip(clock_offsets) {
         slot.copy_from_slice(&offset.to_le_bytes());
     }
-    page[0x100..][..RANDOM_U32_CODE.len()].copy_from_slice(RANDOM_U32_CODE);
+    page[random_start..][..RANDOM_U32_CODE.len()].copy_from_slice(RANDOM_U32_CODE);
     page[CODE_OFFSET..CODE_OFFSET + CODE.len()].copy_from_slice(CODE);
     page
 }

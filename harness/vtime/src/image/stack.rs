@@ -8,6 +8,11 @@ use libc::{AT_EXECFN, AT_NULL, AT_PLATFORM, AT_RANDOM};
 /// The alignment of the new stack. The kernel maps twice as much below its own in advance.
 const ALIGNMENT: u64 = 64 << 10;
 
+const WORD_BYTES: usize = 8;
+
+/// The number of bytes that `AT_RANDOM` points to.
+const RANDOM_BYTES: usize = 16;
+
 /// The contents of an initial stack. Strings have no terminator.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct InitialStack {
@@ -22,73 +27,126 @@ pub(crate) struct InitialStack {
 impl InitialStack {
     /// Parses the `bytes` from `stack_pointer` to the top. Returns `None` if they are malformed.
     pub(crate) fn parse(stack_pointer: u64, bytes: &[u8]) -> Option<Self> {
-        let mut words = bytes
-            .as_chunks()
-            .0
-            .iter()
-            .map(|it| u64::from_le_bytes(*it))
-            .skip(1);
-        let from = |address: u64| bytes.get(address.checked_sub(stack_pointer)? as usize..);
-        let string = |address| Some(from(address)?.split(|it| *it == 0).next()?.to_vec());
-        let mut list = || {
-            words
-                .by_ref()
-                .take_while(|it| *it != 0)
-                .map(string)
-                .collect::<Option<_>>()
+        let mut reader = StackReader {
+            stack_pointer,
+            bytes,
+            unread: bytes,
         };
+        let _arg_count = reader.next_word()?;
         let mut stack = Self {
-            args: list()?,
-            env: list()?,
+            args: reader.next_string_list()?,
+            env: reader.next_string_list()?,
             ..Self::default()
         };
+
         loop {
-            match (words.next()?, words.next()?) {
-                (AT_NULL, _) => return Some(stack),
-                (AT_RANDOM, at) => stack
-                    .strings
-                    .push((AT_RANDOM, from(at)?.get(..16)?.to_vec())),
-                (kind @ (AT_EXECFN | AT_PLATFORM), at) => stack.strings.push((kind, string(at)?)),
-                entry => stack.values.push(entry),
+            let kind = reader.next_word()?;
+            let value = reader.next_word()?;
+            match kind {
+                AT_NULL => return Some(stack),
+                AT_RANDOM => {
+                    let random = reader.bytes_from(value)?.get(..RANDOM_BYTES)?;
+                    stack.strings.push((kind, random.to_vec()));
+                }
+                AT_EXECFN | AT_PLATFORM => stack.strings.push((kind, reader.string_at(value)?)),
+                _ => stack.values.push((kind, value)),
             }
         }
     }
 
     /// Returns a new stack pointer, and the bytes to write there, which end below `limit`.
     pub(crate) fn encode(&self, limit: u64) -> (u64, Vec<u8>) {
-        let all = || {
-            self.args
-                .iter()
-                .chain(&self.env)
-                .chain(self.strings.iter().map(|it| &it.1))
+        let table_bytes = WORD_BYTES * self.word_count();
+        let total_bytes = table_bytes + self.text_bytes();
+        let stack_pointer = (limit - total_bytes as u64) & !(ALIGNMENT - 1);
+
+        // The strings follow the table of words that point to them.
+        let mut bytes = vec![0; table_bytes];
+        let mut append_string = |string: &[u8]| {
+            let address = stack_pointer + bytes.len() as u64;
+            bytes.extend_from_slice(string);
+            bytes.push(0);
+            address
         };
-        let text = Vec::from_iter(all().flat_map(|it| it.iter().copied().chain([0])));
-        let word_count = all().count() + self.strings.len() + 2 * self.values.len() + 5;
-        let stack_pointer = (limit - (8 * word_count + text.len()) as u64) & !(ALIGNMENT - 1);
-        let mut pointers = all().scan(stack_pointer + 8 * word_count as u64, |at, string| {
-            Some(std::mem::replace(at, *at + string.len() as u64 + 1))
-        });
+
         let mut words = vec![self.args.len() as u64];
         for list in [&self.args, &self.env] {
-            words.extend(pointers.by_ref().take(list.len()).chain([0]));
+            for string in list {
+                words.push(append_string(string));
+            }
+            words.push(0);
         }
-        let strings = self.strings.iter().map(|it| it.0).zip(pointers);
-        let auxv = self
-            .values
+        for (kind, value) in &self.values {
+            words.extend([*kind, *value]);
+        }
+        for (kind, string) in &self.strings {
+            words.extend([*kind, append_string(string)]);
+        }
+        words.extend([AT_NULL, 0]);
+        debug_assert_eq!(words.len(), self.word_count());
+
+        let (slots, _) = bytes.as_chunks_mut::<WORD_BYTES>();
+        for (slot, word) in slots.iter_mut().zip(words) {
+            *slot = word.to_le_bytes();
+        }
+        (stack_pointer, bytes)
+    }
+
+    /// Returns the number of words in `argc` and in the three lists, with their terminators.
+    fn word_count(&self) -> usize {
+        let argv = self.args.len() + 1;
+        let envp = self.env.len() + 1;
+        let auxv = 2 * (self.values.len() + self.strings.len() + 1);
+        1 + argv + envp + auxv
+    }
+
+    /// Returns the size of all strings, with their terminators.
+    fn text_bytes(&self) -> usize {
+        let auxiliary = self.strings.iter().map(|(_, string)| string);
+        self.args
             .iter()
-            .copied()
-            .chain(strings)
-            .chain([(AT_NULL, 0)]);
-        words.extend(auxv.flat_map(<[u64; 2]>::from));
-        debug_assert_eq!(words.len(), word_count);
-        (
-            stack_pointer,
-            words
-                .into_iter()
-                .flat_map(u64::to_le_bytes)
-                .chain(text)
-                .collect(),
-        )
+            .chain(&self.env)
+            .chain(auxiliary)
+            .map(|string| string.len() + 1)
+            .sum()
+    }
+}
+
+/// Reads a copy of a stack word by word, and follows its pointers.
+struct StackReader<'a> {
+    /// The address of `bytes` in the tracee.
+    stack_pointer: u64,
+    bytes: &'a [u8],
+    unread: &'a [u8],
+}
+
+impl StackReader<'_> {
+    fn next_word(&mut self) -> Option<u64> {
+        let (word, rest) = self.unread.split_first_chunk()?;
+        self.unread = rest;
+        Some(u64::from_le_bytes(*word))
+    }
+
+    /// Reads pointers to strings, up to a null pointer.
+    fn next_string_list(&mut self) -> Option<Vec<Vec<u8>>> {
+        let mut strings = Vec::new();
+        loop {
+            match self.next_word()? {
+                0 => return Some(strings),
+                address => strings.push(self.string_at(address)?),
+            }
+        }
+    }
+
+    fn bytes_from(&self, address: u64) -> Option<&[u8]> {
+        let offset = address.checked_sub(self.stack_pointer)?;
+        self.bytes.get(offset as usize..)
+    }
+
+    fn string_at(&self, address: u64) -> Option<Vec<u8>> {
+        let bytes = self.bytes_from(address)?;
+        let string = bytes.split(|byte| *byte == 0).next()?;
+        Some(string.to_vec())
     }
 }
 

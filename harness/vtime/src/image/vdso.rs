@@ -43,6 +43,7 @@ pub(crate) struct Vdso {
 /// The ELF class and byte order of every supported architecture.
 type Elf = FileHeader64<LittleEndian>;
 type Segment = <Elf as FileHeader>::ProgramHeader;
+type Symbol = Sym64<LittleEndian>;
 
 /// Size of the jump that overwrites the start of a function.
 const REDIRECT_LEN: u64 = REDIRECT_BYTES as u64;
@@ -55,12 +56,14 @@ impl Vdso {
         let header = Elf::parse(bytes).ok()?;
         let segments = header.program_headers(LittleEndian, bytes).ok()?;
         let functions = find_functions(segments, bytes)?;
+
         // Ignore system call instructions in the first bytes of a function, which the jump to the
         // clock page will overwrite.
-        let is_preserved = |at: &u64| {
-            functions.iter().all(|(_, f)| {
-                at + SYSCALL_INSTRUCTION.len() as u64 <= *f || *at >= f + REDIRECT_LEN
-            })
+        let is_preserved = |&start: &u64| {
+            let end = start + SYSCALL_INSTRUCTION.len() as u64;
+            functions
+                .iter()
+                .all(|&(_, entry)| end <= entry || start >= entry + REDIRECT_LEN)
         };
         let syscall_offset = segments
             .iter()
@@ -93,9 +96,10 @@ fn is_code(segment: &Segment) -> bool {
 fn syscall_offsets(segment: &Segment, image: &[u8]) -> impl Iterator<Item = u64> {
     let (start, length) = segment.file_range(LittleEndian);
     let end = start.saturating_add(length).min(image.len() as u64);
+    let code = &image[..end as usize];
     (start..end)
         .step_by(CODE_ALIGNMENT)
-        .filter(move |at| image[*at as usize..end as usize].starts_with(&SYSCALL_INSTRUCTION))
+        .filter(move |offset| code[*offset as usize..].starts_with(&SYSCALL_INSTRUCTION))
 }
 
 /// Looks up the functions to redirect in the dynamic symbol table. A vDSO is linked at address 0,
@@ -104,29 +108,38 @@ fn find_functions(segments: &[Segment], image: &[u8]) -> Option<Vec<(VdsoFunctio
     let dynamic = segments
         .iter()
         .find_map(|segment| segment.dynamic(LittleEndian, image).ok()?)?;
-    let table = |tag| {
-        let mut entries = dynamic.iter();
-        let entry = entries.find(|entry| entry.d_tag(LittleEndian) == tag)?;
-        Some(entry.d_val(LittleEndian))
+    let table_offset = |tag| {
+        dynamic
+            .iter()
+            .find(|entry| entry.d_tag(LittleEndian) == tag)
+            .map(|entry| entry.d_val(LittleEndian))
     };
-    let (symbols, strings) = (table(elf::DT_SYMTAB)?, table(elf::DT_STRTAB)?);
-    let count = match table(elf::DT_HASH) {
-        Some(hash) => {
-            let hash = HashTable::<Elf>::parse(LittleEndian, image.get(hash as usize..)?);
-            hash.ok()?.symbol_table_length() as usize
+    let symbols_offset = table_offset(elf::DT_SYMTAB)?;
+    let strings_offset = table_offset(elf::DT_STRTAB)?;
+
+    let symbol_count = match table_offset(elf::DT_HASH) {
+        Some(hash_offset) => {
+            let bytes = image.get(hash_offset as usize..)?;
+            let hash_table = HashTable::<Elf>::parse(LittleEndian, bytes).ok()?;
+            hash_table.symbol_table_length() as usize
         }
         // Without a hash table, assume that the string table follows the symbol table.
-        None => strings.checked_sub(symbols)? as usize / size_of::<Sym64<LittleEndian>>(),
+        None => strings_offset.checked_sub(symbols_offset)? as usize / size_of::<Symbol>(),
     };
-    let symbols: &[Sym64<LittleEndian>] = image.read_slice_at(symbols, count).ok()?;
-    let strings = <StringTable<'_>>::new(image.get(strings as usize..)?);
-    let functions = symbols.iter().filter_map(|symbol| {
-        let function = VdsoFunction::from_symbol_name(symbol.name(LittleEndian, strings).ok()?)?;
+    let symbols: &[Symbol] = image.read_slice_at(symbols_offset, symbol_count).ok()?;
+    let strings = <StringTable<'_>>::new(image.get(strings_offset as usize..)?);
+
+    let mut functions = Vec::new();
+    for symbol in symbols {
         let offset = symbol.st_value(LittleEndian);
-        let fits = offset.checked_add(REDIRECT_LEN)? <= image.len() as u64;
-        fits.then_some((function, offset))
-    });
-    Some(functions.collect())
+        if let Ok(name) = symbol.name(LittleEndian, strings)
+            && let Some(function) = VdsoFunction::from_symbol_name(name)
+            && offset.saturating_add(REDIRECT_LEN) <= image.len() as u64
+        {
+            functions.push((function, offset));
+        }
+    }
+    Some(functions)
 }
 
 #[cfg(test)]
@@ -148,6 +161,7 @@ mod tests {
             .split_whitespace()
             .next()
             .expect("the range has an end address");
+
         let mut bytes = vec![0; (hex(to) - hex(from)) as usize];
         let memory = std::fs::File::open("/proc/self/mem").expect("memory");
         memory
@@ -170,8 +184,8 @@ mod tests {
                 "{wanted:?}"
             );
         }
-        let at = vdso.syscall_offset().expect("a system call") as usize;
-        assert!(bytes[at..].starts_with(&SYSCALL_INSTRUCTION));
+        let offset = vdso.syscall_offset().expect("a system call") as usize;
+        assert!(bytes[offset..].starts_with(&SYSCALL_INSTRUCTION));
     }
 
     proptest! {
@@ -181,8 +195,8 @@ mod tests {
             length in 0usize..8192,
         ) {
             let mut bytes = current_vdso();
-            for (at, value) in changes {
-                if let Some(byte) = bytes.get_mut(at) {
+            for (index, value) in changes {
+                if let Some(byte) = bytes.get_mut(index) {
                     *byte = value;
                 }
             }

@@ -9,21 +9,28 @@ use crate::socket::Host;
 const SOCKADDR_IN_BYTES: usize = 16;
 /// Size of `struct sockaddr_in6`.
 pub(crate) const SOCKADDR_IN6_BYTES: usize = 28;
+/// Size of `sin6_flowinfo`, which precedes the IPv6 address.
+const FLOW_INFO_BYTES: usize = 4;
 
 /// Decodes a `sockaddr_in` or `sockaddr_in6`. An IPv4-mapped address becomes an IPv4 address.
 /// Returns `None` unless the address is complete and of the given `family`.
 pub(crate) fn decode(bytes: &[u8], family: i32) -> Option<SocketAddr> {
-    let ([low, high, port @ ..], rest) = bytes.split_first_chunk::<4>()?;
-    let ip: IpAddr = match i32::from(u16::from_le_bytes([*low, *high])) {
-        actual if actual != family => return None,
-        libc::AF_NETLINK => Ipv4Addr::UNSPECIFIED.into(),
-        libc::AF_INET => (*rest.first_chunk::<4>()?).into(),
-        _ => (*rest.get(4..)?.first_chunk::<16>()?).into(),
+    let (header, rest) = bytes.split_first_chunk::<4>()?;
+    let actual_family = u16::from_le_bytes([header[0], header[1]]);
+    let port = u16::from_be_bytes([header[2], header[3]]);
+    if i32::from(actual_family) != family {
+        return None;
+    }
+
+    let ip = match family {
+        libc::AF_NETLINK => IpAddr::from(Ipv4Addr::UNSPECIFIED),
+        libc::AF_INET => IpAddr::from(*rest.first_chunk::<4>()?),
+        _ => {
+            let after_flow_info = rest.get(FLOW_INFO_BYTES..)?;
+            IpAddr::from(*after_flow_info.first_chunk::<16>()?)
+        }
     };
-    Some(SocketAddr::new(
-        ip.to_canonical(),
-        u16::from_be_bytes(*port),
-    ))
+    Some(SocketAddr::new(ip.to_canonical(), port))
 }
 
 /// Encodes an address for a socket of the given `family`. A netlink address has only the port.
@@ -33,23 +40,28 @@ pub(crate) fn encode(address: SocketAddr, family: i32) -> Vec<u8> {
             .map(i32::to_le_bytes)
             .concat();
     }
-    let mut bytes = [(family as u16).to_le_bytes(), address.port().to_be_bytes()].concat();
-    match (family, address.ip()) {
-        (libc::AF_INET, IpAddr::V4(ip)) => bytes.extend(ip.octets()),
-        // A forwarded port can bring an IPv6 client to an IPv4 listener.
-        (libc::AF_INET, IpAddr::V6(_)) => bytes.extend(Ipv4Addr::LOCALHOST.octets()),
-        (_, IpAddr::V4(ip)) => bytes.extend([0; 4].iter().chain(&ip.to_ipv6_mapped().octets())),
-        (_, IpAddr::V6(ip)) => bytes.extend([0; 4].iter().chain(&ip.octets())),
+
+    let mut bytes = Vec::with_capacity(SOCKADDR_IN6_BYTES);
+    bytes.extend((family as u16).to_le_bytes());
+    bytes.extend(address.port().to_be_bytes());
+
+    if family == libc::AF_INET {
+        let ip = match address.ip() {
+            IpAddr::V4(ip) => ip,
+            // A forwarded port can bring an IPv6 client to an IPv4 listener.
+            IpAddr::V6(_) => Ipv4Addr::LOCALHOST,
+        };
+        bytes.extend(ip.octets());
+        bytes.resize(SOCKADDR_IN_BYTES, 0);
+    } else {
+        let ip = match address.ip() {
+            IpAddr::V4(ip) => ip.to_ipv6_mapped(),
+            IpAddr::V6(ip) => ip,
+        };
+        bytes.extend([0; FLOW_INFO_BYTES]);
+        bytes.extend(ip.octets());
+        bytes.resize(SOCKADDR_IN6_BYTES, 0);
     }
-    let is_ipv4 = family == libc::AF_INET;
-    bytes.resize(
-        if is_ipv4 {
-            SOCKADDR_IN_BYTES
-        } else {
-            SOCKADDR_IN6_BYTES
-        },
-        0,
-    );
     bytes
 }
 
@@ -82,28 +94,29 @@ pub(crate) struct Binding {
 impl Binding {
     /// Returns whether the listener accepts connections to `to`.
     pub(crate) fn accepts(self, to: SocketAddr) -> bool {
-        let own = self.address.ip();
-        let is_covered = match own {
-            _ if !own.is_unspecified() => own == to.ip(),
-            IpAddr::V4(_) => to.is_ipv4(),
-            IpAddr::V6(_) => to.is_ipv6() || !self.is_v6_only,
+        let is_covered = match self.address.ip() {
+            IpAddr::V4(Ipv4Addr::UNSPECIFIED) => to.is_ipv4(),
+            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => to.is_ipv6() || !self.is_v6_only,
+            ip => ip == to.ip(),
         };
         is_covered && self.address.port() == to.port()
     }
 
     /// Returns whether some address would reach both listeners, which is `EADDRINUSE`.
     pub(crate) fn conflicts_with(self, other: Self) -> bool {
-        (self.accepts(other.address) || other.accepts(self.address))
-            && !(self.is_shared && other.is_shared)
+        let overlaps = self.accepts(other.address) || other.accepts(self.address);
+        let may_share = self.is_shared && other.is_shared;
+        overlaps && !may_share
     }
 }
 
 /// Chooses among the sockets that share a port. As on Linux, a hash of the sender decides.
 pub(crate) fn choose_socket(indices: &[usize], from: SocketAddr) -> Option<usize> {
-    match indices {
-        [] | [_] => indices.first().copied(),
-        _ => Some(indices[stable_hash(&[], from.to_string().as_bytes()) as usize % indices.len()]),
+    if indices.len() <= 1 {
+        return indices.first().copied();
     }
+    let hash = stable_hash(&[], from.to_string().as_bytes());
+    Some(indices[hash as usize % indices.len()])
 }
 
 impl Host {
@@ -118,25 +131,27 @@ impl Host {
 ///
 /// Every name has a single address, which spares resolvers the sorting of several.
 pub(crate) fn resolver_file(path: &[u8], hosts: &[Host]) -> Option<String> {
-    let entries = |host: &Host| {
-        let Host {
-            name, ipv4, ipv6, ..
-        } = host;
-        format!("{ipv4} {name}\n{ipv6} {name}.ipv6\n")
-    };
-    Some(match path {
-        _ if hosts.is_empty() => return None,
-        b"/etc/hosts" => {
-            let own: String = hosts.iter().map(entries).collect();
-            format!("127.0.0.1 localhost\n::1 ip6-localhost\n{own}")
-        }
+    if hosts.is_empty() {
+        return None;
+    }
+    match path {
+        b"/etc/hosts" => Some(hosts_file(hosts)),
         b"/etc/nsswitch.conf" => {
-            "passwd: files\ngroup: files\nservices: files\nhosts: files dns\n".to_owned()
+            Some("passwd: files\ngroup: files\nservices: files\nhosts: files dns\n".to_owned())
         }
-        b"/etc/resolv.conf" => String::new(),
+        b"/etc/resolv.conf" => Some(String::new()),
+        _ => None,
+    }
+}
 
-        _ => return None,
-    })
+/// Generates `/etc/hosts`.
+fn hosts_file(hosts: &[Host]) -> String {
+    let mut text = "127.0.0.1 localhost\n::1 ip6-localhost\n".to_owned();
+    for host in hosts {
+        text += &format!("{} {}\n", host.ipv4, host.name);
+        text += &format!("{} {}.ipv6\n", host.ipv6, host.name);
+    }
+    text
 }
 
 #[cfg(test)]

@@ -41,10 +41,15 @@ pub(crate) struct Burst {
 impl Burst {
     /// Returns the cost of the current time slice if it is used up, and starts another.
     pub(crate) fn end_slice(&mut self) -> Option<TimeNs> {
-        let due = self.calls.saturating_sub(FREE_CALLS + self.charged_calls);
-        let calls = Some(due.max(self.futex_calls)).filter(|it| *it >= SLICE_CALLS)?;
+        let uncharged_calls = self.calls.saturating_sub(FREE_CALLS + self.charged_calls);
+        let calls = uncharged_calls.max(self.futex_calls);
+        if calls < SLICE_CALLS {
+            return None;
+        }
+
         let doublings = (self.charged_calls / FREE_CALLS).min(MAX_DOUBLINGS);
-        (self.charged_calls, self.futex_calls) = (self.charged_calls + due, 0);
+        self.charged_calls += uncharged_calls;
+        self.futex_calls = 0;
         Some((calls * CALL_COST_NS) << doublings)
     }
 
@@ -81,14 +86,17 @@ mod tests {
         };
         assert_eq!(burst.end_slice(), None);
         burst.calls += SLICE_CALLS;
-        assert_eq!([burst.end_slice(), burst.end_slice()], [Some(40_000), None]);
+        assert_eq!(burst.end_slice(), Some(40_000));
+        assert_eq!(burst.end_slice(), None);
 
         for module in 0..1000_u32 {
-            assert!(!burst.record_lookup(b"lib") && !burst.record_lookup(&module.to_le_bytes()));
+            assert!(!burst.record_lookup(b"lib"));
+            assert!(!burst.record_lookup(&module.to_le_bytes()));
         }
-        assert_eq!(
-            (0..1000).position(|_| burst.record_lookup(b"done")),
-            Some(101)
-        );
+
+        for _ in 0..101 {
+            assert!(!burst.record_lookup(b"done"));
+        }
+        assert!(burst.record_lookup(b"done"));
     }
 }

@@ -31,10 +31,13 @@ const MILLION: i128 = 1_000_000;
 /// purposes, as CPython does in `print`. That takes too little time to move anything.
 pub(crate) fn read_cost_ns(id: i32, local_ns: TimeNs) -> TimeNs {
     let is_cheap = id == libc::CLOCK_MONOTONIC || ClockKind::from_id(id) == ClockKind::Cpu;
-    match (is_cheap, local_ns % RESOLUTION_NS) {
-        (true, ..FREE_READS) => 1,
-        (true, _) => RESOLUTION_NS,
-        (false, fraction) => RESOLUTION_NS - fraction,
+    let fraction_ns = local_ns % RESOLUTION_NS;
+    if !is_cheap {
+        RESOLUTION_NS - fraction_ns
+    } else if fraction_ns < FREE_READS {
+        1
+    } else {
+        RESOLUTION_NS
     }
 }
 
@@ -64,7 +67,7 @@ pub(crate) enum ClockKind {
 impl ClockKind {
     /// Returns whether `id` is a valid clock ID. Negative IDs are treated as CPU-time clocks.
     pub(crate) fn is_valid_id(id: i32) -> bool {
-        id < 0 || id <= libc::CLOCK_TAI && id != CLOCK_SGI_CYCLE
+        id < 0 || (id <= libc::CLOCK_TAI && id != CLOCK_SGI_CYCLE)
     }
 
     /// Classifies a `clock_gettime` clock ID.
@@ -172,16 +175,16 @@ impl NodeClock {
 
     /// Converts a duration in world time to a duration on the node's clock.
     pub(crate) fn to_node_duration_ns(self, duration_ns: TimeNs) -> u64 {
-        clamp_to_u64(
-            i128::from(duration_ns) * (MILLION + i128::from(self.skew.drift_ppm)) / MILLION,
-        )
+        let rate = MILLION + i128::from(self.skew.drift_ppm);
+        clamp_to_u64(i128::from(duration_ns) * rate / MILLION)
     }
 
     /// Converts a duration on the node's clock to world time, at the current drift rate.
     fn remove_drift(&self, duration_ns: i128) -> i128 {
         let rate = MILLION + i128::from(self.skew.drift_ppm);
         // Round up, so that a wait never ends before its deadline on the node's clock.
-        (duration_ns * MILLION + (rate - 1) * i128::from(duration_ns > 0)) / rate
+        let rounding = if duration_ns > 0 { rate - 1 } else { 0 };
+        (duration_ns * MILLION + rounding) / rate
     }
 }
 
@@ -199,6 +202,7 @@ mod tests {
         let mut clock = NodeClock::default();
         let second = 1_000_000_000;
         assert_eq!(clock.monotonic_ns(second), MONOTONIC_START_NS + second);
+
         clock.set_skew(
             ClockSkew {
                 offset_ns: -5,
@@ -208,6 +212,7 @@ mod tests {
         );
         assert_eq!(clock.wall_ns(second), WALL_CLOCK_START_NS + second - 5);
         assert_eq!(clock.monotonic_ns(second), MONOTONIC_START_NS + second);
+
         clock.set_skew(
             ClockSkew {
                 offset_ns: 0,
@@ -223,6 +228,7 @@ mod tests {
             clock.wall_ns(2 * second),
             WALL_CLOCK_START_NS + 2 * second + second / 20
         );
+
         clock.set_skew(ClockSkew::default(), 2 * second);
         assert_eq!(
             clock.monotonic_ns(2 * second),
@@ -233,9 +239,16 @@ mod tests {
 
     #[test]
     fn only_busy_waiting_on_the_monotonic_clock_takes_microseconds() {
-        let after =
-            |reads| (0..reads).fold(0, |ns, _| ns + read_cost_ns(libc::CLOCK_MONOTONIC, ns));
-        assert_eq!([after(5), after(900), after(903)], [5, 900, 3_900]);
+        let time_after = |reads| {
+            let mut local_ns = 0;
+            for _ in 0..reads {
+                local_ns += read_cost_ns(libc::CLOCK_MONOTONIC, local_ns);
+            }
+            local_ns
+        };
+        assert_eq!(time_after(5), 5);
+        assert_eq!(time_after(900), 900);
+        assert_eq!(time_after(903), 3_900);
         assert_eq!(read_cost_ns(libc::CLOCK_REALTIME, 5), 995);
     }
 
@@ -258,19 +271,23 @@ mod tests {
         fn clock_reading_round_trips(
             offset_ns in -10_000_000_000i64..10_000_000_000,
             drift_ppm in -50_000i64..50_000,
-            since in 0u64..1_000_000_000_000,
-            later in 0u64..1_000_000_000_000,
-            wall in any::<bool>(),
+            since_ns in 0u64..1_000_000_000_000,
+            elapsed_ns in 0u64..1_000_000_000_000,
+            is_wall in any::<bool>(),
         ) {
             let mut clock = NodeClock::default();
-            clock.set_skew(ClockSkew { offset_ns, drift_ppm }, since);
-            let at = since + later;
-            let kind = if wall { ClockKind::Wall } else { ClockKind::Monotonic };
-            let shown = if wall { clock.wall_ns(at) } else { clock.monotonic_ns(at) };
-            let found = clock.to_world_time_ns(kind, shown);
-            prop_assert!(found.abs_diff(at) <= 1, "{found} is not {at}");
-            let again = if wall { clock.wall_ns(found) } else { clock.monotonic_ns(found) };
-            prop_assert!(again >= shown);
+            clock.set_skew(ClockSkew { offset_ns, drift_ppm }, since_ns);
+            let kind = if is_wall { ClockKind::Wall } else { ClockKind::Monotonic };
+            let read = |at_ns| match kind {
+                ClockKind::Wall => clock.wall_ns(at_ns),
+                _ => clock.monotonic_ns(at_ns),
+            };
+
+            let world_ns = since_ns + elapsed_ns;
+            let reading_ns = read(world_ns);
+            let converted_ns = clock.to_world_time_ns(kind, reading_ns);
+            prop_assert!(converted_ns.abs_diff(world_ns) <= 1, "{converted_ns} is not {world_ns}");
+            prop_assert!(read(converted_ns) >= reading_ns);
         }
     }
 }

@@ -62,8 +62,15 @@ pub enum Impact {
 /// A collection of diagnostics, deduplicated and counted by node and message.
 #[derive(Debug, Clone, Default)]
 pub struct Diagnostics {
-    /// Maps `(node, message)` to `(count, impact)`.
-    entries: BTreeMap<(Option<usize>, String), (u64, Impact)>,
+    /// The occurrences by node and message.
+    entries: BTreeMap<(Option<usize>, String), Occurrences>,
+}
+
+/// The occurrences of one message on one node.
+#[derive(Debug, Clone)]
+struct Occurrences {
+    count: u64,
+    impact: Impact,
 }
 
 impl Diagnostics {
@@ -86,11 +93,11 @@ impl Diagnostics {
     /// recorded.
     #[must_use]
     pub fn determinism(&self) -> Determinism {
-        if self
+        let has_nondeterminism = self
             .entries
             .values()
-            .any(|&(_, impact)| impact == Impact::Nondeterminism)
-        {
+            .any(|occurrences| occurrences.impact == Impact::Nondeterminism);
+        if has_nondeterminism {
             Determinism::Virtual
         } else {
             Determinism::Exact
@@ -101,11 +108,11 @@ impl Diagnostics {
     pub fn iter(&self) -> impl Iterator<Item = Diagnostic> + '_ {
         self.entries
             .iter()
-            .map(|((node, message), &(count, impact))| Diagnostic {
+            .map(|((node, message), occurrences)| Diagnostic {
                 node: *node,
                 message: message.clone(),
-                count,
-                impact,
+                count: occurrences.count,
+                impact: occurrences.impact,
             })
     }
 
@@ -121,8 +128,12 @@ impl Diagnostics {
             };
             message = format!("had further {kind}, which are not listed");
         }
-        let entry = self.entries.entry((node, message)).or_insert((0, impact));
-        entry.0 += 1;
+
+        let occurrences = self
+            .entries
+            .entry((node, message))
+            .or_insert(Occurrences { count: 0, impact });
+        occurrences.count += 1;
     }
 }
 
@@ -140,8 +151,9 @@ mod tests {
         assert_eq!(diagnostics.determinism(), Determinism::Virtual);
         let spins = diagnostics
             .iter()
-            .find(|r| r.impact == Impact::Nondeterminism)
+            .find(|diagnostic| diagnostic.impact == Impact::Nondeterminism)
             .expect("a diagnostic was recorded");
-        assert_eq!((spins.node, spins.count), (Some(1), 2));
+        assert_eq!(spins.node, Some(1));
+        assert_eq!(spins.count, 2);
     }
 }

@@ -23,7 +23,11 @@ pub(crate) fn stable_hash(numbers: &[u64], bytes: &[u8]) -> u64 {
     for number in numbers {
         hasher.update(&number.to_le_bytes());
     }
-    u64::from_le_bytes(hasher.update(bytes).finalize().as_bytes().as_chunks().0[0])
+    hasher.update(bytes);
+
+    let hash = hasher.finalize();
+    let (words, _) = hash.as_bytes().as_chunks();
+    u64::from_le_bytes(words[0])
 }
 
 impl Entropy {
@@ -96,11 +100,14 @@ mod tests {
 
     #[test]
     fn only_requests_of_the_same_length_advance_a_stream() {
-        let (mut entropy, mut bytes) = (Entropy::new(7, 0, 1, 0), [0; 16]);
+        let mut entropy = Entropy::new(7, 0, 1, 0);
+        let mut bytes = [0; 16];
         entropy.fill(&mut bytes[..8]);
-        for is_first in [true, false] {
-            entropy.fill(&mut bytes);
-            assert_eq!(bytes == first_bytes(7, 0, 1, 0), is_first);
-        }
+
+        entropy.fill(&mut bytes);
+        assert_eq!(bytes, first_bytes(7, 0, 1, 0));
+
+        entropy.fill(&mut bytes);
+        assert_ne!(bytes, first_bytes(7, 0, 1, 0));
     }
 }

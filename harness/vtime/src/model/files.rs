@@ -14,9 +14,15 @@ use crate::command::TimeNs;
 /// The directory, within a node's own, that stands in for `/dev/shm`.
 pub(crate) const NODE_SHM_DIR: &str = ".shm";
 
-/// The device, the inode and the creation time of a file on the host. The time distinguishes the
-/// file from a deleted one with the same inode number. It is 0 for a file from before the run.
-pub(crate) type FileKey = (u64, u64, i128);
+/// The identity of a file on the host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FileKey {
+    pub(crate) device: u64,
+    pub(crate) inode: u64,
+    /// The creation time, which distinguishes the file from a deleted one with the same inode
+    /// number. It is 0 for a file from before the run.
+    pub(crate) created_ns: i128,
+}
 
 /// File metadata on the host. Times are in nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,14 +56,16 @@ impl Volume {
     /// Classifies a path as programs see it.
     pub(crate) fn of_path(path: &str) -> Self {
         let is_below = |dir| std::path::Path::new(path).starts_with(dir);
-        match path {
-            _ if path.split('/').any(|it| it == NODE_SHM_DIR) => Self::SharedMemory,
-            _ if is_below(NODES_ROOT) => Self::Nodes,
-            _ if path.starts_with(PROGRAM_ROOT) && !path.contains("/lib/python") => Self::Program,
-            _ if !is_below("/") || ["/dev", "/proc", "/sys"].into_iter().any(is_below) => {
-                Self::Kernel
-            }
-            _ => Self::System,
+        if path.split('/').any(|name| name == NODE_SHM_DIR) {
+            Self::SharedMemory
+        } else if is_below(NODES_ROOT) {
+            Self::Nodes
+        } else if path.starts_with(PROGRAM_ROOT) && !path.contains("/lib/python") {
+            Self::Program
+        } else if !is_below("/") || is_below("/dev") || is_below("/proc") || is_below("/sys") {
+            Self::Kernel
+        } else {
+            Self::System
         }
     }
 }
@@ -109,33 +117,36 @@ impl FileTable {
     pub(crate) fn insert(&mut self, host: HostMetadata, path: &str, now_ns: TimeNs) {
         let volume = Volume::of_path(path);
         let has_own_time = is_mutable(volume, host) && volume != Volume::Program;
-        let modified_ns = match has_own_time {
-            true if host.is_recent => now_ns.into(),
-            true => host.modified_ns,
-            false => WALL_CLOCK_START_NS.into(),
+        let modified_ns = if !has_own_time {
+            WALL_CLOCK_START_NS.into()
+        } else if host.is_recent {
+            now_ns.into()
+        } else {
+            host.modified_ns
         };
+
         // A sandbox creates its own copies of directories such as `/`.
-        let generation = match has_own_time || !path.starts_with('/') {
-            true => *self
-                .generations
-                .entry(path.to_owned())
-                .and_modify(|it| *it += 1)
-                .or_default(),
-            false => 0,
+        let generation = if has_own_time || !path.starts_with('/') {
+            self.next_generation(path)
+        } else {
+            0
         };
-        let inode = inode_number(path, generation);
-        self.entries.insert(
-            host.key,
-            (
-                host,
-                VirtualMetadata {
-                    volume,
-                    inode,
-                    created_ns: modified_ns,
-                    modified_ns,
-                },
-            ),
-        );
+
+        let reported = VirtualMetadata {
+            volume,
+            inode: inode_number(path, generation),
+            created_ns: modified_ns,
+            modified_ns,
+        };
+        self.entries.insert(host.key, (host, reported));
+    }
+
+    /// Counts a new file at `path`, and returns the number of earlier ones.
+    fn next_generation(&mut self, path: &str) -> u64 {
+        let count = self.generations.entry(path.to_owned()).or_default();
+        let generation = *count;
+        *count += 1;
+        generation
     }
 
     /// Returns the metadata to report when the node's wall clock reads `now_ns`. Panics if the file
@@ -145,6 +156,7 @@ impl FileTable {
             .entries
             .get_mut(&host.key)
             .expect("the file was inserted");
+
         let is_touched = last.modified_ns != host.modified_ns
             && !(host.is_recent && self.mapped.contains(&host.key));
         if is_mutable(reported.volume, host) && (is_touched || last.size != host.size) {
@@ -185,7 +197,11 @@ mod tests {
     use super::*;
 
     const FILE: HostMetadata = HostMetadata {
-        key: (1, 77, 1_000),
+        key: FileKey {
+            device: 1,
+            inode: 77,
+            created_ns: 1_000,
+        },
         kind: libc::S_IFREG,
         size: 5,
         modified_ns: 1_000,
@@ -216,26 +232,23 @@ mod tests {
         ] {
             assert_eq!(files.observe(host, now_ns).modified_ns, expected);
         }
+
         files.mapped.insert(FILE.key);
-        assert_eq!(
-            files
-                .observe(
-                    HostMetadata {
-                        modified_ns: 2_000,
-                        ..FILE
-                    },
-                    70
-                )
-                .modified_ns,
-            60
-        );
+        let touched = HostMetadata {
+            modified_ns: 2_000,
+            ..FILE
+        };
+        assert_eq!(files.observe(touched, 70).modified_ns, 60);
     }
 
     #[test]
     fn replaced_file_gets_another_inode() {
         let mut files = table(FILE, "/virtual-nodes/a");
         let later = HostMetadata {
-            key: (1, 77, 2_000),
+            key: FileKey {
+                created_ns: 2_000,
+                ..FILE.key
+            },
             ..FILE
         };
         files.insert(later, "/virtual-nodes/a", 20);

@@ -27,7 +27,11 @@ pub(crate) enum FutexKey {
 }
 
 /// A waiting thread and its wake-up bitset.
-type Waiter<T> = (T, u32);
+#[derive(Debug, Clone, Copy)]
+struct Waiter<T> {
+    thread: T,
+    bits: u32,
+}
 
 /// The wait queues of all futexes.
 #[derive(Debug)]
@@ -66,18 +70,19 @@ impl<T: Copy + Ord> FutexTable<T> {
         self.next_ticket += 1;
         self.positions.insert(thread, (key, ticket));
         let queue = self.queues.entry(key).or_default();
-        queue.insert(ticket, (thread, bits));
+        queue.insert(ticket, Waiter { thread, bits });
     }
 
     /// Wakes up to `count` waiters whose bitset intersects `bits`, in FIFO order.
     pub(crate) fn wake(&mut self, key: FutexKey, count: u32, bits: u32) -> Vec<T> {
-        let woken: Vec<T> = self
-            .queues
-            .get(&key)
-            .into_iter()
-            .flat_map(BTreeMap::values)
-            .filter(|(_, waiter_bits)| waiter_bits & bits != 0)
-            .map(|(thread, _)| *thread)
+        let Some(queue) = self.queues.get(&key) else {
+            return Vec::new();
+        };
+
+        let woken: Vec<T> = queue
+            .values()
+            .filter(|waiter| waiter.bits & bits != 0)
+            .map(|waiter| waiter.thread)
             .take(count as usize)
             .collect();
         for thread in &woken {
@@ -96,18 +101,16 @@ impl<T: Copy + Ord> FutexTable<T> {
         max_requeue: u32,
     ) -> RequeueResult<T> {
         let woken = self.wake(from, max_wake, u32::MAX);
-        let queue = self.queues.get(&from);
-        let to_move: Vec<Waiter<T>> = queue
-            .into_iter()
-            .flat_map(BTreeMap::values)
-            .take(max_requeue as usize)
-            .copied()
-            .collect();
+        let Some(queue) = self.queues.get(&from) else {
+            return RequeueResult { woken, moved: 0 };
+        };
+
+        let to_move: Vec<Waiter<T>> = queue.values().take(max_requeue as usize).copied().collect();
         let moved = u32::try_from(to_move.len()).unwrap_or(u32::MAX);
         // As in the kernel, requeueing to the same futex does not change the order.
         if from != to {
-            for (thread, bits) in to_move {
-                self.wait(to, thread, bits);
+            for waiter in to_move {
+                self.wait(to, waiter.thread, waiter.bits);
             }
         }
         RequeueResult { woken, moved }
@@ -134,7 +137,7 @@ impl<T: Copy + Ord> FutexTable<T> {
             .queues
             .range(key(0)..=key(u64::MAX))
             .flat_map(|(_, queue)| queue.values())
-            .map(|(thread, _)| *thread)
+            .map(|waiter| waiter.thread)
             .collect();
         for thread in waiters {
             self.cancel(thread);
@@ -158,21 +161,29 @@ const OPARG_SHIFT: u32 = libc::FUTEX_OP_OPARG_SHIFT.cast_unsigned();
 impl WakeOp {
     /// Decodes the argument. Returns `None` if the operation or the comparison is unknown.
     pub(crate) fn decode(encoded: u32) -> Option<Self> {
-        let field = |at: u32, bits: u32| encoded >> at & ((1 << bits) - 1);
-        let (operation, comparison) = (field(28, 4), field(24, 4));
-        let argument = if operation & OPARG_SHIFT != 0 {
-            1 << (field(12, 12) & 31)
+        let field = |shift: u32, bits: u32| (encoded >> shift) & ((1 << bits) - 1);
+        let operation_and_flag = field(28, 4);
+        let comparison = field(24, 4);
+        let raw_argument = field(12, 12);
+        let comparand = sign_extend(field(0, 12));
+
+        let operation = operation_and_flag & !OPARG_SHIFT;
+        if operation > libc::FUTEX_OP_XOR.cast_unsigned()
+            || comparison > libc::FUTEX_OP_CMP_GE.cast_unsigned()
+        {
+            return None;
+        }
+
+        let argument = if operation_and_flag & OPARG_SHIFT != 0 {
+            1 << (raw_argument & 31)
         } else {
-            sign_extend(field(12, 12)).cast_unsigned()
+            sign_extend(raw_argument).cast_unsigned()
         };
-        let operation = operation & !OPARG_SHIFT;
-        (operation <= libc::FUTEX_OP_XOR.cast_unsigned()
-            && comparison <= libc::FUTEX_OP_CMP_GE.cast_unsigned())
-        .then_some(Self {
+        Some(Self {
             operation,
             argument,
             comparison,
-            comparand: sign_extend(field(0, 12)),
+            comparand,
         })
     }
 

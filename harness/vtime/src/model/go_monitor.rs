@@ -73,8 +73,9 @@ mod tests {
     #[test]
     fn extends_sleeps_once_the_monitor_has_checked() {
         let mut monitor = GoMonitor::new();
-        let deadlines = [0, 20, 40].map(|now_ns| monitor.on_sleep(now_ns, now_ns + 20));
-        assert_eq!(deadlines, [20, 40, 40 + EXTENDED_SLEEP_NS]);
+        assert_eq!(monitor.on_sleep(0, 20), 20);
+        assert_eq!(monitor.on_sleep(20, 40), 40);
+        assert_eq!(monitor.on_sleep(40, 60), 40 + EXTENDED_SLEEP_NS);
     }
 
     #[test]

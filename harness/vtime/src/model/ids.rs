@@ -15,9 +15,15 @@ pub(crate) struct PidMap {
     next: Vec<i32>,
     to_real: BTreeMap<i32, i32>,
     to_virtual: BTreeMap<i32, i32>,
-    /// Maps a real ID to `(node, ID in that node's PID namespace)`. The kernel expects the latter
-    /// in the node's system calls.
-    namespace_ids: BTreeMap<i32, (usize, i32)>,
+    /// The ID in its node's PID namespace for each real ID.
+    namespace_ids: BTreeMap<i32, NamespaceId>,
+}
+
+/// An ID in the PID namespace of a node. The kernel expects it in that node's system calls.
+#[derive(Debug)]
+struct NamespaceId {
+    node: usize,
+    id: i32,
 }
 
 impl PidMap {
@@ -34,7 +40,8 @@ impl PidMap {
     /// Returns the node's next unused ID, wrapping around at the end of its range. If the range is
     /// full, returns an ID above all ranges.
     pub(crate) fn allocate(&mut self, node: usize) -> i32 {
-        let (first, end) = (range_start(node), range_start(node + 1));
+        let first = range_start(node);
+        let end = range_start(node + 1);
         for _ in first..end {
             let id = self.next[node];
             self.next[node] = if id + 1 < end { id + 1 } else { first };
@@ -42,12 +49,14 @@ impl PidMap {
                 return id;
             }
         }
+
         let overflow = self.next.len() - 1;
-        while self.to_real.contains_key(&self.next[overflow]) {
-            self.next[overflow] += 1;
+        let mut id = self.next[overflow];
+        while self.to_real.contains_key(&id) {
+            id += 1;
         }
-        self.next[overflow] += 1;
-        self.next[overflow] - 1
+        self.next[overflow] = id + 1;
+        id
     }
 
     /// Maps `virtual_id` to `real`, replacing any previous mapping of `real`.
@@ -58,21 +67,20 @@ impl PidMap {
     }
 
     /// Records the node that owns a real ID, and the corresponding ID in its PID namespace.
-    pub(crate) fn set_namespace_id(&mut self, real: i32, node: usize, namespace_id: i32) {
-        self.namespace_ids.insert(real, (node, namespace_id));
+    pub(crate) fn set_namespace_id(&mut self, real: i32, node: usize, id: i32) {
+        self.namespace_ids.insert(real, NamespaceId { node, id });
     }
 
     /// Translates a real ID into its node's PID namespace. Unknown IDs are returned unchanged.
     pub(crate) fn to_namespace_id(&self, real: i32) -> i32 {
-        self.namespace_ids
-            .get(&real)
-            .map_or(real, |(_, namespace_id)| *namespace_id)
+        self.namespace_ids.get(&real).map_or(real, |entry| entry.id)
     }
 
     /// Returns the real ID for a virtual ID, or `None` if the ID does not belong to `node`.
     pub(crate) fn resolve_in_node(&self, node: usize, virtual_id: i32) -> Option<i32> {
         let real = self.to_real(virtual_id)?;
-        (self.namespace_ids.get(&real)?.0 == node).then_some(real)
+        let owner = self.namespace_ids.get(&real)?.node;
+        (owner == node).then_some(real)
     }
 
     /// Returns the virtual ID for an ID in the PID namespace of `node`.
@@ -80,7 +88,7 @@ impl PidMap {
         let (real, _) = self
             .namespace_ids
             .iter()
-            .find(|(_, entry)| **entry == (node, namespace_id))?;
+            .find(|(_, entry)| entry.node == node && entry.id == namespace_id)?;
         self.to_virtual(*real)
     }
 
@@ -119,23 +127,22 @@ mod tests {
     #[test]
     fn each_node_allocates_from_its_own_range() {
         let mut ids = PidMap::new(3);
-        assert_eq!(
-            [ids.allocate(0), ids.allocate(0), ids.allocate(2)],
-            [10_000, 10_001, 30_000]
-        );
+        assert_eq!(ids.allocate(0), 10_000);
+        assert_eq!(ids.allocate(0), 10_001);
+        assert_eq!(ids.allocate(2), 30_000);
     }
 
     #[test]
     fn maps_both_directions_until_released() {
         let mut ids = PidMap::new(1);
         ids.bind(10_000, 77);
-        assert_eq!(
-            (ids.to_real(10_000), ids.to_virtual(77)),
-            (Some(77), Some(10_000))
-        );
+        assert_eq!(ids.to_real(10_000), Some(77));
+        assert_eq!(ids.to_virtual(77), Some(10_000));
+
         ids.release(77);
         ids.release(77);
-        assert_eq!((ids.to_real(10_000), ids.to_virtual(77)), (None, None));
+        assert_eq!(ids.to_real(10_000), None);
+        assert_eq!(ids.to_virtual(77), None);
     }
 
     #[test]
@@ -143,7 +150,8 @@ mod tests {
         let mut ids = PidMap::new(1);
         ids.bind(10_000, 77);
         ids.bind(10_001, 77);
-        assert_eq!((ids.to_real(10_000), ids.to_real(10_001)), (None, Some(77)));
+        assert_eq!(ids.to_real(10_000), None);
+        assert_eq!(ids.to_real(10_001), Some(77));
     }
 
     #[test]
@@ -156,7 +164,8 @@ mod tests {
                 ids.bind(virtual_id, real);
             }
         }
-        assert_eq!([ids.allocate(0), ids.allocate(0)], [10_001, 10_002]);
+        assert_eq!(ids.allocate(0), 10_001);
+        assert_eq!(ids.allocate(0), 10_002);
         assert_eq!(ids.allocate(1), 20_000);
     }
 
@@ -169,27 +178,31 @@ mod tests {
         }
         let virtual_id = ids.allocate(0);
         ids.bind(virtual_id, RANGE_SIZE);
-        assert_eq!(
-            (virtual_id, ids.allocate(0), ids.allocate(1)),
-            (30_000, 30_001, 20_000)
-        );
+        assert_eq!(virtual_id, 30_000);
+        assert_eq!(ids.allocate(0), 30_001);
+        assert_eq!(ids.allocate(1), 20_000);
     }
 
     proptest! {
         #[test]
-        fn allocated_ids_are_unique(acts in prop::collection::vec(0usize..4, 0..200)) {
+        fn allocated_ids_are_unique(actions in prop::collection::vec(0usize..4, 0..200)) {
             let mut ids = PidMap::new(3);
             let mut live = BTreeSet::new();
             // Start near the end of each range to exercise wraparound.
-            (0..3).for_each(|node| ids.next[node] = range_start(node + 1) - 5);
-            for (real, act) in (1..).zip(acts) {
-                if act < 3 {
-                    let shown = ids.allocate(act);
-                    prop_assert!((range_start(act)..range_start(act + 1)).contains(&shown));
-                    prop_assert!(live.insert(shown), "{} is in use", shown);
-                    ids.bind(shown, real);
-                } else if let Some(shown) = live.pop_first() {
-                    let real = ids.to_real(shown).expect("the ID is bound");
+            for node in 0..3 {
+                ids.next[node] = range_start(node + 1) - 5;
+            }
+
+            // An action is the node that allocates an ID, or 3 to release one.
+            for (real, action) in (1..).zip(actions) {
+                if action < 3 {
+                    let node = action;
+                    let virtual_id = ids.allocate(node);
+                    prop_assert!((range_start(node)..range_start(node + 1)).contains(&virtual_id));
+                    prop_assert!(live.insert(virtual_id), "{} is in use", virtual_id);
+                    ids.bind(virtual_id, real);
+                } else if let Some(virtual_id) = live.pop_first() {
+                    let real = ids.to_real(virtual_id).expect("the ID is bound");
                     ids.release(real);
                 }
             }

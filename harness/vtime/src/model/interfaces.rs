@@ -47,21 +47,25 @@ pub(crate) fn of_host(host: Option<&Host>) -> Vec<Interface> {
         mtu: 65_536,
         scope: libc::RT_SCOPE_HOST,
     };
-    let ethernet = host.map(|host| {
-        let [a, b, c, d] = host.ipv4.octets();
-        Interface {
-            name: "eth0",
-            ipv4: host.ipv4,
-            ipv6: host.ipv6,
-            ipv6_prefix_bits: 64,
-            flags: up,
-            hardware_type: libc::ARPHRD_ETHER,
-            mac: [2, 0, a, b, c, d],
-            mtu: 1500,
-            scope: libc::RT_SCOPE_UNIVERSE,
-        }
-    });
-    [loopback].into_iter().chain(ethernet).collect()
+    let Some(host) = host else {
+        return vec![loopback];
+    };
+
+    // A locally administered address that ends with the IPv4 address.
+    let mut mac = [2, 0, 0, 0, 0, 0];
+    mac[2..].copy_from_slice(&host.ipv4.octets());
+    let ethernet = Interface {
+        name: "eth0",
+        ipv4: host.ipv4,
+        ipv6: host.ipv6,
+        ipv6_prefix_bits: 64,
+        flags: up,
+        hardware_type: libc::ARPHRD_ETHER,
+        mac,
+        mtu: 1500,
+        scope: libc::RT_SCOPE_UNIVERSE,
+    };
+    vec![loopback, ethernet]
 }
 
 impl Interface {
@@ -84,7 +88,7 @@ impl Interface {
     /// Returns the `struct ifreq` for an `ioctl` request, or `None` unless it is a known query.
     pub(crate) fn ifreq(&self, request: u64) -> Option<Vec<u8>> {
         let address = |ip: Ipv4Addr| addresses::encode((ip, 0).into(), libc::AF_INET);
-        let value = match request {
+        let value: Vec<u8> = match request {
             libc::SIOCGIFNAME | libc::SIOCGIFINDEX => self.index().into(),
             libc::SIOCGIFCONF | libc::SIOCGIFADDR | libc::SIOCGIFDSTADDR => address(self.ipv4),
             libc::SIOCGIFNETMASK => address(Ipv4Addr::from_bits(!(u32::MAX >> IPV4_PREFIX_BITS))),
@@ -95,7 +99,10 @@ impl Interface {
             libc::SIOCGIFMETRIC | libc::SIOCGIFTXQLEN => Vec::new(),
             _ => return None,
         };
-        let mut ifreq = [format!("{:\0<16}", self.name).into(), value].concat();
+
+        let mut ifreq = self.c_name();
+        ifreq.resize(libc::IFNAMSIZ, 0);
+        ifreq.extend(value);
         ifreq.resize(IFREQ_BYTES, 0);
         Some(ifreq)
     }
@@ -116,27 +123,24 @@ impl Interface {
 
     /// Returns a `struct ifaddrmsg` with its attributes for each family.
     fn address_records(&self) -> [Vec<u8>; 2] {
-        let header = |family, bits| {
-            [
-                [family as u8, bits, libc::IFA_F_PERMANENT as u8, self.scope],
-                self.index(),
-            ]
+        let header = |family: i32, prefix_bits: u8| {
+            let flags = libc::IFA_F_PERMANENT as u8;
+            [[family as u8, prefix_bits, flags, self.scope], self.index()]
         };
-        let (ipv4, ipv6) = (self.ipv4.octets(), self.ipv6.octets());
-        [
-            record(
-                &header(libc::AF_INET, IPV4_PREFIX_BITS),
-                &[
-                    (libc::IFA_ADDRESS, &ipv4),
-                    (libc::IFA_LOCAL, &ipv4),
-                    (libc::IFA_LABEL, &self.c_name()),
-                ],
-            ),
-            record(
-                &header(libc::AF_INET6, self.ipv6_prefix_bits),
-                &[(libc::IFA_ADDRESS, &ipv6)],
-            ),
-        ]
+
+        let ipv4 = record(
+            &header(libc::AF_INET, IPV4_PREFIX_BITS),
+            &[
+                (libc::IFA_ADDRESS, &self.ipv4.octets()),
+                (libc::IFA_LOCAL, &self.ipv4.octets()),
+                (libc::IFA_LABEL, &self.c_name()),
+            ],
+        );
+        let ipv6 = record(
+            &header(libc::AF_INET6, self.ipv6_prefix_bits),
+            &[(libc::IFA_ADDRESS, &self.ipv6.octets())],
+        );
+        [ipv4, ipv6]
     }
 
     /// Returns a `struct rtmsg` with its attributes for a default route through this interface.
@@ -155,20 +159,87 @@ impl Interface {
             ],
         )
     }
+
+    /// Returns the line for this interface in `/proc/net/FILE`, or an empty string.
+    fn proc_line(&self, file: &str) -> String {
+        let name = self.name;
+        match file {
+            "if_inet6" => {
+                let ip = self.ipv6.to_bits();
+                let index = index_of(self.ipv4.into());
+                let bits = self.ipv6_prefix_bits;
+                let scope = if self.ipv6.is_loopback() { "10" } else { "00" };
+                format!("{ip:032x} {index:02x} {bits:02x} {scope} 80 {name:>8}\n")
+            }
+            "dev" => format!("{name:>6}:{}\n", " 0".repeat(16)),
+            "route" if !self.ipv4.is_loopback() => {
+                format!("{name}\t00000000\t00000000\t0001\t0\t0\t0\t00000000\t0\t0\t0\n")
+            }
+            _ => String::new(),
+        }
+    }
 }
 
+/// Encodes a header, followed by a `struct rtattr` and a padded value for each attribute.
 fn record(header: &[[u8; 4]], attributes: &[(u16, &[u8])]) -> Vec<u8> {
     let mut bytes = header.concat();
     for (kind, value) in attributes {
-        bytes.extend(
-            [4 + value.len() as u16, *kind]
-                .map(u16::to_le_bytes)
-                .concat(),
-        );
+        let length = 4 + value.len() as u16;
+        bytes.extend(length.to_le_bytes());
+        bytes.extend(kind.to_le_bytes());
         bytes.extend(*value);
         bytes.resize(bytes.len().next_multiple_of(4), 0);
     }
     bytes
+}
+
+/// The start of a netlink request: its `struct nlmsghdr`, and the address family after that.
+struct NetlinkRequest {
+    header: [u8; HEADER_BYTES],
+    family: u8,
+    /// The ID of the socket that sent the request.
+    port: u16,
+}
+
+impl NetlinkRequest {
+    /// Parses a request. Missing bytes count as zeros.
+    fn parse(bytes: &[u8], port: u16) -> Self {
+        let byte_at = |index: usize| bytes.get(index).copied().unwrap_or(0);
+        Self {
+            header: std::array::from_fn(byte_at),
+            family: byte_at(HEADER_BYTES),
+            port,
+        }
+    }
+
+    fn kind(&self) -> u16 {
+        u16::from_le_bytes([self.header[4], self.header[5]])
+    }
+
+    fn is_dump(&self) -> bool {
+        let flags = u16::from_le_bytes([self.header[6], self.header[7]]);
+        i32::from(flags) & libc::NLM_F_DUMP != 0
+    }
+
+    /// Returns whether the request covers an address family. `AF_UNSPEC` (0) matches any other.
+    fn covers_family(&self, family: u8) -> bool {
+        family == 0 || self.family == 0 || family == self.family
+    }
+
+    /// Encodes one message of the response.
+    fn response(&self, kind: i32, payload: &[u8]) -> Vec<u8> {
+        let length = HEADER_BYTES + payload.len();
+        let sequence_number = &self.header[8..12];
+
+        let mut message = Vec::with_capacity(length);
+        message.extend((length as u32).to_le_bytes());
+        message.extend((kind as u16).to_le_bytes());
+        message.extend((libc::NLM_F_MULTI as u16).to_le_bytes());
+        message.extend_from_slice(sequence_number);
+        message.extend(u32::from(self.port).to_le_bytes());
+        message.extend_from_slice(payload);
+        message
+    }
 }
 
 /// Returns the datagrams that answer a `request` from the netlink socket with the ID `port`.
@@ -177,66 +248,48 @@ fn record(header: &[[u8; 4]], attributes: &[(u16, &[u8])]) -> Vec<u8> {
 ///
 /// Returns a message with `EOPNOTSUPP` unless the request lists links, addresses or routes.
 pub(crate) fn answer_netlink(
-    all: &[Interface],
+    interfaces: &[Interface],
     request: &[u8],
     port: u16,
 ) -> Result<[Vec<u8>; 2], Vec<u8>> {
-    let request: [u8; HEADER_BYTES + 1] =
-        std::array::from_fn(|at| request.get(at).copied().unwrap_or(0));
-    let [kind, flags] = [4, 6].map(|at| u16::from_le_bytes([request[at], request[at + 1]]));
-    let message = |kind: i32, payload: &[u8]| {
-        let words = [
-            (HEADER_BYTES + payload.len()) as i32,
-            kind | libc::NLM_F_MULTI << 16,
-            port.into(),
-        ];
-        let [length, kind, port] = words.map(i32::to_le_bytes);
-        [&length, &kind, &request[8..12], &port, payload].concat()
-    };
-    let is_dump = i32::from(flags) & libc::NLM_F_DUMP != 0 && !all.is_empty();
-    let (reply, mut records): (_, Vec<_>) = match kind {
-        libc::RTM_GETLINK if is_dump => (
-            libc::RTM_NEWLINK,
-            all.iter().map(Interface::link_record).collect(),
-        ),
-        libc::RTM_GETADDR if is_dump => (
-            libc::RTM_NEWADDR,
-            all.iter().flat_map(Interface::address_records).collect(),
-        ),
-        libc::RTM_GETROUTE if is_dump => (
-            libc::RTM_NEWROUTE,
-            all[1..].iter().map(Interface::route_record).collect(),
-        ),
+    let request = NetlinkRequest::parse(request, port);
+    let is_dump = request.is_dump() && !interfaces.is_empty();
+
+    let mut records = Vec::new();
+    let response_kind = match request.kind() {
+        libc::RTM_GETLINK if is_dump => {
+            records.extend(interfaces.iter().map(Interface::link_record));
+            libc::RTM_NEWLINK
+        }
+        libc::RTM_GETADDR if is_dump => {
+            records.extend(interfaces.iter().flat_map(Interface::address_records));
+            libc::RTM_NEWADDR
+        }
+        libc::RTM_GETROUTE if is_dump => {
+            // The loopback interface comes first, and has no route.
+            records.extend(interfaces[1..].iter().map(Interface::route_record));
+            libc::RTM_NEWROUTE
+        }
         _ => {
-            let error = [&(-libc::EOPNOTSUPP).to_le_bytes(), &request[..HEADER_BYTES]].concat();
-            return Err(message(libc::NLMSG_ERROR, &error));
+            let mut error = (-libc::EOPNOTSUPP).to_le_bytes().to_vec();
+            error.extend(request.header);
+            return Err(request.response(libc::NLMSG_ERROR, &error));
         }
     };
-    // Every record starts with its address family, as does the payload of the request.
-    records.retain(|it| it[0] == 0 || [0, it[0]].contains(&request[HEADER_BYTES]));
-    records.sort_by_key(|it| it[0]);
-    let messages = records.iter().flat_map(|it| message(reply.into(), it));
-    Ok([messages.collect(), message(libc::NLMSG_DONE, &[0; 4])])
+
+    // Every record starts with its address family.
+    records.retain(|record| request.covers_family(record[0]));
+    records.sort_by_key(|record| record[0]);
+
+    let mut messages = Vec::new();
+    for record in &records {
+        messages.extend(request.response(response_kind.into(), record));
+    }
+    Ok([messages, request.response(libc::NLMSG_DONE, &[0; 4])])
 }
 
 /// Returns the contents of a file in `/proc/net`, which is empty unless it describes interfaces.
-pub(crate) fn proc_file(all: &[Interface], name: &str) -> String {
-    let line = |it: &Interface| match name {
-        "if_inet6" => {
-            let (ip, index, bits) = (it.ipv6.to_bits(), it.index()[0], it.ipv6_prefix_bits);
-            let scope = if it.ipv6.is_loopback() { "10" } else { "00" };
-            format!(
-                "{ip:032x} {index:02x} {bits:02x} {scope} 80 {:>8}\n",
-                it.name
-            )
-        }
-        "dev" => format!("{:>6}:{}\n", it.name, " 0".repeat(16)),
-        "route" if !it.ipv4.is_loopback() => format!(
-            "{}\t00000000\t00000000\t0001\t0\t0\t0\t00000000\t0\t0\t0\n",
-            it.name
-        ),
-        _ => String::new(),
-    };
+pub(crate) fn proc_file(interfaces: &[Interface], name: &str) -> String {
     let header = match name {
         "dev" => {
             "Inter-| Receive | Transmit\n face |bytes packets errs drop fifo frame compressed \
@@ -247,5 +300,10 @@ pub(crate) fn proc_file(all: &[Interface], name: &str) -> String {
         }
         _ => "",
     };
-    header.to_owned() + &String::from_iter(all.iter().map(line))
+
+    let mut text = header.to_owned();
+    for interface in interfaces {
+        text += &interface.proc_line(name);
+    }
+    text
 }

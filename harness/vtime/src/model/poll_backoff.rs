@@ -8,6 +8,7 @@
 use super::clock::RESOLUTION_NS;
 use crate::command::TimeNs;
 
+const POLLS_PER_DOUBLING: u32 = 8;
 const MAX_DOUBLINGS: u32 = 7;
 
 /// The polling state of a process since its last successful poll.
@@ -25,7 +26,7 @@ impl PollBackoff {
 
     /// Records an empty poll and returns its cost in nanoseconds.
     pub(crate) fn record_empty_poll(&mut self) -> TimeNs {
-        let doublings = (self.empty_polls / 8).min(MAX_DOUBLINGS);
+        let doublings = (self.empty_polls / POLLS_PER_DOUBLING).min(MAX_DOUBLINGS);
         self.empty_polls = self.empty_polls.saturating_add(1);
         RESOLUTION_NS << doublings
     }
@@ -51,7 +52,9 @@ mod tests {
     #[test]
     fn successful_poll_resets_cost() {
         let mut backoff = PollBackoff::default();
-        (0..100).for_each(|_| _ = backoff.record_empty_poll());
+        for _ in 0..100 {
+            backoff.record_empty_poll();
+        }
         backoff.reset();
         assert_eq!(backoff.record_empty_poll(), RESOLUTION_NS);
     }

@@ -28,19 +28,20 @@ pub(crate) fn extra_arguments(program: &Path) -> &'static [&'static str] {
 /// Recognizes an interpreter by the name of its executable, which may end with a version.
 pub(crate) fn from_name(program: &Path) -> Runtime {
     let name = program.file_name().unwrap_or_default().to_string_lossy();
-    // Users call their own programs `node` too.
-    let is_installed = || {
-        program.ends_with("bin/node")
-            && ["../include/node", "../lib/node_modules", "../share/nodejs"]
-                .iter()
-                .any(|it| program.with_file_name(it).exists())
-    };
-    match name.trim_end_matches(|it: char| it.is_ascii_digit() || it == '.') {
+    let is_version_part = |character: char| character.is_ascii_digit() || character == '.';
+    match name.trim_end_matches(is_version_part) {
         "python" => Runtime::Python,
         "java" => Runtime::Java,
-        "node" if is_installed() => Runtime::Node,
+        // Users call their own programs `node` too.
+        "node" if is_installed_nodejs(program) => Runtime::Node,
         _ => Runtime::Native,
     }
+}
+
+/// Returns whether `program` is the executable of a Node.js installation.
+fn is_installed_nodejs(program: &Path) -> bool {
+    let dirs = ["../include/node", "../lib/node_modules", "../share/nodejs"];
+    program.ends_with("bin/node") && dirs.iter().any(|dir| program.with_file_name(dir).exists())
 }
 
 #[cfg(test)]

@@ -9,19 +9,41 @@ use std::collections::{BTreeMap, VecDeque};
 use super::entropy::stable_hash;
 use crate::command::SchedulingPolicy as Policy;
 
-/// The node index and the virtual ID of a thread.
-pub(crate) type ThreadName = (usize, i32);
+/// The kind of event for joining the run queue. The other kinds are system call numbers.
+const ENQUEUE_EVENT: u64 = u64::MAX;
+
+/// An identity of a thread that is the same in every run.
+#[derive(Clone, Copy)]
+pub(crate) struct ThreadName {
+    pub(crate) node: usize,
+    pub(crate) virtual_tid: i32,
+}
+
+/// An entry of the run queue.
+#[derive(Debug)]
+struct ReadyThread<T> {
+    rank: u64,
+    thread: T,
+}
+
+/// The counters that identify the events of one node.
+#[derive(Debug, Default)]
+struct NodeEvents {
+    input_count: u64,
+    /// The count of each event since the last input, by the hash of the event.
+    counts: BTreeMap<u64, u64>,
+}
 
 /// The run queue and its scheduling policy.
 #[derive(Debug)]
 pub(crate) struct Scheduler<T> {
     /// The runnable threads, ordered by their ranks.
-    ready: VecDeque<(u64, T)>,
+    ready: VecDeque<ReadyThread<T>>,
     /// The rank of the thread that was picked last. New ranks start here, so no thread starves.
     current_rank: u64,
     policy: Policy,
-    /// For each node, the number of its inputs, and the count of each event since the last one.
-    events: BTreeMap<usize, (u64, BTreeMap<u64, u64>)>,
+    /// The event counters, by node.
+    events: BTreeMap<usize, NodeEvents>,
     /// Set after a long time slice, during which a waiting thread may have become runnable.
     needs_wakeup_check: bool,
 }
@@ -50,40 +72,40 @@ impl<T: Copy + PartialEq> Scheduler<T> {
 
     /// Records that a node has received a message.
     pub(crate) fn on_input(&mut self, node: usize) {
-        let (inputs, counts) = self.events.entry(node).or_default();
-        *inputs += 1;
-        counts.clear();
+        let events = self.events.entry(node).or_default();
+        events.input_count += 1;
+        events.counts.clear();
     }
 
     /// Adds a runnable thread to the run queue: at its end, or at a random place.
     pub(crate) fn enqueue(&mut self, thread: T, name: ThreadName) {
         // The delay is roughly exponential, so every queued thread is equally likely to be next.
-        let delay = self
-            .draw(name, u64::MAX, b"")
-            .map_or(0, |it| u64::from(it.leading_zeros()) << 16 | it & 0xffff);
+        let delay = match self.draw(name, ENQUEUE_EVENT, b"") {
+            Some(hash) => (u64::from(hash.leading_zeros()) << 16) | (hash & 0xffff),
+            None => 0,
+        };
+
         let rank = self.current_rank + delay;
-        self.ready.insert(
-            self.ready.partition_point(|it| it.0 <= rank),
-            (rank, thread),
-        );
+        let index = self.ready.partition_point(|entry| entry.rank <= rank);
+        self.ready.insert(index, ReadyThread { rank, thread });
     }
 
     /// Removes a thread from the run queue.
     pub(crate) fn remove(&mut self, thread: T) {
-        self.ready.retain(|it| it.1 != thread);
+        self.ready.retain(|entry| entry.thread != thread);
     }
 
     /// Dequeues the next thread among those that satisfy `may_run`.
     pub(crate) fn pick_next(&mut self, may_run: impl Fn(T) -> bool) -> Option<T> {
-        let index = self.ready.iter().position(|it| may_run(it.1))?;
-        let (rank, thread) = self.ready.remove(index)?;
-        self.current_rank = rank;
-        Some(thread)
+        let index = self.ready.iter().position(|entry| may_run(entry.thread))?;
+        let entry = self.ready.remove(index)?;
+        self.current_rank = entry.rank;
+        Some(entry.thread)
     }
 
     /// Returns whether any queued thread satisfies `predicate`.
     pub(crate) fn any(&self, predicate: impl Fn(T) -> bool) -> bool {
-        self.ready.iter().any(|it| predicate(it.1))
+        self.ready.iter().any(|entry| predicate(entry.thread))
     }
 
     /// Decides whether a thread yields after the system call `number`, which may have a `path`.
@@ -91,17 +113,21 @@ impl<T: Copy + PartialEq> Scheduler<T> {
         let Policy::Explore { yield_one_in, .. } = self.policy else {
             return false;
         };
-        self.draw(name, number.cast_unsigned(), path)
-            .is_some_and(|it| it.is_multiple_of(yield_one_in.max(1).into()))
+        let one_in = u64::from(yield_one_in.max(1));
+        let hash = self.draw(name, number.cast_unsigned(), path);
+        hash.is_some_and(|hash| hash.is_multiple_of(one_in))
     }
 
-    fn draw(&mut self, (node, thread): ThreadName, kind: u64, detail: &[u8]) -> Option<u64> {
+    /// Counts an event and returns the hash of its identity, or `None` under the fair policy.
+    fn draw(&mut self, name: ThreadName, kind: u64, detail: &[u8]) -> Option<u64> {
         let Policy::Explore { seed, .. } = self.policy else {
             return None;
         };
-        let (inputs, counts) = self.events.entry(node).or_default();
-        let event = stable_hash(&[seed, *inputs, thread as u64, kind], detail);
-        let count = counts.entry(event).or_default();
+
+        let events = self.events.entry(name.node).or_default();
+        let identity = [seed, events.input_count, name.virtual_tid as u64, kind];
+        let event = stable_hash(&identity, detail);
+        let count = events.counts.entry(event).or_default();
         *count += 1;
         Some(stable_hash(&[event, *count], b""))
     }
@@ -118,9 +144,18 @@ mod tests {
         }
     }
 
+    fn name(virtual_tid: i32) -> ThreadName {
+        ThreadName {
+            node: 0,
+            virtual_tid,
+        }
+    }
+
     fn order(policy: Policy) -> Vec<i32> {
         let mut scheduler = Scheduler::new(policy);
-        (0..20).for_each(|t| scheduler.enqueue(t, (0, t)));
+        for thread in 0..20 {
+            scheduler.enqueue(thread, name(thread));
+        }
         std::iter::from_fn(|| scheduler.pick_next(|_| true)).collect()
     }
 
@@ -142,10 +177,17 @@ mod tests {
     fn other_calls_do_not_change_a_decision() {
         let yields = |extra_calls| {
             let mut scheduler = Scheduler::<i32>::new(explore(1));
-            Vec::from_iter((0..100).filter(|_| {
-                (0..extra_calls).for_each(|_| _ = scheduler.draw_yield((0, 1), 4, b"log"));
-                scheduler.draw_yield((0, 1), 4, b"state")
-            }))
+            let mut yield_steps = Vec::new();
+            for step in 0..100 {
+                for _ in 0..extra_calls {
+                    scheduler.draw_yield(name(1), 4, b"log");
+                }
+                let must_yield = scheduler.draw_yield(name(1), 4, b"state");
+                if must_yield {
+                    yield_steps.push(step);
+                }
+            }
+            yield_steps
         };
         assert_eq!(yields(0), yields(3));
         assert!((15..35).contains(&yields(0).len()));
@@ -154,8 +196,10 @@ mod tests {
     #[test]
     fn skipped_thread_keeps_its_queue_position() {
         let mut scheduler = Scheduler::new(Policy::Fair);
-        (0..3).for_each(|t| scheduler.enqueue(t, (0, t)));
-        assert_eq!(scheduler.pick_next(|t| t != 0), Some(1));
+        for thread in 0..3 {
+            scheduler.enqueue(thread, name(thread));
+        }
+        assert_eq!(scheduler.pick_next(|thread| thread != 0), Some(1));
         assert_eq!(scheduler.pick_next(|_| true), Some(0));
     }
 }

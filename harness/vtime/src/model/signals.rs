@@ -50,7 +50,9 @@ pub(crate) enum SignalEffect {
 impl SignalActions {
     /// Sets the disposition of a signal. Has no effect for `SIGKILL` and `SIGSTOP`.
     pub(crate) fn set(&mut self, signal: i32, action: SignalAction) {
-        if let Some(slot) = index(signal).filter(|_| !is_uncatchable(signal)) {
+        if let Some(slot) = index(signal)
+            && !is_uncatchable(signal)
+        {
             self.0[slot] = action;
         }
     }
@@ -122,11 +124,14 @@ pub(crate) fn signal_bit(signal: i32) -> u64 {
 
 fn index(signal: i32) -> Option<usize> {
     let signal = usize::try_from(signal).ok()?;
-    (1..=MAX_SIGNAL).contains(&signal).then(|| signal - 1)
+    match signal {
+        1..=MAX_SIGNAL => Some(signal - 1),
+        _ => None,
+    }
 }
 
 fn is_blocked(signal: i32, blocked: u64) -> bool {
-    !is_uncatchable(signal) && index(signal).is_some_and(|bit| blocked >> bit & 1 == 1)
+    !is_uncatchable(signal) && blocked & signal_bit(signal) != 0
 }
 
 /// Returns whether the signal cannot be caught, blocked or ignored.
@@ -212,7 +217,7 @@ mod tests {
     #[test]
     fn handler_interrupts_or_restarts_call() {
         use BlockedCallKind::{NonRestartable, Restartable};
-        let on_alarm = |action, waiting| effect(libc::SIGALRM, action, 0, waiting);
+        let on_alarm = |action, call_kind| effect(libc::SIGALRM, action, 0, call_kind);
         assert_eq!(on_alarm(RESTARTING, Restartable), SignalEffect::Restart);
         assert_eq!(
             on_alarm(RESTARTING, NonRestartable),
@@ -224,27 +229,30 @@ mod tests {
 
     #[test]
     fn blocked_and_ignored_signals_have_no_effect() {
-        let on = |signal, action, blocked| {
+        let effect_on_sleep = |signal, action, blocked| {
             effect(signal, action, blocked, BlockedCallKind::NonRestartable)
         };
         assert_eq!(
-            on(libc::SIGUSR1, HANDLER, signal_bit(libc::SIGUSR1)),
+            effect_on_sleep(libc::SIGUSR1, HANDLER, signal_bit(libc::SIGUSR1)),
             SignalEffect::None
         );
         assert_eq!(
-            on(libc::SIGUSR1, HANDLER, !signal_bit(libc::SIGUSR1)),
+            effect_on_sleep(libc::SIGUSR1, HANDLER, !signal_bit(libc::SIGUSR1)),
             SignalEffect::Interrupt
         );
         assert_eq!(
-            on(libc::SIGUSR1, SignalAction::Ignore, 0),
+            effect_on_sleep(libc::SIGUSR1, SignalAction::Ignore, 0),
             SignalEffect::None
         );
         for signal in [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH] {
-            assert_eq!(on(signal, SignalAction::Default, 0), SignalEffect::None);
-            assert_eq!(on(signal, HANDLER, 0), SignalEffect::Interrupt);
+            assert_eq!(
+                effect_on_sleep(signal, SignalAction::Default, 0),
+                SignalEffect::None
+            );
+            assert_eq!(effect_on_sleep(signal, HANDLER, 0), SignalEffect::Interrupt);
         }
         assert_eq!(
-            on(libc::SIGTERM, SignalAction::Default, 0),
+            effect_on_sleep(libc::SIGTERM, SignalAction::Default, 0),
             SignalEffect::Restart
         );
     }
@@ -281,12 +289,12 @@ mod tests {
     #[test]
     fn prefers_main_thread_then_first_unblocked() {
         let blocked = signal_bit(libc::SIGTERM);
-        let to =
+        let receiver =
             |masks: [u64; 3]| choose_receiver(libc::SIGTERM, 2, [1, 2, 3].into_iter().zip(masks));
-        assert_eq!(to([0, 0, 0]), Some(2));
-        assert_eq!(to([0, blocked, 0]), Some(1));
-        assert_eq!(to([blocked, blocked, 0]), Some(3));
-        assert_eq!(to([blocked; 3]), None);
+        assert_eq!(receiver([0, 0, 0]), Some(2));
+        assert_eq!(receiver([0, blocked, 0]), Some(1));
+        assert_eq!(receiver([blocked, blocked, 0]), Some(3));
+        assert_eq!(receiver([blocked; 3]), None);
     }
 
     proptest! {
@@ -294,13 +302,12 @@ mod tests {
         fn invalid_signal_numbers_are_ignored(signal: i32, blocked: u64) {
             let mut actions = SignalActions::default();
             actions.set(signal, HANDLER);
-            let known = (1..=64).contains(&signal);
-            if !known {
+            if !(1..=64).contains(&signal) {
                 prop_assert_eq!(actions.get(signal), SignalAction::Default);
-                prop_assert_eq!(actions.effect(signal,
-                    blocked, BlockedCallKind::NonRestartable), SignalEffect::None);
+                let effect = actions.effect(signal, blocked, BlockedCallKind::NonRestartable);
+                prop_assert_eq!(effect, SignalEffect::None);
+                prop_assert!(choose_receiver(signal, 1, [(1, blocked)].into_iter()).is_some());
             }
-            prop_assert!(choose_receiver(signal, 1, [(1, blocked)].into_iter()).is_some() || known);
         }
 
         #[test]

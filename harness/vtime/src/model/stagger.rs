@@ -24,7 +24,8 @@ pub(crate) fn start_jitter_ns(seed: u64, node: usize, start: u32) -> TimeNs {
 /// It is less than the time that delivery takes. A read that causally follows a read on another
 /// node therefore never returns an earlier time, which last-writer-wins stores rely on.
 pub(crate) fn clock_offset_ns(seed: u64, node: usize) -> u64 {
-    (sample(seed, 0, 0) % RESOLUTION_NS + node as u64 * OFFSET_STRIDE_NS) % RESOLUTION_NS
+    let first_offset_ns = sample(seed, 0, 0) % RESOLUTION_NS;
+    (first_offset_ns + node as u64 * OFFSET_STRIDE_NS) % RESOLUTION_NS
 }
 
 /// Samples from an entropy stream that no process uses.

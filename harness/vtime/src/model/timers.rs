@@ -73,24 +73,23 @@ impl<K: Copy + Ord> TimerQueue<K> {
             if next_ns > now_ns {
                 break;
             }
+
             let interval_ns = self.clear(key).map_or(0, |timer| timer.interval_ns);
-            let missed = (now_ns - next_ns).checked_div(interval_ns);
-            let expirations = 1 + missed.unwrap_or(0);
+            let missed_periods = (now_ns - next_ns).checked_div(interval_ns).unwrap_or(0);
+            let expirations = 1 + missed_periods;
             if interval_ns > 0 {
-                let next_ns = next_ns.saturating_add(expirations.saturating_mul(interval_ns));
-                rearmed.push((
-                    key,
-                    Timer {
-                        next_ns,
-                        interval_ns,
-                    },
-                ));
+                let timer = Timer {
+                    next_ns: next_ns.saturating_add(expirations.saturating_mul(interval_ns)),
+                    interval_ns,
+                };
+                rearmed.push((key, timer));
             }
             expired.push(ExpiredTimer { key, expirations });
         }
-        rearmed
-            .into_iter()
-            .for_each(|(key, timer)| self.set(key, timer));
+
+        for (key, timer) in rearmed {
+            self.set(key, timer);
+        }
         expired
     }
 
@@ -115,10 +114,10 @@ mod tests {
     }
 
     fn expire(timers: &mut TimerQueue<u8>, now_ns: TimeNs) -> Vec<(u8, u64)> {
-        let expired = timers.expire(now_ns);
-        expired
+        timers
+            .expire(now_ns)
             .into_iter()
-            .map(|e| (e.key, e.expirations))
+            .map(|timer| (timer.key, timer.expirations))
             .collect()
     }
 
@@ -152,10 +151,9 @@ mod tests {
         timers.set(1, timer(30, 0));
         assert_eq!(expire(&mut timers, 20), []);
         assert_eq!(timers.clear(1), Some(timer(30, 0)));
-        assert_eq!(
-            (timers.clear(1), timers.get(1), timers.next_expiration_ns()),
-            (None, None, None)
-        );
+        assert_eq!(timers.clear(1), None);
+        assert_eq!(timers.get(1), None);
+        assert_eq!(timers.next_expiration_ns(), None);
     }
 
     #[test]
@@ -178,7 +176,8 @@ mod tests {
 
     fn arb_actions() -> impl Strategy<Value = Vec<Action>> {
         let action = prop_oneof![
-            4 => (0u8..8, 0u64..50, 0u64..9).prop_map(|(k, n, i)| Action::Set(k, n, i)),
+            4 => (0u8..8, 0u64..50, 0u64..9)
+                .prop_map(|(key, later_ns, interval_ns)| Action::Set(key, later_ns, interval_ns)),
             1 => (0u8..8).prop_map(Action::Clear),
             3 => (0u64..30).prop_map(Action::Advance),
             1 => (0u8..8).prop_map(Action::Retain),
@@ -192,10 +191,14 @@ mod tests {
         let mut expired: Vec<(u8, u64)> = Vec::new();
         for now_ns in from_ns..=to_ns {
             for key in 0..8 {
-                let Some(timer) = list.get_mut(&key).filter(|t| t.next_ns == now_ns) else {
+                let Some(timer) = list.get_mut(&key) else {
                     continue;
                 };
-                match expired.iter_mut().find(|(k, _)| *k == key) {
+                if timer.next_ns != now_ns {
+                    continue;
+                }
+
+                match expired.iter_mut().find(|(other_key, _)| *other_key == key) {
                     Some((_, times)) => *times += 1,
                     None => expired.push((key, 1)),
                 }
@@ -211,10 +214,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn matches_reference_model(acts in arb_actions()) {
-            let (mut timers, mut list, mut now_ns) = (TimerQueue::default(), BTreeMap::new(), 0);
-            for act in acts {
-                match act {
+        fn matches_reference_model(actions in arb_actions()) {
+            let mut timers = TimerQueue::default();
+            let mut list = BTreeMap::new();
+            let mut now_ns = 0;
+            for action in actions {
+                match action {
                     Action::Set(key, later_ns, interval_ns) => {
                         let timer = timer(now_ns + 1 + later_ns, interval_ns);
                         timers.set(key, timer);
@@ -231,9 +236,12 @@ mod tests {
                         list.retain(|key, _| *key < below);
                     }
                 }
-                prop_assert_eq!(timers.next_expiration_ns(),
-                    list.values().map(|t| t.next_ns).min());
-                prop_assert!((0..8).all(|key| timers.get(key) == list.get(&key).copied()));
+
+                let earliest_ns = list.values().map(|timer| timer.next_ns).min();
+                prop_assert_eq!(timers.next_expiration_ns(), earliest_ns);
+                for key in 0..8 {
+                    prop_assert_eq!(timers.get(key), list.get(&key).copied());
+                }
             }
         }
     }

@@ -120,7 +120,10 @@ impl Tasks {
 
     /// Returns the identity of a thread, which does not depend on what other nodes do.
     pub(crate) fn thread_name(&self, id: ThreadId) -> ThreadName {
-        (self.node_index(id), self.virtual_tid(id))
+        ThreadName {
+            node: self.node_index(id),
+            virtual_tid: self.virtual_tid(id),
+        }
     }
 
     /// Returns the ID of a thread as tracees see it, or 0 if it has none.

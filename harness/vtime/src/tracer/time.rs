@@ -222,6 +222,7 @@ impl World {
         let to_virtual = |real| self.tasks.ids().to_virtual(real).unwrap_or(real);
         // Only the trampolines of patched call sites use the IDs and the wake slot.
         let has_trampolines = !process.sites.next_slots.is_empty();
+        let page_id = |real| if has_trampolines { to_virtual(real) } else { 0 };
         let may_defer_wake = has_trampolines && go_runtime::is_go_monitor(&self.tasks, id);
 
         PageState {
@@ -232,11 +233,8 @@ impl World {
             has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),
             wake_slot: if may_defer_wake { WAKE_SLOT_OPEN } else { 0 },
             trap_reads: process.needs_injected_polls || self.network.must_trap_reads(process.node),
-            ids: if has_trampolines {
-                [to_virtual(process.tid), to_virtual(thread.tid)]
-            } else {
-                [0; 2]
-            },
+            pid: page_id(process.tid),
+            tid: page_id(thread.tid),
         }
     }
 

@@ -30,6 +30,19 @@ struct Epoch {
     sync: Option<u64>,
 }
 
+impl Epoch {
+    /// Stores the earlier contents of the block at `offset`.
+    fn insert_block(&mut self, offset: u64, block: Vec<u8>) {
+        self.memory_bytes += OVERHEAD_BYTES;
+        if block == ZERO_BLOCK {
+            self.blocks.insert(offset, None);
+        } else {
+            self.memory_bytes += block.len();
+            self.blocks.insert(offset, Some(block));
+        }
+    }
+}
+
 /// The information that is needed to return a file to its synced state.
 #[derive(Debug, Default)]
 pub(crate) struct UndoLog {
@@ -83,17 +96,18 @@ impl UndoLog {
                 sync: None,
             }),
         };
+
         let end = range.end.min(epoch.len);
         if range.start >= end {
             return Ok(());
         }
-        for offset in (range.start / BLOCK_BYTES * BLOCK_BYTES..end).step_by(BLOCK_BYTES as usize) {
+
+        let first_block = range.start / BLOCK_BYTES * BLOCK_BYTES;
+        for offset in (first_block..end).step_by(BLOCK_BYTES as usize) {
             if !epoch.blocks.contains_key(&offset) {
                 let mut block = ZERO_BLOCK.to_vec();
                 read(offset, &mut block)?;
-                let block = (block != ZERO_BLOCK).then_some(block);
-                epoch.memory_bytes += OVERHEAD_BYTES + block.as_ref().map_or(0, Vec::len);
-                epoch.blocks.insert(offset, block);
+                epoch.insert_block(offset, block);
             }
         }
         Ok(())
@@ -109,7 +123,9 @@ impl UndoLog {
     /// Returns whether the file was emptied and then written again. ext4 commits such a file with
     /// the next sync of any file (`auto_da_alloc`), and ZooKeeper's snapshots depend on that.
     pub(super) fn is_rewritten(&self) -> bool {
-        self.epochs.iter().any(|it| it.min_len == 0 && it.len > 0)
+        self.epochs
+            .iter()
+            .any(|epoch| epoch.min_len == 0 && epoch.len > 0)
     }
 
     /// Forgets the changes that sync `number` covers.
@@ -135,45 +151,69 @@ impl UndoLog {
     ) -> Rollback<'_> {
         let synced_len = self.epochs.front().map_or(len, |first| first.len);
         // Bytes below `base` can only have been overwritten. Those above it were appended.
-        let base = self.epochs.iter().fold(len, |min, it| min.min(it.min_len));
-        let mut blocks: BTreeMap<u64, &[u8]> = BTreeMap::new();
-        for (offset, block) in self.epochs.iter().rev().flat_map(|epoch| &epoch.blocks) {
-            blocks.insert(*offset, block.as_deref().unwrap_or(&ZERO_BLOCK));
+        let mut base = len;
+        for epoch in &self.epochs {
+            base = base.min(epoch.min_len);
         }
-        let overwritten: Vec<u64> = blocks.range(..base).map(|(offset, _)| *offset).collect();
-        let mut sample_sector = |range: Range<u64>| {
-            (range.start + random.below(range.end - range.start)) / SECTOR_BYTES * SECTOR_BYTES
-        };
-        let (new_len, restored) = match survivors {
+
+        let mut blocks = self.synced_blocks();
+        let (new_len, restored_range) = match survivors {
             Survivors::Nothing => (synced_len, 0..synced_len),
             Survivors::Everything => (len, 0..0),
             Survivors::Prefix => {
-                let start = overwritten.first().copied().unwrap_or(base);
-                let end = match overwritten.last() {
-                    Some(last) if len == base => len.min(last + BLOCK_BYTES),
-                    _ => len,
-                };
-                let cut = sample_sector(start..end);
+                let cut = sample_sector(changed_range(&blocks, base, len), random);
                 (cut.max(base), cut..base)
             }
             Survivors::Blocks => {
-                let cut = sample_sector(base..len);
+                let cut = sample_sector(base..len, random);
                 blocks.retain(|_, _| random.below(2) == 0);
                 (cut.max(base), 0..base)
             }
         };
-        let writes = blocks.into_iter().filter_map(|(offset, block)| {
-            let start = restored.start.max(offset);
-            let end = restored.end.min(offset + BLOCK_BYTES);
-            (start < end).then(|| {
+
+        let mut writes = Vec::new();
+        for (offset, block) in blocks {
+            let start = restored_range.start.max(offset);
+            let end = restored_range.end.min(offset + BLOCK_BYTES);
+            if start < end {
                 let part = (start - offset) as usize..(end - offset) as usize;
-                (start, &block[part])
-            })
-        });
+                writes.push((start, &block[part]));
+            }
+        }
         Rollback {
             len: new_len,
-            writes: writes.collect(),
+            writes,
             undoes_truncation: survivors == Survivors::Nothing && base < synced_len,
         }
     }
+
+    /// Returns the oldest saved contents of each changed block, by offset.
+    fn synced_blocks(&self) -> BTreeMap<u64, &[u8]> {
+        let mut blocks = BTreeMap::new();
+        for epoch in self.epochs.iter().rev() {
+            for (offset, block) in &epoch.blocks {
+                blocks.insert(*offset, block.as_deref().unwrap_or(&ZERO_BLOCK));
+            }
+        }
+        blocks
+    }
+}
+
+/// Returns the range that spans the overwritten `blocks` and the appended data in `base..len`.
+fn changed_range(blocks: &BTreeMap<u64, &[u8]>, base: u64, len: u64) -> Range<u64> {
+    let start = match blocks.range(..base).next() {
+        Some((first_offset, _)) => *first_offset,
+        None => base,
+    };
+    let end = match blocks.range(..base).next_back() {
+        Some((last_offset, _)) if len == base => len.min(last_offset + BLOCK_BYTES),
+        _ => len,
+    };
+    start..end
+}
+
+/// Samples an offset in `range`, and rounds it down to the start of its sector.
+fn sample_sector(range: Range<u64>, random: &mut Entropy) -> u64 {
+    let offset = range.start + random.below(range.end - range.start);
+    offset / SECTOR_BYTES * SECTOR_BYTES
 }

@@ -100,16 +100,23 @@ impl<C> Disk<C> {
     /// fills a zeroed buffer from an offset. If it fails, the file and this change become durable.
     pub(crate) fn before_write<E>(
         &mut self,
-        (node, file): (usize, FileId),
+        node: usize,
+        file: FileId,
         len: u64,
         range: Range<u64>,
         read: impl FnMut(u64, &mut [u8]) -> Result<(), E>,
     ) {
-        let replaced_bytes = range.end.min(len).saturating_sub(range.start);
         let mut log = self.take_file(file).unwrap_or_default();
         log.writers.insert(node);
-        self.has_overflowed |= replaced_bytes > MAX_UNDO_BYTES as u64;
-        if replaced_bytes <= MAX_UNDO_BYTES as u64 && log.save(len, range, read).is_ok() {
+
+        let replaced_bytes = range.end.min(len).saturating_sub(range.start);
+        if replaced_bytes > MAX_UNDO_BYTES as u64 {
+            self.has_overflowed = true;
+            return;
+        }
+
+        let result = log.save(len, range, read);
+        if result.is_ok() {
             self.put_file(file, log);
         }
     }
@@ -139,20 +146,25 @@ impl<C> Disk<C> {
             node,
             change,
         });
-        let is_full = self.directory_changes.len() > MAX_DIRECTORY_CHANGES;
-        let oldest = self.directory_changes.pop_front_if(|_| is_full);
-        oldest.map(|it| it.change)
+
+        if self.directory_changes.len() <= MAX_DIRECTORY_CHANGES {
+            return None;
+        }
+        let oldest = self.directory_changes.pop_front()?;
+        Some(oldest.change)
     }
 
     /// Iterates over the directory changes that are not durable.
     pub(crate) fn directory_changes(&self) -> impl Iterator<Item = &C> {
-        self.directory_changes.iter().map(|it| &it.change)
+        self.directory_changes.iter().map(|entry| &entry.change)
     }
 
     /// Makes all directory changes durable, and returns them.
     pub(crate) fn commit_directories(&mut self) -> Vec<C> {
-        let changes = self.directory_changes.drain(..);
-        changes.map(|it| it.change).collect()
+        self.directory_changes
+            .drain(..)
+            .map(|entry| entry.change)
+            .collect()
     }
 
     /// Returns whether a sync of `scope` would have nothing to write.
@@ -165,6 +177,7 @@ impl<C> Disk<C> {
     pub(crate) fn begin_sync(&mut self, scope: SyncScope, end_ns: TimeNs) {
         self.sync_count += 1;
         let number = self.sync_count;
+
         let mut files = Vec::new();
         for (file, log) in &mut self.files {
             if scope.files().contains(file) || log.is_rewritten() {
@@ -172,6 +185,7 @@ impl<C> Disk<C> {
                 files.push(*file);
             }
         }
+
         self.pending_syncs.push(PendingSync {
             number,
             files,
@@ -192,17 +206,22 @@ impl<C> Disk<C> {
             self.begin_sync(SyncScope::AllFiles, end_ns);
             self.next_writeback_ns = (now_ns + 1).next_multiple_of(WRITEBACK_INTERVAL_NS);
         }
-        let completed = self.pending_syncs.extract_if(.., |it| it.end_ns <= now_ns);
+
+        let completed: Vec<PendingSync> = self
+            .pending_syncs
+            .extract_if(.., |sync| sync.end_ns <= now_ns)
+            .collect();
         let mut committed = Vec::new();
-        for PendingSync { number, files, .. } in completed.collect::<Vec<_>>() {
+        for PendingSync { number, files, .. } in completed {
             for file in files {
                 if let Some(mut log) = self.take_file(file) {
                     log.complete_sync(number);
                     self.put_file(file, log);
                 }
             }
+
             let changes = &mut self.directory_changes;
-            while let Some(oldest) = changes.pop_front_if(|it| it.syncs_before < number) {
+            while let Some(oldest) = changes.pop_front_if(|entry| entry.syncs_before < number) {
                 committed.push(oldest.change);
             }
         }
@@ -218,9 +237,14 @@ impl<C> Disk<C> {
         is_running: impl Fn(usize) -> bool,
         random: &mut Entropy,
     ) -> PowerLoss<C> {
-        let newest_first = self.directory_changes.drain(..).rev();
-        let at_risk = newest_first.take_while(|it| !is_running(it.node));
-        let mut undone: Vec<C> = at_risk.map(|it| it.change).collect();
+        let mut undone: Vec<C> = self
+            .directory_changes
+            .drain(..)
+            .rev()
+            .take_while(|entry| !is_running(entry.node))
+            .map(|entry| entry.change)
+            .collect();
+
         // The two extremes expose most bugs: everything is lost, or names survive without data.
         let (undone_count, loses_all_contents) = match random.below(5) {
             0 | 1 => (undone.len(), true),
@@ -228,11 +252,19 @@ impl<C> Disk<C> {
             _ => (random.below(undone.len() as u64 + 1) as usize, false),
         };
         undone.truncate(undone_count);
+
+        // A file with both stopped and running writers loses its undo log, and so becomes durable.
         let has_stopped_writer =
-            |_: &FileId, log: &mut UndoLog| !log.writers.iter().all(|node| is_running(*node));
-        let mut files: BTreeMap<_, _> = self.files.extract_if(.., has_stopped_writer).collect();
-        files.retain(|_, log| !log.writers.iter().any(|node| is_running(*node)));
+            |_: &FileId, log: &mut UndoLog| log.writers.iter().any(|node| !is_running(*node));
+        let mut files = BTreeMap::new();
+        for (file, log) in self.files.extract_if(.., has_stopped_writer) {
+            let has_running_writer = log.writers.iter().any(|node| is_running(*node));
+            if !has_running_writer {
+                files.insert(file, log);
+            }
+        }
         self.memory_bytes = self.files.values().map(UndoLog::memory_bytes).sum();
+
         PowerLoss {
             undone,
             files,
@@ -261,20 +293,25 @@ impl<C> PowerLoss<C> {
         random: &mut Entropy,
     ) -> Option<Rollback<'_>> {
         let log = self.files.get(&file)?;
-        let survivors = match random.below(4) {
-            _ if self.loses_all_contents => Survivors::Nothing,
+        let mut survivors = match random.below(4) {
             0 => Survivors::Nothing,
             1 => Survivors::Prefix,
             2 => Survivors::Blocks,
             _ => Survivors::Everything,
         };
+        if self.loses_all_contents {
+            survivors = Survivors::Nothing;
+        }
         Some(log.roll_back(len, survivors, random))
     }
 }
 
 /// Samples the duration of a sync: 0.1 to 1 ms or 1 to 10 ms, with equal probability.
 pub(crate) fn sample_sync_ns(random: &mut Entropy) -> TimeNs {
-    let min_ns = [MIN_SYNC_NS, 10 * MIN_SYNC_NS][random.below(2) as usize];
+    let min_ns = match random.below(2) {
+        0 => MIN_SYNC_NS,
+        _ => 10 * MIN_SYNC_NS,
+    };
     min_ns + random.below(9 * min_ns)
 }
 

@@ -56,16 +56,12 @@ impl Machine {
         };
         for (time, step) in steps.iter().enumerate() {
             let mut data = machine.versions[time].clone();
-            let mut write = |data: &mut Vec<u8>, offset: usize, count: usize| {
-                machine.before_write(data, offset as u64..(offset + count) as u64);
-                data.resize(data.len().max(offset + count), 0);
-                data[offset..offset + count].fill(time as u8 + 1);
-            };
+            let byte = time as u8 + 1;
             match *step {
-                Step::Write { offset, count } => write(&mut data, offset, count),
+                Step::Write { offset, count } => machine.write(&mut data, offset, count, byte),
                 Step::Append(count) => {
                     let len = data.len();
-                    write(&mut data, len, count);
+                    machine.write(&mut data, len, count, byte);
                 }
                 Step::SetLen(len) => {
                     machine.before_write(&data, len as u64..u64::MAX);
@@ -90,6 +86,14 @@ impl Machine {
         machine
     }
 
+    /// Writes `count` copies of `byte` at `offset`.
+    fn write(&mut self, data: &mut Vec<u8>, offset: usize, count: usize, byte: u8) {
+        let end = offset + count;
+        self.before_write(data, offset as u64..end as u64);
+        data.resize(data.len().max(end), 0);
+        data[offset..end].fill(byte);
+    }
+
     fn before_write(&mut self, data: &[u8], range: Range<u64>) {
         let read = |offset: u64, block: &mut [u8]| {
             let rest = data.get(offset as usize..).unwrap_or_default();
@@ -98,7 +102,7 @@ impl Machine {
             Ok::<(), Infallible>(())
         };
         self.disk
-            .before_write((0, FILE), data.len() as u64, range, read);
+            .before_write(0, FILE, data.len() as u64, range, read);
     }
 
     fn current(&self) -> &[u8] {
@@ -129,9 +133,11 @@ proptest! {
         seed: u64,
     ) {
         let mut machine = Machine::run(&steps);
-        let (synced, current) = (&machine.versions[machine.synced], machine.current());
+        let synced = &machine.versions[machine.synced];
+        let current = machine.current();
         prop_assert!(machine.after_power_loss(Survivors::Nothing, seed) == *synced);
         prop_assert!(machine.after_power_loss(Survivors::Everything, seed) == current);
+
         let since_sync = &machine.versions[machine.synced..];
         let base = since_sync.iter().map(Vec::len).min().expect("a version");
         for survivors in [Survivors::Prefix, Survivors::Blocks] {
@@ -144,8 +150,10 @@ proptest! {
                 prop_assert!(equals(synced) || equals(current), "{:?} at {}", survivors, start);
             }
         }
-        let unsynced = machine.renames.iter().rev().filter(|time| **time >= machine.synced);
-        let unsynced: Vec<usize> = unsynced.copied().collect();
+
+        let mut unsynced = machine.renames.clone();
+        unsynced.retain(|time| *time >= machine.synced);
+        unsynced.reverse();
         let loss = machine.disk.lose_power(|_| false, &mut random(seed));
         prop_assert!(unsynced.starts_with(&loss.undone));
         prop_assert_eq!(machine.disk.memory_bytes, 0);
@@ -154,43 +162,58 @@ proptest! {
 
 #[test]
 fn seeds_reach_torn_and_reordered_writes() {
-    let (offset, count) = (0, 6_000);
-    let machine = Machine::run(&[Step::Write { offset, count }, Step::Append(1_000)]);
-    let outcomes = |survivors| -> BTreeSet<(u8, u8, usize)> {
-        let all = (0..100).map(|seed| machine.after_power_loss(survivors, seed));
-        all.map(|data| (data[0], data[5_000], data.len())).collect()
+    let overwrite = Step::Write {
+        offset: 0,
+        count: 6_000,
     };
-    assert!(outcomes(Survivors::Prefix).is_superset(&[(1, 255, 6_000), (1, 1, 6_656)].into()));
-    assert!(outcomes(Survivors::Blocks).contains(&(255, 1, 6_144)));
+    let machine = Machine::run(&[overwrite, Step::Append(1_000)]);
+    let can_leave = |survivors, first_block: u8, second_block: u8, len: usize| {
+        (0..100)
+            .map(|seed| machine.after_power_loss(survivors, seed))
+            .any(|data| data[0] == first_block && data[5_000] == second_block && data.len() == len)
+    };
+
+    let old = 255;
+    let new = 1;
+    assert!(can_leave(Survivors::Prefix, new, old, 6_000));
+    assert!(can_leave(Survivors::Prefix, new, new, 6_656));
+    assert!(can_leave(Survivors::Blocks, old, new, 6_144));
 }
 
 #[test]
 fn changes_of_running_nodes_are_never_undone() {
-    let undone = (0..20).flat_map(|seed| {
+    let mut undone = BTreeSet::new();
+    for seed in 0..20 {
         let mut disk = Disk::new();
         for (index, node) in [0, 1, 0].into_iter().enumerate() {
             disk.push_directory_change(node, index);
         }
-        for writer in [(0, 10), (1, 11), (0, 12), (1, 12)] {
-            disk.before_write(writer, 0, 0..1, |_, _| Ok::<(), Infallible>(()));
+        for (node, file) in [(0, 10), (1, 11), (0, 12), (1, 12)] {
+            disk.before_write(node, file, 0, 0..1, |_, _| Ok::<(), Infallible>(()));
         }
+
         let loss = disk.lose_power(|node| node == 1, &mut random(seed));
         assert_eq!(Vec::from_iter(loss.files.into_keys()), [10]);
         assert_eq!(Vec::from_iter(disk.files.into_keys()), [11]);
-        loss.undone
-    });
-    assert_eq!(undone.collect::<BTreeSet<_>>(), [2].into());
+        undone.extend(loss.undone);
+    }
+    assert_eq!(undone, [2].into());
 }
 
 #[test]
 fn oversized_changes_become_durable() {
     let mut disk = Disk::new();
     let read = |_, _: &mut [u8]| Ok::<(), Infallible>(());
-    disk.before_write((0, FILE), 1 << 40, 0..1, read);
-    disk.before_write((0, FILE), 1 << 40, 0..u64::MAX, read);
-    assert_eq!((disk.files.len(), disk.memory_bytes), (0, 0));
-    let committed = (0..=MAX_DIRECTORY_CHANGES).filter_map(|n| disk.push_directory_change(0, n));
-    assert_eq!(committed.collect::<Vec<_>>(), [0]);
+    disk.before_write(0, FILE, 1 << 40, 0..1, read);
+    disk.before_write(0, FILE, 1 << 40, 0..u64::MAX, read);
+    assert!(disk.files.is_empty());
+    assert_eq!(disk.memory_bytes, 0);
+
+    for change in 0..MAX_DIRECTORY_CHANGES {
+        assert_eq!(disk.push_directory_change(0, change), None);
+    }
+    let committed = disk.push_directory_change(0, MAX_DIRECTORY_CHANGES);
+    assert_eq!(committed, Some(0));
 }
 
 #[test]

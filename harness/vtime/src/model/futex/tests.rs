@@ -35,10 +35,13 @@ fn wakes_only_matching_bitsets() {
 #[test]
 fn cancels_requeued_waiter() {
     let mut futexes = FutexTable::default();
-    (0..4).for_each(|thread| futexes.wait(private_key(1, 8), thread, ALL));
+    for thread in 0..4 {
+        futexes.wait(private_key(1, 8), thread, ALL);
+    }
     futexes.wait(private_key(1, 16), 9, ALL);
     let requeued = futexes.requeue(private_key(1, 8), private_key(1, 16), 1, 2);
-    assert_eq!((requeued.woken, requeued.moved), (vec![0], 2));
+    assert_eq!(requeued.woken, [0]);
+    assert_eq!(requeued.moved, 2);
     assert!(futexes.cancel(1));
     assert!(!futexes.cancel(1));
     assert_eq!(futexes.wake(private_key(1, 16), ALL, ALL), [9, 2]);
@@ -48,13 +51,11 @@ fn cancels_requeued_waiter() {
 #[test]
 fn requeue_to_same_futex_keeps_order() {
     let mut futexes = FutexTable::default();
-    (0..3).for_each(|thread| futexes.wait(private_key(1, 8), thread, ALL));
-    assert_eq!(
-        futexes
-            .requeue(private_key(1, 8), private_key(1, 8), 0, 2)
-            .moved,
-        2
-    );
+    for thread in 0..3 {
+        futexes.wait(private_key(1, 8), thread, ALL);
+    }
+    let requeued = futexes.requeue(private_key(1, 8), private_key(1, 8), 0, 2);
+    assert_eq!(requeued.moved, 2);
     assert_eq!(futexes.wake(private_key(1, 8), ALL, ALL), [0, 1, 2]);
 }
 
@@ -75,16 +76,22 @@ fn remove_process_drops_only_its_private_waiters() {
         futexes.wait(key, thread, ALL);
     }
     futexes.remove_process(1);
-    assert!(!futexes.cancel(1) && !futexes.cancel(2));
-    assert!(futexes.cancel(3) && futexes.cancel(4));
+    assert!(!futexes.cancel(1));
+    assert!(!futexes.cancel(2));
+    assert!(futexes.cancel(3));
+    assert!(futexes.cancel(4));
 }
 
 #[test]
 fn cancel_and_wake_scale_to_many_waiters() {
     let mut futexes = FutexTable::default();
-    (0..100_000).for_each(|thread| futexes.wait(private_key(1, 8), thread, ALL));
+    for thread in 0..100_000 {
+        futexes.wait(private_key(1, 8), thread, ALL);
+    }
     // Cancel the newest waiters first, which would take minutes with a linear search.
-    assert!((50_000..100_000).rev().all(|thread| futexes.cancel(thread)));
+    for thread in (50_000..100_000).rev() {
+        assert!(futexes.cancel(thread));
+    }
     for thread in 0..50_000 {
         assert_eq!(futexes.wake(private_key(1, 8), 1, ALL), [thread]);
     }
@@ -150,32 +157,63 @@ fn rejects_unknown_operations_and_comparisons() {
     assert!((6..16).all(|comparison| WakeOp::decode(encode(0, 0, comparison, 0)).is_none()));
 }
 
-/// Reference model: a single list of all waiters as `(futex, thread, bitset)`, in the order they
-/// joined their current queue.
+/// A waiter in the reference model.
+struct ReferenceWaiter {
+    key: FutexKey,
+    thread: u8,
+    bits: u32,
+}
+
+/// Reference model: a single list of all waiters, in the order they joined their current queue.
 #[derive(Default)]
-struct ReferenceModel(Vec<(FutexKey, u8, u32)>);
+struct ReferenceModel {
+    waiters: Vec<ReferenceWaiter>,
+}
 
 impl ReferenceModel {
-    fn take(
-        &mut self,
-        count: u32,
-        predicate: impl Fn(&(FutexKey, u8, u32)) -> bool,
-    ) -> Vec<(FutexKey, u8, u32)> {
-        let mut taken = Vec::new();
-        let mut at = 0;
-        while at < self.0.len() {
-            if taken.len() < count as usize && predicate(&self.0[at]) {
-                taken.push(self.0.remove(at));
-            } else {
-                at += 1;
-            }
-        }
-        taken
+    fn wait(&mut self, key: FutexKey, thread: u8, bits: u32) {
+        self.cancel(thread);
+        self.waiters.push(ReferenceWaiter { key, thread, bits });
+    }
+
+    /// Removes the first `count` waiters on `key` that match `bits`.
+    fn take(&mut self, key: FutexKey, count: u32, bits: u32) -> Vec<ReferenceWaiter> {
+        self.waiters
+            .extract_if(.., |waiter| waiter.key == key && waiter.bits & bits != 0)
+            .take(count as usize)
+            .collect()
     }
 
     fn wake(&mut self, key: FutexKey, count: u32, bits: u32) -> Vec<u8> {
-        let taken = self.take(count, |w| w.0 == key && w.2 & bits != 0);
-        taken.into_iter().map(|w| w.1).collect()
+        let waiters = self.take(key, count, bits);
+        waiters.iter().map(|waiter| waiter.thread).collect()
+    }
+
+    /// Moves up to `count` waiters, and returns their number.
+    fn requeue(&mut self, from: FutexKey, to: FutexKey, count: u32) -> usize {
+        if from == to {
+            let queue = self.waiters.iter().filter(|waiter| waiter.key == from);
+            return queue.count().min(count as usize);
+        }
+
+        let waiters = self.take(from, count, ALL);
+        for waiter in &waiters {
+            self.wait(to, waiter.thread, waiter.bits);
+        }
+        waiters.len()
+    }
+
+    fn cancel(&mut self, thread: u8) -> bool {
+        let was_waiting = self.waiters.iter().any(|waiter| waiter.thread == thread);
+        self.waiters.retain(|waiter| waiter.thread != thread);
+        was_waiting
+    }
+
+    fn remove_process(&mut self, process: u32) {
+        self.waiters.retain(|waiter| match waiter.key {
+            FutexKey::Private { process: owner, .. } => owner != process,
+            FutexKey::Shared { .. } => true,
+        });
     }
 }
 
@@ -191,9 +229,13 @@ enum Action {
 fn arb_actions() -> impl Strategy<Value = Vec<Action>> {
     let key = || (0u32..2, 0u64..3).prop_map(|(process, address)| private_key(process, address));
     let action = prop_oneof![
-        6 => (key(), 0u8..30, 1u32..8).prop_map(|(k, t, b)| Action::Wait(k, t, b)),
-        2 => (key(), 0u32..5, 1u32..8).prop_map(|(k, n, b)| Action::Wake(k, n, b)),
-        2 => (key(), key(), 0u32..3, 0u32..6).prop_map(|(f, t, w, n)| Action::Requeue(f, t, w, n)),
+        6 => (key(), 0u8..30, 1u32..8)
+            .prop_map(|(key, thread, bits)| Action::Wait(key, thread, bits)),
+        2 => (key(), 0u32..5, 1u32..8)
+            .prop_map(|(key, count, bits)| Action::Wake(key, count, bits)),
+        2 => (key(), key(), 0u32..3, 0u32..6).prop_map(|(from, to, max_wake, max_requeue)| {
+            Action::Requeue(from, to, max_wake, max_requeue)
+        }),
         2 => (0u8..30).prop_map(Action::Cancel),
         1 => (0u32..2).prop_map(Action::RemoveProcess),
     ];
@@ -202,44 +244,32 @@ fn arb_actions() -> impl Strategy<Value = Vec<Action>> {
 
 proptest! {
     #[test]
-    fn matches_reference_model(acts in arb_actions()) {
-        let (mut futexes, mut naive) = (FutexTable::default(), ReferenceModel::default());
-        for act in acts {
-            match act {
+    fn matches_reference_model(actions in arb_actions()) {
+        let mut futexes = FutexTable::default();
+        let mut model = ReferenceModel::default();
+        for action in actions {
+            match action {
                 Action::Wait(key, thread, bits) => {
-                    naive.0.retain(|w| w.1 != thread);
-                    naive.0.push((key, thread, bits));
                     futexes.wait(key, thread, bits);
+                    model.wait(key, thread, bits);
                 }
                 Action::Wake(key, count, bits) => {
-                    prop_assert_eq!(futexes.wake(key, count, bits), naive.wake(key, count, bits));
+                    prop_assert_eq!(futexes.wake(key, count, bits), model.wake(key, count, bits));
                 }
-                Action::Requeue(from, to, wake, shift) => {
-                    let found = futexes.requeue(from, to, wake, shift);
-                    prop_assert_eq!(found.woken, naive.wake(from, wake, ALL));
-                    if from == to {
-                        let there = naive.0.iter().filter(|w| w.0 == from).count();
-                        prop_assert_eq!(found.moved as usize, there.min(shift as usize));
-                        continue;
-                    }
-                    let moved = naive.take(shift, |w| w.0 == from);
-                    prop_assert_eq!(found.moved as usize, moved.len());
-                    naive.0.extend(moved.into_iter().map(|w| (to, w.1, w.2)));
+                Action::Requeue(from, to, max_wake, max_requeue) => {
+                    let result = futexes.requeue(from, to, max_wake, max_requeue);
+                    prop_assert_eq!(result.woken, model.wake(from, max_wake, ALL));
+                    prop_assert_eq!(result.moved as usize, model.requeue(from, to, max_requeue));
                 }
                 Action::Cancel(thread) => {
-                    let was_there = naive.0.iter().any(|w| w.1 == thread);
-                    naive.0.retain(|w| w.1 != thread);
-                    prop_assert_eq!(futexes.cancel(thread), was_there);
+                    prop_assert_eq!(futexes.cancel(thread), model.cancel(thread));
                 }
                 Action::RemoveProcess(process) => {
-                    naive.0.retain(|w| match w.0 {
-                        FutexKey::Private { process: p, .. } => p != process,
-                        _ => true,
-                    });
                     futexes.remove_process(process);
+                    model.remove_process(process);
                 }
             }
-            prop_assert_eq!(futexes.positions.len(), naive.0.len());
+            prop_assert_eq!(futexes.positions.len(), model.waiters.len());
         }
     }
 }

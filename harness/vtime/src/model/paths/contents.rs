@@ -44,11 +44,11 @@ pub(super) fn proc_stub(name: &str, view: MachineView) -> Option<String> {
             Some(format!("{seconds}.{hundredths:02} {idle}.00\n"))
         }
         "loadavg" => Some("0.00 0.00 0.00 1/100 10000\n".to_owned()),
-        "cpuinfo" => Some(
-            (0..view.cpus.max(1))
-                .map(|cpu| cpuinfo(cpu, view.cpus.max(1), CPU_FREQUENCY_KHZ / 1000))
-                .collect(),
-        ),
+        "cpuinfo" => {
+            let cpus = view.cpus.max(1);
+            let mhz = CPU_FREQUENCY_KHZ / 1000;
+            Some((0..cpus).map(|cpu| cpuinfo(cpu, cpus, mhz)).collect())
+        }
         "version" => Some(format!("Linux version {KERNEL_RELEASE} #1 SMP\n")),
         "diskstats" | "partitions" | "swaps" => Some(String::new()),
         "vmstat" => Some(vmstat()),
@@ -72,7 +72,8 @@ pub(super) fn sysctl_stub(parts: &[&str]) -> Option<String> {
 }
 
 fn meminfo() -> String {
-    let (total, free) = (MEMORY_BYTES / KIB, FREE_BYTES / KIB);
+    let total = MEMORY_BYTES / KIB;
+    let free = FREE_BYTES / KIB;
     let lines = [
         ("MemTotal", total),
         ("MemFree", free),
@@ -107,14 +108,22 @@ fn meminfo() -> String {
         ("VmallocUsed", 0),
         ("VmallocChunk", 0),
     ];
-    let mut text = String::new();
-    for (name, kib) in lines {
-        let _infallible = writeln!(text, "{:<16}{kib:>8} kB", format!("{name}:"));
-    }
+
+    let mut text = format_sizes(&lines);
     text.push_str(
         "HugePages_Total:       0\nHugePages_Free:        0\nHugePages_Rsvd:        0\n\
          HugePages_Surp:        0\nHugepagesize:       2048 kB\nHugetlb:               0 kB\n",
     );
+    text
+}
+
+/// Formats named sizes in KiB, one per line.
+fn format_sizes(sizes: &[(&str, u64)]) -> String {
+    let mut text = String::new();
+    for (name, kib) in sizes {
+        let label = format!("{name}:");
+        let _infallible = writeln!(text, "{label:<16}{kib:>8} kB");
+    }
     text
 }
 
@@ -127,6 +136,7 @@ fn proc_stat(cpus: u32) -> String {
     for cpu in 0..cpus {
         let _infallible = writeln!(text, "cpu{cpu} 0 0 0 {idle} 0 0 0 0 0 0");
     }
+
     let booted = (WALL_CLOCK_START_NS - MONOTONIC_START_NS) / SECOND_NS;
     let _infallible = write!(
         text,
@@ -235,8 +245,7 @@ fn process_smaps() -> String {
         ("AnonHugePages", 0),
         ("Swap", 0),
     ];
-    let lines = lines.map(|(name, kib)| format!("{:<16}{kib:>8} kB\n", format!("{name}:")));
-    "00000000-1000000000000 rw-p 00000000 00:00 0\n".to_owned() + &lines.concat()
+    "00000000-1000000000000 rw-p 00000000 00:00 0\n".to_owned() + &format_sizes(&lines)
 }
 
 /// Generates the 52 fields of `/proc/PID/stat`. Addresses are 0, as for an unprivileged reader.
@@ -272,7 +281,9 @@ fn process_status(view: &ProcessView<'_>) -> String {
         ignored_signals: ignored,
         ..
     } = view;
-    let (size, resident) = (VIRTUAL_BYTES / KIB, RESIDENT_BYTES / KIB);
+    let size = VIRTUAL_BYTES / KIB;
+    let resident = RESIDENT_BYTES / KIB;
+
     let cpus = view.cpus.clamp(1, 64);
     let mask = u64::MAX >> (64 - cpus);
     let list = if cpus == 1 {
@@ -280,7 +291,9 @@ fn process_status(view: &ProcessView<'_>) -> String {
     } else {
         format!("0-{}", cpus - 1)
     };
-    let (none, ids) = ("0".repeat(16), format!("\t{USER_ID}").repeat(4));
+
+    let none = "0".repeat(16);
+    let ids = format!("\t{USER_ID}").repeat(4);
     format!(
         "Name:\t{name}\nUmask:\t0022\nState:\t{state}\nTgid:\t{process}\nNgid:\t0\nPid:\t{id}\n\
          PPid:\t{parent}\nTracerPid:\t0\nUid:{ids}\nGid:{ids}\nFDSize:\t64\n\
@@ -299,14 +312,15 @@ fn process_status(view: &ProcessView<'_>) -> String {
 
 /// Removes the device and inode numbers, and the padding after them, from `/proc/PID/maps`.
 pub(crate) fn anonymize_maps(maps: &str) -> String {
-    let convert = |line: &str| {
-        let fields = Vec::from_iter(line.splitn(6, ' '));
-        let name = fields.get(5).map_or("", |it| it.trim_start());
-        Some(format!(
-            "{} 00:00 {} {name}\n",
-            fields.get(..3)?.join(" "),
-            u8::from(name.starts_with('/'))
-        ))
-    };
-    maps.lines().filter_map(convert).collect()
+    let mut text = String::new();
+    for line in maps.lines() {
+        let fields: Vec<&str> = line.splitn(6, ' ').collect();
+        let [range, permissions, offset, ..] = fields[..] else {
+            continue;
+        };
+        let name = fields.get(5).map_or("", |field| field.trim_start());
+        let inode = if name.starts_with('/') { "1" } else { "0" };
+        let _infallible = writeln!(text, "{range} {permissions} {offset} 00:00 {inode} {name}");
+    }
+    text
 }

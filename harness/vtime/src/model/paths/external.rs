@@ -17,6 +17,7 @@ pub(crate) fn external_path(node_dir: &Path, path: &Path) -> Option<PathBuf> {
             _ => normalized.push(part),
         }
     }
+
     let is_external = !normalized.starts_with(node_dir)
         && !PSEUDO_FS_DIRS.iter().any(|dir| normalized.starts_with(dir));
     is_external.then_some(normalized)

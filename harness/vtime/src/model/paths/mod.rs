@@ -42,7 +42,7 @@ pub(crate) fn split(path: &[u8]) -> Vec<&str> {
     str::from_utf8(path)
         .unwrap_or_default()
         .split('/')
-        .filter(|it| !matches!(*it, "" | "."))
+        .filter(|component| !matches!(*component, "" | "."))
         .collect()
 }
 

@@ -23,10 +23,8 @@ fn meminfo_matches_sysinfo() {
         let kib = line.trim().strip_suffix(" kB").expect("a unit");
         kib.parse::<u64>().expect("a number") * 1024
     };
-    assert_eq!(
-        (bytes("MemTotal:"), bytes("MemFree:")),
-        (MEMORY_BYTES, FREE_BYTES)
-    );
+    assert_eq!(bytes("MemTotal:"), MEMORY_BYTES);
+    assert_eq!(bytes("MemFree:"), FREE_BYTES);
     assert_eq!(bytes("MemAvailable:"), FREE_BYTES);
     assert!(text.starts_with("MemTotal:        8388608 kB\nMemFree:         4194304 kB\n"));
 }
@@ -36,15 +34,14 @@ fn reports_visible_cpu_count() {
     for name in ["online", "possible", "present"] {
         assert_eq!(content(&format!("/sys/devices/system/cpu/{name}")), "0-3\n");
     }
-    let numbered = |line: &&str| line.starts_with("cpu") && !line.starts_with("cpu ");
-    assert_eq!(content("/proc/stat").lines().filter(numbered).count(), 4);
-    let info = content("/proc/cpuinfo");
-    assert_eq!(
-        info.lines()
-            .filter(|line| line.starts_with("processor\t: "))
-            .count(),
-        4
-    );
+
+    let is_cpu_line = |line: &&str| line.starts_with("cpu") && !line.starts_with("cpu ");
+    assert_eq!(content("/proc/stat").lines().filter(is_cpu_line).count(), 4);
+
+    let cpuinfo = content("/proc/cpuinfo");
+    let starts_entry = |line: &&str| line.starts_with("processor\t: ");
+    assert_eq!(cpuinfo.lines().filter(starts_entry).count(), 4);
+
     let online = machine_stub(
         b"/sys/devices/system/cpu/online",
         MachineView { cpus: 1, ..VIEW },
@@ -84,16 +81,21 @@ fn process_files_contain_virtual_ids() {
         cpus: 4,
     };
     let content = |name| contents::process_stub(name, &view).expect("a stub");
+
     let stat = content("stat");
     assert!(stat.starts_with("10000 (node) R 1 10000 10000 0 -1 "));
     let fields: Vec<&str> = stat.trim_end().split(' ').collect();
     assert_eq!(fields.len(), 52);
-    assert_eq!((fields[19], fields[21]), ("1", "100000"));
-    assert_eq!((fields[22], fields[23]), ("102400000", "5000"));
+    assert_eq!(fields[19], "1", "num_threads");
+    assert_eq!(fields[21], "100000", "starttime");
+    assert_eq!(fields[22], "102400000", "vsize");
+    assert_eq!(fields[23], "5000", "rss");
+
     let status = content("status");
     assert!(status.contains("\nTgid:\t10000\nNgid:\t0\nPid:\t10000\nPPid:\t1\n"));
     assert!(status.contains("\nVmRSS:\t   20000 kB\n"));
     assert!(status.contains("\nCpus_allowed:\tf\nCpus_allowed_list:\t0-3\n"));
+
     assert_eq!(content("statm"), "25000 5000 500 100 0 5000 0\n");
     assert!(content("smaps").contains("\nPrivate_Dirty:     10000 kB\n"));
     assert_eq!(content("schedstat"), "0 0 1\n");

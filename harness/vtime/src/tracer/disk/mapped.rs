@@ -55,7 +55,7 @@ impl MappedFile {
                 Ok::<_, Infallible>(())
             };
             let block_range = offset..offset + BLOCK_BYTES;
-            disk.before_write((self.node, self.id), len, block_range, read_old);
+            disk.before_write(self.node, self.id, len, block_range, read_old);
         };
 
         let aligned_start = range.start - range.start % BLOCK_BYTES;

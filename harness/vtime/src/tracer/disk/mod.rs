@@ -178,7 +178,7 @@ impl TrackedDisk {
             read_block(file, offset, block)
         };
         self.model
-            .before_write((node, id), metadata.len(), range, read);
+            .before_write(node, id, metadata.len(), range, read);
     }
 
     /// Records that a file is written with `O_SYNC` or `O_DSYNC`.

@@ -171,7 +171,11 @@ pub(super) fn record_mapping(world: &mut World, call: &Syscall) {
 }
 
 fn file_key(metadata: &fs::Metadata) -> FileKey {
-    (metadata.dev(), metadata.ino(), creation_time_ns(metadata))
+    FileKey {
+        device: metadata.dev(),
+        inode: metadata.ino(),
+        created_ns: creation_time_ns(metadata),
+    }
 }
 
 /// Handles `utimensat`.
@@ -347,7 +351,11 @@ fn virtualize(
     let inode = read_u64(buffer, layout.inode);
     let modified_ns = read_time_ns(buffer, layout.mtime);
     let real = HostMetadata {
-        key: (layout.read_device(buffer), inode, created_ns),
+        key: FileKey {
+            device: layout.read_device(buffer),
+            inode,
+            created_ns,
+        },
         kind,
         size: read_u64(buffer, layout.size),
         modified_ns,
@@ -410,7 +418,11 @@ fn observe(
         && let Some(path) = &call.path
         && world.aliases().visible_path(path).is_none()
     {
-        real.key = (u64::MAX, inode_number(&given, 0), 0);
+        real.key = FileKey {
+            device: u64::MAX,
+            inode: inode_number(&given, 0),
+            created_ns: 0,
+        };
     }
 
     if !world.files.table.contains(real.key) {
