@@ -18,25 +18,24 @@ type Tree = BTreeMap<PathBuf, Option<Vec<u8>>>;
 fn read_tree(root: &Path) -> Tree {
     let mut tree = Tree::new();
     for entry in fs::read_dir(root).expect("readable").flatten() {
-        let contents = match (entry.path(), entry.file_type().expect("a type")) {
-            (path, kind) if kind.is_dir() => {
-                tree.extend(read_tree(&path));
-                None
-            }
-            (path, kind) if kind.is_file() => Some(fs::read(path).expect("readable")),
-            (path, _) => Some(format!("{:?}", fs::read_link(path)).into_bytes()),
+        let path = entry.path();
+        let kind = entry.file_type().expect("a type");
+        let contents = if kind.is_dir() {
+            tree.extend(read_tree(&path));
+            None
+        } else if kind.is_file() {
+            Some(fs::read(&path).expect("readable"))
+        } else {
+            Some(format!("{:?}", fs::read_link(&path)).into_bytes())
         };
-        tree.insert(entry.path(), contents);
+        tree.insert(path, contents);
     }
     tree
 }
 
-/// Runs `disk.c` and loses power. Returns the tree before the run, after the run and after the
-/// power loss, and the reported changes.
-fn lose_power(program: &Program, argument: &str, seed: u64) -> ([Tree; 3], Vec<LostChange>) {
-    let command = program.command(&[argument]);
-    let root = command.directory.join("data");
-    let _missing = fs::remove_dir_all(&root);
+/// Replaces `root` with the files that `disk.c` changes.
+fn create_tree(root: &Path) {
+    let _missing = fs::remove_dir_all(root);
     for directory in ["dir", "empty"] {
         fs::create_dir_all(root.join(directory)).expect("created");
     }
@@ -44,28 +43,53 @@ fn lose_power(program: &Program, argument: &str, seed: u64) -> ([Tree; 3], Vec<L
     for name in FILES.split(' ') {
         fs::write(root.join(name), [b'x'; 6000]).expect("created");
     }
-    let before = read_tree(&root);
+}
+
+/// The files at each stage of a test, and the changes that the power loss reported.
+struct Outcome {
+    before_run: Tree,
+    after_run: Tree,
+    after_power_loss: Tree,
+    lost_changes: Vec<LostChange>,
+}
+
+/// Runs `disk.c` and loses power.
+fn lose_power(program: &Program, argument: &str, seed: u64) -> Outcome {
+    let command = program.command(&[argument]);
+    let root = command.directory.join("data");
+    create_tree(&root);
+    let before_run = read_tree(&root);
+
     let settings = Settings {
         seed,
         simulates_disks: true,
         ..Settings::default()
     };
-    let (mut world, mut events) = (World::new(settings, 1).expect("a world"), Vec::new());
+    let mut world = World::new(settings, 1).expect("a world");
+    let mut events = Vec::new();
     world.start(0, &command).expect("started");
     loop {
-        match (world.run(&mut events), world.next_deadline_ns()) {
-            (Progress::Unfinished, _) => {}
-            (Progress::Quiescent, Some(at_ns)) => world.advance_to(at_ns),
-            (Progress::Quiescent, None) => break,
+        while world.run(&mut events) == Progress::Unfinished {}
+        match world.next_deadline_ns() {
+            Some(deadline_ns) => world.advance_to(deadline_ns),
+            None => break,
         }
     }
+
     let exit = EventKind::Exited(ExitStatus::Code(0));
-    assert!(events.iter().any(|it| it.kind == exit), "{events:?}");
+    assert!(events.iter().any(|event| event.kind == exit), "{events:?}");
     assert!(world.now_ns() >= 100_000, "a synchronous write takes time");
-    let (written, lost) = (read_tree(&root), world.lose_power(0));
+    let after_run = read_tree(&root);
+
+    let lost_changes = world.lose_power(0);
     assert_eq!(world.lose_power(0), []);
     assert_eq!(collect_output(&world, events).diagnostics, [""; 0]);
-    ([before, written, read_tree(&root)], lost)
+    Outcome {
+        before_run,
+        after_run,
+        after_power_loss: read_tree(&root),
+        lost_changes,
+    }
 }
 
 #[test]
@@ -73,15 +97,26 @@ fn every_unsynced_change_can_be_undone() {
     let Some(program) = Program::compile("disk") else {
         return;
     };
+    let synchronous = program.command(&[]).directory.join("data/synchronous");
+
     let mut complete_rollbacks = 0;
     for seed in 0..12 {
-        let ([mut before, written, after], lost) = lose_power(&program, "exit", seed);
-        let synchronous = program.command(&[]).directory.join("data/synchronous");
-        assert_eq!(after[&synchronous], written[&synchronous]);
-        before.insert(synchronous.clone(), written[&synchronous].clone());
-        complete_rollbacks += usize::from(after == before);
-        let ([.., repeated], repeated_lost) = lose_power(&program, "exit", seed);
-        assert!(repeated == after && repeated_lost == lost, "seed {seed}");
+        let outcome = lose_power(&program, "exit", seed);
+        let synced_contents = &outcome.after_run[&synchronous];
+        assert_eq!(&outcome.after_power_loss[&synchronous], synced_contents);
+
+        let mut synced_tree = outcome.before_run;
+        synced_tree.insert(synchronous.clone(), synced_contents.clone());
+        if outcome.after_power_loss == synced_tree {
+            complete_rollbacks += 1;
+        }
+
+        let rerun = lose_power(&program, "exit", seed);
+        assert!(
+            rerun.after_power_loss == outcome.after_power_loss,
+            "seed {seed}"
+        );
+        assert_eq!(rerun.lost_changes, outcome.lost_changes, "seed {seed}");
     }
     assert!((1..12).contains(&complete_rollbacks));
 }
@@ -92,7 +127,8 @@ fn synced_changes_survive() {
         return;
     };
     for seed in 0..4 {
-        let ([_, written, after], lost) = lose_power(&program, "sync", seed);
-        assert!(after == written && lost.is_empty(), "{lost:?}");
+        let outcome = lose_power(&program, "sync", seed);
+        assert_eq!(outcome.lost_changes, []);
+        assert!(outcome.after_power_loss == outcome.after_run, "seed {seed}");
     }
 }

@@ -13,7 +13,7 @@ fn run_two_nodes(
     scenario: impl Fn(&mut World, &mut Vec<Event>, &[Program; 2]),
 ) -> Option<RunOutput> {
     let programs = [Program::compile("ticks")?, Program::compile("ticks")?];
-    let once = || {
+    let run_once = || {
         for program in &programs {
             program.remove_file("starts");
         }
@@ -23,7 +23,9 @@ fn run_two_nodes(
         scenario(&mut world, &mut events, &programs);
         collect_output(&world, events)
     };
-    let (first, second) = (once(), once());
+
+    let first = run_once();
+    let second = run_once();
     assert_eq!(first, second, "two runs differ");
     assert!(!first.is_nondeterministic, "{:?}", first.diagnostics);
     Some(first)
@@ -36,7 +38,7 @@ fn clock_readings(output: &RunOutput, node: usize) -> Vec<(String, u64)> {
     for event in output.events.iter().filter(|event| event.node == node) {
         if let vtime::EventKind::Stdout(bytes) = &event.kind {
             for line in String::from_utf8_lossy(bytes).lines() {
-                if line.starts_with(|c: char| c.is_ascii_digit() || c == '-') {
+                if line.starts_with(|first: char| first.is_ascii_digit() || first == '-') {
                     readings.push((line.to_owned(), event.time_ns / NS_PER_MS));
                 }
             }
@@ -45,9 +47,11 @@ fn clock_readings(output: &RunOutput, node: usize) -> Vec<(String, u64)> {
     readings
 }
 
-fn owned_readings(times: &[(&str, u64)]) -> Vec<(String, u64)> {
-    let owned = times.iter().map(|(text, at)| ((*text).to_owned(), *at));
-    owned.collect()
+fn owned_readings(readings: &[(&str, u64)]) -> Vec<(String, u64)> {
+    readings
+        .iter()
+        .map(|&(line, time_ms)| (line.to_owned(), time_ms))
+        .collect()
 }
 
 #[test]
@@ -72,12 +76,11 @@ fn killed_node_restarts_in_same_directory() {
         5,
         "the other node keeps running"
     );
+
     let text = output.stdout(0);
     let lines: Vec<&str> = text.lines().collect();
-    assert_eq!(
-        (lines[0], lines[3]),
-        ("pid 10000, start 1", "pid 10001, start 2")
-    );
+    assert_eq!(lines[0], "pid 10000, start 1");
+    assert_eq!(lines[3], "pid 10001, start 2");
     assert_ne!(lines[1], lines[4], "a restart gets different random bytes");
     assert_eq!(
         output.exit_time_and_status(0),
@@ -97,6 +100,7 @@ fn timers_keep_running_while_node_is_paused() {
     }) else {
         return;
     };
+
     let expected = [("100 100", 100), ("430 430", 430), ("530 530", 530)];
     assert_eq!(clock_readings(&output, 0), owned_readings(&expected));
     assert_eq!(
@@ -122,6 +126,7 @@ fn clock_skew_affects_only_one_node() {
     }) else {
         return;
     };
+
     let expected = [
         ("100 100", 100),
         ("200 -4800", 200),

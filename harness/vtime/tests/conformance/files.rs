@@ -33,10 +33,10 @@ fn program_is_not_root_and_owns_its_files() {
         let mut world = World::new(Settings::default(), 1).expect("virtual time");
         let mut command = command("/bin/sh", &["-c", script]);
         command.directory = directory.path().to_owned();
-        command.sandbox = match is_confined {
-            true => Some(confine(&mut world, directory.path(), Layers::probe())),
-            false => None,
-        };
+        if is_confined {
+            command.sandbox = Some(confine(&mut world, directory.path(), Layers::probe()));
+        }
+
         world.start(0, &command).expect("the node starts");
         let mut events = Vec::new();
         run_until(&mut world, &mut events, MAX_DURATION_NS);

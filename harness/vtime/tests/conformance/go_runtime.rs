@@ -31,18 +31,25 @@ fn measure(
     let mut world = start_world(settings, &[program.command(&[])]);
     run_until(&mut world, &mut Vec::new(), 100 * NS_PER_MS);
     let startup_slices = world.stats().time_slices;
+
     let mut latencies_ns = Vec::new();
     for command in commands {
-        let (start_ns, line) = (world.now_ns(), format!("{command}\n"));
+        let start_ns = world.now_ns();
+        let line = format!("{command}\n");
         let mut events = Vec::new();
         world.send(0, line.as_bytes());
         run_until(&mut world, &mut events, start_ns + interval_ns);
+
         let output = collect_output(&world, events);
         assert_eq!(output.stdout(0), line, "{output:?}");
         assert!(!output.is_nondeterministic, "{:?}", output.diagnostics);
-        let mut events = output.events.iter();
-        let response = events.find(|event| matches!(event.kind, EventKind::Stdout(_)));
-        latencies_ns.push(response.expect("a response").time_ns - start_ns);
+
+        let response = output
+            .events
+            .iter()
+            .find(|event| matches!(event.kind, EventKind::Stdout(_)))
+            .expect("a response");
+        latencies_ns.push(response.time_ns - start_ns);
     }
     Measurement {
         latencies_ns,
@@ -71,6 +78,7 @@ fn goroutines_run_promptly_and_deterministically() {
         return;
     };
     let commands = ["echo", "block", "echo", "sleep", "collect"].repeat(20);
+
     let fair = SchedulingPolicy::Fair;
     for (force_injected_polls, interval_ms, schedule) in [
         (false, 5, fair),
@@ -87,6 +95,7 @@ fn goroutines_run_promptly_and_deterministically() {
         let run = || measure(&program, &settings, &commands, interval_ms * NS_PER_MS);
         let measurement = run();
         assert_eq!(measurement, run(), "two runs differ");
+
         for (command, latency_ns) in commands.iter().zip(measurement.latencies_ns) {
             let expected_ns = match *command {
                 "sleep" => 3 * NS_PER_MS..4 * NS_PER_MS + PROMPT_NS,

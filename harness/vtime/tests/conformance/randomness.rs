@@ -7,6 +7,13 @@ use vtime::{SchedulingPolicy, Settings};
 
 use crate::run::{Program, run_in_all_modes, run_twice};
 
+/// Returns the first line of `text` that starts with `prefix`.
+fn line<'a>(text: &'a str, prefix: &str) -> &'a str {
+    text.lines()
+        .find(|line| line.starts_with(prefix))
+        .expect("the line is in the output")
+}
+
 #[test]
 fn seed_determines_all_randomness() {
     if !host::require_exact_replay() {
@@ -18,17 +25,14 @@ fn seed_determines_all_randomness() {
     let Some(program) = Program::compile("chance") else {
         return;
     };
-    let other = Settings {
+    let other_settings = Settings {
         seed: 1,
         visible_cpus: 4,
         ..Settings::default()
     };
-    let other = run_twice(&other, &program.command(&[]));
-    let (text, other) = (output.stdout(0), other.stdout(0));
-    let line = |text: &str, word: &str| {
-        let found = text.lines().find(|line| line.starts_with(word));
-        found.expect("the line is in the output").to_owned()
-    };
+    let text = output.stdout(0);
+    let other = run_twice(&other_settings, &program.command(&[])).stdout(0);
+
     for source in [
         "getrandom",
         "urandom",
@@ -39,9 +43,12 @@ fn seed_determines_all_randomness() {
     ] {
         assert_ne!(line(&text, source), line(&other, source), "{source}");
     }
-    let uptimes = [&text, &other].map(|text| line(text, "/proc/uptime"));
-    let expected = ["1000.00", "4000.00"].map(|idle| format!("/proc/uptime: 1000.00 {idle}"));
-    assert_eq!(uptimes, expected);
+
+    assert_eq!(line(&text, "/proc/uptime"), "/proc/uptime: 1000.00 1000.00");
+    assert_eq!(
+        line(&other, "/proc/uptime"),
+        "/proc/uptime: 1000.00 4000.00"
+    );
     for same in ["addresses", "ids", "memory", "/proc/loadavg"] {
         assert_eq!(line(&text, same), line(&other, same));
     }
@@ -53,8 +60,13 @@ fn seed_determines_all_randomness() {
     assert_eq!(line(&text, "/proc/10000/comm"), "/proc/10000/comm: program");
     assert_eq!(line(&text, "self"), "self 10000");
     assert_eq!(line(&text, "socket"), "socket -1 EPROTONOSUPPORT");
+
     let wanted = "program called socket() for a protocol other than TCP";
-    assert!(output.diagnostics.iter().any(|r| r.starts_with(wanted)));
+    let is_reported = output
+        .diagnostics
+        .iter()
+        .any(|message| message.starts_with(wanted));
+    assert!(is_reported);
     assert!(!output.is_nondeterministic);
 }
 
@@ -74,12 +86,14 @@ fn schedule_determines_thread_interleaving() {
         order(SchedulingPolicy::Fair),
         "0000000011111111222222223333333344444444\n"
     );
+
     let mut orders = BTreeSet::new();
     for seed in 0..8 {
         let yield_one_in = 4;
         let text = order(SchedulingPolicy::Explore { seed, yield_one_in });
-        let count = |digit: char| text.chars().filter(|c| *c == digit).count();
-        assert_eq!(['0', '1', '2', '3', '4'].map(count), [8; 5], "{text}");
+        for digit in '0'..='4' {
+            assert_eq!(text.matches(digit).count(), 8, "{text}");
+        }
         orders.insert(text);
     }
     assert_eq!(orders.len(), 8, "{orders:?}");

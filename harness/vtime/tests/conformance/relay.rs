@@ -1,7 +1,7 @@
 //! A minimal network for tests: it forwards socket events to the other end after a fixed latency.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, Ipv6Addr};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use vtime::{
     ConnectError, End, Event, EventKind, Host, Progress, Settings, SocketCommand, SocketEvent,
@@ -24,18 +24,21 @@ pub(crate) struct Relay {
 }
 
 impl Relay {
-    /// Creates a world whose nodes have not started yet. `hosts` lists the nodes of each host.
-    pub(crate) fn new(settings: &Settings, hosts: &[&[usize]]) -> Self {
-        let host = |(number, nodes): (u8, &&[usize])| Host {
-            name: format!("n{number}"),
-            ipv4: Ipv4Addr::new(10, 0, 0, number),
-            ipv6: Ipv6Addr::new(0xfd00, 0, 0, 0, 0, 0, 0, number.into()),
-            forwarded_ports: Vec::new(),
-            nodes: nodes.to_vec(),
-        };
-        let nodes = hosts.concat().len();
-        let hosts: Vec<Host> = (1..).zip(hosts).map(host).collect();
-        let mut world = World::new(settings.clone(), nodes).expect("virtual time");
+    /// Creates a world whose nodes have not started yet. `layout` lists the nodes of each host.
+    pub(crate) fn new(settings: &Settings, layout: &[&[usize]]) -> Self {
+        let mut hosts = Vec::new();
+        for (number, nodes) in (1_u8..).zip(layout) {
+            hosts.push(Host {
+                name: format!("n{number}"),
+                ipv4: Ipv4Addr::new(10, 0, 0, number),
+                ipv6: Ipv6Addr::new(0xfd00, 0, 0, 0, 0, 0, 0, number.into()),
+                forwarded_ports: Vec::new(),
+                nodes: nodes.to_vec(),
+            });
+        }
+
+        let node_count = layout.concat().len();
+        let mut world = World::new(settings.clone(), node_count).expect("virtual time");
         world.set_hosts(hosts.clone());
         Self {
             world,
@@ -51,21 +54,26 @@ impl Relay {
         loop {
             let mut events = Vec::new();
             while self.world.run(&mut events) == Progress::Unfinished {}
+
             let mut has_exited = false;
             for event in &events {
                 match &event.kind {
                     EventKind::Socket(socket) => self.forward(event, socket.clone()),
                     EventKind::Exited(_) => {
-                        has_exited |= self.hosts[self.hosts.len() - 1].nodes.contains(&event.node);
+                        let last_host = self.hosts.last().expect("a host");
+                        has_exited |= last_host.nodes.contains(&event.node);
                     }
                     _ => {}
                 }
             }
             self.events.append(&mut events);
-            let arrival_ns = self.in_flight.keys().next().copied();
-            let next_ns = arrival_ns.into_iter().chain(self.world.next_deadline_ns());
-            let Some(next_ns) = next_ns.min().filter(|ns| *ns <= end_ns && !has_exited) else {
+            if has_exited {
                 return;
+            }
+
+            let next_ns = match self.next_event_ns() {
+                Some(next_ns) if next_ns <= end_ns => next_ns,
+                _ => return,
             };
             self.world.advance_to(next_ns);
             for command in self.in_flight.remove(&next_ns).unwrap_or_default() {
@@ -74,23 +82,37 @@ impl Relay {
         }
     }
 
+    /// Returns the time of the next arrival or of the world's next deadline, whichever is earlier.
+    fn next_event_ns(&self) -> Option<u64> {
+        let arrival_ns = self.in_flight.keys().next().copied();
+        let deadline_ns = self.world.next_deadline_ns();
+        match (arrival_ns, deadline_ns) {
+            (Some(arrival_ns), Some(deadline_ns)) => Some(arrival_ns.min(deadline_ns)),
+            _ => arrival_ns.or(deadline_ns),
+        }
+    }
+
+    /// Returns the first node of the host that has `address`.
+    fn node_at(&self, address: SocketAddr) -> Option<usize> {
+        self.hosts
+            .iter()
+            .find(|host| address.ip() == host.ipv4 || address.ip() == host.ipv6)
+            .map(|host| host.nodes[0])
+    }
+
     fn forward(&mut self, event: &Event, socket: SocketEvent) {
-        let node_at = |to: std::net::SocketAddr| {
-            let host = self
-                .hosts
-                .iter()
-                .find(|it| to.ip() == it.ipv4 || to.ip() == it.ipv6);
-            host.map_or(event.node, |it| it.nodes[0])
-        };
         let commands = match socket {
             SocketEvent::Listening(_) | SocketEvent::Timeouts(..) => return,
-            SocketEvent::Datagram(it) => vec![SocketCommand::Deliver(node_at(it.to), it)],
+            SocketEvent::Datagram(datagram) => {
+                let node = self.node_at(datagram.to).unwrap_or(event.node);
+                vec![SocketCommand::Deliver(node, datagram)]
+            }
             SocketEvent::Connect {
                 connection,
                 from,
                 to,
             } => {
-                let node = node_at(to);
+                let node = self.node_at(to).unwrap_or(event.node);
                 vec![SocketCommand::Open {
                     connection,
                     node,
@@ -101,23 +123,30 @@ impl Relay {
             SocketEvent::Accepted(id) => vec![SocketCommand::Establish(id)],
             SocketEvent::Refused(id) => vec![SocketCommand::Fail(id, ConnectError::Refused)],
             SocketEvent::Data(end, bytes) => vec![SocketCommand::Write(end.peer(), bytes)],
-            SocketEvent::Eof(end) if self.half_closed.remove(&end.peer()) => vec![
-                SocketCommand::Shutdown(end.peer()),
-                SocketCommand::Release(end.peer()),
-                SocketCommand::Release(end),
-            ],
+            SocketEvent::Eof(end) if self.half_closed.contains(&end.peer()) => {
+                self.half_closed.remove(&end.peer());
+                vec![
+                    SocketCommand::Shutdown(end.peer()),
+                    SocketCommand::Release(end.peer()),
+                    SocketCommand::Release(end),
+                ]
+            }
             SocketEvent::Eof(end) => {
                 self.half_closed.insert(end);
                 vec![SocketCommand::Shutdown(end.peer())]
             }
             SocketEvent::Reset(end) => vec![SocketCommand::Reset(end.peer())],
             SocketEvent::Congested(end, is_on) => {
-                return self
-                    .world
+                self.world
                     .execute(SocketCommand::Throttle(end.peer(), is_on));
+                return;
             }
         };
-        let due = self.in_flight.entry(event.time_ns + LATENCY_NS);
-        due.or_default().extend(commands);
+
+        let arrival_ns = event.time_ns + LATENCY_NS;
+        self.in_flight
+            .entry(arrival_ns)
+            .or_default()
+            .extend(commands);
     }
 }

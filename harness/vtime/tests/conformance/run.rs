@@ -52,6 +52,7 @@ impl Program {
         if !host::require_virtual_time() {
             return None;
         }
+
         let directory = tempfile::tempdir().expect("a directory");
         let mut command = process::Command::new(compiler);
         add_args(&mut command, &directory.path().join("program"));
@@ -87,11 +88,13 @@ impl Program {
 
 /// Returns a command that runs the executable at `path` with `args`.
 pub(crate) fn command(path: &str, args: &[&str]) -> Command {
-    let text = |text: &str| CString::new(text).expect("the string has no NUL bytes");
+    let c_string = |text: &str| CString::new(text).expect("the string has no NUL bytes");
+    let mut argv = vec![c_string(path)];
+    argv.extend(args.iter().copied().map(c_string));
     Command {
-        program: text(path),
-        args: [path].iter().chain(args).map(|arg| text(arg)).collect(),
-        env: vec![text("PATH=/usr/bin:/bin")],
+        program: c_string(path),
+        args: argv,
+        env: vec![c_string("PATH=/usr/bin:/bin")],
         directory: "/".into(),
         stderr: None,
         sandbox: None,
@@ -123,25 +126,35 @@ pub(crate) struct RunOutput {
 impl RunOutput {
     /// Returns everything that a node wrote to stdout.
     pub(crate) fn stdout(&self, node: usize) -> String {
-        let node_events = self.events.iter().filter(|event| event.node == node);
-        let text = node_events.filter_map(|event| match &event.kind {
-            EventKind::Stdout(bytes) => Some(String::from_utf8_lossy(bytes)),
-            _ => None,
-        });
-        text.collect()
+        let mut text = String::new();
+        for event in &self.events {
+            if event.node == node
+                && let EventKind::Stdout(bytes) = &event.kind
+            {
+                text += &String::from_utf8_lossy(bytes);
+            }
+        }
+        text
     }
 
     /// Returns the exit time in milliseconds and the exit status of a node's main process. The time
     /// is rounded down, because C libraries differ by a few microseconds in the clock reads that
     /// they make at startup.
     pub(crate) fn exit_time_and_status(&self, node: usize) -> Option<(u64, ExitStatus)> {
-        let mut exits = self.events.iter().filter_map(|event| match event.kind {
-            EventKind::Exited(exit) if event.node == node => {
-                Some((event.time_ns / NS_PER_MS, exit))
+        for event in &self.events {
+            if event.node == node
+                && let EventKind::Exited(status) = event.kind
+            {
+                return Some((event.time_ns / NS_PER_MS, status));
             }
-            _ => None,
-        });
-        exits.next()
+        }
+        None
+    }
+
+    /// Returns the exit status of a node's main process.
+    pub(crate) fn exit_status(&self, node: usize) -> Option<ExitStatus> {
+        let (_, status) = self.exit_time_and_status(node)?;
+        Some(status)
     }
 }
 
@@ -167,11 +180,12 @@ pub(crate) fn run_until(world: &mut World, events: &mut Vec<Event>, end_ns: u64)
                 events.last()
             );
         }
-        match world.next_deadline_ns().filter(|at_ns| *at_ns <= end_ns) {
-            Some(at_ns) => world.advance_to(at_ns),
-            None => break,
+        match world.next_deadline_ns() {
+            Some(deadline_ns) if deadline_ns <= end_ns => world.advance_to(deadline_ns),
+            _ => break,
         }
     }
+
     if end_ns < MAX_DURATION_NS {
         world.advance_to(end_ns);
     }
@@ -179,23 +193,31 @@ pub(crate) fn run_until(world: &mut World, events: &mut Vec<Event>, end_ns: u64)
 
 /// Combines `events` with the world's diagnostics about nodes.
 pub(crate) fn collect_output(world: &World, events: Vec<Event>) -> RunOutput {
-    let diagnostics = || world.diagnostics().iter().filter(|r| r.node.is_some());
-    RunOutput {
+    let mut output = RunOutput {
         events,
-        diagnostics: diagnostics().map(|diagnostic| diagnostic.message).collect(),
-        is_nondeterministic: diagnostics().any(|it| it.impact == vtime::Impact::Nondeterminism),
+        diagnostics: Vec::new(),
+        is_nondeterministic: false,
+    };
+    for diagnostic in world.diagnostics().iter() {
+        if diagnostic.node.is_some() {
+            output.is_nondeterministic |= diagnostic.impact == vtime::Impact::Nondeterminism;
+            output.diagnostics.push(diagnostic.message);
+        }
     }
+    output
 }
 
 /// Runs a command to completion twice as the only node, and asserts that the runs are identical.
 pub(crate) fn run_twice(settings: &Settings, command: &Command) -> RunOutput {
-    let once = || {
+    let run_once = || {
         let mut world = start_world(settings, std::slice::from_ref(command));
         let mut events = Vec::new();
         run_until(&mut world, &mut events, MAX_DURATION_NS);
         collect_output(&world, events)
     };
-    let (first, second) = (once(), once());
+
+    let first = run_once();
+    let second = run_once();
     assert_eq!(first, second, "two runs differ");
     first
 }
@@ -207,6 +229,7 @@ pub(crate) fn run_in_all_modes(name: &str, args: &[&str]) -> Option<RunOutput> {
     let program = Program::compile(name)?;
     let command = program.command(args);
     let output = run_twice(&Settings::default(), &command);
+
     let injected = Settings {
         force_injected_polls: true,
         ..Settings::default()
@@ -216,23 +239,21 @@ pub(crate) fn run_in_all_modes(name: &str, args: &[&str]) -> Option<RunOutput> {
         output,
         "with injected polls"
     );
+
     for seed in 1..=2 {
         let schedule = SchedulingPolicy::Explore {
             seed,
             yield_one_in: 4,
         };
-        let explored = run_twice(
-            &Settings {
-                schedule,
-                ..Settings::default()
-            },
-            &command,
-        );
+        let settings = Settings {
+            schedule,
+            ..Settings::default()
+        };
+        let explored = run_twice(&settings, &command);
         assert_eq!(explored.stdout(0), output.stdout(0), "schedule {seed}");
-        let exit_status = |output: &RunOutput| output.exit_time_and_status(0).map(|(_, exit)| exit);
         assert_eq!(
-            exit_status(&explored),
-            exit_status(&output),
+            explored.exit_status(0),
+            output.exit_status(0),
             "schedule {seed}"
         );
         assert_eq!(explored.diagnostics, output.diagnostics, "schedule {seed}");
@@ -247,9 +268,6 @@ pub(crate) fn assert_conforms(name: &str) {
         return;
     };
     assert_eq!(output.stdout(0), expected_stdout(name), "{output:?}");
-    assert_eq!(
-        output.exit_time_and_status(0).map(|end| end.1),
-        Some(ExitStatus::Code(0))
-    );
+    assert_eq!(output.exit_status(0), Some(ExitStatus::Code(0)));
     assert!(!output.is_nondeterministic, "{:?}", output.diagnostics);
 }

@@ -38,22 +38,25 @@ fn run_pair(
     layers: Option<Layers>,
     args: &[&str],
 ) -> RunOutput {
-    let once = || {
+    let run_once = || {
         program.remove_file("server.sock");
         program.remove_file("own.sock");
         let mut relay = Relay::new(settings, &[&[0], &[1]]);
         for (node, args) in [&["server"], args].into_iter().enumerate() {
             let mut command = program.command(args);
-            command.sandbox = layers.map(|it| confine(&mut relay.world, &command.directory, it));
+            if let Some(layers) = layers {
+                command.sandbox = Some(confine(&mut relay.world, &command.directory, layers));
+            }
             relay.world.start(node, &command).expect("the node starts");
         }
         relay.run_until(MAX_DURATION_NS);
         collect_output(&relay.world, relay.events)
     };
-    let (first, second) = (once(), once());
+
+    let first = run_once();
+    let second = run_once();
     let stdout = first.stdout(0) + &first.stdout(1);
-    let status = first.exit_time_and_status(1).map(|(_, status)| status);
-    assert_eq!(status, Some(ExitStatus::Code(0)), "{stdout}");
+    assert_eq!(first.exit_status(1), Some(ExitStatus::Code(0)), "{stdout}");
     assert!(!first.is_nondeterministic, "{:?}", first.diagnostics);
     // The events contain megabytes of data, which `assert_eq!` would print.
     assert!(first == second, "two runs differ: {stdout}");
@@ -119,22 +122,26 @@ fn traffic_cannot_leave_the_network() {
     let Some(program) = Program::compile("sockets") else {
         return;
     };
+
     let directory = tempfile::tempdir().unwrap();
-    let [stream, datagram] = ["stream", "datagram"].map(|name| directory.path().join(name));
+    let stream_path = directory.path().join("stream");
+    let datagram_path = directory.path().join("datagram");
     let tcp = TcpListener::bind("127.0.0.1:0").unwrap();
-    let unix = UnixListener::bind(&stream).unwrap();
-    let receiver = UnixDatagram::bind(&datagram).unwrap();
+    let unix = UnixListener::bind(&stream_path).unwrap();
+    let receiver = UnixDatagram::bind(&datagram_path).unwrap();
     tcp.set_nonblocking(true).unwrap();
     unix.set_nonblocking(true).unwrap();
     receiver.set_nonblocking(true).unwrap();
+
     let port = tcp.local_addr().unwrap().port().to_string();
-    let [stream, datagram] = [&stream, &datagram].map(|path| path.to_str().unwrap());
-    let output = run_pair(
-        &program,
-        &Settings::default(),
-        None,
-        &["escape", &port, stream, datagram],
-    );
+    let args = [
+        "escape",
+        &port,
+        stream_path.to_str().unwrap(),
+        datagram_path.to_str().unwrap(),
+    ];
+    let output = run_pair(&program, &Settings::default(), None, &args);
+
     assert_eq!(tcp.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
     assert_eq!(unix.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
     let received = receiver.recv(&mut [0]);
@@ -153,12 +160,14 @@ fn nodes_on_one_host_share_its_ports() {
     };
     let mut relay = Relay::new(&Settings::default(), &[&[0, 1], &[2]]);
     for (node, role) in ["first", "second", "remote"].into_iter().enumerate() {
-        let started = relay.world.start(node, &program.command(&[role]));
-        started.expect("the node starts");
+        let command = program.command(&[role]);
+        relay.world.start(node, &command).expect("the node starts");
     }
+
     relay.run_until(900 * NS_PER_MS);
     relay.world.kill(0);
     relay.run_until(MAX_DURATION_NS);
+
     let output = collect_output(&relay.world, relay.events);
     insta::assert_snapshot!(output.stdout(1) + &output.stdout(2), @r"
     127.0.0.1:80: first sees 127.0.0.1
@@ -169,6 +178,7 @@ fn nodes_on_one_host_share_its_ports() {
     10.0.0.1:80: ECONNREFUSED
     10.0.0.1:81: second sees 10.0.0.2
     ");
+
     // The relay offers every connection from `n2` to node 0, even after that node is killed.
     let answers = output.events.iter().filter_map(|event| match event.kind {
         EventKind::Socket(SocketEvent::Accepted(_)) => Some(Ok(event.node)),

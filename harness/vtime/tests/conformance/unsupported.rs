@@ -12,7 +12,7 @@ use crate::run::{
 /// are identical.
 fn run_scenario(scenario: &str) -> Option<RunOutput> {
     let program = Program::compile("outside")?;
-    let once = || {
+    let run_once = || {
         program.remove_file("lock");
         program.remove_file("pipe");
         let mut world = start_world(&Settings::default(), &[program.command(&[scenario])]);
@@ -20,7 +20,9 @@ fn run_scenario(scenario: &str) -> Option<RunOutput> {
         run_until(&mut world, &mut events, 60_000 * NS_PER_MS);
         collect_output(&world, events)
     };
-    let (first, second) = (once(), once());
+
+    let first = run_once();
+    let second = run_once();
     assert_eq!(first, second, "two runs differ");
     Some(first)
 }
@@ -71,10 +73,7 @@ fn spinning_thread_is_preempted() {
         return;
     };
     assert_eq!(output.stdout(0), "the other thread had its turn\n");
-    assert_eq!(
-        output.exit_time_and_status(0).map(|end| end.1),
-        Some(ExitStatus::Code(0))
-    );
+    assert_eq!(output.exit_status(0), Some(ExitStatus::Code(0)));
     let [diagnostic] = &output.diagnostics[..] else {
         panic!("{:?}", output.diagnostics);
     };
@@ -101,59 +100,53 @@ fn external_file_is_reported_unless_removed() {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().join("file");
     let path = path.to_str().expect("the path is UTF-8");
+
     for (scenario, expected_count) in [("removed", 0), ("kept", 1)] {
         let mut world = start_world(&Settings::default(), &[program.command(&[scenario, path])]);
         let mut events = Vec::new();
         run_until(&mut world, &mut events, 60_000 * NS_PER_MS);
         world.kill(0);
+
         let output = collect_output(&world, events);
-        assert_eq!(
-            output.exit_time_and_status(0).map(|end| end.1),
-            Some(ExitStatus::Code(0))
-        );
+        assert_eq!(output.exit_status(0), Some(ExitStatus::Code(0)));
         assert_eq!(
             output.diagnostics.len(),
             expected_count,
             "{:?}",
             output.diagnostics
         );
-        assert!(
-            output
-                .diagnostics
-                .iter()
-                .all(|diagnostic| diagnostic.contains(path))
-        );
+        for diagnostic in &output.diagnostics {
+            assert!(diagnostic.contains(path), "{diagnostic}");
+        }
     }
 }
 
 #[test]
 fn shell_wrappers_run_deterministically() {
+    use ExitStatus::{Code, Signal};
+
     if !host::require_virtual_time() {
         return;
     }
-    for (script, code, ms) in [
-        ("exec sleep 1", 0, 1000),
-        ("sleep 1; exit 3", 3, 1000),
-        ("sleep 1 & sleep 2; wait; exit 4", 4, 2000),
-        ("(sleep 5; echo never) & sleep 1", 0, 1000),
-        ("sleep 1 | cat; kill -9 $$", -9, 1000),
+    for (script, status, exit_ms) in [
+        ("exec sleep 1", Code(0), 1000),
+        ("sleep 1; exit 3", Code(3), 1000),
+        ("sleep 1 & sleep 2; wait; exit 4", Code(4), 2000),
+        ("(sleep 5; echo never) & sleep 1", Code(0), 1000),
+        ("sleep 1 | cat; kill -9 $$", Signal(9), 1000),
         (
             "trap 'exit 6' TERM; (sleep 1; kill $$) & while :; do sleep 0.3; done",
-            6,
+            Code(6),
             1200,
         ),
     ] {
         let output = run_twice(&Settings::default(), &command("/bin/sh", &["-c", script]));
-        let exit = if code < 0 {
-            ExitStatus::Signal(-code)
-        } else {
-            ExitStatus::Code(code)
-        };
-        assert_eq!(output.exit_time_and_status(0), Some((ms, exit)), "{script}");
         assert_eq!(
-            (output.stdout(0).as_str(), output.is_nondeterministic),
-            ("", false),
+            output.exit_time_and_status(0),
+            Some((exit_ms, status)),
             "{script}"
         );
+        assert_eq!(output.stdout(0), "", "{script}");
+        assert!(!output.is_nondeterministic, "{script}");
     }
 }

@@ -46,6 +46,7 @@ fn bytewise_writes_cause_few_traps() {
     let mut world = start_world(&Settings::default(), &[program.command(&[])]);
     let mut events = Vec::new();
     run_until(&mut world, &mut events, MAX_DURATION_NS);
+
     let write_sizes = events.iter().filter_map(|event| match &event.kind {
         EventKind::Stderr(bytes) => Some(bytes.len()),
         _ => None,
