@@ -7,19 +7,37 @@ use std::time::Duration;
 
 use serde_json::Value;
 use support::test_env::TestEnv;
+use workloads::Bug;
 
+use crate::grading::submissions::ECHO;
 use crate::zoo::trial::workload_bugs;
 
 /// Returns a campaign file with a correct and a buggy counter. `settings` is inserted into
 /// `[campaign]`.
 pub(crate) fn counter_campaign(settings: &str) -> String {
     format!(
-        "[campaign]\nname = 'c'\n{settings}\n\
-         [[program]]\nname = 'right'\nbin = 'splitbrain'\nargs = ['node', 'g-counter']\n\
-         [[program]]\nname = 'wrong'\nbin = 'splitbrain'\n\
-         args = ['node', 'g-counter', '--bug', 'local-only']\n\
-         [[run]]\nworkload = 'g-counter'\nnode_count = 2\ntime_limit = 1\nrate = 20\nrecovery = 3\n\
-         nemesis = ['partition', 'loss']\n"
+        "[campaign]
+        name = 'c'
+        {settings}
+
+        [[program]]
+        name = 'right'
+        bin = 'splitbrain'
+        args = ['node', 'g-counter']
+
+        [[program]]
+        name = 'wrong'
+        bin = 'splitbrain'
+        args = ['node', 'g-counter', '--bug', 'local-only']
+
+        [[run]]
+        workload = 'g-counter'
+        node_count = 2
+        time_limit = 1
+        rate = 20
+        recovery = 3
+        nemesis = ['partition', 'loss']
+        "
     )
 }
 
@@ -27,27 +45,52 @@ pub(crate) fn counter_campaign(settings: &str) -> String {
 /// in `dir`.
 fn records(env: &TestEnv, dir: &str) -> BTreeSet<String> {
     let text = env.run_shell(&format!("cat {dir}/results.jsonl")).stdout;
-    let all = text
-        .lines()
-        .filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    all.map(|run| format!("{} {} {}", run["id"], run["verdict"], run["journal_hash"]))
+    text.lines()
+        .filter_map(|line| serde_json::from_str::<Value>(line).ok())
+        .map(|run| format!("{} {} {}", run["id"], run["verdict"], run["journal_hash"]))
         .collect()
 }
 
-/// Returns the campaign file with only the workloads that satisfy `is_needed`.
-fn retain_workloads(text: &str, is_needed: impl Fn(&str) -> bool) -> String {
-    let mut file: toml::Table = text.parse().expect("TOML");
-    file["run"]
-        .as_array_mut()
-        .expect("runs")
-        .retain_mut(|run| match &mut run["workload"] {
-            toml::Value::Array(names) => {
-                names.retain(|it| it.as_str().is_some_and(&is_needed));
-                !names.is_empty()
-            }
-            name => name.as_str().is_some_and(&is_needed),
-        });
-    file.to_string()
+/// Returns a campaign that tests only `bugs`, with the runs that `zoo_campaign` has for them.
+fn campaign_for_bugs(zoo_campaign: &str, bugs: &[&Bug]) -> String {
+    let without_zoo = zoo_campaign.replace("zoo = true", "shrink = false");
+    let mut campaign: toml::Table = without_zoo.parse().expect("TOML");
+
+    let has_bug = |workload: &toml::Value| {
+        let name = workload.as_str().expect("the name of a workload");
+        bugs.iter().any(|bug| bug.node == name)
+    };
+    let runs = campaign["run"].as_array_mut().expect("runs");
+    runs.retain_mut(|run| match &mut run["workload"] {
+        toml::Value::Array(workloads) => {
+            workloads.retain(has_bug);
+            !workloads.is_empty()
+        }
+        workload => has_bug(workload),
+    });
+
+    let mut text = campaign.to_string();
+    for Bug { node, name, .. } in bugs {
+        text += &format!(
+            "[[program]]
+            name = '{node}-{name}'
+            bin = 'splitbrain'
+            workloads = ['{node}']
+            args = ['node', '{node}', '--bug', '{name}']
+            "
+        );
+    }
+    text
+}
+
+/// Returns whether the program with `bug` failed in one of the `cells` of a campaign.
+fn is_detected(bug: &Bug, cells: &[Value]) -> bool {
+    let full_name = format!("{}-{}", bug.node, bug.name);
+    cells
+        .iter()
+        .filter(|cell| cell["workload"] == bug.node)
+        .filter(|cell| cell["program"] == bug.name || cell["program"] == full_name)
+        .any(|cell| cell["verdict"] == "invalid")
 }
 
 /// The first seed finds most bugs, so only the remaining bugs are retried with all seeds.
@@ -55,76 +98,88 @@ fn retain_workloads(text: &str, is_needed: impl Fn(&str) -> bool) -> String {
 #[ignore = "slow"]
 fn zoo_campaign_finds_every_bug() {
     let Some(env) = TestEnv::new() else { return };
-    let nodes = nodes::NODES.iter().filter(|node| node.name != "raft");
-    let mut undetected = Vec::from_iter(nodes.flat_map(|node| workload_bugs(node.name)));
+    let mut undetected: Vec<_> = nodes::NODES
+        .iter()
+        .filter(|node| node.name != "raft")
+        .flat_map(|node| workload_bugs(node.name))
+        .collect();
     let full_campaign = env.stdout("cat $ROOT/nodes/zoo.toml");
     let mut file = full_campaign.replace("seeds = 8", "seeds = 1");
+
     for name in ["first", "others"] {
         env.write("zoo.toml", &file);
         let report = env.run_json(&format!("campaign zoo.toml --out {name}"));
         assert_eq!(report["void"], false, "{}", report["summary"]);
+
         let cells = report["cells"].as_array().expect("cells");
-        undetected.retain(|bug| {
-            let names = [bug.name.to_owned(), format!("{}-{}", bug.node, bug.name)];
-            let mut bug_cells = cells.iter().filter(|cell| {
-                cell["workload"] == bug.node && names.iter().any(|name| cell["program"] == **name)
-            });
-            !bug_cells.any(|cell| cell["verdict"] == "invalid")
-        });
-        let is_needed = |name: &str| undetected.iter().any(|bug| bug.node == name);
-        file = retain_workloads(
-            &full_campaign.replace("zoo = true", "shrink = false"),
-            is_needed,
-        );
-        for workloads::Bug { node, name, .. } in &undetected {
-            file += &format!(
-                "[[program]]\nname = '{node}-{name}'\nbin = 'splitbrain'\nworkloads = ['{node}']\n\
-                 args = ['node', '{node}', '--bug', '{name}']\n"
-            );
-        }
+        undetected.retain(|bug| !is_detected(bug, cells));
+        file = campaign_for_bugs(&full_campaign, &undetected);
     }
+
     assert!(undetected.is_empty(), "{undetected:?}");
+}
+
+/// Starts `splitbrain` with `args`, and kills it at a time that depends on `trial`. Odd trials also
+/// kill its workers.
+fn start_and_kill(env: &TestEnv, args: &str, trial: u64) {
+    let mut harness = env
+        .command(&format!("exec splitbrain {args}"))
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .expect("failed to spawn the campaign");
+
+    let delay = Duration::from_micros(trial * 61_803 % 200_000);
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the sleep varies the time of the kill and is not for synchronization"
+    )]
+    std::thread::sleep(delay);
+
+    let pid = harness.id();
+    let mut kill = format!("kill -9 {pid}");
+    if trial % 2 == 1 {
+        kill += &format!(" $(cat /proc/{pid}/task/{pid}/children)");
+    }
+    env.run_shell(&kill);
+    harness.wait().expect("failed to wait for the campaign");
 }
 
 /// Kills the campaign `$KILLS` times (default 5). Every second kill also targets the workers.
 #[test]
 fn killed_parallel_campaign_resumes_with_same_results() {
+    const KILLS_PER_ROUND: u64 = 5;
+
     let Some(env) = TestEnv::new() else { return };
     env.write("c.toml", &counter_campaign("seeds = 5"));
     let serial = env.run_json("campaign c.toml --jobs 1 --out alone");
     let kills: u64 = std::env::var("KILLS").map_or(5, |kills| kills.parse().expect("bad KILLS"));
-    for round in 0..kills / 5 {
-        let (dir, mut done) = (format!("runs/{round}"), BTreeSet::new());
+
+    for round in 0..kills / KILLS_PER_ROUND {
+        let dir = format!("runs/{round}");
         let args = format!("campaign c.toml --jobs 3 --out {dir}");
-        for trial in round * 5..(round + 1) * 5 {
-            let mut command = env.command(&format!("exec splitbrain {args}"));
-            let mut harness = command
-                .stdout(Stdio::null())
-                .stderr(Stdio::null())
-                .spawn()
-                .expect("failed to spawn the campaign");
-            #[expect(
-                clippy::disallowed_methods,
-                reason = "the sleep varies the time of the kill and is not for synchronization"
-            )]
-            std::thread::sleep(Duration::from_micros(trial * 61_803 % 200_000));
-            let workers = format!("$(cat /proc/{0}/task/{0}/children)", harness.id());
-            env.run_shell(&format!(
-                "kill -9 {} {}",
-                harness.id(),
-                if trial % 2 == 0 { "" } else { &workers }
-            ));
-            harness.wait().expect("failed to wait for the campaign");
-            let before = std::mem::replace(&mut done, records(&env, &dir));
-            assert!(done.is_superset(&before), "trial {trial}");
-            let listed = env.run_json("list runs")["count"]
-                .as_u64()
-                .expect("a count");
-            let counted = env
-                .run_shell("cat runs/*/results.jsonl | grep -c '\"cell\":[01],'")
-                .stdout;
-            assert_eq!(listed.to_string(), counted.trim(), "trial {trial}");
+        let mut earlier_records = BTreeSet::new();
+
+        for trial in round * KILLS_PER_ROUND..(round + 1) * KILLS_PER_ROUND {
+            start_and_kill(&env, &args, trial);
+
+            let current_records = records(&env, &dir);
+            assert!(
+                current_records.is_superset(&earlier_records),
+                "trial {trial}"
+            );
+            earlier_records = current_records;
+
+            let listing = env.run_json("list runs");
+            let listed_count = listing["count"].as_u64().expect("a count");
+            let grep = env.run_shell("cat runs/*/results.jsonl | grep -c '\"cell\":[01],'");
+            assert_eq!(
+                listed_count.to_string(),
+                grep.stdout.trim(),
+                "trial {trial}"
+            );
         }
+
         assert_eq!(env.run_json(&args), serial);
         assert_eq!(records(&env, &dir), records(&env, "alone"));
     }
@@ -146,6 +201,7 @@ fn timeouts_do_not_hide_safety_violations() {
         timeout = 200
         availability = 'total'",
     );
+
     let run = "cp $FIXTURES/nodes/two-faults.py .
         splitbrain campaign c.toml --seed 12 --out c";
     env.assert_prints(
@@ -153,21 +209,25 @@ fn timeouts_do_not_hide_safety_violations() {
         1,
         "stale-read: ... replay c/runs/ ... unavailable: ... replay c/runs/",
     );
-    let anomalies = env.run_json("report c")["anomalies"].take();
-    let anomalies = anomalies.as_array().expect("anomalies");
-    assert!(anomalies[0]["category"] == "safety" && anomalies.len() >= 2);
+
+    let report = env.run_json("report c");
+    let anomalies = report["anomalies"].as_array().expect("anomalies");
+    assert_eq!(anomalies[0]["category"], "safety");
+    assert!(anomalies.len() >= 2);
+
+    let list_ids = "grep '\"cell\":0,' c/results.jsonl | cut -d'\"' -f8";
     for anomaly in anomalies {
-        let cell_runs = "grep '\"cell\":0,' c/results.jsonl | cut -d'\"' -f8";
-        let (kind, id) = (
-            &anomaly["kind"],
-            anomaly["example"]["id"].as_str().expect("an id"),
+        let kind = &anomaly["kind"];
+        let example_id = anomaly["example"]["id"].as_str().expect("an id");
+        let find_verdicts = format!(
+            "for id in $({list_ids}); do grep -l '\"type\": {kind}' c/runs/$id/verdict.json; done"
         );
-        let with_kind = env.run_shell(&format!(
-            "for id in $({cell_runs}); do grep -l '\"type\": {kind}' c/runs/$id/verdict.json; done"
-        )).stdout;
-        assert_eq!(anomaly["runs"], with_kind.lines().count(), "{kind}");
-        assert!(with_kind.contains(id), "{kind}");
+        let verdict_files = env.run_shell(&find_verdicts).stdout;
+
+        assert_eq!(anomaly["runs"], verdict_files.lines().count(), "{kind}");
+        assert!(verdict_files.contains(example_id), "{kind}");
     }
+
     env.assert_prints("cat c/report.html", 0, "stale-read ... unavailable");
 }
 
@@ -184,6 +244,7 @@ fn campaign_is_compared_with_the_previous_one() {
     );
     let git = "git init -q; git -c user.name=a -c user.email=a@b commit -q --allow-empty -m a";
     env.assert_succeeds(git);
+
     // The directory names sort in the opposite order of the dates.
     for (dir, is_broken, expected) in [
         ("d", false, Value::Null),
@@ -192,22 +253,17 @@ fn campaign_is_compared_with_the_previous_one() {
         ("a", false, "fixed".into()),
     ] {
         let echo = if is_broken { "0" } else { "b.get(\"echo\")" };
-        env.write(
-            "echo.py",
-            &crate::grading::submissions::ECHO.replace("b.get(\"echo\")", echo),
-        );
+        env.write("echo.py", &ECHO.replace("b.get(\"echo\")", echo));
         let exit_code = if is_broken { 1 } else { 0 };
-        let printed = env
-            .assert_exits(
-                &format!("splitbrain campaign c.toml --out nights/{dir}"),
-                exit_code,
-            )
-            .stdout;
+
+        let command = format!("splitbrain campaign c.toml --out nights/{dir}");
+        let printed = env.assert_exits(&command, exit_code).stdout;
+
         let changes = env
             .run_shell(&format!("cat nights/{dir}/changes.json"))
-            .stdout;
-        let changes: Value = serde_json::from_str(&changes).unwrap_or_default();
+            .json_or_null();
         assert_eq!(changes["changes"][0]["status"], expected);
+
         let page = env.stdout(&format!("cat nights/{dir}/report.html"));
         let commit = env.stdout("git rev-parse HEAD");
         for report in [printed, page] {
@@ -222,10 +278,13 @@ fn failed_calibration_stops_the_campaign() {
     let Some(env) = TestEnv::new() else { return };
     env.write(
         "c.toml",
-        "campaign = { name = 'c', minutes = 1 }\nrun = [{ workload = 'raft' }]\n\
-         program = [{ name = 'slow', bin = 'splitbrain', args = ['node', 'raft-slow'] }]",
+        "campaign = { name = 'c', minutes = 1 }
+        run = [{ workload = 'raft' }]
+        program = [{ name = 'slow', bin = 'splitbrain', args = ['node', 'raft-slow'] }]",
     );
+
     let output = env.run_shell("TMPDIR=$PWD/missing splitbrain campaign c.toml --out c");
+
     let stderr = &output.stderr;
     assert_eq!(output.exit_code, Some(70), "{stderr}");
     assert!(stderr.contains("calibration run"), "{stderr}");
@@ -237,14 +296,18 @@ fn calibration_retries_with_five_nodes() {
     let Some(env) = TestEnv::new() else { return };
     env.write(
         "node.sh",
-        "read -r init\ncase $init in *n4*) node=raft-slow ;; *) node=echo ;; esac\n\
-         { echo \"$init\"; cat; } | splitbrain node $node\n",
+        r#"read -r init
+        case $init in *n4*) node=raft-slow ;; *) node=echo ;; esac
+        { echo "$init"; cat; } | splitbrain node $node
+        "#,
     );
     env.write(
         "c.toml",
-        "campaign = { name = 'c', minutes = 0.001 }\nrun = [{ workload = 'raft' }]\n\
-         program = [{ name = 'five', bin = 'sh', args = ['node.sh'] }]",
+        "campaign = { name = 'c', minutes = 0.001 }
+        run = [{ workload = 'raft' }]
+        program = [{ name = 'five', bin = 'sh', args = ['node.sh'] }]",
     );
+
     env.assert_prints_with_any_verdict(
         "splitbrain campaign c.toml --out c 2>&1",
         "five: heartbeats every 50... ms",
@@ -255,18 +318,20 @@ fn calibration_retries_with_five_nodes() {
 fn time_budget_omits_runs_without_changing_them() {
     let Some(env) = TestEnv::new() else { return };
     env.write("timed.toml", &counter_campaign("minutes = 0.01"));
+
     env.assert_prints_with_any_verdict("splitbrain campaign timed.toml --out timed", "runs failed");
     let timed = env.run_json("report timed");
-    let max_runs = [0, 1]
-        .map(|cell| timed["cells"][cell]["runs"].as_u64().expect("runs"))
-        .into_iter()
-        .fold(1, u64::max);
+    let run_count = |cell: usize| timed["cells"][cell]["runs"].as_u64().expect("runs");
+    let max_runs = run_count(0).max(run_count(1)).max(1);
+
     env.write(
         "all.toml",
         &counter_campaign(&format!("seeds = {max_runs}\nvary = true")),
     );
     env.run_json("campaign all.toml --out all");
+
     assert!(records(&env, "all").is_superset(&records(&env, "timed")));
+
     env.assert_prints(
         "splitbrain campaign --merge all timed",
         65,
@@ -279,6 +344,7 @@ fn controls_are_not_counted_but_can_void_campaign() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
+
     for (settings, exit_code, expected) in [
         ("must_fail = 'wrong'", 0, "PASS: 0 of 2 runs failed."),
         ("must_fail = 'right'", 3, "UNKNOWN: Self-check failed:"),
@@ -301,17 +367,29 @@ fn shrinks_reproducible_failure_and_flags_flaky_one() {
         env.file_path("once").display()
     );
     env.write("once.sh", &once);
-    env.write(
-        "c.toml",
-        &counter_campaign(
-            "seeds = 1\nshrink = true\n[[program]]\nname = 'once'\nbin = './once.sh'",
-        ),
-    );
-    let cells = env.run_json("campaign c.toml --sandbox off --out c")["cells"].take();
-    assert_eq!(
-        [0, 1, 2].map(|at| format!("{} {}", cells[at]["invalid"], cells[at]["flaky"])),
-        ["1 1", "0 0", "1 0"]
-    );
+    let settings = "
+        seeds = 1
+        shrink = true
+
+        [[program]]
+        name = 'once'
+        bin = './once.sh'";
+    env.write("c.toml", &counter_campaign(settings));
+
+    let report = env.run_json("campaign c.toml --sandbox off --out c");
+
+    let flaky_cell = &report["cells"][0];
+    assert_eq!(flaky_cell["invalid"], 1);
+    assert_eq!(flaky_cell["flaky"], 1);
+
+    let correct_cell = &report["cells"][1];
+    assert_eq!(correct_cell["invalid"], 0);
+    assert_eq!(correct_cell["flaky"], 0);
+
+    let buggy_cell = &report["cells"][2];
+    assert_eq!(buggy_cell["invalid"], 1);
+    assert_eq!(buggy_cell["flaky"], 0);
+
     env.assert_prints(
         "splitbrain replay c/runs/*-shrunk",
         0,
@@ -325,10 +403,12 @@ fn gitlab_template_shards_and_merges() {
         return;
     };
     env.write("c.toml", &counter_campaign("seeds = 2"));
+
     let script = "export CAMPAIGN=c.toml CI_NODE_TOTAL=2
         job() { grep -o \"splitbrain $1 .*\" $ROOT/integrations/gitlab.yml | CI_NODE_INDEX=$2 sh; }
         job 'campaign .* --shard' 1; job 'campaign .* --shard' 2; job 'campaign --merge'
         cat junit.xml";
+
     env.assert_prints(script, 0, "FAIL: 2 of 4 runs failed. ... failures=\"1\"");
 }
 
@@ -338,6 +418,7 @@ fn untrusted_shard_cannot_escape_its_directory() {
     env.write("c.toml", &counter_campaign("seeds = 1"));
     env.write("mine/secret", "");
     env.run_json("campaign c.toml --out c");
+
     let linked = "for run in $(dirname c/runs/*/nodes); do
             rm -r $run/nodes; ln -s $PWD/mine $run/nodes
         done
@@ -345,9 +426,11 @@ fn untrusted_shard_cannot_escape_its_directory() {
         splitbrain campaign --merge c --out m
         ls m/runs/*/plan.json runs/received/*/plan.json && ! find m runs | grep secret";
     env.assert_succeeds(linked);
+
     let renamed = r#"sed -i 's|"id":"[^"]*|"id":"../../mine|' c/results.jsonl
         mkdir -p n/runs; splitbrain campaign --merge c --out n; test -f mine/secret"#;
     env.assert_succeeds(renamed);
+
     let piped =
         "rm c/results.jsonl; mkfifo c/results.jsonl; timeout 60 splitbrain campaign --merge c";
     env.assert_prints(piped, 65, "not a regular file");

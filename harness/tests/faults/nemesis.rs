@@ -1,9 +1,7 @@
 //! Checks that each fault has its documented effect on real processes, and no other effect.
 
 use std::collections::BTreeSet;
-use std::fs;
 
-use serde_json::Value;
 use support::proc::{self, find_pids_by_arg, poll_until, process_state};
 use support::program::{Program, python_node, python_script};
 use support::run::{RunBuilder, RunOutput};
@@ -12,6 +10,7 @@ use workloads::event::{FaultEvent, MessageEvent, MessageEventKind, NodeEventKind
 use workloads::fault::{Fault, FaultEffect};
 
 use crate::replay::journal::{faults, messages, read_events};
+use crate::replay::read_json;
 
 /// Returns a three-second run on five nodes, with frequent faults of the given kinds.
 fn run_with_faults<'a>(workload: &str, program: &'a Program, nemesis: &str) -> RunBuilder<'a> {
@@ -31,38 +30,46 @@ type Links = BTreeSet<(String, String)>;
 
 /// Returns the links that each planned fault affects.
 fn planned_fault_links(outcome: &RunOutput) -> Vec<Links> {
-    let plan = fs::read_to_string(outcome.dir.join("plan.json")).expect("plan.json");
-    let plan: Value = serde_json::from_str(&plan).expect("JSON");
-    let name = |index: &Value| format!("n{index}");
-    let faults = plan["faults"].as_array().expect("faults").iter();
-    let parse_fault = |fault: &Value| {
-        let links = fault["action"]["links"]["links"].as_array();
-        let links = links.into_iter().flatten();
-        let pairs = links.map(|link| (name(&link[0]), name(&link[1])));
-        pairs.collect()
-    };
-    faults.map(parse_fault).collect()
+    let plan = read_json(&outcome.dir.join("plan.json"));
+
+    let mut links_by_fault = Vec::new();
+    for fault in plan["faults"].as_array().expect("faults") {
+        let mut links = Links::new();
+        if let Some(pairs) = fault["action"]["links"]["links"].as_array() {
+            for pair in pairs {
+                let src = format!("n{}", pair[0]);
+                let dest = format!("n{}", pair[1]);
+                links.insert((src, dest));
+            }
+        }
+        links_by_fault.push(links);
+    }
+    links_by_fault
 }
 
-fn involves_client(line: &MessageEvent) -> bool {
-    line.src.starts_with('c') || line.dest.starts_with('c')
+fn involves_client(message: &MessageEvent) -> bool {
+    message.src.starts_with('c') || message.dest.starts_with('c')
 }
 
 /// Asserts that no message to or from a client was dropped, delayed or duplicated.
 fn assert_clients_unaffected(outcome: &RunOutput, journal: &[Event]) {
-    let mut sent = None;
+    let mut in_flight = None;
     let mut count = 0;
-    for line in messages(journal).filter(|line| involves_client(line)) {
-        let at = (line.id, line.time_ns);
-        match line.kind {
-            MessageEventKind::Send => sent = Some(at),
+    for message in messages(journal).filter(|message| involves_client(message)) {
+        match message.kind {
+            MessageEventKind::Send => in_flight = Some(message),
             MessageEventKind::Deliver => {
-                assert_eq!(sent.take(), Some(at), "delivered late or twice: {line:?}");
+                let Some(send) = in_flight.take() else {
+                    panic!("delivered late or twice: {message:?}");
+                };
+                assert_eq!(message.id, send.id, "delivered late or twice: {message:?}");
+                assert_eq!(message.time_ns, send.time_ns, "delivered late: {message:?}");
                 count += 1;
             }
-            MessageEventKind::Drop => panic!("a client's message was lost: {line:?}\n{outcome}"),
+            MessageEventKind::Drop => panic!("a client's message was lost: {message:?}\n{outcome}"),
         }
     }
+
     assert!(count > 20, "only {count} client messages");
 }
 
@@ -81,38 +88,46 @@ fn partition_drops_only_crossing_messages() {
     let Some(node) = python_node(FAN_OUT_NODE) else {
         return;
     };
+
     let outcome = run_with_faults("echo", &node, "partition").output();
+
     outcome.assert_valid();
     let journal = read_events(&outcome.dir);
     assert_clients_unaffected(&outcome, &journal);
+
     let planned = planned_fault_links(&outcome);
-    let mut active: Option<&FaultEvent> = None;
-    let (mut dropped, mut delivered) = (0, 0);
+    let mut active_fault: Option<&FaultEvent> = None;
+    let mut dropped = 0;
+    let mut delivered = 0;
     for event in &journal {
         if let Event::Fault(fault) = event {
-            active = fault.is_start.then_some(fault);
+            active_fault = fault.is_start.then_some(fault);
         }
-        let Event::Message(line) = event else {
+        let Event::Message(message) = event else {
             continue;
         };
-        let link = (line.src.to_string(), line.dest.to_string());
-        let is_cut = active.is_some_and(|fault| planned[fault.id].contains(&link));
-        match line.kind {
+
+        let link = (message.src.to_string(), message.dest.to_string());
+        let is_cut = active_fault.is_some_and(|fault| planned[fault.id].contains(&link));
+        match message.kind {
             MessageEventKind::Drop => {
-                assert!(is_cut, "dropped on a link that is not cut: {line:?}");
+                assert!(is_cut, "dropped on a link that is not cut: {message:?}");
                 assert!(
-                    crosses_partition(active, line),
-                    "not on opposite sides: {line:?}"
+                    active_fault.is_some_and(|fault| crosses_partition(fault, message)),
+                    "not on opposite sides: {message:?}"
                 );
                 dropped += 1;
             }
             MessageEventKind::Deliver => {
-                assert!(!is_cut, "delivered over a link that is cut: {line:?}");
-                delivered += u32::from(!involves_client(line));
+                assert!(!is_cut, "delivered over a link that is cut: {message:?}");
+                if !involves_client(message) {
+                    delivered += 1;
+                }
             }
             MessageEventKind::Send => {}
         }
     }
+
     assert!(
         dropped > 5 && delivered > 20,
         "{dropped} dropped, {delivered} delivered"
@@ -121,14 +136,14 @@ fn partition_drops_only_crossing_messages() {
 
 /// Returns whether the sender and receiver are on opposite sides of a partition. A ring has no
 /// sides, so any message qualifies.
-fn crosses_partition(fault: Option<&FaultEvent>, line: &MessageEvent) -> bool {
-    let Some(FaultEffect::Partition(partition)) = fault.and_then(|it| it.spec.effect.as_ref())
-    else {
+fn crosses_partition(fault: &FaultEvent, message: &MessageEvent) -> bool {
+    let Some(FaultEffect::Partition(partition)) = &fault.spec.effect else {
         return false;
     };
-    let separates = |side: &Vec<String>| {
-        side.contains(&line.src.to_string()) != side.contains(&line.dest.to_string())
-    };
+
+    let src = message.src.to_string();
+    let dest = message.dest.to_string();
+    let separates = |side: &Vec<String>| side.contains(&src) != side.contains(&dest);
     partition.groups.len() == 1 || partition.groups.iter().all(separates)
 }
 
@@ -142,7 +157,9 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = run_with_faults("echo", &node, "kill").output();
+
     outcome.assert_valid();
     let mut killed = 0;
     for report in outcome.document["nodes"].as_array().expect("nodes") {
@@ -153,6 +170,7 @@ def on(m):
             .expect("the file survives");
         let pid_log = String::from_utf8(pid_log).expect("text");
         let pids: BTreeSet<&str> = pid_log.lines().collect();
+
         // A process may be killed before it writes its PID. Only the first and the last always
         // write it.
         assert!(
@@ -163,19 +181,24 @@ def on(m):
             pids.len() as u64 <= starts,
             "{id}: {starts} starts, {pids:?}"
         );
-        killed += u32::from(starts > 1);
+        if starts > 1 {
+            killed += 1;
+        }
     }
     assert!(killed > 0, "{outcome}");
 }
 
 #[test]
 fn paused_node_is_stopped_and_resumed() {
-    let Some(mut node) = python_node("def on(m): echo(m)").filter(|_| proc::require_procfs())
-    else {
+    let Some(mut node) = python_node("def on(m): echo(m)") else {
         return;
     };
+    if !proc::require_procfs() {
+        return;
+    }
     let marker = format!("--mark={}", node.dir().file_name().unwrap().display());
     node.args.push(marker.clone());
+
     // Use real time to observe the stopped process. In virtual time, a paused node is simply not
     // scheduled.
     let running = run_with_faults("echo", &node, "pause")
@@ -187,18 +210,19 @@ fn paused_node_is_stopped_and_resumed() {
             .find(|pid| process_state(*pid) == Some('T'))
     });
     let outcome = running.wait();
+
     outcome.assert_valid();
     let mut paused = BTreeSet::new();
     for event in read_events(&outcome.dir) {
         match event {
-            Event::Node(it) if matches!(it.kind, NodeEventKind::Paused) => {
-                paused.insert(it.node);
+            Event::Node(change) if matches!(change.kind, NodeEventKind::Paused) => {
+                paused.insert(change.node);
             }
-            Event::Node(it) if matches!(it.kind, NodeEventKind::Resumed) => {
-                paused.remove(&it.node);
+            Event::Node(change) if matches!(change.kind, NodeEventKind::Resumed) => {
+                paused.remove(&change.node);
             }
-            Event::Message(it) if it.kind == MessageEventKind::Deliver => {
-                assert!(!paused.contains(&it.dest), "{it:?}");
+            Event::Message(message) if message.kind == MessageEventKind::Deliver => {
+                assert!(!paused.contains(&message.dest), "{message:?}");
             }
             _ => {}
         }
@@ -208,31 +232,28 @@ fn paused_node_is_stopped_and_resumed() {
 
 #[test]
 fn reference_node_passes_under_every_fault() {
-    let kinds = Fault::ALL
+    let programs: Vec<_> = Fault::ALL
         .iter()
-        .filter(|fault| !fault.needs_virtual_time());
-    let programs = kinds.map(|fault| (fault, Program::reference("broadcast")));
-    let programs: Vec<_> = programs.collect();
-    assert!(programs.len() >= 9);
-    let runs: Vec<_> = programs
-        .iter()
-        .map(|(fault, program)| {
-            (
-                fault,
-                run_with_faults("broadcast", program, fault.as_str()).spawn(),
-            )
-        })
+        .filter(|fault| !fault.needs_virtual_time())
+        .map(|fault| (fault, Program::reference("broadcast")))
         .collect();
+    assert!(programs.len() >= 9);
+
+    let mut runs = Vec::new();
+    for (fault, program) in &programs {
+        let run = run_with_faults("broadcast", program, fault.as_str()).spawn();
+        runs.push((fault, run));
+    }
+
     for (fault, run) in runs {
         let outcome = run.wait();
         assert_eq!(outcome.exit_code, Some(0), "{fault}: {outcome}");
+
         let journal = read_events(&outcome.dir);
-        let begins = faults(&journal).filter(|it| it.is_start).count();
-        let ends = faults(&journal).count() - begins;
-        assert!(
-            begins > 0 && begins == ends,
-            "{fault}: {begins} begin, {ends} end"
-        );
+        let starts = faults(&journal).filter(|event| event.is_start).count();
+        let ends = faults(&journal).count() - starts;
+        assert!(starts > 0, "{fault} never started");
+        assert_eq!(starts, ends, "{fault} must end as often as it starts");
         if !fault.targets_nodes() {
             assert_clients_unaffected(&outcome, &journal);
         }
@@ -288,7 +309,9 @@ fn any_executable_can_be_tested_under_partition_loss_and_kill() {
     let Some(node) = python_script("node.py", BROADCAST_NODE) else {
         return;
     };
+
     let outcome = run_with_faults("broadcast", &node, "partition,loss,kill").output();
+
     outcome.assert_valid();
     assert!(outcome.ok_count() > 20, "{outcome}");
 }

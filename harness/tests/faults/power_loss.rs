@@ -1,5 +1,6 @@
 //! Checks that power loss exposes missing syncs, and that it spares programs that sync correctly.
 
+use results::RunDir;
 use serde_json::Value;
 use support::test_env::{NODES_DIR, TestEnv};
 
@@ -19,6 +20,7 @@ fn last_check(run: &Value) -> &Value {
 #[test]
 fn power_exposes_missing_syncs_that_kill_cannot() {
     let Some(env) = TestEnv::new() else { return };
+
     for (flags, omitted, expected) in [
         ("--nemesis power,kill,pause --verify", "", "valid"),
         ("--nemesis kill", "file directory", "valid"),
@@ -27,6 +29,7 @@ fn power_exposes_missing_syncs_that_kill_cannot() {
         ("--nemesis power", "directory", "invalid"),
     ] {
         let run = test_ids(&env, &format!("{flags} --nemesis-interval 0.3"), omitted);
+
         assert_eq!(run["verdict"], expected, "{flags} {omitted}: {run:#}");
     }
 }
@@ -34,8 +37,10 @@ fn power_exposes_missing_syncs_that_kill_cannot() {
 #[test]
 fn sweep_passes_only_if_there_are_syncs() {
     let Some(env) = TestEnv::new() else { return };
+
     for (omitted, verdict, points) in [("", "valid", 5), ("file directory", "unknown", 0)] {
         let run = test_ids(&env, "--crash-points=5", omitted);
+
         assert_eq!(run["verdict"], verdict, "{run:#}");
         assert_eq!(last_check(&run)["stats"]["crash_points"], points);
     }
@@ -44,14 +49,20 @@ fn sweep_passes_only_if_there_are_syncs() {
 #[test]
 fn failing_crash_point_replays_and_names_the_lost_change() {
     let Some(env) = TestEnv::new() else { return };
+
     let run = test_ids(&env, "--crash-points --out failed", "directory");
+
     assert_eq!(run["verdict"], "invalid", "{run:#}");
     assert!(run["options"]["power_at_sync"].as_u64() > Some(1));
+
     env.assert_succeeds("splitbrain replay failed --out again");
-    let again = results::RunDir::open(&env.file_path("again")).and_then(|it| it.read_verdict());
-    assert_eq!(run["journal_hash"], again.expect("a replay").journal_hash);
-    let directory = results::RunDir::open(&env.file_path("failed")).expect("a run");
-    let (mut journal, mut text) = (directory.read_journal().expect("a journal"), String::new());
+    let replay_dir = RunDir::open(&env.file_path("again")).expect("a replay");
+    let replay = replay_dir.read_verdict().expect("a verdict");
+    assert_eq!(run["journal_hash"], replay.journal_hash);
+
+    let run_dir = RunDir::open(&env.file_path("failed")).expect("a run");
+    let mut journal = run_dir.read_journal().expect("a journal");
+    let mut text = String::new();
     while let Some(line) = journal.next_line().expect("a line") {
         text += &String::from_utf8_lossy(line);
     }
@@ -62,6 +73,7 @@ fn failing_crash_point_replays_and_names_the_lost_change() {
 #[test]
 fn sync_bugs_of_the_zoo_need_power_loss() {
     let Some(env) = TestEnv::new() else { return };
+
     for (flags, bug, expected) in [
         ("--nemesis kill", "--bug acks-before-fsync", "valid"),
         ("--nemesis kill", "--bug skips-fsync", "valid"),
@@ -73,6 +85,7 @@ fn sync_bugs_of_the_zoo_need_power_loss() {
             "test -w lin-kv --node-count 1 --concurrency 2 --time-limit 4 --rate 60 --seed 1 \
              --nemesis-interval 0.2 {flags} --bin splitbrain -- node lin-kv {bug}"
         ));
+
         assert_eq!(
             run["verdict"], expected,
             "{flags} {bug}: {}",

@@ -1,15 +1,16 @@
 //! Tests clock skew as nodes observe it: when it starts, how large it is, and that it ends.
 
-use std::fs;
+use std::collections::BTreeSet;
 
 use serde_json::Value;
 use support::host;
 use support::program::{Program, python_node};
 use support::run::{RunBuilder, RunOutput};
 use workloads::Event;
-use workloads::event::{MessageEvent, MessageEventKind};
+use workloads::event::MessageEventKind;
 
-use crate::replay::journal::{messages, read_events};
+use crate::replay::journal::{faults, messages, read_events};
+use crate::replay::read_json;
 
 /// The wall-clock time at the start of a virtual-time run (2024-01-01), in nanoseconds since the
 /// Unix epoch.
@@ -59,8 +60,8 @@ struct SkewFault {
 
 impl SkewFault {
     fn affects(&self, reading: &ClockReading) -> bool {
-        let during = (self.start_ns..self.end_ns).contains(&reading.time_ns);
-        during && self.nodes.contains(&reading.node)
+        let is_active = (self.start_ns..self.end_ns).contains(&reading.time_ns);
+        is_active && self.nodes.contains(&reading.node)
     }
 
     /// Returns the drift that this fault has accumulated on its nodes by `time_ns`.
@@ -80,12 +81,14 @@ fn run_with_skew(program: &Program, nemesis: &str) -> Option<RunOutput> {
     if !host::require_exact_replay() {
         return None;
     }
+
     let outcome = echo_run(program)
         .flag("--nemesis", nemesis)
         .flag("--nemesis-interval", "1")
         .flag("--time-limit", "30")
         .switch("--verify")
         .output();
+
     outcome.assert_valid();
     assert_eq!(outcome.document["level"], "exact", "{outcome}");
     assert_eq!(outcome.check("replay")["verdict"], "valid", "{outcome}");
@@ -93,68 +96,104 @@ fn run_with_skew(program: &Program, nemesis: &str) -> Option<RunOutput> {
 }
 
 fn clock_readings(journal: &[Event]) -> Vec<ClockReading> {
-    let sent = messages(journal).filter(|it| it.kind == MessageEventKind::Send);
-    let parse_reading = |line: &MessageEvent| {
-        let body: Value = serde_json::from_str(line.body.get()).expect("JSON");
-        let field = |clock: &str| body[clock].as_i64().expect("a number");
-        (body["type"] == "clocks").then(|| ClockReading {
-            time_ns: line.time_ns as i64,
-            node: line.src.to_string(),
+    let mut readings = Vec::new();
+    for message in messages(journal).filter(|message| message.kind == MessageEventKind::Send) {
+        let body: Value = serde_json::from_str(message.body.get()).expect("JSON");
+        if body["type"] != "clocks" {
+            continue;
+        }
+
+        let field = |name: &str| body[name].as_i64().expect("a number");
+        readings.push(ClockReading {
+            time_ns: message.time_ns as i64,
+            node: message.src.to_string(),
             wall_ns: field("wall"),
             monotonic_ns: field("monotonic"),
             pid: field("pid"),
-        })
-    };
-    sent.filter_map(parse_reading).collect()
+        });
+    }
+    readings
 }
 
 /// Returns the planned skew faults with their times from the journal.
 fn skew_faults(outcome: &RunOutput, journal: &[Event]) -> Vec<SkewFault> {
-    let plan = fs::read_to_string(outcome.dir.join("plan.json")).expect("plan.json");
-    let plan: Value = serde_json::from_str(&plan).expect("JSON");
-    let event_time = |id, is_start| {
-        let event = crate::replay::journal::faults(journal)
-            .find(|it| (it.id, it.is_start) == (id, is_start));
-        event
-            .expect("every planned fault is in the journal")
-            .time_ns as i64
-    };
-    let parse_fault = |(id, fault): (usize, &Value)| {
-        let action = &fault["action"]["nodes"];
-        let skew = action["effect"].get("skew")?;
-        let number = |name: &str| skew[name].as_i64();
-        let nodes = action["nodes"].as_array()?.iter();
-        Some(SkewFault {
-            start_ns: event_time(id, true),
-            end_ns: event_time(id, false),
-            nodes: nodes.map(|index| format!("n{index}")).collect(),
-            offset_ns: number("offset_ns")?,
-            drift_ppm: number("drift_ppm")?,
-        })
-    };
-    let faults = plan["faults"].as_array().expect("faults");
-    faults.iter().enumerate().filter_map(parse_fault).collect()
+    let plan = read_json(&outcome.dir.join("plan.json"));
+    let planned_faults = plan["faults"].as_array().expect("faults");
+    planned_faults
+        .iter()
+        .enumerate()
+        .filter_map(|(id, fault)| parse_skew_fault(id, fault, journal))
+        .collect()
+}
+
+/// Parses the fault `id` of a plan. Returns `None` if it is not a skew fault.
+fn parse_skew_fault(id: usize, fault: &Value, journal: &[Event]) -> Option<SkewFault> {
+    let action = &fault["action"]["nodes"];
+    let skew = action["effect"].get("skew")?;
+    let nodes = action["nodes"].as_array()?;
+
+    let start = faults(journal)
+        .find(|event| event.id == id && event.is_start)
+        .expect("every planned fault starts");
+    let end = faults(journal)
+        .find(|event| event.id == id && !event.is_start)
+        .expect("every planned fault ends");
+
+    Some(SkewFault {
+        start_ns: start.time_ns as i64,
+        end_ns: end.time_ns as i64,
+        nodes: nodes.iter().map(|index| format!("n{index}")).collect(),
+        offset_ns: skew["offset_ns"].as_i64()?,
+        drift_ppm: skew["drift_ppm"].as_i64()?,
+    })
+}
+
+/// Returns the amount by which `faults` should shift the wall clock in `reading`.
+fn planned_skew_ns(reading: &ClockReading, faults: &[SkewFault]) -> i64 {
+    match faults.iter().find(|fault| fault.affects(reading)) {
+        Some(fault) => fault.offset_ns + fault.drift_ns(reading.time_ns),
+        None => 0,
+    }
 }
 
 /// Asserts that every reading matches the planned skew, on affected and unaffected nodes alike.
-/// Returns `(number of skewed readings, number of accurate readings)`.
-fn assert_readings_match(readings: &[ClockReading], faults: &[SkewFault]) -> (usize, usize) {
+fn assert_readings_match(readings: &[ClockReading], faults: &[SkewFault]) {
     // The monotonic clock's origin is arbitrary, but it is the same on all nodes.
     let origin_ns = readings[0].monotonic_ns - readings[0].time_ns;
-    let mut skewed_count = 0;
+
     for reading in readings {
         let time_ns = reading.time_ns;
-        let active = faults.iter().find(|fault| fault.affects(reading));
-        let skew_ns = active.map_or(0, |f| f.offset_ns + f.drift_ns(time_ns));
-        let error = reading.wall_ns - START_WALL_TIME_NS - time_ns - skew_ns;
-        assert!(error.abs() < TOLERANCE_NS, "{reading:?} is {error} ns off");
-        let node_faults = faults.iter().filter(|f| f.nodes.contains(&reading.node));
-        let total_drift_ns: i64 = node_faults.map(|fault| fault.drift_ns(time_ns)).sum();
-        let error = reading.monotonic_ns - origin_ns - time_ns - total_drift_ns;
-        assert!(error.abs() < TOLERANCE_NS, "{reading:?} is {error} ns off");
-        skewed_count += usize::from(skew_ns.abs() > TOLERANCE_NS);
+
+        let expected_wall_ns = START_WALL_TIME_NS + time_ns + planned_skew_ns(reading, faults);
+        let wall_error = reading.wall_ns - expected_wall_ns;
+        assert!(
+            wall_error.abs() < TOLERANCE_NS,
+            "{reading:?} is {wall_error} ns off"
+        );
+
+        let total_drift_ns: i64 = faults
+            .iter()
+            .filter(|fault| fault.nodes.contains(&reading.node))
+            .map(|fault| fault.drift_ns(time_ns))
+            .sum();
+        let expected_monotonic_ns = origin_ns + time_ns + total_drift_ns;
+        let monotonic_error = reading.monotonic_ns - expected_monotonic_ns;
+        assert!(
+            monotonic_error.abs() < TOLERANCE_NS,
+            "{reading:?} is {monotonic_error} ns off"
+        );
     }
-    (skewed_count, readings.len() - skewed_count)
+}
+
+/// Returns the number of distinct processes that read a clock under `fault`.
+fn count_affected_processes(fault: &SkewFault, readings: &[ClockReading]) -> usize {
+    let mut processes = BTreeSet::new();
+    for reading in readings {
+        if fault.affects(reading) {
+            processes.insert((&reading.node, reading.pid));
+        }
+    }
+    processes.len()
 }
 
 #[test]
@@ -162,27 +201,35 @@ fn clocks_jump_or_drift_and_then_recover() {
     let Some(node) = python_node(CLOCK_REPORTING_NODE) else {
         return;
     };
+
     let Some(outcome) = run_with_skew(&node, "skew") else {
         return;
     };
     let journal = read_events(&outcome.dir);
-    let (readings, faults) = (clock_readings(&journal), skew_faults(&outcome, &journal));
+    let readings = clock_readings(&journal);
+    let faults = skew_faults(&outcome, &journal);
+
     let jumps = faults.iter().filter(|fault| fault.offset_ns != 0).count();
     let drifts = faults.len() - jumps;
     assert!(jumps > 1 && drifts > 1, "{jumps} jumps, {drifts} drifts");
-    let (skewed_count, accurate_count) = assert_readings_match(&readings, &faults);
+
+    assert_readings_match(&readings, &faults);
+    let skewed_count = readings
+        .iter()
+        .filter(|reading| planned_skew_ns(reading, &faults).abs() > TOLERANCE_NS)
+        .count();
+    let accurate_count = readings.len() - skewed_count;
     assert!(
         skewed_count > 12 && accurate_count > 125,
         "{skewed_count} wrong, {accurate_count} right"
     );
-    let last = faults.iter().map(|fault| fault.end_ns).max();
-    let afterwards = readings
+
+    let last_end_ns = faults.iter().map(|fault| fault.end_ns).max().unwrap();
+    let later_count = readings
         .iter()
-        .filter(|reading| Some(reading.time_ns) > last);
-    assert!(
-        afterwards.count() > 2,
-        "too few readings after the last fault"
-    );
+        .filter(|reading| reading.time_ns > last_end_ns)
+        .count();
+    assert!(later_count > 2, "too few readings after the last fault");
 }
 
 #[test]
@@ -190,33 +237,28 @@ fn skew_persists_across_node_restart() {
     let Some(node) = python_node(CLOCK_REPORTING_NODE) else {
         return;
     };
+
     let Some(outcome) = run_with_skew(&node, "skew,kill") else {
         return;
     };
     let journal = read_events(&outcome.dir);
-    let (readings, faults) = (clock_readings(&journal), skew_faults(&outcome, &journal));
+    let readings = clock_readings(&journal);
+    let faults = skew_faults(&outcome, &journal);
+
     assert_readings_match(&readings, &faults);
-    let count_processes = |fault: &SkewFault| {
-        let affected = readings.iter().filter(|reading| fault.affects(reading));
-        let mut processes: Vec<(&str, i64)> = affected.map(|l| (&*l.node, l.pid)).collect();
-        processes.sort_unstable();
-        processes.dedup();
-        processes.len()
-    };
-    let with_restart = faults
+    let has_restart = faults
         .iter()
-        .filter(|fault| count_processes(fault) > fault.nodes.len());
-    assert!(
-        with_restart.count() > 0,
-        "no node restarted during a skew fault"
-    );
+        .any(|fault| count_affected_processes(fault, &readings) > fault.nodes.len());
+    assert!(has_restart, "no node restarted during a skew fault");
 }
 
 #[test]
 fn rejects_skew_in_real_time() {
     let node = Program::reference("echo");
     let run = echo_run(&node).flag("--nemesis", "skew");
+
     let outcome = run.flag("--time", "real").output();
+
     assert_eq!(outcome.exit_code, Some(2), "{outcome}");
     let reason = "`--nemesis skew` requires virtual time, but this run would use real time: \
                   requested with --time real. Remove skew";

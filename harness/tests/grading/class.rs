@@ -14,7 +14,9 @@ fn thirty_submissions_get_expected_points() {
     let expected_points = env.stdout("$FIXTURES/class/hand-in");
     assert_eq!(expected_points.lines().count(), 30);
     env.assert_succeeds("$ROOT/packaging/package.py $(command -v splitbrain) dist wheel");
+
     env.check_doc_page("how-to/grade-a-class.md");
+
     assert_eq!(
         env.stdout("tail -n +2 points.csv | cut -d, -f1,2 | sed 's/,$//; s/,/ /'"),
         expected_points
@@ -35,23 +37,31 @@ fn thirty_submissions_get_expected_points() {
 #[test]
 fn killed_grader_leaves_partial_results() {
     let Some(env) = TestEnv::new() else { return };
-    let item = |id, time_s| {
-        format!(
-            "[[item]]\nid = '{id}'\npoints = 3\nkind = 'run'\nworkload = 'echo'\ntime_limit = {time_s}\n"
-        )
-    };
-    env.write(
-        "s.toml",
-        &format!(
-            "[suite]\nname = 's'\ntitle = 't'\n{}{}",
-            item("short", 1),
-            item("long", 1000)
-        ),
-    );
+    let suite = "
+        [suite]
+        name = 's'
+        title = 't'
+
+        [[item]]
+        id = 'short'
+        points = 3
+        kind = 'run'
+        workload = 'echo'
+        time_limit = 1
+
+        [[item]]
+        id = 'long'
+        points = 3
+        kind = 'run'
+        workload = 'echo'
+        time_limit = 1000";
+    env.write("s.toml", suite);
+
     let script = "mkfifo events
         splitbrain grade s.toml --time real --events events --gradescope r.json \
             --bin splitbrain -- node echo &
         timeout 100 head -1 events; kill -9 $!; cat r.json";
+
     env.assert_prints(script, 0, "\"score\": 3, ... not run");
 }
 
@@ -64,29 +74,25 @@ fn github_action_blocks_workflow_command_injection() {
         "evil",
         "#!/bin/sh\nprintf '::notice::mine\\n##[error]mine\\n' | tee /dev/stderr; exit 1",
     );
-    let output = env
-        .assert_exits(
-            "export COMMAND=grade ARGS='echo --classroom --bin ./evil' GITHUB_STEP_SUMMARY=summary
-        sed -n 's/run: splitbrain/splitbrain/p' $ROOT/action.yml | bash 2>&1",
-            1,
-        )
-        .stdout;
+    let action = "
+        export COMMAND=grade ARGS='echo --classroom --bin ./evil' GITHUB_STEP_SUMMARY=summary
+        sed -n 's/run: splitbrain/splitbrain/p' $ROOT/action.yml | bash 2>&1";
+
+    let output = env.assert_exits(action, 1).stdout;
+
+    assert!(output.contains("mine"), "{output}");
+    assert!(!output.contains("##["), "{output}");
+
     let commands: Vec<&str> = output
         .lines()
         .map(str::trim)
         .filter(|line| line.starts_with("::"))
         .collect();
-    assert!(
-        output.contains("mine") && !output.contains("##["),
-        "{output}"
-    );
-    assert!(
-        commands
-            .iter()
-            .all(|line| line.starts_with("::error title=echo")
-                || line.starts_with("::notice title=Autograding")),
-        "{output}"
-    );
+    for command in &commands {
+        let is_from_grader = command.starts_with("::error title=echo")
+            || command.starts_with("::notice title=Autograding");
+        assert!(is_from_grader, "{output}");
+    }
     assert!(
         commands.iter().any(|line| line.ends_with("Points 0/100")),
         "{output}"

@@ -23,17 +23,15 @@ fn write_repository(env: &TestEnv, dir: &str, files: &[(&str, &str)]) {
 
 /// Returns the program of each item, and the cause of any failure.
 fn describe(grade: &Value) -> String {
-    let items = grade["items"]
-        .as_array()
-        .expect("items")
-        .iter()
-        .map(|item| {
-            let words = ["program", "cause"]
-                .iter()
-                .filter_map(|key| item[key].as_str());
-            Vec::from_iter(words).join(" ")
-        });
-    Vec::from_iter(items).join(", ")
+    let mut descriptions = Vec::new();
+    for item in grade["items"].as_array().expect("items") {
+        let words: Vec<&str> = ["program", "cause"]
+            .iter()
+            .filter_map(|key| item[key].as_str())
+            .collect();
+        descriptions.push(words.join(" "));
+    }
+    descriptions.join(", ")
 }
 
 /// Grades the directory `class` on challenge 1, and describes each submission.
@@ -41,8 +39,11 @@ fn grade_class(env: &TestEnv, flags: &str) -> Vec<String> {
     let class = env.run_json(&format!(
         "grade gossip-glomers --item 1 --all class {flags}"
     ));
-    let all = class["submissions"].as_array().expect("submissions");
-    all.iter().map(|it| describe(&it["grade"])).collect()
+    let submissions = class["submissions"].as_array().expect("submissions");
+    submissions
+        .iter()
+        .map(|submission| describe(&submission["grade"]))
+        .collect()
 }
 
 #[test]
@@ -54,6 +55,7 @@ fn solution_of_a_similar_workload_is_not_an_attempt() {
         .replace("broadcast", "add")
         .replace(": seen}", ": list(set(seen))} # add_ok");
     write_repository(&env, "class/ada", &[("echo.py", ECHO), ("4.py", &set)]);
+
     assert_eq!(grade_class(&env, "--item 4"), ["echo.py, not-attempted"]);
 }
 
@@ -67,6 +69,7 @@ fn each_challenge_runs_its_own_program() {
         ("3a-broadcast/main.py", BROADCAST),
     ];
     write_repository(&env, "class/ada", &files);
+
     let items = "--item 3a --item 3b";
     let expected = "1-echo/main.py, 3a-broadcast/main.py, not-attempted";
     for flags in ["", "--program '{item}-*/main.py'"] {
@@ -76,18 +79,21 @@ fn each_challenge_runs_its_own_program() {
         grade_class(&env, "--program 'src/{item}.py'"),
         ["no-program"]
     );
+
     let grade = format!("grade gossip-glomers --item 1 {items}");
     for file in ["", "/main.py"] {
         let bin = format!("'class/ada/{{item}}-{{workload}}{file}'");
         assert_eq!(env.run_json(&format!("{grade} --bin {bin}"))["points"], 10);
     }
+
     let plan = env.run_json(&format!("{grade} --all class --dry-run"));
-    assert_eq!(plan["submissions"][1]["program"], files[1].0);
+    assert_eq!(plan["submissions"][1]["program"], "3a-broadcast/main.py");
 
     env.run_shell(&format!("cd class/ada && splitbrain {grade}"));
     let replay = || env.run_shell("splitbrain replay class/ada/runs/latest");
     let text = replay().stdout;
     assert!(text.starts_with("The replay is identical"), "{text}");
+
     env.write("class/ada/3a-broadcast/main.py", ECHO);
     assert_eq!(replay().exit_code, Some(1));
 }
@@ -95,7 +101,11 @@ fn each_challenge_runs_its_own_program() {
 #[test]
 fn probes_decide_where_names_do_not() {
     let Some(env) = TestEnv::new() else { return };
-    let dispatch = "import sys\nif sys.argv[1] == 'echo':\n import a\nelse:\n import b";
+    let dispatch = "import sys
+if sys.argv[1] == 'echo':
+    import a
+else:
+    import b";
     let crashing = BROADCAST.replace("b[\"message\"]", "1 / 0");
     let repositories: [&[_]; 6] = [
         &[("a.py", BROADCAST), ("b.py", ECHO)],
@@ -119,7 +129,9 @@ fn probes_decide_where_names_do_not() {
     for (number, files) in repositories.iter().enumerate() {
         write_repository(&env, &format!("class/{number}"), files);
     }
+
     let rows = grade_class(&env, "--item 3a --csv p.csv");
+
     let expected = [
         "b.py, a.py",
         "main.py echo, main.py broadcast",
@@ -152,6 +164,7 @@ fn project_file_overrides_the_choice() {
         ];
         write_repository(&env, &format!("class/{number}"), &files);
     }
+
     assert_eq!(
         grade_class(&env, ""),
         ["a.py", "unreadable", "no-program", "unreadable"]
@@ -176,6 +189,7 @@ fn python_project_gets_its_packages_or_is_not_graded() {
         ("answer-1.dist-info/RECORD", ""),
     ];
     write_repository(&env, "wheel", &wheel);
+
     let manifests = [
         (
             "requirements.txt",
@@ -194,6 +208,7 @@ fn python_project_gets_its_packages_or_is_not_graded() {
     let too_new = ("pyproject.toml", "project.requires-python = '>=3.99'");
     write_repository(&env, "class/3", &[("main.py", "new syntax"), too_new]);
     env.assert_succeeds("cd wheel && python3 -m zipfile -c ../class/0/answer-1-py3-none-any.whl *");
+
     let excused = "main.py machine-or-program";
     assert_eq!(
         grade_class(&env, ""),
@@ -207,11 +222,20 @@ fn c_project_uses_its_own_build() {
         return;
     };
     let header = format!("#define SCRIPT {ECHO:?}\n");
-    let echo = "#include <unistd.h>\n#include \"../lib/script.h\"\n\
-        int main() { return execlp(\"python3\", \"python3\", \"-c\", SCRIPT + FLAG, NULL); }";
-    let make = "all: a b\na: src/kafka.c\n\tcc $< -o $@\nb: src/echo.c\n\tcc -DFLAG=0 $< -o $@";
-    let cmake = "cmake_minimum_required(VERSION 3.10)\nproject(p C)\nadd_definitions(-DFLAG=0)\n\
-        add_executable(a src/kafka.c)\nadd_executable(b src/echo.c)";
+    let echo = r#"#include <unistd.h>
+#include "../lib/script.h"
+int main() { return execlp("python3", "python3", "-c", SCRIPT + FLAG, NULL); }"#;
+    let make = "all: a b
+a: src/kafka.c
+\tcc $< -o $@
+b: src/echo.c
+\tcc -DFLAG=0 $< -o $@";
+    let cmake = "cmake_minimum_required(VERSION 3.10)
+project(p C)
+add_definitions(-DFLAG=0)
+add_executable(a src/kafka.c)
+add_executable(b src/echo.c)";
+
     let builds = [
         ("Makefile", make),
         ("CMakeLists.txt", cmake),
@@ -227,6 +251,7 @@ fn c_project_uses_its_own_build() {
         ];
         write_repository(&env, &format!("class/{number}"), &files);
     }
+
     let expected = [
         "src/echo.c",
         "src/echo.c",
@@ -234,9 +259,8 @@ fn c_project_uses_its_own_build() {
         "src/echo.c build-failed",
     ];
     assert_eq!(grade_class(&env, ""), expected);
+
     env.write("class/3/lib/script.h", &(header + "#define FLAG 0"));
-    assert_eq!(
-        env.run_json("grade gossip-glomers --item 1 --bin 'class/3#src/echo.c'")["points"],
-        5
-    );
+    let grade = env.run_json("grade gossip-glomers --item 1 --bin 'class/3#src/echo.c'");
+    assert_eq!(grade["points"], 5);
 }

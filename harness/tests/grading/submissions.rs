@@ -19,8 +19,15 @@ for m in map(json.loads, sys.stdin):
 /// Returns a suite item with one short run on one node. `more` is appended to it.
 fn item(id: &str, workload: &str, more: &str) -> String {
     format!(
-        "[[item]]\nid = '{id}'\npoints = 10\nkind = 'run'\nworkload = '{workload}'\n\
-         node_count = 1\ntime_limit = 1\n{more}\n"
+        "[[item]]
+        id = '{id}'
+        points = 10
+        kind = 'run'
+        workload = '{workload}'
+        node_count = 1
+        time_limit = 1
+        {more}
+        "
     )
 }
 
@@ -55,7 +62,9 @@ fn exported_class_gets_full_points_without_flags() {
     let export = "splitbrain new java unique-ids starter &&
         python3 -B $FIXTURES/class/export.py";
     env.assert_succeeds(export);
+
     let class = env.run_json("grade unique-ids.toml --all export.zip");
+
     let submissions = class["submissions"].as_array().expect("submissions");
     assert_eq!(submissions.len(), 30);
     for submission in submissions {
@@ -84,6 +93,9 @@ fn only_the_students_own_failures_score_zero() {
     );
     env.write("class/tool/main", "#!/usr/bin/env no-such-interpreter\n");
     env.assert_succeeds("cp -r class/a\\;* $(printf 'class/m\\374ller')");
+
+    let rows = csv_rows(&env, &format!("{GRADE} --gradescope scores"));
+
     let expected = [
         "\"a;=1+1\",10,valid",
         "ambiguous,,unknown",
@@ -94,24 +106,29 @@ fn only_the_students_own_failures_score_zero() {
         "müller,10,valid",
         "tool,,unknown",
     ];
-    assert_eq!(
-        csv_rows(&env, &format!("{GRADE} --gradescope scores")),
-        expected
-    );
+    assert_eq!(rows, expected);
+
     let score = |name: &str| {
         let text = env.stdout(&format!("cat scores/{name}.json"));
-        serde_json::from_str::<Value>(&text).expect("a Gradescope file")["score"].as_u64()
+        let results: Value = serde_json::from_str(&text).expect("a Gradescope file");
+        results["score"].as_u64()
     };
-    assert_eq!(
-        ["müller", "compile", "ambiguous"].map(score),
-        [Some(10), Some(0), None]
-    );
+    assert_eq!(score("müller"), Some(10));
+    assert_eq!(score("compile"), Some(0));
+    assert_eq!(score("ambiguous"), None);
 
     env.write("fix.toml", "ambiguous.program = 'two.py'");
     let plan = env.run_json("grade s.toml --all class --dry-run --overrides fix.toml");
-    let [fixed, compiled, damaged] = [1, 2, 3].map(|at| &plan["submissions"][at]);
-    assert_eq!(fixed["command"], serde_json::json!(["python3", "two.py"]));
-    assert!(compiled["build"] == "cc" && damaged["error"].is_string());
+    let ambiguous = &plan["submissions"][1];
+    let compile = &plan["submissions"][2];
+    let damaged = &plan["submissions"][3];
+    assert_eq!(
+        ambiguous["command"],
+        serde_json::json!(["python3", "two.py"])
+    );
+    assert_eq!(compile["build"], "cc");
+    assert!(damaged["error"].is_string());
+
     let rows = csv_rows(&env, &format!("{GRADE} --overrides fix.toml"));
     assert_eq!(rows[1], "ambiguous,10,valid");
 }
@@ -134,10 +151,12 @@ for _ in range(8):
         env.write(&format!("class/{name}/make"), build);
         env.write(&format!("class/{name}/main.py"), ECHO);
     }
+
     let rows = csv_rows(
         &env,
         &format!("{GRADE} -j3 --build 'python3 make' --build-limit 2"),
     );
+
     assert_eq!(rows, ["a,10,valid", "b,,unknown", "c,,unknown"]);
 }
 
@@ -154,8 +173,10 @@ fn submissions_cannot_run_reference_nodes() {
         env.write(&format!("class/{name}/main.sh"), &script);
     }
     env.assert_succeeds(&format!("cp {binary} class/own-copy/copy"));
+
     let flags = "--program main.sh -- echo";
     let rows = csv_rows(&env, &format!("{GRADE} {flags}"));
+
     assert_eq!(
         rows,
         [
@@ -168,6 +189,7 @@ fn submissions_cannot_run_reference_nodes() {
         csv_rows(&env, &format!("{GRADE} --sandbox off {flags}")),
         rows
     );
+
     let points = |args: &str| env.run_json(&format!("grade s.toml {args}"))["points"].take();
     assert_eq!(points("--gradescope r.json --bin class/by-name -- echo"), 0);
     assert_eq!(
@@ -187,8 +209,10 @@ fn one_submission_cannot_fill_the_disk() {
         format!("mkdir -p small; unshare -m sh -c 'mount -t tmpfs -o size=8m x small && {command}'")
     };
     if !env.run_shell(&on_small_disk("true")).is_success() {
-        return skip::report("it needs to mount a file system");
+        skip::report("it needs to mount a file system");
+        return;
     }
+
     let files = "for n in range(12): open(str(n), 'wb').write(b'x' * 2**20)\n";
     let logs = "import sys; sys.stderr.write(('x' * 999 + '\\n') * 5000)\n";
     let programs = [
@@ -201,23 +225,31 @@ fn one_submission_cannot_fill_the_disk() {
     for (name, start) in programs {
         env.write(&format!("class/{name}/main.py"), &format!("{start}{ECHO}"));
     }
+
     let rows = csv_rows(
         &env,
         &on_small_disk(&format!("{GRADE} -j2 --out small/out")),
     );
+
     assert_eq!(rows, programs.map(|(name, _)| format!("{name},10,valid")));
 }
 
 #[test]
 fn disk_limit_stops_a_node() {
     let Some(env) = echo_env() else { return };
-    let hoard = "import time, os\nkept = []\nwhile True:
-    kept.append(open('file', 'wb', 0)); kept[-1].write(b'x' * 2**16); os.remove('file')
+    let hoard = "import time, os
+kept = []
+while True:
+    kept.append(open('file', 'wb', 0))
+    kept[-1].write(b'x' * 2**16)
+    os.remove('file')
     sum(range(10**5))";
     env.write("hoard.py", hoard);
+
     for clock in ["virtual", "real"] {
         let flags = format!("--node-count 1 --time {clock} --disk-limit 1");
         let run = env.run_json(&format!("test -w echo {flags} --bin hoard.py"));
+
         let limit = run["limit"].as_str().unwrap_or_default();
         assert!(limit.contains("--disk-limit"), "{}", run["summary"]);
     }
@@ -227,81 +259,114 @@ fn disk_limit_stops_a_node() {
 fn students_see_nothing_of_hidden_items() {
     let Some(env) = echo_env() else { return };
     let hidden = item("secret-item", "unique-ids", "visibility = 'hidden'");
-    write_suite(&env, "inner", &(hidden.clone() + &item("b", "echo", "")));
-    let nested = "[[item]]\nid = 'part'\npoints = 20\nkind = 'suite'\nsuite = 'inner.toml'\n";
-    write_suite(&env, "s", &(item("a", "echo", "") + &hidden + nested));
+    let visible_inner = item("b", "echo", "");
+    write_suite(&env, "inner", &format!("{hidden}{visible_inner}"));
+    let visible_outer = item("a", "echo", "");
+    let nested = "
+        [[item]]
+        id = 'part'
+        points = 20
+        kind = 'suite'
+        suite = 'inner.toml'";
+    write_suite(&env, "s", &format!("{visible_outer}{hidden}{nested}"));
     env.write("class/ada/main.py", ECHO);
-    assert_eq!(
-        csv_rows(&env, &format!("{GRADE} --out o --gradescope g")),
-        ["ada,20,invalid"]
-    );
+
+    let rows = csv_rows(&env, &format!("{GRADE} --out o --gradescope g"));
+
+    assert_eq!(rows, ["ada,20,invalid"]);
+
     let page = |name: &str| env.stdout(&format!("cat o/submissions/ada/{name}.html"));
     let is_revealing = |text: &str| text.contains("secret-item") || text.contains("unique-ids");
-    assert!(!is_revealing(&page("report")) && page("report").contains("20 of 20"));
+    assert!(!is_revealing(&page("report")));
+    assert!(page("report").contains("20 of 20"));
     assert!(is_revealing(&page("staff")));
-    let file: Value = serde_json::from_str(&env.stdout("cat g/ada.json")).expect("JSON");
-    let tests = file["tests"].as_array().expect("tests");
+
+    let gradescope: Value = serde_json::from_str(&env.stdout("cat g/ada.json")).expect("JSON");
+    let tests = gradescope["tests"].as_array().expect("tests");
     let visible: Vec<_> = tests
         .iter()
-        .filter(|it| it["visibility"] == "visible")
+        .filter(|test| test["visibility"] == "visible")
         .collect();
-    assert_eq!(
-        (tests.len(), visible.len(), &file["score"]),
-        (4, 2, &20.into())
-    );
+    assert_eq!(gradescope["score"], 20);
+    assert_eq!(tests.len(), 4);
+    assert_eq!(visible.len(), 2);
     assert!(!is_revealing(&format!("{visible:?}")));
+}
+
+/// Starts grading into `o`, and kills the grader after a fraction of `full_duration_ns` that
+/// depends on `trial`. Odd trials also kill its workers.
+fn start_and_kill_grader(env: &TestEnv, full_duration_ns: u64, trial: u64) {
+    let mut grader = env
+        .command(&format!("exec {GRADE} --out o"))
+        .process_group(0)
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .expect("failed to spawn the grader");
+
+    // Multiples of the golden ratio spread the kills evenly.
+    let per_mille = trial * 618 % 1000;
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the sleep varies the time of the kill"
+    )]
+    std::thread::sleep(Duration::from_nanos(full_duration_ns * per_mille / 1000));
+
+    let pid = grader.id();
+    let mut kill = format!("kill -9 {pid}");
+    if trial % 2 == 1 {
+        kill += &format!(" $(cat /proc/{pid}/task/{pid}/children)");
+    }
+    env.run_shell(&kill);
+    grader.wait().expect("failed to wait for the grader");
 }
 
 /// Kills `grade --all` `$KILLS` times (default 2), and every second time also its workers.
 #[test]
 fn killed_class_resumes_with_the_same_csv() {
     let Some(env) = echo_env() else { return };
+    let correct_echo = "b.get(\"echo\")";
+    let echoes = [correct_echo, "0", "1/0"];
     for number in 0..6 {
-        let program = ECHO.replace(
-            "b.get(\"echo\")",
-            ["b.get(\"echo\")", "0", "1/0"][number % 3],
-        );
+        let program = ECHO.replace(correct_echo, echoes[number % echoes.len()]);
         env.write(&format!("class/{number}/main.py"), &program);
     }
-    let saved = || env.run_shell("ls -i o/submissions/*/grade.json").stdout;
-    let timed = format!("date +%s%N; {GRADE} --out whole >&2; date +%s%N; mv p.csv whole.csv");
-    let times: Vec<u64> = env.stdout(&timed).lines().flat_map(str::parse).collect();
+
+    let script = format!("date +%s%N; {GRADE} --out whole >&2; date +%s%N; mv p.csv whole.csv");
+    let times_ns: Vec<u64> = env.stdout(&script).lines().flat_map(str::parse).collect();
+    let full_duration_ns = times_ns[1] - times_ns[0];
+
+    let list_grade_inodes = || env.run_shell("ls -i o/submissions/*/grade.json").stdout;
     let kills = std::env::var("KILLS").map_or(2, |kills| kills.parse().expect("bad KILLS"));
     for trial in 1..=kills {
         env.assert_succeeds("rm -rf o");
-        let mut command = env.command(&format!("exec {GRADE} --out o"));
-        let command = command
-            .process_group(0)
-            .stdout(Stdio::null())
-            .stderr(Stdio::null());
-        let mut grader = command.spawn().expect("failed to spawn the grader");
-        #[expect(
-            clippy::disallowed_methods,
-            reason = "the sleep varies the time of the kill"
-        )]
-        std::thread::sleep(Duration::from_nanos(
-            (times[1] - times[0]) * (trial * 618 % 1000) / 1000,
-        ));
-        let workers = format!("$(cat /proc/{0}/task/{0}/children)", grader.id());
-        let workers = if trial % 2 == 0 { "" } else { &workers };
-        env.run_shell(&format!("kill -9 {} {workers}", grader.id()));
-        grader.wait().expect("failed to wait for the grader");
-        let before = saved();
-        let counted = env
-            .run_shell("splitbrain report o --csv /dev/stdout | grep -c ',10,.*valid,'")
-            .stdout;
-        assert_eq!(
-            counted.trim(),
-            before.lines().count().to_string(),
-            "trial {trial}"
-        );
+        start_and_kill_grader(&env, full_duration_ns, trial);
+
+        let grades_before = list_grade_inodes();
+        let count_rows = "splitbrain report o --csv /dev/stdout | grep -c ',10,.*valid,'";
+        let row_count = env.run_shell(count_rows).stdout;
+        let grade_count = grades_before.lines().count();
+        assert_eq!(row_count.trim(), grade_count.to_string(), "trial {trial}");
+
         env.run_shell(&format!("{GRADE} --out o"));
+
         env.assert_succeeds("diff p.csv whole.csv");
-        assert!(
-            before.lines().all(|line| saved().contains(line)),
-            "trial {trial}"
-        );
+        let grades_after = list_grade_inodes();
+        for grade in grades_before.lines() {
+            assert!(grades_after.contains(grade), "trial {trial}");
+        }
     }
+}
+
+/// Grades the class of ada and bea, and returns those who did not keep an earlier grade.
+fn regrade(env: &TestEnv, flags: &str) -> Vec<&'static str> {
+    env.run_shell(&format!("rm -f events; {GRADE} --events events {flags}"));
+
+    let events = env.run_shell("grep '\"event\":\"submission\"' events");
+    ["ada", "bea"]
+        .into_iter()
+        .filter(|name| events.stdout.contains(name))
+        .collect()
 }
 
 #[test]
@@ -309,17 +374,14 @@ fn rerun_grades_only_what_changed() {
     let Some(env) = echo_env() else { return };
     env.write("class/ada/main.py", ECHO);
     env.write("class/bea/main.py", "import sys");
-    let regraded = |flags: &str| {
-        env.run_shell(&format!("rm -f events; {GRADE} --events events {flags}"));
-        let events = env
-            .run_shell("grep '\"event\":\"submission\"' events")
-            .stdout;
-        ["ada", "bea"].map(|name| events.contains(name))
-    };
-    assert_eq!([regraded(""), regraded("")], [[true; 2], [false; 2]]);
+
+    assert_eq!(regrade(&env, ""), ["ada", "bea"]);
+    assert!(regrade(&env, "").is_empty());
+
     env.write("class/bea/main.py", ECHO);
-    assert_eq!(regraded(""), [false, true]);
-    assert_eq!(regraded("--seed 2"), [true; 2]);
+    assert_eq!(regrade(&env, ""), ["bea"]);
+    assert_eq!(regrade(&env, "--seed 2"), ["ada", "bea"]);
+
     write_suite(&env, "s", &item("a", "echo", "rate = 9"));
-    assert_eq!(regraded(""), [true; 2]);
+    assert_eq!(regrade(&env, ""), ["ada", "bea"]);
 }

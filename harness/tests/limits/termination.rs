@@ -19,7 +19,9 @@ fn endless_loop_stops_run_and_reports_message() {
     let run = RunBuilder::echo(&node)
         .flag("--time-limit", "60")
         .flag("--cpu-limit", "1");
+
     let outcome = run.output();
+
     if host::require_virtual_time() {
         outcome.assert_invalid();
         let parts = [
@@ -40,7 +42,9 @@ fn wall_limit_gives_unknown_verdict() {
     let run = RunBuilder::echo(&node)
         .flag("--time-limit", "100000")
         .flag("--wall-limit", "1");
+
     let outcome = run.output();
+
     assert_eq!(outcome.exit_code, Some(3), "{outcome}");
     assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
     let limit = outcome.document["limit"].as_str().unwrap_or_default();
@@ -79,7 +83,9 @@ fn endless_ping_pong_is_a_warning_not_a_storm() {
         .flag("--node-count", "3")
         .flag("--rate", "10")
         .flag("--time-limit", "2");
+
     let outcome = run.output();
+
     if host::require_virtual_time() {
         outcome.assert_valid();
         let warning_count = &outcome.check("protocol")["stats"]["needless-messages"];
@@ -104,8 +110,10 @@ fn leftover_files_do_not_block_runs() {
     let Some(node) = python_node(SPECIAL_FILES_NODE) else {
         return;
     };
+
     for _ in 0..2 {
         let outcome = RunBuilder::echo(&node).output();
+
         outcome.assert_valid();
         assert!(
             outcome.dir.join("nodes/n0/closed/inner").is_dir(),
