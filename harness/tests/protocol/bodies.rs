@@ -48,20 +48,24 @@ for line in sys.stdin.buffer:
 
 /// Runs two nodes with a timeout that is long enough for slow machines.
 fn run(node: &Program) -> RunOutput {
-    let run = RunBuilder::echo(node).flag("--node-count", "2");
-    run.flag("--timeout", "30000").output()
+    RunBuilder::echo(node)
+        .flag("--node-count", "2")
+        .flag("--timeout", "30000")
+        .output()
 }
 
-/// Returns the exact bytes of the bodies that n1 received.
-fn received_bodies(outcome: &RunOutput) -> Vec<Vec<u8>> {
-    let file = outcome.read_node_file("n1", "received").unwrap_or_default();
-    let lines = file.split(|byte| *byte == b'\n').filter(|l| !l.is_empty());
-    let body = |line: &[u8]| {
-        let text = std::str::from_utf8(line).expect("text");
-        let (_, body) = text.split_once(r#""body":"#).expect("a body");
-        body.strip_suffix('}').expect("a brace").as_bytes().to_vec()
-    };
-    lines.map(body).collect()
+/// Returns the exact text of the bodies that n1 received.
+fn received_bodies(outcome: &RunOutput) -> Vec<String> {
+    let bytes = outcome.read_node_file("n1", "received").unwrap_or_default();
+    let text = String::from_utf8(bytes).expect("text");
+
+    let mut bodies = Vec::new();
+    for line in text.split('\n').filter(|line| !line.is_empty()) {
+        let (_, rest) = line.split_once(r#""body":"#).expect("a body");
+        let body = rest.strip_suffix('}').expect("a brace");
+        bodies.push(body.to_owned());
+    }
+    bodies
 }
 
 const UNUSUAL_BODIES: &[&str] = &[
@@ -87,24 +91,19 @@ fn unusual_bodies_are_delivered_unchanged() {
         .iter()
         .map(|body| python_bytes(body))
         .collect();
-    let deep = r#"b'{"d":' + b'[' * 500 + b']' * 500 + b'}'"#;
-    let bodies = format!("BODIES = [{}, {deep}]", literals.join(", "));
+    let deep_expression = r#"b'{"d":' + b'[' * 500 + b']' * 500 + b'}'"#;
+    let bodies = format!("BODIES = [{}, {deep_expression}]", literals.join(", "));
     let Some(node) = relay_node(&bodies) else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_valid().assert_echo_check_passed();
-    let received: Vec<String> = received_bodies(&outcome)
-        .into_iter()
-        .map(|body| String::from_utf8(body).expect("text"))
-        .collect();
-    let deep = format!(r#"{{"d":{}{}}}"#, "[".repeat(500), "]".repeat(500));
-    let expected: Vec<&str> = UNUSUAL_BODIES
-        .iter()
-        .copied()
-        .chain([deep.as_str()])
-        .collect();
-    assert_eq!(received, expected);
+    let deep_body = format!(r#"{{"d":{}{}}}"#, "[".repeat(500), "]".repeat(500));
+    let mut expected = UNUSUAL_BODIES.to_vec();
+    expected.push(&deep_body);
+    assert_eq!(received_bodies(&outcome), expected);
 }
 
 /// Formats `text` as a Python bytes literal.
@@ -119,23 +118,31 @@ fn five_megabyte_messages_are_delivered_intact() {
     let Some(node) = relay_node(bodies) else {
         return;
     };
+
     let mut outcome = run(&node);
     outcome.assert_valid().assert_echo_check_passed();
+
     // Only a replay keeps a file of this size.
-    let recorded = std::mem::replace(&mut outcome.dir, node.dir().join("replay"));
+    let replay_dir = node.dir().join("replay");
     support::splitbrain()
         .arg("replay")
-        .arg(recorded)
-        .arg("--out")
         .arg(&outcome.dir)
+        .arg("--out")
+        .arg(&replay_dir)
         .output()
         .unwrap();
+    outcome.dir = replay_dir;
+
     let received = received_bodies(&outcome);
     assert_eq!(received.len(), 4);
-    for (i, body) in received.iter().enumerate() {
-        let digit = b'0' + u8::try_from(i).expect("a digit");
-        let expected = [&br#"{"x":""#[..], &vec![digit; 5 << 20], br#""}"#].concat();
-        assert!(*body == expected, "message {i} has {} bytes", body.len());
+    for (index, body) in received.iter().enumerate() {
+        let digits = index.to_string().repeat(5 << 20);
+        let expected = format!(r#"{{"x":"{digits}"}}"#);
+        assert!(
+            *body == expected,
+            "message {index} has {} bytes",
+            body.len()
+        );
     }
 }
 
@@ -147,7 +154,9 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).flag("--rate", "20").output();
+
     outcome.assert_valid();
     assert!(outcome.ok_count() > 0);
 }

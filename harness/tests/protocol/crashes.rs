@@ -14,10 +14,12 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node)
         .flag("--node-count", "3")
         .flag("--time-limit", "1")
         .output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["n2 exited unexpectedly", "exit code 3", "stderr"];
     outcome.assert_anomaly_contains("crash", "exited", &parts);
@@ -25,6 +27,7 @@ def on(m):
         outcome.document["nodes"][2]["stderr_tail"][0],
         "out of ideas"
     );
+
     let history = std::fs::read_to_string(outcome.dir.join("history.jsonl")).expect("a history");
     let (_, after_exit) = history
         .split_once(r#""name":"node-"#)
@@ -47,7 +50,9 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains("crash", "exited", &["signal 11 (SIGSEGV)"]);
 }
@@ -62,11 +67,13 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node)
         .flag("--node-count", "2")
         .flag("--timeout", "400")
         .flag("--time-limit", "1")
         .output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains("availability", "unavailable", &["echo on n0", "timeout"]);
 }

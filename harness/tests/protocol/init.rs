@@ -15,9 +15,11 @@ fn flush_hint_matches_program_language() {
         ("node.c", "fflush(stdout)"),
     ] {
         let node = Program::from_source(name, SILENT_NODE);
+
         let outcome = RunBuilder::echo(&node)
             .flag("--init-timeout", "300")
             .output();
+
         outcome.assert_invalid();
         let parts = ["n0 did not respond to init within 0.3 s", "buffer", flush];
         outcome.assert_anomaly_contains("progress", "no-init-ok", &parts);
@@ -36,7 +38,9 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = two_node_run(&node).flag("--init-timeout", "1500").output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["n1 did not respond to init", "flush=True", "--init-timeout"];
     outcome.assert_anomaly_contains("progress", "no-init-ok", &parts);
@@ -52,7 +56,9 @@ fn exit_at_startup_shows_stderr() {
     let Some(node) = python_script("node.py", text) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_invalid();
     outcome.assert_anomaly_contains(
         "crash",
@@ -71,6 +77,7 @@ fn exit_at_startup_shows_stderr() {
 /// `parts`.
 fn assert_start_fails(node: &Program, parts: &[&str]) -> RunOutput {
     let outcome = RunBuilder::echo(node).output();
+
     outcome.assert_invalid();
     outcome.assert_anomaly_contains("crash", "start-failed", parts);
     outcome
@@ -83,6 +90,7 @@ fn reports_missing_interpreter() {
         &node,
         &["node.pl", "perl9.99", "not installed", "first line"],
     );
+
     let node = Program::from_source("node.pl", "#!/no/such/perl\nprint()\n");
     assert_start_fails(&node, &["/no/such/perl"]);
 }
@@ -97,10 +105,12 @@ fn reports_crlf_shebang() {
 fn script_without_execute_permission_is_started() {
     let node = Program::from_source("node.pl", SILENT_NODE);
     node.set_mode(0o644);
-    let run = RunBuilder::echo(&node).flag("--init-timeout", "300");
-    let parts = ["n0 did not respond to init"];
-    run.output()
-        .assert_anomaly_contains("progress", "no-init-ok", &parts);
+
+    let outcome = RunBuilder::echo(&node)
+        .flag("--init-timeout", "300")
+        .output();
+
+    outcome.assert_anomaly_contains("progress", "no-init-ok", &["n0 did not respond to init"]);
 }
 
 #[test]
@@ -124,9 +134,11 @@ def on(m): echo(m)";
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node)
         .flag("--init-timeout", "10000")
         .output();
+
     outcome.assert_valid().assert_echo_check_passed();
 }
 
@@ -140,13 +152,19 @@ def on(m): echo(m)";
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node)
         .flag("--node-count", "25")
         .flag("--rate", "200")
         .output();
+
     outcome.assert_valid().assert_echo_check_passed();
-    let starts = outcome.document["nodes"].as_array().expect("nodes").iter();
-    assert_eq!(starts.filter(|node| node["starts"] == 1).count(), 25);
+    let reports = outcome.document["nodes"].as_array().expect("nodes");
+    let started_once = reports
+        .iter()
+        .filter(|report| report["starts"] == 1)
+        .count();
+    assert_eq!(started_once, 25);
 }
 
 #[test]
@@ -159,7 +177,9 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["`error`, expected `init_ok`", "what is init?"];
     outcome.assert_anomaly_contains("progress", "init-refused", &parts);
@@ -168,7 +188,11 @@ def on(m):
 /// Creates an echo node that responds to `init` with the Python expression `response`.
 fn node_with_init_response(response: &str) -> Option<Program> {
     python_node(&format!(
-        "def on_init(m):\n    send(m['src'], {response})\ndef on(m):\n    echo(m)"
+        "
+def on_init(m):
+    send(m['src'], {response})
+def on(m):
+    echo(m)"
     ))
 }
 
@@ -177,7 +201,9 @@ fn init_ok_without_in_reply_to_is_nonfatal_violation() {
     let Some(node) = node_with_init_response("{'type': 'init_ok'}") else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains(
         "protocol",
@@ -192,7 +218,9 @@ fn init_ok_with_wrong_in_reply_to_is_nonfatal_violation() {
     let Some(node) = node_with_init_response("{'type': 'init_ok', 'in_reply_to': 1}") else {
         return;
     };
+
     let outcome = two_node_run(&node).output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = [
         "n1 responded to a request that c0 never sent to it",
@@ -205,9 +233,11 @@ fn init_ok_with_wrong_in_reply_to_is_nonfatal_violation() {
 #[test]
 fn node_that_never_reads_hits_init_timeout() {
     let node = Program::from_source("node.sh", "#!/bin/sh\nexec sleep 1000\n");
+
     let outcome = RunBuilder::echo(&node)
         .flag("--init-timeout", "300")
         .output();
+
     outcome.assert_invalid();
     outcome.assert_anomaly_contains("progress", "no-init-ok", &["n0", "0.3 s"]);
 }

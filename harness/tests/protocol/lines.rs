@@ -8,7 +8,9 @@ fn logging_on_stdout_is_quoted_with_a_hint() {
     let Some(node) = python_node("def on(m): write('got a message\\n'); echo(m)") else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["n0", "got a message", "stderr", "more like this"];
     outcome.assert_anomaly_contains("protocol", "not-json", &parts);
@@ -19,7 +21,9 @@ fn logging_on_stdout_is_a_warning_when_lenient() {
     let Some(node) = python_node("def on(m): write('got a message\\n'); echo(m)") else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).switch("--lenient").output();
+
     outcome.assert_valid().assert_echo_check_passed();
     assert!(
         outcome.problem_count("stdout-log") >= outcome.ok_count(),
@@ -32,7 +36,9 @@ fn python_dict_repr_suggests_json_dumps() {
     let Some(node) = python_node("def on(m): write(str({'src': me}) + '\\n'); echo(m)") else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains("protocol", "not-json", &["{'src': 'n0'}", "json.dumps"]);
 }
@@ -47,18 +53,22 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains("protocol", "not-json", &["End each message with a newline"]);
 }
 
 #[test]
 fn reports_missing_envelope_field() {
-    let Some(node) = python_node("def on(m): write('{\"src\":\"n0\",\"body\":{}}\\n'); echo(m)")
-    else {
+    let functions = r#"def on(m): write('{"src":"n0","body":{}}\n'); echo(m)"#;
+    let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["`dest` is missing", r#"{"src":"n0","body":{}}"#];
     outcome.assert_anomaly_contains("protocol", "bad-envelope", &parts);
@@ -73,7 +83,9 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains("protocol", "not-utf8", &["byte 5", "{\"caf", "UTF-8"]);
 }
@@ -90,10 +102,10 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
-    RunBuilder::echo(&node)
-        .output()
-        .assert_valid()
-        .assert_echo_check_passed();
+
+    let outcome = RunBuilder::echo(&node).output();
+
+    outcome.assert_valid().assert_echo_check_passed();
 }
 
 #[test]
@@ -107,7 +119,9 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_valid().assert_echo_check_passed();
     assert_eq!(outcome.problem_count("byte-order-mark"), 1, "{outcome}");
 }
@@ -122,7 +136,9 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).flag("--timeout", "30000").output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["16777216 bytes", r#"{"src": "n0", "dest": "c1""#];
     outcome.assert_anomaly_contains("protocol", "line-too-long", &parts);
@@ -151,10 +167,12 @@ for line in sys.stdin:
     let Some(node) = python_script("node.py", text) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node)
         .flag("--node-count", "2")
         .flag("--time-limit", "1")
         .output();
+
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains("protocol", "half-line", &["n1", r#"{"src": "n1", "dest"#]);
     outcome.assert_anomaly_contains("crash", "exited", &["n1", "exit code 0"]);

@@ -7,12 +7,13 @@ use support::run::RunBuilder;
 
 #[test]
 fn forty_digit_ids_keep_full_precision() {
-    let Some(node) =
-        python_node("def on(m): reply(m, {'type': 'generate_ok', 'id': 10**39 + count})")
-    else {
+    let functions = "def on(m): reply(m, {'type': 'generate_ok', 'id': 10**39 + count})";
+    let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::new("unique-ids", &node).output();
+
     outcome.assert_valid();
     let history = fs::read_to_string(outcome.dir.join("history.jsonl")).expect("a history");
     for count in 1..=outcome.ok_count() {
@@ -23,22 +24,24 @@ fn forty_digit_ids_keep_full_precision() {
 
 #[test]
 fn numerically_equal_ids_are_duplicates() {
-    for (one, other) in [
+    for (first_id, second_id) in [
         ("9223372036854775809", "9223372036854775809"),
         ("1000000000000000000000000000000000000000", "1e39"),
         ("0.10", "0.1"),
     ] {
         let functions = format!(
-            "
+            r#"
 def on(m):
-    i = {{3: '{one}', 7: '{other}'}}.get(count, str(count))
-    write('{{\"src\":\"n0\",\"dest\":\"%s\",\"body\":{{\"type\":\"generate_ok\",\"id\":%s,'
-          '\"in_reply_to\":%d}}}}\\n' % (m['src'], i, m['body']['msg_id']))"
+    i = {{3: '{first_id}', 7: '{second_id}'}}.get(count, str(count))
+    write('{{"src":"n0","dest":"%s","body":{{"type":"generate_ok","id":%s,'
+          '"in_reply_to":%d}}}}\n' % (m['src'], i, m['body']['msg_id']))"#
         );
         let Some(node) = python_node(&functions) else {
             return;
         };
+
         let outcome = RunBuilder::new("unique-ids", &node).output();
+
         outcome.assert_invalid();
         outcome.assert_anomaly_contains("unique-ids", "duplicate-id", &["Duplicate ID"]);
     }

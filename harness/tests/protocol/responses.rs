@@ -6,16 +6,22 @@ use support::run::{RunBuilder, RunOutput};
 /// Creates a node that handles every odd-numbered request with the Python code `bad_response`, and
 /// the others correctly.
 fn alternating_node(bad_response: &str) -> Option<Program> {
-    let on = "def on(m):\n    wrong(m) if count % 2 else echo(m)";
-    python_node(&format!("def wrong(m):\n    {bad_response}\n{on}"))
+    python_node(&format!(
+        "
+def wrong(m):
+    {bad_response}
+def on(m):
+    wrong(m) if count % 2 else echo(m)"
+    ))
 }
 
 /// Runs with many clients, so that requests continue while some clients wait for a timeout.
 fn run(node: &Program) -> RunOutput {
-    let run = RunBuilder::echo(node)
+    RunBuilder::echo(node)
         .flag("--concurrency", "10")
-        .flag("--timeout", "700");
-    run.flag("--rate", "100").output()
+        .flag("--timeout", "700")
+        .flag("--rate", "100")
+        .output()
 }
 
 #[test]
@@ -25,7 +31,9 @@ fn reports_string_in_reply_to() {
     let Some(node) = alternating_node(bad_response) else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = [r#""in_reply_to": "1""#, r#"3, not "3""#];
     outcome.assert_anomaly_contains("protocol", "bad-in-reply-to", &parts);
@@ -37,7 +45,9 @@ fn reports_unknown_in_reply_to() {
     let Some(node) = alternating_node(bad_response) else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = [
         "never sent",
@@ -53,7 +63,9 @@ fn reports_missing_in_reply_to() {
     let Some(node) = alternating_node(bad_response) else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["echo_ok", "Copy the request's msg_id"];
     outcome.assert_anomaly_contains("protocol", "missing-in-reply-to", &parts);
@@ -67,10 +79,12 @@ fn reports_unsolicited_response() {
     let Some(node) = alternating_node(bad_response) else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains("protocol", "reply-to-nobody", &["c10", "999", "never sent"]);
-    let number = format!("1{:030}", 0);
+    let number = 10_u128.pow(30).to_string();
     outcome.assert_anomaly_contains("protocol", "bad-in-reply-to", &["c10", &number]);
 }
 
@@ -81,7 +95,9 @@ fn reports_unknown_destinations() {
     let Some(node) = alternating_node(bad_response) else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["`c99`", "unknown destination", "more like this"];
     outcome.assert_anomaly_contains("protocol", "unknown-destination", &parts);
@@ -104,14 +120,17 @@ begun = time.time()";
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node)
         .flag("--concurrency", "3")
         .flag("--time-limit", "2.5")
         .flag("--timeout", "200")
         .output();
+
     assert_eq!(outcome.check("protocol")["verdict"], "valid", "{outcome}");
     assert_eq!(outcome.problem_count("late-reply"), 1, "{outcome}");
     assert!(outcome.problem_count("second-reply") >= 2, "{outcome}");
+
     // The request that timed out still counts against availability.
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains("availability", "unavailable", &["echo requests", "timeout"]);
@@ -122,7 +141,9 @@ fn duplicate_responses_do_not_fail_run() {
     let Some(node) = python_node("def on(m): echo(m); echo(m)") else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_valid().assert_echo_check_passed();
     assert!(outcome.problem_count("second-reply") > 5, "{outcome}");
 }
@@ -133,7 +154,9 @@ fn wrong_response_type_is_quoted_with_request() {
     let Some(node) = alternating_node(bad_response) else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = [
         r#"{"echo":""#,
@@ -148,7 +171,9 @@ fn non_string_response_type_is_malformed() {
     let Some(node) = alternating_node("reply(m, {'type': 3})") else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = [r#""type": 3"#, "expected a response of type `echo_ok`"];
     outcome.assert_anomaly_contains("protocol", "malformed-reply", &parts);
@@ -163,7 +188,9 @@ fn response_with_missing_field_is_malformed() {
     let Some(node) = alternating_node("reply(m, {'type': 'echo_ok'})") else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains("protocol", "malformed-reply", &["expected a field `echo`"]);
 }
@@ -173,7 +200,9 @@ fn response_with_lone_surrogate_is_malformed() {
     let Some(node) = alternating_node(r"reply(m, {'type': 'echo_ok', 'echo': '\ud800'})") else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_invalid().assert_echo_check_passed();
     outcome.assert_anomaly_contains(
         "protocol",
@@ -187,7 +216,9 @@ fn run_without_acknowledgments_is_invalid() {
     let Some(node) = python_node("def on(m): reply(m, {'type': 'error', 'code': 10})") else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).output();
+
     outcome.assert_invalid();
     assert_eq!(outcome.ok_count(), 0);
     assert_eq!(outcome.check("protocol")["verdict"], "valid");
@@ -200,13 +231,12 @@ fn run_without_requests_is_unknown() {
     let outcome = RunBuilder::echo(&Program::reference("echo"))
         .flag("--rate", "0")
         .output();
+
     assert_eq!(outcome.exit_code, Some(3), "{outcome}");
-    let progress = &outcome.check("progress")["summary"];
-    assert!(
-        progress
-            .as_str()
-            .is_some_and(|text| text.contains("Increase the rate"))
-    );
+    let summary = outcome.check("progress")["summary"]
+        .as_str()
+        .expect("a summary");
+    assert!(summary.contains("Increase the rate"), "{summary}");
 }
 
 #[test]
@@ -219,7 +249,9 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     let outcome = run(&node);
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["src `node1`", "echo_ok", "the node_id from init"];
     outcome.assert_anomaly_contains("protocol", "unknown-source", &parts);

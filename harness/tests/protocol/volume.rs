@@ -13,26 +13,31 @@ use crate::replay::journal::{messages, read_events};
 
 const MAX_MEMORY_MB: u64 = 150;
 
+/// Waits for the process `pid` to exit, and returns its peak memory use.
+fn watch_peak_memory_mb(pid: u32) -> u64 {
+    let mut peak_mb = 0;
+    poll_until("the end of the run", || {
+        // `VmHWM` disappears once the process has exited.
+        let Some(now_mb) = peak_memory_mb(pid) else {
+            return Some(peak_mb);
+        };
+        peak_mb = now_mb;
+        None
+    })
+}
+
 /// Runs to completion and asserts that the harness's peak memory stayed below `MAX_MEMORY_MB`.
 fn run_with_memory_check(run: &RunBuilder<'_>) -> RunOutput {
     if !proc::require_procfs() {
         return run.output();
     }
+
     let running = run.spawn();
     let pid = running.child.id();
-    let watcher = std::thread::spawn(move || {
-        let mut peak_mb = 0;
-        poll_until("the end of the run", || {
-            // `VmHWM` disappears once the process has exited.
-            let Some(now_mb) = peak_memory_mb(pid) else {
-                return Some(peak_mb);
-            };
-            peak_mb = now_mb;
-            None
-        })
-    });
+    let watcher = std::thread::spawn(move || watch_peak_memory_mb(pid));
     let outcome = running.wait();
     let peak_mb = watcher.join().expect("the watcher thread panicked");
+
     assert!(peak_mb > 0, "never measured");
     assert!(peak_mb < MAX_MEMORY_MB, "{peak_mb} MB: {outcome}");
     outcome
@@ -50,6 +55,7 @@ def on(m):
     let Some(node) = python_node(functions) else {
         return;
     };
+
     // Test both virtual and real time, because a message storm stops the run only in virtual time.
     for time in ["auto", "real"] {
         let run = RunBuilder::echo(&node)
@@ -59,8 +65,10 @@ def on(m):
             .flag("--timeout", "30000")
             .flag("--time-limit", "1.5")
             .flag("--time", time);
+
         // The high latency keeps all messages in flight at once, even on a slow machine.
         let outcome = run_with_memory_check(&run.flag("--latency", "2000"));
+
         outcome.assert_invalid();
         let parts = [
             "Message storm",
@@ -76,10 +84,15 @@ def on(m):
 /// Performs `run` and asserts that a message storm stopped it early. Returns `None` in real time,
 /// where a storm does not stop the run.
 fn run_until_storm(run: &RunBuilder<'_>) -> Option<RunOutput> {
-    let outcome = host::require_virtual_time().then(|| run.output())?;
+    if !host::require_virtual_time() {
+        return None;
+    }
+
+    let outcome = run.output();
+
     outcome.assert_invalid();
     let duration_s = outcome.document["stats"]["virtual_s"].as_f64();
-    assert!(duration_s.is_some_and(|s| s < 5.0), "{outcome}");
+    assert!(duration_s.is_some_and(|seconds| seconds < 5.0), "{outcome}");
     outcome.assert_anomaly_contains("protocol", "message-storm", &["The run was stopped."]);
     Some(outcome)
 }
@@ -107,6 +120,7 @@ fn storm_gives_unknown_verdict_when_lenient() {
     let run = RunBuilder::new("broadcast", &node)
         .flag("--node-count", "3")
         .flag("--time-limit", "5");
+
     if host::require_virtual_time() {
         let outcome = run.switch("--lenient").output();
         assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
@@ -121,9 +135,11 @@ fn broadcast_loop_stops_virtual_time_run() {
     let run = RunBuilder::new("broadcast", &node)
         .flag("--node-count", "3")
         .flag("--time-limit", "5");
+
     let Some(outcome) = run_until_storm(&run) else {
         return;
     };
+
     if host::require_exact_replay() {
         assert_eq!(outcome.document["level"], "exact", "{outcome}");
     }
@@ -133,10 +149,12 @@ fn broadcast_loop_stops_virtual_time_run() {
         "including duplicates",
     ];
     outcome.assert_anomaly_contains("protocol", "message-storm", &parts);
+
     let journal = read_events(&outcome.dir);
-    let sent =
-        messages(&journal).filter(|l| l.kind == MessageEventKind::Send && l.src.starts_with('n'));
-    assert!(sent.count() > 1_000, "{outcome}");
+    let sent_by_nodes = messages(&journal)
+        .filter(|message| message.kind == MessageEventKind::Send && message.src.starts_with('n'))
+        .count();
+    assert!(sent_by_nodes > 1_000, "{outcome}");
 }
 
 #[test]
@@ -149,12 +167,14 @@ fn endless_responses_and_garbage_are_storms() {
         ),
         ("write('Hello\\n')", "were not valid messages"),
     ];
+
     for (statement, part) in cases {
         let functions = format!("def on(m):\n    while True: {statement}");
         let Some(node) = python_node(&functions) else {
             return;
         };
         let run = RunBuilder::echo(&node).flag("--time-limit", "5");
+
         if let Some(outcome) = run_until_storm(&run) {
             outcome.assert_anomaly_contains("protocol", "message-storm", &[part]);
         }
@@ -176,7 +196,9 @@ def on(m):
         .flag("--node-count", "2")
         .flag("--timeout", "100000")
         .flag("--time-limit", "1");
+
     let outcome = run_with_memory_check(&run);
+
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["n1", "???", "(9999 bytes)", "(9999 more like this)"];
     outcome.assert_anomaly_contains("protocol", "not-json", &parts);

@@ -6,8 +6,10 @@ use support::binary;
 
 use super::{read_json, record_run, splitbrain};
 
-/// The payload of the fourth request with seed 7, and the ID of its message.
-const TRIGGER: (&str, u64) = ("Please echo 93", 8);
+/// The payload of the fourth request with seed 7.
+const TRIGGER_PAYLOAD: &str = "Please echo 93";
+/// The ID of the message that carries [`TRIGGER_PAYLOAD`].
+const TRIGGER_MESSAGE: u64 = 8;
 
 #[test]
 fn blames_the_request_that_causes_a_later_crash() {
@@ -19,17 +21,21 @@ fn blames_the_request_that_causes_a_later_crash() {
     assert_eq!(output.exit_code, Some(65), "a passing run: {output}");
 
     // The node exits three requests after the trigger.
-    let (payload, message) = TRIGGER;
     let script = format!(
-        "#!/bin/sh\nleft=-1\nwhile read -r line && [ $((left -= 1)) != 0 ]; do\n\
-         case $line in *'\"{payload}\"'*) left=3;; esac\necho \"$line\"\n\
-         done | {} node echo\n",
+        r#"#!/bin/sh
+left=-1
+while read -r line && [ $((left -= 1)) != 0 ]; do
+    case $line in *'"{TRIGGER_PAYLOAD}"'*) left=3;; esac
+    echo "$line"
+done | {} node echo
+"#,
         binary()
     );
     fs::write(dir.join("node.sh"), script).expect("write failed");
     let test = "test -q -w echo --bin ./node.sh --out run --node-count 1 --concurrency 1 --rate 5 \
                 --time-limit 3 --seed 7";
-    let output = splitbrain(dir, &Vec::from_iter(test.split_whitespace()));
+    let args: Vec<&str> = test.split_whitespace().collect();
+    let output = splitbrain(dir, &args);
     assert!(output.stdout.contains("splitbrain blame run"), "{output}");
 
     let output = splitbrain(
@@ -41,11 +47,12 @@ fn blames_the_request_that_causes_a_later_crash() {
 
     let output = splitbrain(dir, &["blame", "run"]);
     assert_eq!(output.exit_code, Some(0), "{output}");
-    let is_marked = |line: &str| line.starts_with('>') && line.contains(payload);
+    let is_marked = |line: &str| line.starts_with('>') && line.contains(TRIGGER_PAYLOAD);
     assert!(output.stdout.lines().any(is_marked), "{output}");
+
     let blame = read_json(&dir.join("run/blame.json"));
-    assert_eq!(blame["rise"]["before"]["message"], message - 1);
-    assert_eq!(blame["rise"]["after"]["message"], message);
+    assert_eq!(blame["rise"]["before"]["message"], TRIGGER_MESSAGE - 1);
+    assert_eq!(blame["rise"]["after"]["message"], TRIGGER_MESSAGE);
     assert_eq!(blame["discarded"], 0);
     let page = fs::read_to_string(dir.join("run/report.html")).expect("a report");
     assert!(page.contains("id=\"blame\""));
@@ -65,11 +72,12 @@ fn continuations_repeat_the_past_with_waiting_faults_and_random_scheduling() {
                 --nemesis kill,delay --nemesis-target sender --nemesis-interval 0.1 \
                 --stop-on-violation --seed 1 --bin";
     let node = [binary(), "--", "node", "raft", "--bug", "apply-entry-twice"];
-    let args = Vec::from_iter(test.split_whitespace().chain(node));
+    let args: Vec<&str> = test.split_whitespace().chain(node).collect();
     let output = splitbrain(dir.path(), &args);
     assert_eq!(output.exit_code, Some(1), "{output}");
 
     let blame = ["blame", "raft", "--max-runs", "4", "--format", "json"];
     let output = splitbrain(dir.path(), &blame);
+
     assert_eq!(output.json()["discarded"], 0, "{output}");
 }

@@ -19,19 +19,31 @@ fn failed_run() -> Option<TestEnv> {
 #[test]
 fn fix_in_a_module_of_a_copied_checkout_is_recognized() {
     let Some(env) = failed_run() else { return };
+
     env.assert_prints(
         "cp -r app copy; cd copy; splitbrain shrink run --max-runs 2",
         0,
         "Shrunk",
     );
     env.assert_prints("cd copy; splitbrain blame run --max-runs 2", 3, "Plot:");
-    env.assert_prints("cd copy; sed -i s/wrong/echo/ logic.py; splitbrain replay run --max-runs 3 && ls 2*", 0, "the failure is gone\nTried 2 nearby schedules\n1 source file changed: logic.py\nReport:\nreport.html");
+
+    env.assert_prints(
+        "cd copy; sed -i s/wrong/echo/ logic.py; splitbrain replay run --max-runs 3 && ls 2*",
+        0,
+        "the failure is gone
+        Tried 2 nearby schedules
+        1 source file changed: logic.py
+        Report:
+        report.html",
+    );
 }
 
 #[test]
 fn committed_plans_are_regression_tests() {
     let Some(env) = failed_run() else { return };
     let replay = "splitbrain replay --max-runs 2 plans";
+
+    // Each step builds on the previous ones. `{}` stands for the replay command.
     for (line, exit_code, expected) in [
         ("mkdir plans; {}", 4, "contains no plan"),
         (
@@ -66,11 +78,8 @@ fn committed_plans_are_regression_tests() {
             "Tried 1 nearby\n2 of 2 plans passed.",
         ),
     ] {
-        env.assert_prints(
-            &format!("cd app; {}", line.replace("{}", replay)),
-            exit_code,
-            expected,
-        );
+        let command = line.replace("{}", replay);
+        env.assert_prints(&format!("cd app; {command}"), exit_code, expected);
     }
 }
 
@@ -81,6 +90,7 @@ fn logging_and_lookups_do_not_move_a_run() {
     };
     env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
     let noise = "'import decimal' 'print(open(__file__).read(), os.stat(\".\"), file=sys.stderr)'";
+
     for flags in ["", "--explore 2"] {
         let line = format!(
             "{ECHO} {flags} --out run --bin node.py -- 0 0
@@ -99,22 +109,31 @@ fn race_survives_logging() {
     let program = include_str!("../fixtures/replay/counter.py");
     env.write("quiet.py", program);
     env.write("noisy.py", &program.replace("# print", "print"));
-    let fails = |seed: &u32| {
+    let wanted_failures = if is_nightly() { 100 } else { 3 };
+
+    let mut failures = 0;
+    let mut reproductions = 0;
+    for seed in 1..20 * wanted_failures {
         let run = env.run_json(&format!(
             "test -w g-counter --node-count 1 --concurrency 8 --rate 3000 --time-limit 0.02 \
              --recovery 1 --explore 4 --seed {seed} --out run --bin quiet.py"
         ));
-        run["verdict"] == "invalid"
-    };
-    let count = if is_nightly() { 100 } else { 3 };
-    let replays = (1..20 * count)
-        .filter(fails)
-        .take(count as usize)
-        .map(|_| env.run_shell("splitbrain replay run --bin noisy.py").stdout);
-    let kept = replays
-        .filter(|it| it.contains("the failure is still there"))
-        .count() as u32;
-    assert!(100 * kept >= 95 * count, "{kept} of {count}");
+        if run["verdict"] != "invalid" {
+            continue;
+        }
+        failures += 1;
+
+        let replay = env.run_shell("splitbrain replay run --bin noisy.py");
+        if replay.stdout.contains("the failure is still there") {
+            reproductions += 1;
+        }
+        if failures == wanted_failures {
+            break;
+        }
+    }
+
+    let percent = 100 * reproductions / wanted_failures;
+    assert!(percent >= 95, "{reproductions} of {wanted_failures}");
 }
 
 #[test]
@@ -123,6 +142,7 @@ fn only_a_thread_that_waits_is_preempted() {
         return;
     };
     env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
+
     for (code, level) in [
         ("sum(range(60_000_000))", "exact"),
         ("while not done: pass", "exact"),
@@ -131,6 +151,7 @@ fn only_a_thread_that_waits_is_preempted() {
     ] {
         let start = format!("done = []; threading.Timer(0.01, done.append, [1]).start()\n{code}");
         let verify = if level == "exact" { "--verify" } else { "" };
+
         env.assert_prints(
             &format!("{ECHO} {verify} --format json --bin node.py -- '{start}'"),
             0,
@@ -146,6 +167,7 @@ fn replay_recreates_large_files() {
         "node",
         "#!/bin/sh\nhead -c 9000000 /dev/zero >log; exec splitbrain node echo",
     );
+
     env.assert_prints(
         &format!(
             "{ECHO} --out run --bin ./node && ! test -e run/nodes/n0/log && cat run/removed.txt"

@@ -8,21 +8,24 @@ use support::{host, is_nightly};
 pub(super) const ECHO: &str =
     "splitbrain test -w echo --node-count 1 --concurrency 1 --time-limit 2 --seed 1 --out run";
 
+/// Returns an environment with a copy of the faulty program `file`, or reports a skipped test.
 pub(super) fn with_program(file: &str, tools: &[&str]) -> Option<TestEnv> {
-    let env = host::require_exact_replay().then(|| TestEnv::with_tools(tools))??;
-    env.assert_succeeds(&format!(
-        "cp $FIXTURES/faulty/{} {file}",
-        file.replace(".cpp", ".c")
-    ));
+    if !host::require_exact_replay() {
+        return None;
+    }
+    let env = TestEnv::with_tools(tools)?;
+
+    // The C program doubles as the C++ program.
+    let fixture = file.replace(".cpp", ".c");
+    env.assert_succeeds(&format!("cp $FIXTURES/faulty/{fixture} {file}"));
     Some(env)
 }
 
-fn place_of(env: &TestEnv, file: &str, fault: &str) -> String {
-    let line = env.stdout(&format!("sed -n '/[/#] {fault}$/=' {file}"));
-    format!(
-        "{file}:{}",
-        line.trim().parse::<u32>().expect("one marked line")
-    )
+/// Returns the `FILE:LINE` of the comment that marks `fault`.
+fn location_of(env: &TestEnv, file: &str, fault: &str) -> String {
+    let output = env.stdout(&format!("sed -n '/[/#] {fault}$/=' {file}"));
+    let line: u32 = output.trim().parse().expect("one marked line");
+    format!("{file}:{line}")
 }
 
 /// An endless loop takes seconds to detect, so most are left to the nightly run.
@@ -30,20 +33,24 @@ fn assert_names_lines(file: &str, tools: &[&str], more_faults: &[&str]) {
     let Some(env) = with_program(file, tools) else {
         return;
     };
-    for fault in ["crash", "deadlock"]
-        .iter()
-        .chain(more_faults)
-        .chain(is_nightly().then_some(&"loop"))
-    {
-        let state = match *fault {
+    let mut faults = vec!["crash", "deadlock"];
+    faults.extend(more_faults);
+    if is_nightly() {
+        faults.push("loop");
+    }
+
+    for fault in faults {
+        let location = location_of(&env, file, fault);
+        let state = match fault {
             "crash" => "",
             "loop" => "Running:",
             _ => "Blocked on a lock",
         };
+
         env.assert_prints(
             &format!("{ECHO} --timeout 500 --bin {file} -- {fault}"),
             1,
-            &format!("FAIL\n{state}...{}", place_of(&env, file, fault)),
+            &format!("FAIL\n{state}...{location}"),
         );
     }
 }
@@ -71,6 +78,9 @@ fn reports_name_the_line_or_what_is_missing() {
     let Some(env) = with_program("segfault.c", &["gdb"]) else {
         return;
     };
+    let test = format!("{ECHO} --bin");
+
+    // Each step builds on the previous ones. `{}` stands for the test command.
     for (line, exit_code, expected) in [
         (
             "cp $FIXTURES/faulty/deadlock.py .; {} deadlock.py",
@@ -90,21 +100,20 @@ fn reports_name_the_line_or_what_is_missing() {
             "gdb is not installed",
         ),
         (
-            "splitbrain grade counter --item cluster --bin ./a.out --out g; test $? = 1 && cat g/report.html",
+            "splitbrain grade counter --item cluster --bin ./a.out --out g; \
+             test $? = 1 && cat g/report.html",
             0,
             "segfault.c:7\n<!DOCTYPE\nsegfault.c:7",
         ),
     ] {
-        env.assert_prints(
-            &line.replace("{}", &format!("{ECHO} --bin")),
-            exit_code,
-            expected,
-        );
+        env.assert_prints(&line.replace("{}", &test), exit_code, expected);
     }
 }
 
+/// Asserts that the debugger stops in the failing request, where `command` prints `value`.
+///
 /// The pause at the prompt is longer than the timeout of the request.
-fn assert_debugs(file: &str, tools: &[&str], [command, value]: [&str; 2]) {
+fn assert_debugs(file: &str, tools: &[&str], command: &str, value: &str) {
     let Some(env) = with_program(file, tools) else {
         return;
     };
@@ -114,29 +123,31 @@ fn assert_debugs(file: &str, tools: &[&str], [command, value]: [&str; 2]) {
         "{} --timeout 100 --bin {file} -- wrong wrong-{tag}",
         ECHO.trim_start_matches("splitbrain ")
     ));
-    let (place, summary) = (
-        place_of(&env, file, "wrong"),
-        run["summary"].as_str().expect("text"),
-    );
-    let wait = if tools.is_empty() {
+    let location = location_of(&env, file, "wrong");
+    let summary = run["summary"].as_str().expect("text");
+
+    let uses_pdb = tools.is_empty();
+    let wait = if uses_pdb {
         "p sum(range(20_000_000))"
     } else {
         "shell sleep 0.2"
     };
     env.write(
         "input",
-        &format!("tbreak {place}\ncontinue\n{command}\n{wait}\nnext\ncontinue\n"),
+        &format!("tbreak {location}\ncontinue\n{command}\n{wait}\nnext\ncontinue\n"),
     );
     env.assert_prints(
         "splitbrain debug run <input",
         0,
         &format!("Stopped at\nDebugging n0\n{value}\nThe replay ended. FAIL: {summary}"),
     );
+
     env.assert_succeeds(
         "echo quit | splitbrain debug run >out 2>&1 && ! grep -e diverged -e FAIL out",
     );
     let count = format!("echo nodes=$(grep -ls 'wrong[-]{tag}' /proc/[0-9]*/cmdline | wc -l)");
     env.assert_prints(&count, 0, "nodes=0");
+
     env.write("input", &count);
     env.assert_prints(
         "SHELL=sh splitbrain debug run --with shell <input",
@@ -147,12 +158,12 @@ fn assert_debugs(file: &str, tools: &[&str], [command, value]: [&str; 2]) {
 
 #[test]
 fn gdb_stops_at_the_failing_request() {
-    assert_debugs("faulty.c", &["gdb"], ["print id", "$1 = 3"]);
+    assert_debugs("faulty.c", &["gdb"], "print id", "$1 = 3");
 }
 
 #[test]
 fn pdb_stops_in_the_handler() {
-    assert_debugs("faulty.py", &[], ["p 'id', body['msg_id']", "('id', 3)"]);
+    assert_debugs("faulty.py", &[], "p 'id', body['msg_id']", "('id', 3)");
 }
 
 #[test]
@@ -160,7 +171,10 @@ fn other_points_tools_and_mistakes() {
     let Some(env) = with_program("faulty.py", &[]) else {
         return;
     };
-    env.assert_prints(&format!("sed -i '2s/$/; open(\"state\", \"w\").write(\"saved\")/' faulty.py; {ECHO} --bin faulty.py -- crash"), 1, "FAIL");
+    env.assert_succeeds(r#"sed -i '2s/$/; open("state", "w").write("saved")/' faulty.py"#);
+    env.assert_prints(&format!("{ECHO} --bin faulty.py -- crash"), 1, "FAIL");
+
+    // Each step builds on the previous ones. `{}` stands for the debug command.
     for (line, exit_code, expected) in [
         (
             "printf 'c\\np fault\\n' | {}",
@@ -215,18 +229,20 @@ fn debugger_waits_for_a_restart_and_stops_at_a_panic() {
     let Some(env) = with_program("faulty.go", &["go", "gdb"]) else {
         return;
     };
+
     env.assert_prints(
         &format!("{ECHO} --bin faulty.go -- crash; printf 'c\\nbt\\n' | splitbrain debug run"),
         0,
         "Breakpoint 1,\nin main.handle",
     );
+
+    let debug_while_down = format!(
+        r"{ECHO} --nemesis kill --nemesis-interval 0.3 --bin faulty.go -- none
+        at=$(splitbrain log run --type node | awk '/killed/ {{ print $1 + 0.001; exit }}')
+        printf 'b main.main\nc\n' | splitbrain debug run --at $at"
+    );
     env.assert_prints(
-        &format!(
-            r"{ECHO} --nemesis kill --nemesis-interval 0.3 --bin faulty.go -- none
-                   at=$(splitbrain log run --type node |
-                       awk '/killed/ {{ print $1 + 0.001; exit }}')
-                   printf 'b main.main\nc\n' | splitbrain debug run --at $at"
-        ),
+        &debug_while_down,
         0,
         "n0 is down at\nBreakpoint 3, main.main",
     );
@@ -259,7 +275,9 @@ fn gdb_runs_no_script_and_is_confined() {
 
     assert!(printed.contains("\\u001b]0;title"), "{printed:?}");
     assert!(!printed.contains("CANARY"), "{printed}");
-    assert!(run["sandbox"] != "full" || !outside.exists());
+    if run["sandbox"] == "full" {
+        assert!(!outside.exists());
+    }
 }
 
 #[test]

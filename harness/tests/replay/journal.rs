@@ -9,8 +9,11 @@ use workloads::event::{FaultEvent, MessageEvent};
 
 /// Reads the events of a run directory, which may be incomplete.
 pub(crate) fn read_events(dir: &Path) -> Vec<Event> {
-    let events = RunDir::open(dir).and_then(|run| EventReader::open(&run)?.collect());
-    events.expect("failed to read the events")
+    let run = RunDir::open(dir).expect("failed to open the run");
+    EventReader::open(&run)
+        .expect("failed to open the events")
+        .map(|event| event.expect("failed to read an event"))
+        .collect()
 }
 
 /// Iterates over the message events among `events`.

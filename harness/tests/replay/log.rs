@@ -6,6 +6,25 @@ use support::test_env::TestEnv;
 
 use super::debug::{ECHO, with_program};
 
+/// Returns the kinds of the events that `splitbrain log` prints with `flags`. Asserts that the
+/// events are in chronological order.
+fn event_kinds(env: &TestEnv, flags: &str) -> String {
+    let text = env.stdout(&format!("splitbrain log run --format json {flags}"));
+    let lines: Vec<Value> = text
+        .lines()
+        .map(|line| line.parse().expect("JSON"))
+        .collect();
+
+    let time_us = |line: &Value| line["time"].as_u64().expect("a time") / 1000;
+    assert!(lines.is_sorted_by_key(time_us));
+
+    let kinds: Vec<&str> = lines
+        .iter()
+        .filter_map(|line| line["event"].as_str())
+        .collect();
+    kinds.join(" ")
+}
+
 #[test]
 fn log_merges_and_filters_events() {
     let Some(env) = with_program("faulty.py", &[]) else {
@@ -16,15 +35,12 @@ fn log_merges_and_filters_events() {
         1,
         "splitbrain log run --op 5",
     );
-    let kinds = |flags: &str| {
-        let text = env.stdout(&format!("splitbrain log run --format json {flags}"));
-        let lines = Vec::from_iter(text.lines().map(|it| it.parse::<Value>().expect("JSON")));
-        assert!(lines.is_sorted_by_key(|it| it["time"].as_u64().expect("a time") / 1000));
-        Vec::from_iter(lines.iter().filter_map(|it| it["event"].as_str())).join(" ")
-    };
+
+    let kinds = |flags| event_kinds(&env, flags);
     assert_eq!(kinds("--op 5"), "op send deliver stderr send deliver op");
     assert_eq!(kinds("--type init,init_ok --node n0"), "deliver send");
     assert_eq!(kinds("--type init,echo --to 0"), "send deliver");
+
     for (flags, exit_code, expected) in [
         ("--op 5 --type stderr", 0, "n0 stderr: handling 3"),
         ("--type ehco", 4, "no line matches\necho_ok"),
@@ -33,6 +49,7 @@ fn log_merges_and_filters_events() {
     ] {
         env.assert_prints(&format!("splitbrain log run {flags}"), exit_code, expected);
     }
+
     env.assert_prints(
         "splitbrain blame run",
         3,
@@ -48,6 +65,7 @@ fn server_run_has_named_processes_logs_and_packets() {
     let Some(env) = TestEnv::with_tools(&["redis-server", "tshark"]) else {
         return;
     };
+
     for (line, expected) in [
         (
             "splitbrain test redis-sentinel --seed 1 --out run; \
@@ -73,12 +91,14 @@ fn stuck_node_gets_a_traffic_summary_and_shrinks() {
     let Some(env) = with_program("stuck.py", &[]) else {
         return;
     };
+
     env.assert_prints(
         "splitbrain test -w echo --bin stuck.py --node-count 2 --time-limit 4 --timeout 100 \
          --nemesis partition --nemesis-interval 1 --seed 2 --out run",
         1,
         "Messages of n1 since its last success\nthe healthy n0\nping\npong",
     );
+
     env.assert_prints(
         "splitbrain shrink run --max-runs 20",
         0,

@@ -18,8 +18,7 @@ use serde_json::Value;
 use support::{CommandExt, Output, binary, host};
 
 fn splitbrain(dir: &Path, args: &[&str]) -> Output {
-    let mut command = support::splitbrain();
-    command
+    support::splitbrain()
         .args(args)
         .current_dir(dir)
         .env("NO_COLOR", "1")
@@ -46,12 +45,13 @@ fn record_run(node: &str, extra_args: &[&str]) -> Option<tempfile::TempDir> {
     }
     let dir = tempfile::tempdir().expect("a directory");
     write_node(dir.path(), node);
-    let mut args = "test -q -w broadcast --bin ./node.sh --out run --node-count 3 --rate 10 \
-                    --time-limit 5 --recovery 1 --seed 7"
-        .split_whitespace()
-        .collect::<Vec<_>>();
+
+    let test = "test -q -w broadcast --bin ./node.sh --out run --node-count 3 --rate 10 \
+                --time-limit 5 --recovery 1 --seed 7";
+    let mut args: Vec<&str> = test.split_whitespace().collect();
     args.extend(extra_args);
     let output = splitbrain(dir.path(), &args);
+
     let verdict = read_json(&dir.path().join("run/verdict.json"));
     assert_eq!(verdict["level"], "exact", "{output}");
     assert_eq!(verdict["replay"], "splitbrain replay run", "{output}");
@@ -63,9 +63,12 @@ fn seed_is_printed_as_given_and_stored_as_hex() {
     for seed in ["42", "0x2a"] {
         let dir = tempfile::tempdir().expect("a directory");
         write_node(dir.path(), "echo");
-        let args = "test -q -w echo --bin ./node.sh --time real --time-limit 0.2 --seed";
-        let args: Vec<_> = args.split(' ').chain([seed]).collect();
+        let test = "test -q -w echo --bin ./node.sh --time real --time-limit 0.2 --seed";
+        let mut args: Vec<&str> = test.split(' ').collect();
+        args.push(seed);
+
         let output = splitbrain(dir.path(), &args);
+
         let verdict = read_json(&dir.path().join("runs/latest/verdict.json"));
         assert_eq!(verdict["seed"], "0x2a", "{output}");
         let plan = read_json(&dir.path().join("runs/latest/plan.json"));
@@ -82,18 +85,21 @@ fn replay_is_identical_and_leaves_no_files() {
     let Some(dir) = record_run("broadcast", &["--nemesis", "partition,kill"]) else {
         return;
     };
+
     for run in ["run", "run/verdict.json"] {
         let output = splitbrain(dir.path(), &["replay", run]);
         assert_eq!(output.exit_code, Some(0), "{output}");
         assert!(output.stdout.starts_with("The replay is identical: "));
     }
+
     let mut names: Vec<_> = fs::read_dir(dir.path())
         .expect("readable")
         .flatten()
-        .map(|e| e.file_name())
+        .map(|entry| entry.file_name())
         .collect();
     names.sort();
     assert_eq!(names, ["node.sh", "run"]);
+
     // A replay from another working directory must still find the program.
     let run = dir.path().join("run");
     let output = splitbrain(Path::new("/"), &["replay", &run.to_string_lossy()]);
@@ -106,17 +112,17 @@ fn replay_reports_changed_program_and_first_difference() {
         return;
     };
     write_node(dir.path(), "broadcast --bug keeps-msg-id");
+
     let output = splitbrain(dir.path(), &["replay", "run", "--out", "again"]);
+
     assert_eq!(output.exit_code, Some(1), "{output}");
     let text = output.stdout;
     assert!(
         text.starts_with("The program changed since the run, and the replay now fails.\n"),
         "{text}"
     );
-    assert!(
-        text.contains("\n  recorded  ") && text.contains("\n  replayed  "),
-        "{text}"
-    );
+    assert!(text.contains("\n  recorded  "), "{text}");
+    assert!(text.contains("\n  replayed  "), "{text}");
     assert!(text.contains("  - the program changed: "), "{text}");
     assert!(dir.path().join("again/verdict.json").is_file());
 }
@@ -126,14 +132,16 @@ fn verify_adds_passing_replay_check() {
     let Some(dir) = record_run("broadcast", &["--verify", "--explore"]) else {
         return;
     };
+
     let verdict = read_json(&dir.path().join("run/verdict.json"));
     let checks = verdict["checks"].as_array().expect("checks");
     let replay = checks
         .iter()
-        .find(|c| c["name"] == "replay")
+        .find(|check| check["name"] == "replay")
         .expect("a check");
     assert_eq!(replay["verdict"], "valid", "{replay}");
     assert!(!dir.path().join("run~").exists());
+
     // The check that `--verify` added must not count as a difference in the replay.
     let output = splitbrain(dir.path(), &["replay", "run"]);
     assert_eq!(output.exit_code, Some(0), "{output}");
@@ -148,7 +156,9 @@ fn truncated_recording_is_compared_up_to_its_end() {
     let journal = dir.path().join("run/journal.jsonl.zst");
     let bytes = fs::read(&journal).expect("a journal");
     fs::write(&journal, &bytes[..bytes.len() / 2]).expect("written");
+
     let output = splitbrain(dir.path(), &["replay", "run"]);
+
     assert_eq!(output.exit_code, Some(0), "{output}");
     let text = output.stdout;
     assert!(
@@ -173,15 +183,16 @@ fn verify_detects_state_kept_between_runs() {
         text.trim_start_matches("#!/bin/sh\n")
     );
     fs::write(&script, stateful_script).expect("written");
-    let args = "test -q -w broadcast --bin ./node.sh --out run --node-count 1 --time-limit 2 \
+
+    let test = "test -q -w broadcast --bin ./node.sh --out run --node-count 1 --time-limit 2 \
                 --rate 10 --seed 7 --verify --sandbox off";
-    splitbrain(dir.path(), &args.split_whitespace().collect::<Vec<_>>());
+    let args: Vec<&str> = test.split_whitespace().collect();
+    splitbrain(dir.path(), &args);
+
     let verdict = read_json(&dir.path().join("run/verdict.json"));
     assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
-    assert_eq!(
-        (&verdict["level"], &verdict["replayable"]),
-        (&Value::from("virtual"), &Value::from(false))
-    );
+    assert_eq!(verdict["level"], "virtual");
+    assert_eq!(verdict["replayable"], false);
     let summary = verdict["summary"].as_str().expect("a summary");
     assert!(
         summary.starts_with("A second run of the same plan diverged: journal line "),
@@ -198,9 +209,11 @@ fn explore_seed_is_recorded_and_deterministic() {
     };
     let plan = read_json(&fair.path().join("run/plan.json"));
     assert_eq!(plan["options"]["explore"], Value::Null);
+
     let explored = record_run("broadcast", &["--explore", "3"]).expect("runs are deterministic");
     let plan = read_json(&explored.path().join("run/plan.json"));
     assert_eq!(plan["options"]["explore"], 3);
+
     let rerun = record_run("broadcast", &["--explore", "3"]).expect("runs are deterministic");
     assert_eq!(hash(explored.path()), hash(rerun.path()));
 }
@@ -210,20 +223,23 @@ fn lost_element_shrinks_to_one_operation_and_replays() {
     let Some(dir) = record_run("broadcast --bug no-gossip", &["--nemesis", "kill,loss"]) else {
         return;
     };
+
     let output = splitbrain(dir.path(), &["shrink", "run"]);
+
     assert_eq!(output.exit_code, Some(0), "{output}");
-    let text = output.stdout;
+    let text = output.stdout.replace('\n', " ");
     assert!(
-        text.replace('\n', " ")
-            .contains(" to (1 operation, no faults, 2 nodes, "),
+        text.contains(" to (1 operation, no faults, 2 nodes, "),
         "{text}"
     );
     let shrink_report = read_json(&dir.path().join("run-shrunk/shrink.json"));
     assert_eq!(shrink_report["to"]["operations"], 1);
     assert_eq!(shrink_report["replay"], "splitbrain replay run-shrunk");
     assert!(!dir.path().join("run-shrunk~").exists());
+
     let output = splitbrain(dir.path(), &["replay", "run-shrunk"]);
     assert_eq!(output.exit_code, Some(0), "{output}");
+
     let output = splitbrain(
         dir.path(),
         &["shrink", "run-shrunk", "--out", "less", "--format", "json"],
@@ -232,11 +248,22 @@ fn lost_element_shrinks_to_one_operation_and_replays() {
     assert_eq!(document["from"]["operations"], 1);
 }
 
+/// Overwrites `file` in the run in `dir`, and asserts that `replay` rejects the run as bad data.
+fn assert_corruption_rejected(dir: &Path, file: &str, content: &[u8], expected_error: &str) {
+    fs::write(dir.join("run").join(file), content).expect("written");
+
+    let output = splitbrain(dir, &["replay", "run"]);
+
+    assert_eq!(output.exit_code, Some(65), "{output}");
+    assert!(output.stderr.contains(expected_error), "{output}");
+}
+
 #[test]
 fn shrink_and_replay_reject_invalid_input() {
     let Some(dir) = record_run("broadcast", &[]) else {
         return;
     };
+
     let output = splitbrain(dir.path(), &["shrink", "run"]);
     assert_eq!(output.exit_code, Some(65));
     assert!(
@@ -244,38 +271,34 @@ fn shrink_and_replay_reject_invalid_input() {
         "{output}"
     );
     assert!(!dir.path().join("run-shrunk").exists());
+
     let output = splitbrain(dir.path(), &["replay", "nothing"]);
     assert_eq!(output.exit_code, Some(66));
+
     let output = splitbrain(dir.path(), &["replay", "node.sh"]);
     assert_eq!(output.exit_code, Some(65));
-    let assert_corruption_rejected = |file: &str, content: &[u8], expected_error: &str| {
-        fs::write(dir.path().join("run").join(file), content).expect("written");
-        let output = splitbrain(dir.path(), &["replay", "run"]);
-        let error = output.stderr;
-        assert_eq!(output.exit_code, Some(65), "{error}");
-        assert!(error.contains(expected_error), "{error}");
-    };
+
     let journal = fs::read(dir.path().join("run/journal.jsonl.zst")).expect("a journal");
-    let half = &journal[..journal.len() / 2];
-    assert_corruption_rejected("journal.jsonl.zst", half, "was modified or truncated after");
-    assert_corruption_rejected(
-        "journal.jsonl.zst",
-        b"no journal",
-        "was modified or truncated after",
-    );
+    let first_half = &journal[..journal.len() / 2];
+    for content in [first_half, b"no journal"] {
+        let expected_error = "was modified or truncated after";
+        assert_corruption_rejected(dir.path(), "journal.jsonl.zst", content, expected_error);
+    }
+
+    let assert_plan_rejected = |plan: &Value, expected_error: &str| {
+        let text = plan.to_string();
+        assert_corruption_rejected(dir.path(), "plan.json", text.as_bytes(), expected_error);
+    };
     let mut plan = read_json(&dir.path().join("run/plan.json"));
     plan["options"]["node_count"] = Value::from(1_000_000_000);
-    let expected_error = "--node-count must be from 1 to 1000, not 1000000000";
-    assert_corruption_rejected("plan.json", plan.to_string().as_bytes(), expected_error);
+    assert_plan_rejected(&plan, "--node-count must be from 1 to 1000, not 1000000000");
+
     plan["options"] = Value::from(3);
-    assert_corruption_rejected(
-        "plan.json",
-        plan.to_string().as_bytes(),
-        "cannot parse the plan",
-    );
+    assert_plan_rejected(&plan, "cannot parse the plan");
+
     plan["schema"] = Value::from("splitbrain/run/0");
     let expected_error = "expected splitbrain/run/1, found splitbrain/run/0";
-    assert_corruption_rejected("plan.json", plan.to_string().as_bytes(), expected_error);
+    assert_plan_rejected(&plan, expected_error);
     let report = splitbrain(dir.path(), &["report", "run"]);
     assert!(report.stderr.contains(expected_error), "{report}");
 }

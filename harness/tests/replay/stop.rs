@@ -11,12 +11,14 @@ use super::{read_json, splitbrain, write_node};
 fn run(node: &str, time: &str, time_limit: &str) -> (tempfile::TempDir, Value) {
     let dir = tempfile::tempdir().expect("a directory");
     write_node(dir.path(), node);
-    let args = "test -q -w unique-ids --bin ./node.sh --out run --node-count 3 --rate 50 --seed 7 \
+
+    let test = "test -q -w unique-ids --bin ./node.sh --out run --node-count 3 --rate 50 --seed 7 \
                 --stop-on-violation --time";
-    let mut args: Vec<&str> = args.split_whitespace().collect();
+    let mut args: Vec<&str> = test.split_whitespace().collect();
     args.extend([time, "--time-limit", time_limit]);
     let output = splitbrain(dir.path(), &args);
     assert!(output.exit_code.is_some_and(|code| code < 3), "{output}");
+
     let verdict = read_json(&dir.path().join("run/verdict.json"));
     (dir, verdict)
 }
@@ -24,39 +26,47 @@ fn run(node: &str, time: &str, time_limit: &str) -> (tempfile::TempDir, Value) {
 /// Asserts that the run stopped at its first violation, well before the time limit.
 fn assert_stopped_early(verdict: &Value, limit: &str) {
     let summary = verdict["summary"].as_str().expect("a summary");
-    let parts = summary.split_once(" (stopped at the first violation, after ");
-    let (_, rest) = parts.unwrap_or_else(|| panic!("{summary}"));
-    let after = rest.strip_suffix(&format!(" of {limit} s)"));
-    let after: f64 = after.and_then(|after| after.parse().ok()).expect("seconds");
-    assert!(after < 30.0, "{summary}");
+    let (_, rest) = summary
+        .split_once(" (stopped at the first violation, after ")
+        .expect(summary);
+    let seconds = rest
+        .strip_suffix(&format!(" of {limit} s)"))
+        .expect(summary);
+    let duration_s: f64 = seconds.parse().expect("seconds");
+
+    assert!(duration_s < 30.0, "{summary}");
     assert_eq!(verdict["verdict"], "invalid");
     assert!(verdict["interrupted"].is_null(), "{summary}");
 }
 
 #[test]
 fn stops_at_first_violation_deterministically() {
-    let [(first, verdict), (_, rerun)] =
-        [0, 1].map(|_| run("unique-ids --bug no-node", "auto", "600"));
+    let (dir, verdict) = run("unique-ids --bug no-node", "auto", "600");
+    let (_rerun_dir, rerun) = run("unique-ids --bug no-node", "auto", "600");
+
     assert_stopped_early(&verdict, "600");
     assert_stopped_early(&rerun, "600");
+
     if !support::host::require_exact_replay() {
         return;
     }
     assert_eq!(verdict["journal_hash"], rerun["journal_hash"]);
     assert_eq!(verdict["replay"], "splitbrain replay run");
-    let replayed = splitbrain(first.path(), &["replay", "run"]);
+    let replayed = splitbrain(dir.path(), &["replay", "run"]);
     assert_eq!(replayed.exit_code, Some(0), "{replayed}");
 }
 
 #[test]
 fn stops_at_first_violation_in_real_time() {
     let (_, verdict) = run("unique-ids --bug no-node", "real", "600");
+
     assert_stopped_early(&verdict, "600");
 }
 
 #[test]
 fn correct_node_runs_to_completion() {
     let (_, verdict) = run("unique-ids", "auto", "2");
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert!(!verdict["summary"].to_string().contains("stopped"));
 }
