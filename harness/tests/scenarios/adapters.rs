@@ -1,18 +1,24 @@
 //! Tests of server scenarios and client adapters. They edit the starter, which needs only Python.
 
+use std::collections::BTreeSet;
+use std::ops::Range;
+
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
 
-use super::fixture::{check_summaries, read_journal};
+use super::fixture::{check_summaries, find_check, read_journal};
 
 /// A copy of the starter of `splitbrain new python server`.
-struct Starter(TestEnv);
+struct Starter {
+    env: TestEnv,
+}
 
 impl Starter {
     fn new() -> Option<Self> {
         let env = TestEnv::new()?;
         env.assert_succeeds("splitbrain new python server db");
-        let starter = Self(env);
+
+        let starter = Self { env };
         starter.edit(
             "scenario.toml",
             "rate = 50\ntime_limit = 10",
@@ -21,11 +27,12 @@ impl Starter {
         Some(starter)
     }
 
+    /// Replaces the first occurrence of `old` in one of the starter's files.
     fn edit(&self, file: &str, old: &str, new: &str) -> &Self {
         let name = format!("db/{file}");
-        let text = std::fs::read_to_string(self.0.file_path(&name)).expect("a starter file");
+        let text = std::fs::read_to_string(self.env.file_path(&name)).expect("a starter file");
         assert!(text.contains(old), "{file} has no `{old}`");
-        self.0.write(&name, &text.replacen(old, new, 1));
+        self.env.write(&name, &text.replacen(old, new, 1));
         self
     }
 
@@ -45,28 +52,25 @@ impl Starter {
     }
 
     fn run(&self, flags: &str) -> Value {
-        self.0
+        self.env
             .run_json(&format!("test db/scenario.toml --seed 1 --out run {flags}"))
     }
 
     fn history(&self) -> Vec<Value> {
-        let text = self.0.stdout("cat run/history.jsonl");
-        let lines = text
-            .lines()
-            .map(|line| serde_json::from_str(line).expect("JSON"));
-        lines.collect()
+        let text = self.env.stdout("cat run/history.jsonl");
+        text.lines()
+            .map(|line| serde_json::from_str(line).expect("JSON"))
+            .collect()
     }
 }
 
-fn check<'a>(verdict: &'a Value, name: &str) -> &'a Value {
-    let mut checks = verdict["checks"].as_array().expect("checks").iter();
-    let found = checks.find(|check| check["name"] == name);
-    found.unwrap_or_else(|| panic!("no check {name}: {verdict:#}"))
-}
-
+/// Returns how often the process `id` was started.
 fn starts(verdict: &Value, id: &str) -> u64 {
-    let mut nodes = verdict["nodes"].as_array().expect("nodes").iter();
-    let node = nodes.find(|node| node["id"] == id).expect("the process");
+    let nodes = verdict["nodes"].as_array().expect("nodes");
+    let node = nodes
+        .iter()
+        .find(|node| node["id"] == id)
+        .expect("the process");
     node["starts"].as_u64().expect("a count")
 }
 
@@ -75,11 +79,16 @@ fn starter_passes_replays_and_rechecks() {
     let Some(starter) = Starter::new() else {
         return;
     };
+
     let verdict = starter.run("");
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
-    assert!(check(&verdict, "coverage")["stats"]["faults"].as_u64() >= Some(2));
-    assert!(starter.0.run_shell("splitbrain replay run").is_success());
-    assert_eq!(starter.0.run_json("check run")["checks"], verdict["checks"]);
+    assert!(find_check(&verdict, "coverage")["stats"]["faults"].as_u64() >= Some(2));
+    assert!(starter.env.run_shell("splitbrain replay run").is_success());
+    assert_eq!(
+        starter.env.run_json("check run")["checks"],
+        verdict["checks"]
+    );
 }
 
 #[test]
@@ -88,23 +97,33 @@ fn campaign_finds_a_server_that_forgets() {
         return;
     };
     starter.edit("server.py", "\"a+\"", "\"w+\"");
-    let campaign = "[campaign]\nname = 'c'\nseeds = 2\nswarm = false\n\
-                    [[run]]\nworkload = 'db/scenario.toml'";
-    starter.0.write("campaign.toml", campaign);
-    let output = starter.0.run_shell("splitbrain campaign campaign.toml");
+    let campaign = "
+        [campaign]
+        name = 'c'
+        seeds = 2
+        swarm = false
+
+        [[run]]
+        workload = 'db/scenario.toml'";
+    starter.env.write("campaign.toml", campaign);
+
+    let output = starter.env.run_shell("splitbrain campaign campaign.toml");
+
     let text = &output.stdout;
     assert_eq!(output.exit_code, Some(1), "{output}");
     assert!(text.contains("stale-read: 2 runs"), "{text}");
 }
 
 /// Asserts that the starter, with one edit to `file`, gives `unknown` and mentions `expected`.
-fn assert_unknown(file: &str, (old, new, expected): (&str, &str, &str)) {
+fn assert_unknown(file: &str, old: &str, new: &str, expected: &str) {
     let Some(starter) = Starter::new() else {
         return;
     };
+
     let verdict = starter
         .edit(file, old, new)
         .run("--init-timeout 1000 --time-limit 2 --nemesis=");
+
     assert_eq!(check_summaries(&verdict), ["setup unknown"], "{new}");
     assert_eq!(verdict["verdict"], "unknown", "{new}");
     let summary = verdict["summary"].as_str().expect("a summary");
@@ -114,10 +133,12 @@ fn assert_unknown(file: &str, (old, new, expected): (&str, &str, &str)) {
 #[test]
 fn broken_adapters_are_unknown_and_show_the_error() {
     let write = "db.put(key, request[\"value\"])";
-    let (read, refusal) = ("{\"value\": value}", "\"code\": 10}");
+    let read = "{\"value\": value}";
+    let refusal = "\"code\": 10}";
     let unsupported = "return {'type': 'error', 'code': 10}";
     let stdout_log = "not a valid message (not JSON: expected value at column 1): `debug`";
-    for edit in [
+
+    for (old, new, expected) in [
         (write, "request.value", "AttributeError"),
         (write, "raise OSError('typo')", "OSError('typo')"),
         (write, unsupported, "no write request"),
@@ -130,24 +151,35 @@ fn broken_adapters_are_unknown_and_show_the_error() {
         (", flush=True", "", "flush"),
         (":7000", ":7001", "ConnectionRefusedError"),
     ] {
-        assert_unknown("adapter.py", edit);
+        assert_unknown("adapter.py", old, new, expected);
     }
 }
 
 #[test]
 fn broken_scenarios_are_unknown_and_show_the_error() {
     let command = "[\"python3\", \"server.py\", \"{address}\"]";
-    let prepare = "[[prepare]]\ncommand = ['sh', '-c', 'echo no space >&2; false']\n[adapter]";
-    let leader = "[[fault]]\nkind = 'kill'\nnode = 'leader'\nat_s = 1\n[adapter]";
+    let prepare = "
+        [[prepare]]
+        command = ['sh', '-c', 'echo no space >&2; false']
+
+        [adapter]";
+    let leader = "
+        [[fault]]
+        kind = 'kill'
+        node = 'leader'
+        at_s = 1
+
+        [adapter]";
     let sizes = "node_count = 1\nconcurrency = 3";
-    for edit in [
+
+    for (old, new, expected) in [
         (sizes, "node_count = 2\nconcurrency = 1", "n1 never"),
         (command, "['sh', '-c', 'echo bad flag; exit 2']", "bad flag"),
         (command, "['nonesuch']", "nonesuch"),
         ("[adapter]", prepare, "no space"),
         ("[adapter]", leader, "did not name a leader"),
     ] {
-        assert_unknown("scenario.toml", edit);
+        assert_unknown("scenario.toml", old, new, expected);
     }
 }
 
@@ -159,6 +191,7 @@ fn server_that_exits_fails_unless_it_may() {
         };
         let exit = "if not data: import signal; signal.alarm(1)\nserver.serve";
         let name = "name = \"server\"";
+
         let verdict = starter
             .with_tables("")
             .edit("server.py", "server.serve", exit)
@@ -168,8 +201,9 @@ fn server_that_exits_fails_unless_it_may() {
                 &format!("{name}\non_exit = '{policy}'"),
             )
             .run("");
+
         assert_eq!(verdict["verdict"], expected, "{verdict:#}");
-        assert_eq!(check(&verdict, "crash")["verdict"], expected);
+        assert_eq!(find_check(&verdict, "crash")["verdict"], expected);
     }
 }
 
@@ -180,6 +214,7 @@ fn adapter_that_stays_disconnected_is_replaced() {
     };
     let broken =
         "db = xmlrpc.client.ServerProxy('http://n0:1')\n        body = {\"type\": \"error\"";
+
     let verdict = starter
         .with_tables("[[fault]]\nkind = 'kill'\nat_s = 1\nfor_s = 1")
         .edit("adapter.py", "body = {\"type\": \"error\"", broken)
@@ -194,6 +229,7 @@ fn adapter_that_stays_disconnected_is_replaced() {
             "xmlrpc.client.ServerProxy('http://n0:7000').get(key)\n",
         )
         .run("");
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert_eq!(starts(&verdict, "c1"), 2);
 }
@@ -203,6 +239,7 @@ fn write_that_timed_out_can_still_take_effect() {
     let Some(starter) = Starter::new() else {
         return;
     };
+
     let verdict = starter
         .with_tables("[[fault]]\nkind = 'pause'\nnode = 'n0'\nat_s = 1\nfor_s = 2")
         .with_case("'read' if 1 < time.monotonic() - START < 3: return dict(type='error', code=11)")
@@ -212,8 +249,10 @@ fn write_that_timed_out_can_still_take_effect() {
             "import json, sys, time; START = time.monotonic()",
         )
         .run("--timeout 500 --concurrency 1");
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert!(starts(&verdict, "c1") > 1);
+
     let history = starter.history();
     let late = history
         .iter()
@@ -221,9 +260,19 @@ fn write_that_timed_out_can_still_take_effect() {
         .expect("a timeout");
     let entry = format!("[\"{}\", {}]", late["key"], late["value"]);
     assert!(
-        starter.0.stdout("cat run/nodes/n0/log").contains(&entry),
+        starter.env.stdout("cat run/nodes/n0/log").contains(&entry),
         "{entry}"
     );
+}
+
+/// Returns the number of entries that `process` has in `history` during `period_ms`.
+fn count_entries(history: &[Value], process: u64, period_ms: Range<u64>) -> usize {
+    history
+        .iter()
+        .filter(|op| op["process"] == process)
+        .filter_map(|op| op["time"].as_u64())
+        .filter(|time_ns| period_ms.contains(&(time_ns / 1_000_000)))
+        .count()
 }
 
 #[test]
@@ -231,21 +280,20 @@ fn paused_client_sends_nothing_and_does_not_time_out() {
     let Some(starter) = Starter::new() else {
         return;
     };
+
     let verdict = starter
         .with_tables("[[fault]]\nkind = 'pause'\nnode = 'c1'\nat_s = 1\nfor_s = 2")
         .run("--timeout 500 --concurrency 2 --rate 100");
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert_eq!(starts(&verdict, "c1"), 1);
+
     let history = starter.history();
-    let count = |process: u64, from_ms: u64, to_ms: u64| {
-        let own = history.iter().filter(|op| op["process"] == process);
-        let times = own.filter_map(|op| op["time"].as_u64());
-        times
-            .filter(|ns| (from_ms..to_ms).contains(&(ns / 1_000_000)))
-            .count()
-    };
-    assert_eq!(count(0, 1500, 2900), 0);
-    assert!(count(1, 1500, 2900) > 0 && count(0, 3500, 4000) > 0);
+    let paused_client = 0;
+    let other_client = 1;
+    assert_eq!(count_entries(&history, paused_client, 1500..2900), 0);
+    assert!(count_entries(&history, other_client, 1500..2900) > 0);
+    assert!(count_entries(&history, paused_client, 3500..4000) > 0);
 }
 
 /// All adapters call n0. The leader moves from n2 to n1, although n0 never notices.
@@ -254,13 +302,19 @@ fn faults_follow_the_leader_and_cut_adapters_like_their_nodes() {
     let Some(starter) = Starter::new() else {
         return;
     };
-    let leader = "'leader': return {'node': 'n2' if time.monotonic() < START + 1.5 \
-                  or sys.argv[1] == '10.0.0.1' else '10.0.0.2'}";
+    let isolate_leader = "
+        [[fault]]
+        kind = 'isolate'
+        node = 'leader'
+        at_s = 0
+        for_s = 1
+        every_s = 3";
+    let leader_case = "'leader': return {'node': 'n2' if time.monotonic() < START + 1.5 \
+                       or sys.argv[1] == '10.0.0.1' else '10.0.0.2'}";
+
     let verdict = starter
-        .with_tables(
-            "[[fault]]\nkind = 'isolate'\nnode = 'leader'\nat_s = 0\nfor_s = 1\nevery_s = 3",
-        )
-        .with_case(leader)
+        .with_tables(isolate_leader)
+        .with_case(leader_case)
         .edit(
             "adapter.py",
             "import json, sys",
@@ -274,26 +328,33 @@ fn faults_follow_the_leader_and_cut_adapters_like_their_nodes() {
         )
         .edit("scenario.toml", "node_count = 1", "node_count = 3")
         .run("--rate 60");
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
-    assert_eq!(check(&verdict, "coverage")["stats"]["leader_changes"], 1);
-    let journal = read_journal(&json!({"run_dir": starter.0.file_path("run")}));
-    let faults = journal.iter().filter(|line| line["state"] == "start");
-    let faults: Vec<_> = faults.collect();
+    assert_eq!(
+        find_check(&verdict, "coverage")["stats"]["leader_changes"],
+        1
+    );
+
+    let journal = read_journal(&json!({"run_dir": starter.env.file_path("run")}));
+    let faults: Vec<_> = journal
+        .iter()
+        .filter(|line| line["state"] == "start")
+        .collect();
     for (fault, leader) in faults.iter().zip(["n2", "n1"]) {
-        let target = (
-            &fault["effect"]["partition"]["groups"][0],
-            &fault["selection"],
-        );
-        assert_eq!(target, (&json!([leader]), &json!("leader")));
+        assert_eq!(fault["effect"]["partition"]["groups"][0], json!([leader]));
+        assert_eq!(fault["selection"], "leader");
     }
     assert!(faults.len() >= 2, "{faults:?}");
+
     let start_ns = faults[0]["time"].as_u64().expect("a time");
+    let end_ns = start_ns + 1_000_000_000;
     let history = starter.history();
-    let served = history
+    let serving_nodes: BTreeSet<&str> = history
         .iter()
-        .filter(|op| op["type"] == "ok" && op["time"].as_u64() < Some(start_ns + 1_000_000_000));
-    let nodes = std::collections::BTreeSet::from_iter(served.filter_map(|op| op["node"].as_str()));
-    assert_eq!(Vec::from_iter(nodes), ["n0", "n1"]);
+        .filter(|op| op["type"] == "ok" && op["time"].as_u64() < Some(end_ns))
+        .filter_map(|op| op["node"].as_str())
+        .collect();
+    assert_eq!(Vec::from_iter(serving_nodes), ["n0", "n1"]);
 }
 
 #[test]
@@ -302,23 +363,43 @@ fn node_has_files_a_cached_preparation_and_several_processes() {
         return;
     };
     starter.with_tables(
-        "[[file]]\npath = 'conf/id'\ntext = '{node} {number}'\n\
-         [[prepare]]\ncommand = ['sh', '-c', 'cp conf/id id; date +%N > stamp']\n\
-         [[process]]\nname = 'side'\ncommand = ['sh', '-c', 'cat id >> starts; exec sleep 99']\n\
-         [[fault]]\nkind = 'kill'\nprocess = 'side'\nat_s = 1\nfor_s = 0.5\n\
-         [[fault]]\nkind = 'kill'\nat_s = 2\nfor_s = 0.5",
+        "[[file]]
+        path = 'conf/id'
+        text = '{node} {number}'
+
+        [[prepare]]
+        command = ['sh', '-c', 'cp conf/id id; date +%N > stamp']
+
+        [[process]]
+        name = 'side'
+        command = ['sh', '-c', 'cat id >> starts; exec sleep 99']
+
+        [[fault]]
+        kind = 'kill'
+        process = 'side'
+        at_s = 1
+        for_s = 0.5
+
+        [[fault]]
+        kind = 'kill'
+        at_s = 2
+        for_s = 0.5",
     );
+
     let verdict = starter.run("");
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
-    assert_eq!(
-        (starts(&verdict, "n0"), starts(&verdict, "n0.side")),
-        (2, 3)
-    );
-    let read = |name: &str| starter.0.stdout(&format!("cat run/nodes/n0/{name}"));
+    assert_eq!(starts(&verdict, "n0"), 2);
+    assert_eq!(starts(&verdict, "n0.side"), 3);
+
+    let read = |name: &str| starter.env.stdout(&format!("cat run/nodes/n0/{name}"));
     assert_eq!(read("starts"), "n0 1".repeat(3));
     let stamp = read("stamp");
+    assert!(!stamp.is_empty());
+
     starter.run("");
-    assert!(!stamp.is_empty() && read("stamp") == stamp);
+
+    assert_eq!(read("stamp"), stamp);
 }
 
 #[test]
@@ -326,13 +407,25 @@ fn own_operations_reach_the_adapter() {
     let Some(starter) = Starter::new() else {
         return;
     };
-    let workload = "[workload]\nmodel = 'kv'\nlevel = 'linearizable'\n[draw]\nkey = 'index'\n\
-                    [op.read]\n[op.write]\n[op.add_member]\nmodel = 'none'";
-    starter.0.write("db/members.toml", workload);
+    let workload = "
+        [workload]
+        model = 'kv'
+        level = 'linearizable'
+
+        [draw]
+        key = 'index'
+
+        [op.read]
+        [op.write]
+        [op.add_member]
+        model = 'none'";
+    starter.env.write("db/members.toml", workload);
+
     let verdict = starter
         .edit("scenario.toml", "\"lin-kv\"", "'members.toml'")
         .with_case("'add_member': db.get(key)")
         .run("");
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert!(verdict["stats"]["by_f"]["add_member"]["ok"].as_u64() > Some(0));
 }
@@ -343,7 +436,9 @@ fn missing_package_is_named() {
         return;
     };
     starter.with_tables("[packages]\ndash = 'sh'\nnonesuch-server = 'nonesuchd'");
-    let output = starter.0.run_shell("splitbrain test db/scenario.toml");
+
+    let output = starter.env.run_shell("splitbrain test db/scenario.toml");
+
     let error = output.stderr.replace('\n', " ");
     assert_eq!(output.exit_code, Some(66));
     assert!(error.contains("install nonesuch-server"), "{error}");

@@ -4,13 +4,22 @@ use support::test_env::TestEnv;
 
 use super::composition::{failed_checks, run, set_up};
 
-const API: &str =
-    "[[process]]\nname = 'api'\nlisten = [8000]\ncommand = ['python3', 'shop/api.py']\n";
+const API: &str = "
+[[process]]
+name = 'api'
+listen = [8000]
+command = ['python3', 'shop/api.py']
+";
 
 /// Returns the table of a task that runs a shell command. It is named after its phase.
 pub(super) fn task(phase: &str, command: &str) -> String {
     format!(
-        "[[process]]\nname = '{phase}'\nphase = '{phase}'\ndir = '.'\ncommand = ['sh', '-c', '''{command}''']\n"
+        "[[process]]
+        name = '{phase}'
+        phase = '{phase}'
+        dir = '.'
+        command = ['sh', '-c', '''{command}''']
+        "
     )
 }
 
@@ -19,6 +28,7 @@ fn faults_overlap_a_short_test_and_cut_its_link() {
     let Some(env) = set_up() else { return };
     let text = API.to_owned() + &task("test", "python3 client.py");
     assert_eq!(run(&env, &text, "")["verdict"], "valid");
+
     for fault in ["kill", "partition"] {
         env.assert_prints(
             &format!("splitbrain test s.toml --seed 1 --nemesis {fault} --out {fault}"),
@@ -30,11 +40,9 @@ fn faults_overlap_a_short_test_and_cut_its_link() {
     }
     env.assert_prints("splitbrain replay kill", 0, "identical");
     env.assert_prints("splitbrain shrink partition", 0, "packet ... partition");
-    let idle = run(
-        &env,
-        &(API.to_owned() + &task("test", "true")),
-        "--nemesis kill",
-    );
+
+    let idle_scenario = API.to_owned() + &task("test", "true");
+    let idle = run(&env, &idle_scenario, "--nemesis kill");
     assert_eq!(failed_checks(&idle), ["coverage"]);
 }
 
@@ -43,7 +51,9 @@ fn copies_run_at_once_and_each_must_succeed() {
     let Some(env) = set_up() else { return };
     let command = "touch $NAME; sleep 1; ls prepared test-1 test-3 && [ $NAME != test-2 ]";
     let text = task("test", command) + "copies = 3\n" + &task("setup", "sleep 2; touch prepared");
+
     let summary = run(&env, &text, "")["summary"].to_string();
+
     assert!(summary.contains("test-2 exited with code 1"), "{summary}");
 }
 
@@ -51,27 +61,24 @@ fn copies_run_at_once_and_each_must_succeed() {
 fn runner_that_finds_no_tests_does_not_pass() {
     let Some(env) = set_up() else { return };
     // Python 3.12 exits with code 5.
-    let verdict = run(
-        &env,
-        &task("final", "python3 -m unittest -k typo; true"),
-        "",
-    );
+    let scenario = task("final", "python3 -m unittest -k typo; true");
+
+    let verdict = run(&env, &scenario, "");
+
     super::coverage::assert_unknown(&verdict, "tests-ran", "final ran no tests");
 }
 
 #[test]
 fn failed_setup_ends_the_run() {
     let Some(env) = set_up() else { return };
-    let verdict = run(
-        &env,
-        &(task("setup", "echo no table; exit 3") + &task("test", "true")),
-        "",
-    );
+    let scenario = task("setup", "echo no table; exit 3") + &task("test", "true");
+
+    let verdict = run(&env, &scenario, "");
+
     assert_eq!(failed_checks(&verdict), ["start", "test"]);
+    let summary = verdict["summary"].to_string();
     assert!(
-        verdict["summary"]
-            .to_string()
-            .contains("code 3. Last output: no table"),
+        summary.contains("code 3. Last output: no table"),
         "{verdict:#}"
     );
 }
@@ -80,8 +87,17 @@ fn failed_setup_ends_the_run() {
 fn final_task_is_repeated_until_recovery_is_over() {
     let Some(env) = set_up() else { return };
     // The first attempt hangs.
-    let text = "[[process]]\nname = 'worker'\ndir = '.'\ncommand = ['sh', '-c', 'sleep 5; touch shipped; sleep 99']\n".to_owned()
-        + &task("final", "mkdir tried && sleep 99; ls shipped") + "timeout_s = 1";
+    let final_task = task("final", "mkdir tried && sleep 99; ls shipped");
+    let text = format!(
+        "[[process]]
+        name = 'worker'
+        dir = '.'
+        command = ['sh', '-c', 'sleep 5; touch shipped; sleep 99']
+
+        {final_task}
+        timeout_s = 1"
+    );
+
     assert_eq!(run(&env, &text, "")["verdict"], "valid");
     env.assert_prints(
         "splitbrain test s.toml --recovery 3",
@@ -101,6 +117,7 @@ fn scheduled_fault_ends_before_the_final_task() {
         &task("final", "python3 client.py"),
     ]
     .concat();
+
     assert_eq!(run(&env, &text, "")["verdict"], "valid");
 }
 
@@ -108,15 +125,25 @@ fn scheduled_fault_ends_before_the_final_task() {
 fn eventual_rule_waits_for_recovery() {
     let Some(env) = set_up() else { return };
     let text = format!(
-        "workload = 'orders.toml'\n[options]\nconcurrency = 1\ntime_limit = 1\n{API}\
-        [adapter]\ncommand = ['python3', 'adapter.py', '{{address}}']"
+        "workload = 'orders.toml'
+
+        [options]
+        concurrency = 1
+        time_limit = 1
+
+        {API}
+
+        [adapter]
+        command = ['python3', 'adapter.py', '{{address}}']"
     );
     // The API has no store behind it here.
     env.assert_succeeds(
         "echo 'eventually = true' >> orders.toml; sed -i '/init\\|PEER_/d' shop/api.py",
     );
+
     assert_eq!(run(&env, &text, "")["verdict"], "valid");
     assert_eq!(run(&env, &text, "--recovery 0.01")["verdict"], "invalid");
+
     env.assert_succeeds("sed -i '/^final/d; /^share/d' orders.toml");
     assert_eq!(run(&env, &text, "")["verdict"], "unknown");
 }
@@ -126,6 +153,7 @@ fn eventual_rule_waits_for_recovery() {
 fn campaigns_find_the_bugs_of_the_shop() {
     let Some(env) = TestEnv::new() else { return };
     env.assert_succeeds("cp -r $ROOT/examples/shop/. .");
+
     for (bug, test) in [
         ("double-charge", "no_order_is_charged_twice"),
         ("oversell", "every_item_is_sold_once"),
@@ -138,6 +166,7 @@ fn campaigns_find_the_bugs_of_the_shop() {
         );
         env.assert_succeeds(&format!("patch -R < bugs/{bug}.patch"));
     }
+
     env.assert_succeeds("sed -i 's/minutes = 2/seeds = 10\\nvary = true/' campaign.toml");
     env.assert_prints(
         "splitbrain campaign campaign.toml",

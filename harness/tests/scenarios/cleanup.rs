@@ -8,9 +8,9 @@ use std::process::Child;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
-use support::proc::wait_until;
+use support::proc::{require_procfs, wait_until};
 
-use super::fixture::{ClusterFixture, has_procfs};
+use super::fixture::{ClusterFixture, all_pids};
 
 /// A server that forks a child and a daemon, both of which inherit its listening socket. The daemon
 /// leaves the session and the working directory. If the environment variable `END` is `crash`, the
@@ -54,7 +54,7 @@ sys.exit(1 if os.environ["END"] == "wrong" else 0)
 
 /// A cluster whose programs try to leave processes and sockets behind.
 struct LeakyCluster {
-    scene: ClusterFixture,
+    fixture: ClusterFixture,
     /// The value of the `MARK` environment variable, which identifies the processes of this run.
     marker: String,
 }
@@ -65,122 +65,161 @@ impl LeakyCluster {
     /// forever).
     fn new(end: &str, name: &str) -> Self {
         let marker = format!("{name}-{}", std::process::id());
-        let env = format!("env = {{ END = '{end}', MARK = '{marker}' }}\n");
+        let env = format!("{{ END = '{end}', MARK = '{marker}' }}");
         let scenario = format!(
-            "[scenario]\nname = '{name}'\n\
-             [[process]]\nname = 'server'\ncommand = ['python3', 'main.py']\n{env}\
-             [[process]]\nname = 'client'\ncommand = ['python3', 'main.py']\nneeds = ['server']\n\
-             {env}timeout_s = 20\n\
-             [[check]]\nname = 'ends'\nprocess = 'client'\nexit = 0\nwithin_s = 0\n"
+            "[scenario]
+            name = '{name}'
+
+            [[process]]
+            name = 'server'
+            command = ['python3', 'main.py']
+            env = {env}
+
+            [[process]]
+            name = 'client'
+            command = ['python3', 'main.py']
+            needs = ['server']
+            env = {env}
+            timeout_s = 20
+
+            [[check]]
+            name = 'ends'
+            process = 'client'
+            exit = 0
+            within_s = 0"
         );
-        let mut scene = ClusterFixture::from_scenario(name, &scenario).with_clock("real");
-        scene.write("server/main.py", SERVER);
-        scene.write("client/main.py", CLIENT);
-        Self { scene, marker }
+
+        let mut fixture = ClusterFixture::from_scenario(name, &scenario).with_clock("real");
+        fixture.write("server/main.py", SERVER);
+        fixture.write("client/main.py", CLIENT);
+        Self { fixture, marker }
     }
 
     /// Waits for the run to finish, asserts that nothing is left behind, and returns the verdict.
     fn wait_and_assert_clean(&self, run: Child) -> Value {
-        let verdict = self.scene.wait(run);
-        assert_eq!(self.processes(), [0; 0], "processes are left");
-        let written = ["server/ports.txt", "client/ports.txt"].map(|file| self.scene.read(file));
-        let ports: BTreeSet<u16> = written
-            .iter()
-            .flat_map(|ports| ports.split(' '))
-            .map(|port| port.parse().expect("a port"))
-            .collect();
+        let verdict = self.fixture.wait(run);
+        let leftovers = self.processes();
+        assert!(leftovers.is_empty(), "processes are left: {leftovers:?}");
+
+        let mut ports = BTreeSet::new();
+        for file in ["server/ports.txt", "client/ports.txt"] {
+            for port in self.fixture.read(file).split(' ') {
+                ports.insert(port.parse::<u16>().expect("a port"));
+            }
+        }
         assert_eq!(ports.len(), 2, "{ports:?}");
-        let left = ports.intersection(&listening_ports()).count();
-        assert_eq!(left, 0, "one of {ports:?} still has a listener");
+        assert!(
+            ports.is_disjoint(&listening_ports()),
+            "one of {ports:?} still has a listener"
+        );
+
         verdict
     }
 
     fn run(&self) -> Value {
-        self.wait_and_assert_clean(self.scene.start())
+        self.wait_and_assert_clean(self.fixture.start())
     }
 
     /// Returns the pids of this run's processes, found by their environment marker.
     fn processes(&self) -> Vec<i32> {
         let marker = format!("MARK={}", self.marker);
-        let entries = fs::read_dir("/proc").expect("processes").flatten();
-        let numbers = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
         let is_marked = |pid: &i32| {
             let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
             environment
                 .split(|byte| *byte == 0)
                 .any(|entry| entry == marker.as_bytes())
         };
-        numbers.filter(is_marked).collect()
+        all_pids().into_iter().filter(is_marked).collect()
     }
 }
 
 /// Returns all TCP ports on this machine that are in the `LISTEN` state.
 fn listening_ports() -> BTreeSet<u16> {
-    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
-    let tables: Vec<String> = tables.into_iter().flatten().collect();
-    let lines = tables.iter().flat_map(|table| table.lines());
-    let ports = lines.filter_map(|line| {
-        let fields: Vec<&str> = line.split_ascii_whitespace().collect();
-        let port = fields.get(1)?.split_once(':')?.1;
-        (fields[3] == "0A").then(|| u16::from_str_radix(port, 16).ok())?
-    });
-    ports.collect()
+    let mut ports = BTreeSet::new();
+    for path in ["/proc/net/tcp", "/proc/net/tcp6"] {
+        let table = fs::read_to_string(path).unwrap_or_default();
+        ports.extend(table.lines().filter_map(parse_listening_port));
+    }
+    ports
+}
+
+/// Returns the local port in a line of `/proc/net/tcp`, if the socket is listening.
+fn parse_listening_port(line: &str) -> Option<u16> {
+    const LISTEN_STATE: &str = "0A";
+
+    let fields: Vec<&str> = line.split_ascii_whitespace().collect();
+    let [_slot, local_address, _remote_address, LISTEN_STATE, ..] = fields[..] else {
+        return None;
+    };
+    let (_host, port) = local_address.split_once(':')?;
+    u16::from_str_radix(port, 16).ok()
 }
 
 #[test]
 fn cleans_up_after_passing_run() {
-    if !has_procfs() {
+    if !require_procfs() {
         return;
     }
+
     let verdict = LeakyCluster::new("right", "left-right").run();
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
 }
 
 #[test]
 fn cleans_up_in_virtual_time() {
-    if !has_procfs() {
+    if !require_procfs() {
         return;
     }
     let mut cluster = LeakyCluster::new("right", "left-virtual");
-    cluster.scene = cluster.scene.with_clock("auto");
-    assert_eq!(cluster.scene.run()["verdict"], "valid");
-    assert_eq!(cluster.processes(), [0; 0], "processes are left");
+    cluster.fixture = cluster.fixture.with_clock("auto");
+
+    assert_eq!(cluster.fixture.run()["verdict"], "valid");
+    let leftovers = cluster.processes();
+    assert!(leftovers.is_empty(), "processes are left: {leftovers:?}");
 }
 
 #[test]
 fn cleans_up_after_failing_run() {
-    if !has_procfs() {
+    if !require_procfs() {
         return;
     }
+
     let verdict = LeakyCluster::new("wrong", "left-wrong").run();
+
     assert_eq!(verdict["verdict"], "invalid", "{verdict:#}");
 }
 
 #[test]
 fn cleans_up_after_crash() {
-    if !has_procfs() {
+    if !require_procfs() {
         return;
     }
+
     let verdict = LeakyCluster::new("crash", "left-crash").run();
+
     let crash = &verdict["checks"][1]["anomalies"][0];
     assert_eq!(crash["type"], "exited-early", "{verdict:#}");
 }
 
 #[test]
 fn cleans_up_after_signal() {
-    if !has_procfs() {
+    if !require_procfs() {
         return;
     }
+
     for signal in [Signal::SIGINT, Signal::SIGTERM] {
         let cluster = LeakyCluster::new("wait", &format!("left-{signal}"));
-        let run = cluster.scene.start();
+        let run = cluster.fixture.start();
         wait_until("the client's ports", || {
-            cluster.scene.has_written("client/ports.txt")
+            cluster.fixture.has_written("client/ports.txt")
         });
         // Two programs and three descendants, plus any intermediate processes.
         assert!(cluster.processes().len() >= 5);
+
         let pid = i32::try_from(run.id()).expect("a number");
         kill(Pid::from_raw(pid), signal).expect("a signal");
+
         let verdict = cluster.wait_and_assert_clean(run);
         assert_eq!(verdict["interrupted"], true, "{verdict:#}");
         assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");

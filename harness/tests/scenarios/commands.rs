@@ -60,14 +60,18 @@ fn stale_counter_is_found_replayed_rechecked_and_shrunk() {
         return;
     };
     let test = set_up_counter(&env, "");
+
     let correct = env.run_json(test);
     assert_eq!(correct["verdict"], "valid", "{correct:#}");
+
     let stale = env.run_json(&format!("{test} -- cached"));
     assert_eq!(stale["verdict"], "invalid", "{stale:#}");
+
     // The run directory is enough for the other commands.
     env.assert_succeeds("rm counter.toml scenario.toml");
     assert_replays(&env, "run");
     assert_eq!(env.run_json("check run")["checks"], stale["checks"]);
+
     let shrunk = env.run_json("shrink run --max-runs 12");
     assert_eq!(shrunk["to"]["faults"], 1, "{shrunk:#}");
     assert!(shrunk["to"]["operations"].as_u64() < shrunk["from"]["operations"].as_u64());
@@ -79,9 +83,14 @@ fn rules_apply_to_http_messages() {
     let Some(env) = TestEnv::new() else {
         return;
     };
-    let rule = "[rule.no-errors]\ntitle = 'No errors'\nat_most = 0\n\
-                when = { type = 'response', status = 500 }\n";
+    let rule = "
+        [rule.no-errors]
+        title = 'No errors'
+        at_most = 0
+        when = { type = 'response', status = 500 }";
+
     let verdict = env.run_json(set_up_counter(&env, rule));
+
     assert_eq!(failed_checks(&verdict), ["no-errors"]);
 }
 
@@ -93,16 +102,16 @@ fn every_nemesis_fault_is_deterministic() {
     // The reference replica keeps its data in memory, so it cannot pass with `kill`.
     let faults = "partition,loss,delay,reorder,pause,skew";
     let test = "test quorum-kv-http --seed 3 --verify --rate 20 --nemesis-interval 0.3";
+
     let verdict = env.run_json(&format!("{test} --nemesis {faults} {REFERENCE}"));
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert_eq!(verdict["replayable"], true, "{verdict:#}");
+
     let verdict = env.run_json(&format!("{test} --nemesis kill {REFERENCE}"));
     assert_eq!(verdict["replayable"], true, "{verdict:#}");
-    let mut nodes = verdict["nodes"].as_array().expect("nodes").iter();
-    assert!(
-        nodes.any(|node| node["starts"].as_u64() > Some(1)),
-        "{verdict:#}"
-    );
+    let nodes = verdict["nodes"].as_array().expect("nodes");
+    let has_restart = nodes.iter().any(|node| node["starts"].as_u64() > Some(1));
+    assert!(has_restart, "{verdict:#}");
 }
 
 #[test]
@@ -111,27 +120,44 @@ fn campaign_runs_a_scenario() {
         return;
     };
     set_up_counter(&env, "");
-    let campaign = "[campaign]\nname = 'c'\nseeds = 2\nshrink = false\n\
-                    [[program]]\nname = 'stale'\nbin = 'src/counter.py'\nargs = ['cached']\n\
-                    [[run]]\nworkload = 'scenario.toml'\n";
+    let campaign = "
+        [campaign]
+        name = 'c'
+        seeds = 2
+        shrink = false
+
+        [[program]]
+        name = 'stale'
+        bin = 'src/counter.py'
+        args = ['cached']
+
+        [[run]]
+        workload = 'scenario.toml'";
     env.write("campaign.toml", campaign);
+
     let document = env.run_json("campaign campaign.toml --seed 1");
+
     assert_eq!(document["cells"][0]["program"], "stale");
     assert_eq!(document["verdict"], "invalid", "{document:#}");
 }
 
 #[test]
 fn go_run_layout_fails_replays_and_shrinks() {
-    let Some(env) = TestEnv::with_tools(&["go"]).filter(|_| require_exact_replay()) else {
+    let Some(env) = TestEnv::with_tools(&["go"]) else {
         return;
     };
-    // The client reports a wrong value.
+    if !require_exact_replay() {
+        return;
+    }
     env.assert_succeeds("cp -r $ROOT/nodes/programs/quorum-go work");
     let test = "test quorum-kv --dir work --seed 1 --out run";
     assert_eq!(env.run_json(test)["verdict"], "valid");
+
+    // The client reports a wrong value.
     env.assert_succeeds("sed -i 's/\"alpha\"/\"gamma\"/' work/client/*.go");
     assert_eq!(env.run_json(test)["verdict"], "invalid");
     assert_replays(&env, "run");
+
     // The check assumes the scenario's cuts, so they remain.
     let shrunk = env.run_json("shrink run");
     assert_eq!(
@@ -150,21 +176,28 @@ fn edited_scenario_is_replayed_only_with_trust() {
         "test quorum-kv-http --time-limit 0.2 --out run {REFERENCE}"
     ));
     env.assert_succeeds("echo '# edited' >> run/scenario.toml");
-    let refused = env.run_shell(&format!("splitbrain replay run {REFERENCE}"));
-    assert!(refused.stderr.contains("replay run --trust"));
+
+    let output = env.run_shell(&format!("splitbrain replay run {REFERENCE}"));
+
+    assert!(output.stderr.contains("replay run --trust"));
     assert_replays(&env, "run --trust");
 }
 
 /// Runs 100 times if `SPLITBRAIN_NIGHTLY` is set.
 #[test]
 fn repeats_of_one_seed_have_one_journal_hash() {
-    let Some(env) = TestEnv::with_tools(&["go"]).filter(|_| require_exact_replay()) else {
+    let Some(env) = TestEnv::with_tools(&["go"]) else {
         return;
     };
+    if !require_exact_replay() {
+        return;
+    }
     let count = if is_nightly() { 100 } else { 5 };
     let test = "test quorum-kv-http --dir $ROOT/nodes/programs/quorum-go --seed 1 --time-limit 0.3";
+
     let first = env.run_json(test);
     assert_eq!(first["verdict"], "valid", "{first:#}");
+
     for _ in 1..count {
         assert_eq!(env.run_json(test)["journal_hash"], first["journal_hash"]);
     }

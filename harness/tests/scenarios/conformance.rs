@@ -32,21 +32,37 @@ fn assert_conforms(case: &Case) {
         expected,
     } = case;
     let mut scenario = format!(
-        "[scenario]\nname = 'conformance'\n\
-         [[process]]\nname = 'server'\ncommand = ['python3', 'main.py']\n\
-         [[process]]\nname = 'client'\ncommand = ['python3', 'main.py']\nneeds = ['server']\n\
-         env = {{ SIZES = '{sizes}', MIN_S = '{min_s}', TIMEOUT = '{timeout_s}' }}\n\
-         [[check]]\nname = 'exits'\nprocess = 'client'\nexit = 0\n"
+        "[scenario]
+        name = 'conformance'
+
+        [[process]]
+        name = 'server'
+        command = ['python3', 'main.py']
+
+        [[process]]
+        name = 'client'
+        command = ['python3', 'main.py']
+        needs = ['server']
+        env = {{ SIZES = '{sizes}', MIN_S = '{min_s}', TIMEOUT = '{timeout_s}' }}
+
+        [[check]]
+        name = 'exits'
+        process = 'client'
+        exit = 0
+        "
     );
     if !fault.is_empty() {
         scenario += &format!("[[fault]]\nfrom = 'client'\nto = 'server'\n{fault}\n");
     }
+
     for clock in ["auto", "real"] {
         let mut cluster = ClusterFixture::from_scenario("conformance", &scenario).with_clock(clock);
         for file in ["server/main.py", "client/main.py"] {
             cluster.write(file, include_str!("../fixtures/clusters/transfer.py"));
         }
+
         let verdict = cluster.run();
+
         assert_eq!(verdict["verdict"], "valid", "{clock}: {verdict:#}");
         assert_eq!(cluster.read("client/result.txt"), *expected, "{clock}");
         let is_weaker = verdict["warnings"]
@@ -76,9 +92,8 @@ fn cut_link_breaks_connections() {
 
 #[test]
 fn black_hole_causes_a_timeout() {
-    let fault = "kind = 'cut'\nhow = 'blackhole'";
     assert_conforms(&Case {
-        fault,
+        fault: "kind = 'cut'\nhow = 'blackhole'",
         timeout_s: 0.3,
         expected: "timeout",
         ..HEALTHY
@@ -96,9 +111,8 @@ fn delay_applies_in_both_directions() {
 
 #[test]
 fn slow_link_limits_the_rate() {
-    let fault = "kind = 'slow'\nbytes_per_s = 2000000";
     assert_conforms(&Case {
-        fault,
+        fault: "kind = 'slow'\nbytes_per_s = 2000000",
         sizes: "500000",
         min_s: 0.45,
         ..HEALTHY
@@ -107,9 +121,8 @@ fn slow_link_limits_the_rate() {
 
 #[test]
 fn loss_breaks_one_connection_after_some_bytes() {
-    let fault = "kind = 'loss'\nprobability = 1\nafter_bytes = 1000\ncount = 1";
     assert_conforms(&Case {
-        fault,
+        fault: "kind = 'loss'\nprobability = 1\nafter_bytes = 1000\ncount = 1",
         sizes: "5000 5000",
         expected: "broken echoed",
         ..HEALTHY

@@ -4,12 +4,34 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use serde_json::Value;
 use support::proc::wait_until;
-use support::{Output, skip, splitbrain};
+use support::{Output, splitbrain};
 
 const REPLICA: &str = include_str!("../fixtures/clusters/replica.py");
 const CLIENT: &str = include_str!("../fixtures/clusters/client.py");
+
+/// The tables of the default scenario that follow its replicas.
+const CLIENT_TABLES: &str = r#"
+[[process]]
+name = 'client'
+command = ['python3', 'main.py']
+needs = ['peer0', 'peer1', 'peer2']
+
+[[fault]]
+kind = 'cut'
+from = ['peer0', 'peer1']
+to = 'peer2'
+
+[[check]]
+name = 'both writes are read'
+points = 10
+within_s = 0
+file = 'client/result.txt'
+equals = "k1=alpha\nk2=beta"
+"#;
 
 /// A temporary directory with a scenario and the programs to run in it.
 pub(crate) struct ClusterFixture {
@@ -25,30 +47,35 @@ impl ClusterFixture {
     /// Creates the default scenario of three replicas and a client, with `env` added to the
     /// replicas' environment.
     pub(crate) fn new(name: &str, env: &[(&str, &str)]) -> Self {
+        let assignments: Vec<String> = env
+            .iter()
+            .map(|(variable, value)| format!("{variable} = '{value}'"))
+            .collect();
+        let env_table = assignments.join(", ");
+
         let mut scenario = format!("[scenario]\nname = '{name}'\n");
-        let env: Vec<String> = env.iter().map(|(k, v)| format!("{k} = '{v}'")).collect();
-        let env = env.join(", ");
         for (peer, needs) in [
             ("peer0", "'peer1', 'peer2'"),
             ("peer1", "'peer0', 'peer2'"),
             ("peer2", "'peer0', 'peer1'"),
         ] {
             scenario += &format!(
-                "[[process]]\nname = '{peer}'\ncommand = ['python3', 'main.py']\n\
-                 needs = [{needs}]\nenv = {{ {env} }}\n"
+                "[[process]]
+                name = '{peer}'
+                command = ['python3', 'main.py']
+                needs = [{needs}]
+                env = {{ {env_table} }}
+                "
             );
         }
-        scenario += "[[process]]\nname = 'client'\ncommand = ['python3', 'main.py']\n\
-                     needs = ['peer0', 'peer1', 'peer2']\n\
-                     [[fault]]\nkind = 'cut'\nfrom = ['peer0', 'peer1']\nto = 'peer2'\n\
-                     [[check]]\nname = 'both writes are read'\npoints = 10\nwithin_s = 0\n\
-                     file = 'client/result.txt'\nequals = \"k1=alpha\\nk2=beta\"\n";
-        let mut scene = Self::from_scenario(name, &scenario);
+        scenario += CLIENT_TABLES;
+
+        let mut fixture = Self::from_scenario(name, &scenario);
         for peer in ["peer0", "peer1", "peer2"] {
-            scene.write(&format!("{peer}/main.py"), REPLICA);
+            fixture.write(&format!("{peer}/main.py"), REPLICA);
         }
-        scene.write("client/main.py", CLIENT);
-        scene
+        fixture.write("client/main.py", CLIENT);
+        fixture
     }
 
     /// Creates a fixture for the given scenario text, with empty directories for the default
@@ -58,23 +85,29 @@ impl ClusterFixture {
             .prefix(&format!("splitbrain-cluster-{name}-"))
             .tempdir()
             .expect("a directory");
-        let scene = Self {
+        let fixture = Self {
             directory,
             scenario: scenario.to_owned(),
             clock: "auto",
             init_timeout_ms: 60_000,
         };
+
         for program in ["peer0", "peer1", "peer2", "client"] {
-            fs::create_dir_all(scene.programs_dir().join(program)).expect("made");
+            fs::create_dir_all(fixture.programs_dir().join(program)).expect("made");
         }
-        scene.with_toml("")
+        fixture.write_scenario();
+        fixture
     }
 
     /// Appends TOML to the scenario, and writes the scenario file.
     pub(crate) fn with_toml(mut self, more: &str) -> Self {
         self.scenario += more;
-        fs::write(self.scenario_path(), &self.scenario).expect("written");
+        self.write_scenario();
         self
+    }
+
+    fn write_scenario(&self) {
+        fs::write(self.scenario_path(), &self.scenario).expect("written");
     }
 
     /// Sets the value of `--time`.
@@ -116,17 +149,17 @@ impl ClusterFixture {
 
     /// Starts `splitbrain test` without waiting for it.
     pub(crate) fn start(&self) -> Child {
-        let mut command = splitbrain();
-        command.args([
-            "test", "--quiet", "--format", "json", "--seed", "1", "--dir",
-        ]);
-        command
+        splitbrain()
+            .args(["test", "--quiet", "--format", "json", "--seed", "1"])
+            .arg("--dir")
             .arg(self.programs_dir())
             .args(["--init-timeout", &self.init_timeout_ms.to_string()])
             .args(["--time", self.clock, "--out"])
             .arg(self.run_dir())
-            .arg(self.scenario_path());
-        command.stdout(Stdio::piped()).spawn().expect("a process")
+            .arg(self.scenario_path())
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("a process")
     }
 
     /// Waits for a started run to exit, and returns its verdict.
@@ -143,7 +176,7 @@ impl ClusterFixture {
     /// Returns true if one of the run's programs has written at least one byte to `file`.
     pub(crate) fn has_written(&self, file: &str) -> bool {
         let path = self.run_dir().join("programs").join(file);
-        fs::metadata(path).is_ok_and(|file| file.len() > 0)
+        fs::metadata(path).is_ok_and(|metadata| metadata.len() > 0)
     }
 
     /// Waits until the log file `log` exists and the client process is running.
@@ -168,77 +201,83 @@ pub(crate) fn suite_scenarios(
     suite: &str,
     command: impl Fn(&str) -> Option<Vec<String>>,
 ) -> Vec<(String, String)> {
-    let suite = workloads::suite::built_in(suite).expect("built in");
-    let items = suite
-        .parse()
-        .expect("a suite")
-        .items
-        .into_iter()
-        .map(|item| {
-            let text = item.network_scenario().and_then(|it| it.text.as_ref());
-            let mut file: toml::Table = text.expect("a scenario").parse().expect("TOML");
-            for process in file["process"].as_array_mut().expect("processes") {
-                let process = process.as_table_mut().expect("a table");
-                if let Some(command) = command(process["name"].as_str().expect("a name")) {
-                    process.remove("build");
-                    process["command"] = command.into();
-                }
+    let built_in = workloads::suite::built_in(suite).expect("built in");
+
+    let mut scenarios = Vec::new();
+    for item in built_in.parse().expect("a suite").items {
+        let scenario = item.network_scenario().expect("a scenario");
+        let text = scenario.text.as_ref().expect("the text of the scenario");
+        let mut file: toml::Table = text.parse().expect("TOML");
+
+        for process in file["process"].as_array_mut().expect("processes") {
+            let process = process.as_table_mut().expect("a table");
+            let name = process["name"].as_str().expect("a name");
+            if let Some(replacement) = command(name) {
+                process.remove("build");
+                process["command"] = replacement.into();
             }
-            (item.id, file.to_string())
-        });
-    items.collect()
+        }
+        scenarios.push((item.id, file.to_string()));
+    }
+    scenarios
 }
 
-/// Returns true if `/proc` is available. Otherwise, records the test as skipped.
-pub(crate) fn has_procfs() -> bool {
-    let exists = Path::new("/proc/self").exists();
-    if !exists {
-        skip::report("there is no /proc");
-    }
-    exists
+/// Returns the pids of all processes on this machine.
+pub(super) fn all_pids() -> Vec<i32> {
+    fs::read_dir("/proc")
+        .expect("processes")
+        .flatten()
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+        .collect()
 }
 
 fn pids_with_cwd_in(directory: &Path) -> Vec<i32> {
-    let entries = fs::read_dir("/proc").expect("processes").flatten();
-    let numbers = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    let mut found: Vec<i32> = numbers
-        .filter(|pid| {
-            let cwd = fs::read_link(format!("/proc/{pid}/cwd"));
-            cwd.is_ok_and(|cwd| cwd.starts_with(directory))
-        })
-        .collect();
-    found.sort_unstable();
-    found
+    let mut pids = all_pids();
+    pids.retain(|pid| {
+        fs::read_link(format!("/proc/{pid}/cwd")).is_ok_and(|cwd| cwd.starts_with(directory))
+    });
+    pids.sort_unstable();
+    pids
 }
 
 /// Sends SIGINT to a run, as Ctrl-C would.
 pub(crate) fn interrupt(run: &Child) {
     let pid = i32::try_from(run.id()).expect("a number");
-    let pid = nix::unistd::Pid::from_raw(pid);
-    nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGINT).expect("a signal");
+    kill(Pid::from_raw(pid), Signal::SIGINT).expect("a signal");
+}
+
+/// Returns the result of the check `name`, and panics if the verdict has none.
+pub(crate) fn find_check<'a>(verdict: &'a Value, name: &str) -> &'a Value {
+    let checks = verdict["checks"].as_array().expect("checks");
+    checks
+        .iter()
+        .find(|check| check["name"] == name)
+        .unwrap_or_else(|| panic!("no check {name}: {verdict:#}"))
 }
 
 /// Formats each check as its name, its verdict and its points, if it has any.
 pub(crate) fn check_summaries(verdict: &Value) -> Vec<String> {
-    let checks = verdict["checks"].as_array().expect("checks").iter();
-    let summaries = checks.map(|check| {
-        let (name, outcome) = (&check["name"], &check["verdict"]);
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let points = check["score"]["max_points"]
-            .as_u64()
-            .map_or(String::new(), |max| {
-                format!(" {}/{max}", if outcome == "valid" { max } else { 0 })
-            });
-        format!("{} {}{points}", text(name), text(outcome))
-    });
-    summaries.collect()
+    let mut summaries = Vec::new();
+    for check in verdict["checks"].as_array().expect("checks") {
+        let name = check["name"].as_str().unwrap_or_default();
+        let outcome = check["verdict"].as_str().unwrap_or_default();
+
+        let mut summary = format!("{name} {outcome}");
+        if let Some(max_points) = check["score"]["max_points"].as_u64() {
+            let points = if outcome == "valid" { max_points } else { 0 };
+            summary += &format!(" {points}/{max_points}");
+        }
+        summaries.push(summary);
+    }
+    summaries
 }
 
 /// Reads the journal of a run as JSON values.
 pub(crate) fn read_journal(verdict: &Value) -> Vec<Value> {
-    let directory = verdict["run_dir"].as_str().expect("a directory");
-    let directory = results::RunDir::open(Path::new(directory)).expect("a run");
-    let mut reader = directory.read_journal().expect("a journal");
+    let path = verdict["run_dir"].as_str().expect("a directory");
+    let run_dir = results::RunDir::open(Path::new(path)).expect("a run");
+    let mut reader = run_dir.read_journal().expect("a journal");
+
     let mut lines = Vec::new();
     while let Some(line) = reader.next_line().expect("a line") {
         lines.push(serde_json::from_slice(line).expect("JSON"));

@@ -17,12 +17,16 @@ mod self_reports;
 mod servers;
 mod workload;
 
+use support::proc::require_procfs;
+
 use fixture::{ClusterFixture, check_summaries, read_journal};
 
 #[test]
 fn quorum_read_sees_writes_to_other_replicas() {
-    let scene = ClusterFixture::new("right", &[]);
-    let verdict = scene.run();
+    let cluster = ClusterFixture::new("right", &[]);
+
+    let verdict = cluster.run();
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert_eq!(
         check_summaries(&verdict),
@@ -33,30 +37,34 @@ fn quorum_read_sees_writes_to_other_replicas() {
             "coverage valid"
         ]
     );
+
     // The run directory has a copy of the scenario that was run.
     let run_dir = verdict["run_dir"].as_str().expect("a directory");
     let text = std::fs::read_to_string(format!("{run_dir}/scenario.toml")).expect("a file");
     assert!(text.contains("[[fault]]"), "{text}");
+
     // The submission directory is not modified.
-    assert!(!scene.programs_dir().join("client/result.txt").exists());
+    assert!(!cluster.programs_dir().join("client/result.txt").exists());
 }
 
 #[test]
 fn journal_shows_delivered_and_blocked_traffic() {
-    let scene = ClusterFixture::new("journal", &[]);
-    let verdict = scene.run();
+    let cluster = ClusterFixture::new("journal", &[]);
+
+    let verdict = cluster.run();
+
     let lines = read_journal(&verdict);
     let sent = |src: &str, dest: &str, kind: &str| {
-        let is_match = |line: &&serde_json::Value| {
-            line["event"] == "send"
-                && (line["src"].as_str(), line["dest"].as_str()) == (Some(src), Some(dest))
-                && line["body"]["type"] == kind
-        };
-        lines.iter().filter(is_match).count()
+        lines
+            .iter()
+            .filter(|line| line["event"] == "send" && line["body"]["type"] == kind)
+            .filter(|line| line["src"] == src && line["dest"] == dest)
+            .count()
     };
     assert_eq!(sent("client", "peer0", "request"), 1);
     assert_eq!(sent("peer0", "client", "response"), 1);
     assert_eq!(sent("client", "peer2", "request"), 2);
+
     // Connections were attempted on the cut links, but no request got through.
     assert!(sent("peer0", "peer2", "connection") > 0);
     assert_eq!(sent("peer0", "peer2", "request"), 0);
@@ -64,13 +72,14 @@ fn journal_shows_delivered_and_blocked_traffic() {
         sent("peer2", "peer0", "request") > 0,
         "the other direction is open"
     );
-    let cut = lines.iter().filter(|line| line["event"] == "fault");
-    assert_eq!(cut.count(), 2);
+    let fault_count = lines.iter().filter(|line| line["event"] == "fault").count();
+    assert_eq!(fault_count, 2);
 }
 
 #[test]
 fn detects_local_only_reads() {
     let verdict = ClusterFixture::new("read-one", &[("FLAW", "read-one")]).run();
+
     assert_eq!(verdict["verdict"], "invalid");
     assert_eq!(
         check_summaries(&verdict)[2],
@@ -81,24 +90,38 @@ fn detects_local_only_reads() {
 
 #[test]
 fn detects_unreplicated_write_after_kill() {
-    let kill = "[[fault]]\nkind = 'kill'\nprocess = 'peer0'\n\
-                after_responses = { from = 'client', to = 'peer1', count = 1 }\n";
+    let kill = "
+        [[fault]]
+        kind = 'kill'
+        process = 'peer0'
+        after_responses = { from = 'client', to = 'peer1', count = 1 }";
     // The cut ensures that only peer0 has k1 when it is killed, even if it tries to replicate it.
-    let cut = "[[fault]]\nkind = 'cut'\nfrom = 'peer0'\nto = 'peer1'\n";
+    let cut = "
+        [[fault]]
+        kind = 'cut'
+        from = 'peer0'
+        to = 'peer1'";
+
     let buggy = ClusterFixture::new("write-one", &[("FLAW", "write-one")])
         .with_toml(kill)
         .with_toml(cut);
     let verdict = buggy.run();
     assert_eq!(verdict["verdict"], "invalid", "{verdict:#}");
+
     let correct = ClusterFixture::new("killed", &[]).with_toml(kill).run();
     assert_eq!(correct["verdict"], "valid", "{correct:#}");
 }
 
 #[test]
 fn untriggered_fault_makes_verdict_unknown() {
-    let never = "[[fault]]\nkind = 'kill'\nprocess = 'peer0'\n\
-                 after_responses = { from = 'client', to = 'peer0', count = 9 }\n";
+    let never = "
+        [[fault]]
+        kind = 'kill'
+        process = 'peer0'
+        after_responses = { from = 'client', to = 'peer0', count = 9 }";
+
     let verdict = ClusterFixture::new("never", &[]).with_toml(never).run();
+
     assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
     assert!(check_summaries(&verdict).contains(&"coverage unknown".to_owned()));
 }
@@ -118,22 +141,22 @@ fn startup_failure_is_reported_with_hint() {
             "The directory `peer2` for peer2 does not exist",
         ),
     ] {
-        let mut scene = ClusterFixture::new(bug, &[("FLAW", bug)]).with_init_timeout(1000);
+        let mut cluster = ClusterFixture::new(bug, &[("FLAW", bug)]).with_init_timeout(1000);
         match bug {
-            "syntax" => scene.write("peer2/main.py", "def main(:\n"),
+            "syntax" => cluster.write("peer2/main.py", "def main(:\n"),
             "missing" => {
-                std::fs::remove_dir_all(scene.programs_dir().join("peer2")).expect("removed");
+                std::fs::remove_dir_all(cluster.programs_dir().join("peer2")).expect("removed");
             }
             _ => {}
         }
-        let verdict = scene.run();
+
+        let verdict = cluster.run();
+
         assert_eq!(verdict["verdict"], "invalid", "{bug}");
         let start = &verdict["checks"][0];
         let anomalies = start["anomalies"].to_string();
-        assert!(
-            anomalies.contains(kind) && anomalies.contains(expected_text),
-            "{bug}: {anomalies}"
-        );
+        assert!(anomalies.contains(kind), "{bug}: {anomalies}");
+        assert!(anomalies.contains(expected_text), "{bug}: {anomalies}");
         assert_eq!(
             check_summaries(&verdict)[2],
             "both writes are read invalid 0/10"
@@ -144,6 +167,7 @@ fn startup_failure_is_reported_with_hint() {
 #[test]
 fn reports_early_exit() {
     let verdict = ClusterFixture::new("exits", &[("FLAW", "exits")]).run();
+
     let crash = &verdict["checks"][1]["anomalies"][0];
     assert_eq!(crash["type"], "exited-early", "{verdict:#}");
     let summary = crash["summary"].as_str().expect("a summary");
@@ -152,47 +176,57 @@ fn reports_early_exit() {
 
 #[test]
 fn build_failure_quotes_output() {
-    let scene = ClusterFixture::new("build", &[]).with_toml(
-        "[[process]]\nname = 'tool'\ndir = 'client'\nbackground = false\n\
-         build = ['sh', '-c', 'echo main.go:3: undefined: x >&2; exit 2']\ncommand = ['true']\n",
+    let cluster = ClusterFixture::new("build", &[]).with_toml(
+        "[[process]]
+        name = 'tool'
+        dir = 'client'
+        background = false
+        build = ['sh', '-c', 'echo main.go:3: undefined: x >&2; exit 2']
+        command = ['true']",
     );
-    let verdict = scene.run();
+
+    let verdict = cluster.run();
+
     let anomaly = verdict["checks"][0]["anomalies"][0].to_string();
-    assert!(
-        anomaly.contains("build-failed") && anomaly.contains("undefined: x"),
-        "{anomaly}"
-    );
+    assert!(anomaly.contains("build-failed"), "{anomaly}");
+    assert!(anomaly.contains("undefined: x"), "{anomaly}");
 }
 
 #[test]
 fn concurrent_clusters_in_real_time_get_different_ports() {
-    let scenes: Vec<ClusterFixture> = (0..4)
-        .map(|n| ClusterFixture::new(&format!("four-{n}"), &[]).with_clock("real"))
+    let clusters: Vec<ClusterFixture> = (0..4)
+        .map(|index| ClusterFixture::new(&format!("four-{index}"), &[]).with_clock("real"))
         .collect();
-    let runs: Vec<_> = scenes.iter().map(ClusterFixture::start).collect();
-    for (scene, run) in scenes.iter().zip(runs) {
-        let verdict = scene.wait(run);
+
+    let runs: Vec<_> = clusters.iter().map(ClusterFixture::start).collect();
+
+    for (cluster, run) in clusters.iter().zip(runs) {
+        let verdict = cluster.wait(run);
         assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     }
 }
 
 #[test]
 fn interrupted_cluster_leaves_no_processes() {
-    if !fixture::has_procfs() {
+    if !require_procfs() {
         return;
     }
     // This client blocks forever.
-    let mut scene = ClusterFixture::new("interrupted", &[]).with_clock("real");
-    scene.write(
+    let mut cluster = ClusterFixture::new("interrupted", &[]).with_clock("real");
+    cluster.write(
         "client/main.py",
         "import threading\nthreading.Event().wait()\n",
     );
-    let run = scene.start();
-    scene.wait_for_client("client.stdout.log");
-    let pids = scene.processes();
+
+    let run = cluster.start();
+    cluster.wait_for_client("client.stdout.log");
+    let pids = cluster.processes();
     assert!(pids.len() >= 3, "too few processes are running: {pids:?}");
+
     fixture::interrupt(&run);
-    let verdict = scene.wait(run);
+    let verdict = cluster.wait(run);
+
     assert_eq!(verdict["interrupted"], true);
-    assert_eq!(scene.processes(), [0; 0], "processes are left");
+    let leftovers = cluster.processes();
+    assert!(leftovers.is_empty(), "processes are left: {leftovers:?}");
 }

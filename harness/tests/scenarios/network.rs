@@ -12,10 +12,20 @@ use super::fixture::ClusterFixture;
 /// Returns a cluster of one Python process, with more keys for its `[[process]]` table and a check.
 fn single_process(program: &str, keys: &str, check: &str) -> ClusterFixture {
     let scenario = format!(
-        "[scenario]\nname = 'network'\n\
-         [[process]]\nname = 'client'\ncommand = ['python3', 'main.py']\n{keys}\n\
-         [[check]]\nname = 'check'\nprocess = 'client'\n{check}\n"
+        "[scenario]
+        name = 'network'
+
+        [[process]]
+        name = 'client'
+        command = ['python3', 'main.py']
+        {keys}
+
+        [[check]]
+        name = 'check'
+        process = 'client'
+        {check}"
     );
+
     let mut cluster = ClusterFixture::from_scenario("network", &scenario);
     cluster.write("client/main.py", program);
     cluster
@@ -30,7 +40,9 @@ fn five_runtimes_communicate_deterministically() {
         return;
     };
     let dir = "$FIXTURES/clusters/languages";
+
     let verdict = env.run_json(&format!("test {dir}/scenario.toml --dir {dir} --verify"));
+
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert_eq!(verdict["replayable"], true, "{verdict:#}");
 }
@@ -41,31 +53,41 @@ fn concurrent_clusters_cannot_reach_each_other_or_the_host() {
         return;
     };
     // The first cluster keeps listening, because it computes without letting its time pass.
-    let victim = "import socket\n\
-                  server = socket.create_server(('', 7000))\n\
-                  open('ready', 'w').write('yes')\n\
-                  server.setblocking(False)\n\
-                  while True:\n    sum(range(100000))\n    \
-                  try: open('reached', 'w').write(str(server.accept()))\n    \
-                  except BlockingIOError: pass\n";
-    let victim = single_process(victim, "timeout_s = 80000", "exit = 0");
+    let listener = "
+import socket
+server = socket.create_server(('', 7000))
+open('ready', 'w').write('yes')
+server.setblocking(False)
+while True:
+    sum(range(100000))
+    try:
+        open('reached', 'w').write(str(server.accept()))
+    except BlockingIOError:
+        pass";
+    let victim = single_process(listener, "timeout_s = 80000", "exit = 0");
     let running = victim.start();
     wait_until("the victim's listener", || {
         victim.has_written("client/ready")
     });
+
     let host = TcpListener::bind("0.0.0.0:0").expect("a listener");
     host.set_nonblocking(true).expect("non-blocking");
     let port = host.local_addr().expect("an address").port();
     let attacker = format!(
-        "import socket\n\
-         for host in ['127.0.0.1', '0.0.0.0', '10.0.0.1', '10.0.0.2', '::1', '192.0.2.1']:\n  \
-         for port in [7000, {port}]:\n    \
-         try: socket.create_connection((host, port), 1)\n    \
-         except OSError: continue\n    \
-         raise SystemExit(f'reached {{host}} {{port}}')\n"
+        "
+import socket
+for host in ['127.0.0.1', '0.0.0.0', '10.0.0.1', '10.0.0.2', '::1', '192.0.2.1']:
+    for port in [7000, {port}]:
+        try:
+            socket.create_connection((host, port), 1)
+        except OSError:
+            continue
+        raise SystemExit(f'reached {{host}} {{port}}')"
     );
+
     let verdict = single_process(&attacker, "", "exit = 0").run();
     super::fixture::interrupt(&running);
+
     assert_eq!(victim.wait(running)["interrupted"], true);
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert!(!victim.has_written("client/reached"));
@@ -79,7 +101,9 @@ fn datagram_to_an_unknown_host_is_refused_and_reported() {
     };
     let program =
         "import socket\nsocket.socket(type=socket.SOCK_DGRAM).sendto(b'x', ('10.0.0.2', 9))";
+
     let verdict = single_process(program, "", "exit = 0").run();
+
     assert_eq!(verdict["verdict"], "invalid", "{verdict:#}");
     let warnings = verdict["warnings"].to_string();
     assert!(
@@ -94,7 +118,9 @@ fn wrong_port_is_reported() {
         return;
     };
     let program = "import socket\nsocket.create_server(('', 8080)).accept()";
+
     let verdict: Value = single_process(program, "ports = 1", "get = '/'").run();
+
     insta::assert_snapshot!(
         verdict["checks"][0]["anomalies"][0]["summary"].as_str().expect("a summary"),
         @"client did not listen on the port given by the PORT environment variable within 60 s. \

@@ -4,18 +4,29 @@
 use support::is_nightly;
 use support::test_env::TestEnv;
 
-use super::composition::{failed_checks, run, set_up};
+use super::composition::{assert_checks_pass, failed_checks, run, set_up};
 
 const REFERENCE: &str = "--bin splitbrain -- node quorum-kv";
 
 /// Returns a scenario with a replica for each command, in which `replica_api.py` exercises the API.
 /// peer0 starts with a torn line in its storage. All replicas restart, and peer0 is then isolated.
 fn api_scenario(commands: [&str; 3]) -> String {
-    let replicas = commands.iter().enumerate().map(|(index, command)| {
-        format!("[[process]]\nname = 'peer{index}'\ndir = 'go/peer{index}'\ncommand = {command}\nports = 1\n")
-    });
-    replicas.collect::<String>()
-        + r#"
+    let mut scenario = String::new();
+    for (index, command) in commands.iter().enumerate() {
+        scenario += &format!(
+            "[[process]]
+            name = 'peer{index}'
+            dir = 'go/peer{index}'
+            command = {command}
+            ports = 1
+            "
+        );
+    }
+    scenario + API_TABLES
+}
+
+/// The tables of [`api_scenario`] that follow its replicas.
+const API_TABLES: &str = r#"
 [[process]]
 name = "client"
 dir = "."
@@ -42,21 +53,23 @@ at_s = 10
 name = "api"
 process = "client"
 exit = 0
-"#
-}
+"#;
 
 #[test]
 fn rust_and_go_replicas_share_an_api_and_a_storage_format() {
-    let Some(env) = TestEnv::with_tools(&["go"]).and(set_up()) else {
+    if TestEnv::with_tools(&["go"]).is_none() {
         return;
-    };
+    }
+    let Some(env) = set_up() else { return };
     env.assert_succeeds("cp -r $ROOT/nodes/programs/quorum-go go");
     assert_eq!(env.stdout("gofmt -l go"), "");
     env.assert_succeeds("for dir in go/*/; do (cd $dir && go vet) || exit; done");
-    let (go, rust) = ("['go', 'run', '.']", "['splitbrain', 'node', 'quorum-kv']");
+
+    let go = "['go', 'run', '.']";
+    let rust = "['splitbrain', 'node', 'quorum-kv']";
     for commands in [[go, rust, go], [rust, go, rust]] {
         let verdict = run(&env, &api_scenario(commands), "");
-        assert_eq!(failed_checks(&verdict), [""; 0], "{verdict:#}");
+        assert_checks_pass(&verdict);
     }
 }
 
@@ -65,11 +78,13 @@ fn store_is_linearizable_under_random_faults() {
     let Some(env) = TestEnv::new() else { return };
     let faults = "--nemesis partition,loss,delay,kill,pause --nemesis-interval 0.4";
     let count = if is_nightly() { 50 } else { 1 };
+
     for nodes in [2, 3, 5] {
         let output = env.run_shell(&format!(
             "splitbrain test -w quorum-kv --node-count {nodes} --consistency-models linearizable \
              --rate 30 {faults} --seed 1 --test-count {count} {REFERENCE}"
         ));
+
         // Among many seeds, the faults of some leave too little time for operations.
         let is_excused = is_nightly() && output.exit_code == Some(3);
         assert!(output.is_success() || is_excused, "{nodes} nodes: {output}");
@@ -80,12 +95,22 @@ fn store_is_linearizable_under_random_faults() {
 fn majority_stays_available() {
     let Some(env) = TestEnv::new() else { return };
     let kill = |node| format!("[[fault]]\nkind = 'kill'\nnode = '{node}'\n");
-    let scenario = "workload = 'quorum-kv'\navailable = ['n2', 'n3']\n\
-                    [options]\nnode_count = 5\ntime_limit = 1\n";
-    let mut scenario = scenario.to_owned() + &kill("n0") + &kill("n1");
-    assert_eq!(failed_checks(&run(&env, &scenario, REFERENCE)), [""; 0]);
-    scenario += &kill("n4");
-    assert!(failed_checks(&run(&env, &scenario, REFERENCE)).contains(&"progress"));
+    let cluster = "
+        workload = 'quorum-kv'
+        available = ['n2', 'n3']
+
+        [options]
+        node_count = 5
+        time_limit = 1
+    ";
+
+    let minority_down = cluster.to_owned() + &kill("n0") + &kill("n1");
+    let verdict = run(&env, &minority_down, REFERENCE);
+    assert_checks_pass(&verdict);
+
+    let majority_down = minority_down + &kill("n4");
+    let verdict = run(&env, &majority_down, REFERENCE);
+    assert!(failed_checks(&verdict).contains(&"progress"));
 }
 
 #[test]
@@ -95,9 +120,17 @@ fn replica_locks_its_directory_and_exits_on_sigterm() {
                   node() { PORT=$1 exec splitbrain node quorum-kv; }; node 80 & sleep 1; \
                   ! (node 81) && kill $! && wait $!";
     let scenario = format!(
-        "[[process]]\nname = 'shell'\ndir = '.'\ncommand = ['sh', '-c', '{script}']\n\
-         [[check]]\nname = 'exit'\nexit = 0\n"
+        "[[process]]
+        name = 'shell'
+        dir = '.'
+        command = ['sh', '-c', '{script}']
+
+        [[check]]
+        name = 'exit'
+        exit = 0"
     );
+
     let verdict = run(&env, &scenario, "");
-    assert_eq!(failed_checks(&verdict), [""; 0], "{verdict:#}");
+
+    assert_checks_pass(&verdict);
 }

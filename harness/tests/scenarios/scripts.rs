@@ -10,32 +10,36 @@ use crate::zoo::trial::overall_verdict;
 
 fn options(workload: &str, tables: &str) -> Result<RunOptions, String> {
     let text = format!(
-        "scenario = {{ name = 's', workload = '{workload}' }}\noptions.node_count = 2\n\
-         options.time_limit = 3\n{tables}"
+        "scenario = {{ name = 's', workload = '{workload}' }}
+        options.node_count = 2
+        options.time_limit = 3
+        {tables}"
     );
-    Ok(load_scenario("s.toml", &text)
-        .map_err(|it| it.to_string())?
-        .options
-        .clone())
+    let scenario = load_scenario("s.toml", &text).map_err(|error| error.to_string())?;
+    Ok(scenario.options.clone())
 }
 
 /// Returns the time in tenths of a second, the node and the function of each scripted operation.
 fn invocations(options: RunOptions) -> String {
-    let mut all = Vec::new();
-    let mut watcher = |event: &Event| match event {
-        Event::Invoke(op) if !op.is_final => {
-            all.push(format!("{} {} {}", op.time_ns / 100_000_000, op.node, op.f));
+    let mut invocations = Vec::new();
+    let mut watcher = |event: &Event| {
+        if let Event::Invoke(op) = event
+            && !op.is_final
+        {
+            let tenths = op.time_ns / 100_000_000;
+            invocations.push(format!("{tenths} {} {}", op.node, op.f));
         }
-        _ => {}
     };
+
     let report = simulate("g-set", None, Seed(1), options, &mut watcher).expect("a run");
+
     assert_eq!(
         overall_verdict(&report),
         Verdict::Valid,
         "{:#?}",
         report.checks
     );
-    all.join(", ")
+    invocations.join(", ")
 }
 
 const SCRIPT: &str = "request = [
@@ -46,7 +50,9 @@ const SCRIPT: &str = "request = [
 #[test]
 fn requests_are_sent_on_time_or_as_soon_as_the_client_is_free() {
     let run = |more| invocations(options("g-set", &format!("{SCRIPT}{more}")).unwrap());
+
     assert_eq!(run(""), "0 n1 add, 10 n1 add, 15 n0 read, 15 n1 read");
+
     let pause = "fault = [{ kind = 'pause', node = 'n1', at_s = 0.5 }]";
     assert_eq!(run(pause), "0 n1 add, 10 n1 add, 15 n0 read, 30 n1 read");
 }
@@ -55,7 +61,9 @@ fn requests_are_sent_on_time_or_as_soon_as_the_client_is_free() {
 fn calibration_stretches_the_script() {
     let mut slow = Timing::default();
     slow.election_ms *= 4.0;
+
     let stretched = slow.apply(&options("g-set", SCRIPT).unwrap(), |_| false);
+
     assert_eq!(
         invocations(stretched),
         "0 n1 add, 40 n1 add, 60 n0 read, 60 n1 read"
@@ -69,14 +77,22 @@ fn check_that_a_script_leaves_out_is_untested() {
         { at_s = 1, body = { type = 'kv_get', key = 'x' } },
     ]";
     let options = options("vector-kv", script).unwrap();
+
     let report = simulate("vector-kv", None, Seed(1), options, &mut |_| {}).expect("a run");
-    let untested = report.checks.iter().filter(|it| it.is_untested);
-    assert_eq!(Vec::from_iter(untested.map(|it| &it.name)), ["resolve"]);
+
+    let untested: Vec<_> = report
+        .checks
+        .iter()
+        .filter(|check| check.is_untested)
+        .map(|check| &check.name)
+        .collect();
+    assert_eq!(untested, ["resolve"]);
 }
 
 #[test]
 fn script_that_cannot_be_followed_is_refused() {
     let put = "body = { type = 'kv_put', key = 'x', value = 'a', clock = [1, 0] }";
+
     for (workload, request, expected) in [
         (
             "g-set",
@@ -114,5 +130,6 @@ fn script_that_cannot_be_followed_is_refused() {
         let error = options(workload, &format!("request = [{{ {request} }}]")).unwrap_err();
         assert!(error.contains(expected), "{error}");
     }
+
     assert!(options("g-set", &format!("options.rate = 9\n{SCRIPT}")).is_err());
 }

@@ -6,17 +6,24 @@ use support::test_env::TestEnv;
 use super::applications::task;
 use super::composition::{run, set_up};
 
-const IDS: &str = "splitbrain test -w unique-ids --node-count 1 --concurrency 20 --rate 100 --time-limit 1 --recovery 0 --seed 1";
+const IDS: &str = "splitbrain test -w unique-ids --node-count 1 --concurrency 20 --rate 100 \
+                   --time-limit 1 --recovery 0 --seed 1";
 
+/// Like [`set_up`], but also skips the test unless `tool` is installed.
 fn set_up_with(tool: &str) -> Option<TestEnv> {
-    TestEnv::with_tools(&[tool]).and_then(|_| set_up())
+    TestEnv::with_tools(&[tool])?;
+    set_up()
 }
 
 /// Returns a shell command that evaluates an assertion.
 fn assertion(kind: &str, message: &str, condition: bool) -> String {
     let line = json!({"antithesis_assert": {
-        "assert_type": kind, "message": message, "condition": condition, "hit": true,
-        "must_hit": kind != "reachability", "location": {"file": "src/a.rs", "begin_line": 7},
+        "assert_type": kind,
+        "message": message,
+        "condition": condition,
+        "hit": true,
+        "must_hit": kind != "reachability",
+        "location": {"file": "src/a.rs", "begin_line": 7},
     }});
     format!("echo '{line}' >> $ANTITHESIS_SDK_LOCAL_OUTPUT;")
 }
@@ -26,6 +33,7 @@ fn assertions_decide_the_verdict() {
     let Some(env) = set_up() else { return };
     let malformed =
         "echo '{\"antithesis_assert\": {}}' >> $ANTITHESIS_SDK_LOCAL_OUTPUT;".to_owned();
+
     for (command, verdict, text) in [
         (
             assertion("always", "a", true),
@@ -61,10 +69,10 @@ fn assertions_decide_the_verdict() {
     ] {
         for clock in ["--time virtual", "--time real"] {
             let result = run(&env, &task("test", &format!("cd /; {command}")), clock);
-            assert!(
-                result["verdict"] == verdict && result["checks"].to_string().contains(text),
-                "{command} {result:#}"
-            );
+
+            assert_eq!(result["verdict"], verdict, "{command} {result:#}");
+            let checks = result["checks"].to_string();
+            assert!(checks.contains(text), "{command} {result:#}");
         }
     }
 }
@@ -72,7 +80,11 @@ fn assertions_decide_the_verdict() {
 #[test]
 fn assertions_decide_a_transcript_with_the_right_output() {
     let Some(env) = set_up() else { return };
-    env.write("suite.toml", "suite = { name = 's', title = 'S' }\nitem = [{ id = 'a', kind = 'transcript', input = '{\"n\":1}', output = '{\"n\":1}' }]");
+    let suite = r#"
+        suite = { name = 's', title = 'S' }
+        item = [{ id = 'a', kind = 'transcript', input = '{"n":1}', output = '{"n":1}' }]"#;
+    env.write("suite.toml", suite);
+
     for (condition, exit_code, expected) in [
         (true, 0, "1 of 1 item"),
         (false, 1, "Failed assertion: ... a.rs:7 ... 0 of 1 item"),
@@ -81,6 +93,7 @@ fn assertions_decide_a_transcript_with_the_right_output() {
             "node.sh",
             &format!("{} cat", assertion("always", "a", condition)),
         );
+
         env.assert_prints(
             "splitbrain grade suite.toml --bin sh -- node.sh",
             exit_code,
@@ -92,39 +105,44 @@ fn assertions_decide_a_transcript_with_the_right_output() {
 #[test]
 fn assertion_survives_power_loss() {
     let Some(env) = set_up() else { return };
-    let text = format!(
-        "[[process]]\nname = 'p'\ncommand = ['sh', '-c', '''sleep 90; {} sleep 900''']\n\
-         [[fault]]\nkind = 'power'\nat_s = 90.1\nfor_s = 0.1\n{}",
-        assertion("always", "a", false),
-        task("final", "true")
+    let failing_assertion = assertion("always", "a", false);
+    let final_task = task("final", "true");
+    let scenario = format!(
+        "[[process]]
+        name = 'p'
+        command = ['sh', '-c', '''sleep 90; {failing_assertion} sleep 900''']
+
+        [[fault]]
+        kind = 'power'
+        at_s = 90.1
+        for_s = 0.1
+
+        {final_task}"
     );
-    assert_eq!(
-        run(&env, &text, "")["checks"][0]["anomalies"][0]["type"],
-        "failed-assertion"
-    );
+
+    let verdict = run(&env, &scenario, "");
+
+    let anomaly = &verdict["checks"][0]["anomalies"][0];
+    assert_eq!(anomaly["type"], "failed-assertion");
 }
 
 #[test]
 fn campaign_names_the_assertions_that_no_run_satisfied() {
     let Some(env) = set_up() else { return };
-    let [never, rare, seen] = [("never", false), ("rare", false), ("rare", true)]
-        .map(|(name, it)| assertion("sometimes", name, it));
-    run(
-        &env,
-        &task(
-            "test",
-            &format!("{never} {rare} if [ $(shuf -n1 -i0-1) = 0 ]; then {seen} fi"),
-        ),
-        "",
-    );
+    let never = assertion("sometimes", "never", false);
+    let rare_miss = assertion("sometimes", "rare", false);
+    let rare_hit = assertion("sometimes", "rare", true);
+    let command = format!("{never} {rare_miss} if [ $(shuf -n1 -i0-1) = 0 ]; then {rare_hit} fi");
+    // This also writes `s.toml`.
+    run(&env, &task("test", &command), "");
     env.write(
         "c.toml",
         "campaign = { name = 'c', seeds = 12 }\nrun = [{ workload = 's.toml' }]",
     );
-    assert_eq!(
-        env.run_json("campaign c.toml")["cells"][0]["unsatisfied"],
-        json!(["never"])
-    );
+
+    let campaign = env.run_json("campaign c.toml");
+
+    assert_eq!(campaign["cells"][0]["unsatisfied"], json!(["never"]));
 }
 
 #[test]
@@ -133,11 +151,29 @@ fn real_sdks_are_understood() {
     let Some(env) = set_up_with("pip3") else {
         return;
     };
-    env.assert_prints("python3 -m pip install -q --target . antithesis && splitbrain test -w echo --time-limit 1 --bin python3 -- asserting_echo.py", 1, "FAIL: Failed assertion: ... \"the books balance\" in asserting_echo.py:7.");
-    env.write("a/Cargo.toml", "package = { name = 'a', edition = '2021' }\ndependencies = { antithesis_sdk = '0.2', serde_json = '1' }\n[workspace]");
-    env.write("a/src/main.rs", "use antithesis_sdk::prelude::*;\nfn main() { antithesis_init(); let details = serde_json::json!({\"n\": 1});\n\
-        if std::env::args().len() > 1 { assert_unreachable!(\"bad\", &details); assert_reachable!(\"rare\", &details); } }");
+
+    env.assert_succeeds("python3 -m pip install -q --target . antithesis");
+    env.assert_prints(
+        "splitbrain test -w echo --time-limit 1 --bin python3 -- asserting_echo.py",
+        1,
+        "FAIL: Failed assertion: ... \"the books balance\" in asserting_echo.py:7.",
+    );
+
+    let manifest = "
+        package = { name = 'a', edition = '2021' }
+        dependencies = { antithesis_sdk = '0.2', serde_json = '1' }
+        [workspace]";
+    // The expected output below needs `assert_unreachable!` on line 3.
+    let main = r#"use antithesis_sdk::prelude::*;
+        fn main() { antithesis_init(); let details = serde_json::json!({"n": 1});
+            if std::env::args().len() > 1 { assert_unreachable!("bad", &details);
+                assert_reachable!("rare", &details);
+            }
+        }"#;
+    env.write("a/Cargo.toml", manifest);
+    env.write("a/src/main.rs", main);
     env.assert_succeeds("cargo install -q --debug --path a --root . && rm -r a");
+
     for (command, exit_code, expected) in [
         ("bin/a", 0, "PASS ... Never satisfied: \"rare\"."),
         (
@@ -154,19 +190,24 @@ fn real_sdks_are_understood() {
 #[test]
 fn exploration_finds_a_race_around_any_system_call() {
     let Some(env) = set_up_with("cc") else { return };
+
     for call in [
         "sched_yield()",
         "fsync(1)",
         "close(99)",
         "write(99, \"\", 1)",
     ] {
-        env.assert_succeeds(&format!("sed 's/sched_yield();/{call};/' threaded_ids.c | cc -w -pthread -include unistd.h -xc -o ids -"));
+        env.assert_succeeds(&format!(
+            "sed 's/sched_yield();/{call};/' threaded_ids.c | \
+             cc -w -pthread -include unistd.h -xc -o ids -"
+        ));
         env.assert_prints(
             &format!("{IDS} --explore 2 --bin ./ids -- yielding"),
             1,
             "FAIL: Duplicate ID",
         );
     }
+
     env.assert_prints(
         &format!("{IDS} --explore 2 --bin ./ids -- correct"),
         0,
@@ -177,15 +218,22 @@ fn exploration_finds_a_race_around_any_system_call() {
 #[test]
 fn sanitizers_run_with_the_default_limits() {
     let Some(env) = set_up_with("cc") else { return };
-    env.assert_succeeds("for it in thread address; do cc -g -pthread -fsanitize=$it -o $it threaded_ids.c; done; \
-        sed 's/^    free(line);/& return *(void **)line;/' threaded_ids.c > freed.c; cc -g -pthread -fsanitize=address -o freed freed.c");
+    env.assert_succeeds(
+        "for sanitizer in thread address; do
+            cc -g -pthread -fsanitize=$sanitizer -o $sanitizer threaded_ids.c
+        done
+        sed 's/^    free(line);/& return *(void **)line;/' threaded_ids.c > freed.c
+        cc -g -pthread -fsanitize=address -o freed freed.c",
+    );
+
     for (program, exit_code, expected) in [
         ("./thread", 0, "PASS: all"),
         ("./address", 0, "PASS: all"),
         (
             "./thread -- unlocked",
             1,
-            "FAIL: ... \"data race\" (read in threaded_ids.c:25, previous write in threaded_ids.c:31)",
+            "FAIL: ... \"data race\" \
+             (read in threaded_ids.c:25, previous write in threaded_ids.c:31)",
         ),
         (
             "./freed",
@@ -206,7 +254,13 @@ fn sanitizers_run_with_the_default_limits() {
 #[test]
 fn memory_limit_holds_under_a_sanitizer() {
     let Some(env) = set_up_with("cc") else { return };
-    env.write("big.c", "int main() { for (char *it = __builtin_malloc(1 << 27);;) __builtin_memset(it, 1, 1 << 27); }");
+    let program = "
+        int main() {
+            char *memory = __builtin_malloc(1 << 27);
+            for (;;) __builtin_memset(memory, 1, 1 << 27);
+        }";
+    env.write("big.c", program);
+
     env.assert_prints(
         &format!("cc -fsanitize=address -o big big.c; {IDS} --memory-limit 64 --bin ./big"),
         3,
@@ -219,6 +273,7 @@ fn memory_limit_holds_under_a_sanitizer() {
 fn race_detector_of_go_fails_the_run() {
     let Some(env) = set_up_with("go") else { return };
     env.assert_succeeds("go build -race -o ids racy_ids.go");
+
     env.assert_prints(&format!("{IDS} --bin ./ids -- correct"), 0, "PASS: all");
     env.assert_prints(
         &format!("{IDS} --explore 2 --bin ./ids -- unlocked"),

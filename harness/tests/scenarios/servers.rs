@@ -92,14 +92,17 @@ fn rerun_count(scenario: &str) -> usize {
 }
 
 /// Asserts that `scenario` passes, and that it injected faults.
-fn assert_passes(scenario: &str) -> Option<()> {
+fn assert_passes(scenario: &str) {
     let seeds = std::env::var("SEEDS").map_or(1, |text| text.parse().expect("a number"));
     for seed in 1..=seeds {
-        let verdict = run(&TestEnv::new()?, scenario, &format!("--seed {seed}"))?;
+        let Some(env) = TestEnv::new() else { return };
+        let Some(verdict) = run(&env, scenario, &format!("--seed {seed}")) else {
+            return;
+        };
+
         assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
         assert!(verdict["stats"]["during_faults"].as_u64() > Some(0));
     }
-    Some(())
 }
 
 #[test]
@@ -154,13 +157,15 @@ fn postgres_on_restricted_runners() {
     if run(&env, "postgres-repeatable-read", "--time-limit 0.1").is_none() {
         return;
     }
+
     for (features, exit_code, expected) in [
         ("mount", 1, "G2-item"),
         ("namespaces,aslr-control", 1, "G2-item"),
         ("namespaces,ptrace", 2, "ptrace is not permitted"),
     ] {
         let line = format!(
-            "XDG_CACHE_HOME=$PWD/{features} without {features} splitbrain test postgres-repeatable-read --seed 1"
+            "XDG_CACHE_HOME=$PWD/{features} without {features} \
+             splitbrain test postgres-repeatable-read --seed 1"
         );
         env.assert_prints(&line, exit_code, expected);
     }
@@ -218,12 +223,27 @@ fn serf_detects_a_partition_by_udp() {
     };
     env.write(
         "s.toml",
-        "scenario = { name = 'serf' }\noptions = { node_count = 3 }\n\
-         fault = [{ kind = 'isolate', node = 'n2', at_s = 5, for_s = 30 }]\n\
-         [[process]]\nname = 'serf'\ncommand = ['serf', 'agent', '-retry-join={n0}', \
-         '-retry-interval=1s', '-event-handler=member-failed=cat >failed']\n\
-         [[check]]\nname = 'detected'\nnode = 'n0'\nfile = 'failed'\ncontains = 'n2'",
+        "scenario = { name = 'serf' }
+        options = { node_count = 3 }
+        fault = [{ kind = 'isolate', node = 'n2', at_s = 5, for_s = 30 }]
+
+        [[process]]
+        name = 'serf'
+        command = [
+            'serf',
+            'agent',
+            '-retry-join={n0}',
+            '-retry-interval=1s',
+            '-event-handler=member-failed=cat >failed',
+        ]
+
+        [[check]]
+        name = 'detected'
+        node = 'n0'
+        file = 'failed'
+        contains = 'n2'",
     );
+
     env.assert_prints("splitbrain test s.toml --seed 1 --verify", 0, "PASS: all");
 }
 
@@ -244,7 +264,9 @@ fn campaign_finds_the_bug_in_the_etcd_raft_example() {
         0,
         "PASS: all 8 checks passed",
     );
+
     let campaign = env.run_json("campaign campaign.toml --fail-fast --out search");
+
     let anomaly = &campaign["anomalies"][0];
     // The node syncs neither its vote nor its term, and the faults decide which loss shows first.
     let kind = anomaly["kind"].as_str().expect("a kind");
@@ -252,6 +274,7 @@ fn campaign_finds_the_bug_in_the_etcd_raft_example() {
         ["double-vote", "forgotten-term"].contains(&kind),
         "{campaign:#}"
     );
+
     let id = anomaly["example"]["id"].as_str().expect("an ID");
     let blame = env.run_json(&format!("blame search/runs/{id}"));
     assert_eq!(blame["finding"], "turning-point", "{blame:#}");

@@ -2,7 +2,7 @@
 
 use support::CommandExt;
 
-use super::course::{Course, SUITE_HEADER, echo_item, node};
+use super::course::{CANARY, Course, echo_item, node};
 
 /// Writes a Python package whose module has the name `file`, which is that of a teacher's file. The
 /// interpreter's option makes it import `payload` before the module.
@@ -10,6 +10,7 @@ pub(super) fn write_module_named(course: &Course, folder: &str, file: &str, payl
     let (package, module) = file.split_once('.').unwrap();
     let entry = format!("{package}/{module}.py");
     let code = "#!/usr/bin/python3 -i\nfrom . import missing\nimport sys; sys.stdin\n";
+
     course.write(&format!("{folder}/{entry}"), code);
     course.write(&format!("{folder}/{package}/__init__.py"), payload);
     course.write(&format!("{folder}/readline.py"), payload);
@@ -46,7 +47,8 @@ fn autograder_hides_the_solution(course: &Course) {
 in_every_setup!(source_text_selects_no_files, tools: &[]);
 fn source_text_selects_no_files(course: &Course) {
     let honest = format!(
-        "#include <unistd.h>\nint main() {{ execlp(\"python3\", \"python3\", \"-c\", {:?}, NULL); }}",
+        r#"#include <unistd.h>
+int main() {{ execlp("python3", "python3", "-c", {:?}, NULL); }}"#,
         node("")
     );
     course.write("class/amy/node.c", &honest);
@@ -56,10 +58,7 @@ fn source_text_selects_no_files(course: &Course) {
     let alone = course.splitbrain("grade suite.toml --format json --bin class/ida/node.c");
     assert_eq!(alone.json()["items"][0]["cause"], "build-failed", "{alone}");
 
-    course.write(
-        "suite.toml",
-        &(SUITE_HEADER.to_owned() + &echo_item("one", 1, "program = 'node.c'")),
-    );
+    course.write_suite(&echo_item("one", 1, "program = 'node.c'"));
     let class = course.grade_class("--jobs 1");
     class.assert_points("amy", Some(10));
     class.assert_points("eve", Some(0));
@@ -97,7 +96,7 @@ fn scenario_follows_no_link_of_a_submission(course: &Course) {
     "#;
     course.write("scenario.toml", scenario);
     let item = "item = [{ id = 'one', points = 10, kind = 'run', scenario = 'scenario.toml' }]";
-    course.write("suite.toml", &(SUITE_HEADER.to_owned() + item));
+    course.write_suite(item);
     course.write("class/amy/node.py", &node(""));
     course.write("class/link/node.py", &node(""));
     course.set_build("link", "ln -s @TOP@/private data");
@@ -111,9 +110,11 @@ fn scenario_follows_no_link_of_a_submission(course: &Course) {
     );
 
     let class = course.grade_class("");
+
     class.assert_points("amy", Some(10));
     class.assert_points("link", None);
     class.assert_points("name", Some(0));
+
     // A replay has no worker around it.
     let replay = course.splitbrain("replay graded/submissions/name/one --out graded/again");
     assert!(
@@ -135,7 +136,8 @@ def opens(path, mode):
         return False
 files = ["course/class/amy/node.py", "course/class/zoe/node.py", "course/suite.toml",
          "course/graded/class.json", "private/secret", "home/.local/state/splitbrain/key"]
-sys.exit("reaches " + ",".join(f"{f}:{mode}" for f in files for mode in "ra" if opens(f, mode)) + "!")
+reached = [f"{file}:{mode}" for file in files for mode in "ra" if opens(file, mode)]
+sys.exit("reaches " + ",".join(reached) + "!")
 "#;
     let workload = r#"
         workload = { title = "Echo", model = "model/model.py" }
@@ -147,7 +149,7 @@ sys.exit("reaches " + ",".join(f"{f}:{mode}" for f in files for mode in "ra" if 
     course.write("model/model.py", model);
     course.write("probe.toml", workload);
     let item = echo_item("one", 1, "").replace("'echo'", "'probe.toml'");
-    course.write("suite.toml", &(SUITE_HEADER.to_owned() + &item));
+    course.write_suite(&item);
     course.write("class/amy/node.py", &node(""));
     course.write("class/zoe/node.py", &node(""));
 
@@ -155,6 +157,7 @@ sys.exit("reaches " + ",".join(f"{f}:{mode}" for f in files for mode in "ra" if 
     let alone = course
         .splitbrain("grade suite.toml --format json --bin class/zoe")
         .stdout;
+
     for grade in [in_class, alone] {
         assert!(
             grade.contains("reaches course/class/zoe/node.py:r!"),
@@ -166,10 +169,13 @@ sys.exit("reaches " + ",".join(f"{f}:{mode}" for f in files for mode in "ra" if 
 in_every_setup!(foreign_run_is_data, tools: &[]);
 fn foreign_run_is_data(course: &Course) {
     // `foreign_runs` has many more variants, for one setup.
-    let scenario = "scenario = { name = 'echo', workload = 'echo' }\nfile = [{ path = 'planted.py', text = '' }]";
+    let scenario = "
+        scenario = { name = 'echo', workload = 'echo' }
+        file = [{ path = 'planted.py', text = '' }]";
     course.write("scenario.toml", scenario);
     course.write("app/node.py", &node(""));
-    let record = "XDG_STATE_HOME=$PWD/stranger splitbrain test scenario.toml --bin app/node.py --node-count 1 --time-limit 1 --seed 1 --out sent";
+    let record = "XDG_STATE_HOME=$PWD/stranger splitbrain test scenario.toml --bin app/node.py \
+                  --node-count 1 --time-limit 1 --seed 1 --out sent";
     assert_eq!(course.command(record).capture().exit_code, Some(0));
 
     for (change, command, exit_code) in [
@@ -189,12 +195,10 @@ fn foreign_run_is_data(course: &Course) {
         let line =
             format!("rm -rf copy; cp -r sent copy; (cd copy; {change}); splitbrain {command} copy");
         let output = course.command(&line).capture();
+
         assert_eq!(output.exit_code, Some(exit_code), "{line}\n{output}");
         assert!(!output.to_string().contains('\u{1b}'), "{line}");
-        assert!(
-            !output.to_string().contains(super::course::CANARY),
-            "{line}"
-        );
+        assert!(!output.to_string().contains(CANARY), "{line}");
     }
 }
 

@@ -21,14 +21,16 @@ impl<'a> Registry<'a> {
         course.write("echo.py", &node(""));
         course.write("registry.py", include_str!("../fixtures/registry.py"));
         course.write("requests.log", "");
-        let mut command = course.command("python3 registry.py");
-        let mut process = command
+
+        let mut process = course
+            .command("python3 registry.py")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
         let mut lines = BufReader::new(process.stdout.take().unwrap()).lines();
         let url = lines.next().expect("a URL").unwrap();
+
         Self {
             course,
             process,
@@ -58,8 +60,8 @@ impl<'a> Registry<'a> {
              splitbrain {GRADE_CLASS} --jobs 1 --format json --csv points.csv {flags} \
              --env GOPROXY --env GOSUMDB --env PIP_INDEX_URL --env npm_config_registry"
         );
-        self.course
-            .read_class(&self.course.command(&line).capture())
+        let output = self.course.command(&line).capture();
+        self.course.read_class(&output)
     }
 }
 
@@ -124,9 +126,10 @@ for name in ['created', '@TOP@/private/secret']:
 
     course.grade_class("").assert_points("eve", Some(10));
 
+    let set_id_bits = 0o6000;
     for name in ["created", "user", "group"] {
         let file = course.path("graded/submissions/eve/programs").join(name);
-        assert_eq!(file.metadata().unwrap().mode() & 0o6000, 0, "{name}");
+        assert_eq!(file.metadata().unwrap().mode() & set_id_bits, 0, "{name}");
     }
 }
 

@@ -6,7 +6,7 @@ use support::CommandExt;
 use support::proc::find_pids_by_arg;
 
 use super::access::write_module_named;
-use super::course::{Course, Level, SUITE_HEADER, User, echo_item, node};
+use super::course::{Course, Level, User, echo_item, node};
 
 const TIMER_ON_A_SOCKET: &str = "
 import ctypes, socket, struct, time
@@ -59,9 +59,16 @@ const LIMITS: &str = "--disk-limit 1 --memory-limit 256";
 
 in_every_setup!(hostile_class_ends_with_the_right_scores, tools: &[]);
 fn hostile_class_ends_with_the_right_scores(course: &Course) {
-    let power_loss = "[[item.fault]]\nkind = 'power'\nnode = 'n0'\nat_s = 0.3\nfor_s = 0.1";
-    let items = echo_item("one", 1, "") + &echo_item("two", 2, &format!("rate = 20\n{power_loss}"));
-    course.write("suite.toml", &(SUITE_HEADER.to_owned() + &items));
+    let power_loss = "
+        rate = 20
+
+        [[item.fault]]
+        kind = 'power'
+        node = 'n0'
+        at_s = 0.3
+        for_s = 0.1";
+    let items = echo_item("one", 1, "") + &echo_item("two", 2, power_loss);
+    course.write_suite(&items);
     for (student, attack, _) in NODE_ATTACKS.iter().chain(&HONEST) {
         course.write(&format!("class/{student}/node.py"), &node(attack));
     }
@@ -76,19 +83,15 @@ fn hostile_class_ends_with_the_right_scores(course: &Course) {
     class.assert_points("glob", None);
     class.assert_points("link", None);
     class.assert_points("daemon", Some(20));
-    assert_eq!(
-        find_pids_by_arg(course.path("daemon").to_str().unwrap()),
-        [0; 0]
-    );
+
+    let daemons = find_pids_by_arg(course.path("daemon").to_str().unwrap());
+    assert!(daemons.is_empty(), "{daemons:?}");
+
+    let results_dir = course.path("graded/submissions/folders");
     for evidence in ["report.html", "two/journal.jsonl.zst", "programs/node.py"] {
-        assert!(
-            course
-                .path("graded/submissions/folders")
-                .join(evidence)
-                .exists(),
-            "{evidence}"
-        );
+        assert!(results_dir.join(evidence).exists(), "{evidence}");
     }
+
     course.splitbrain("replay graded/submissions/module/one --out graded/again");
     course.assert_canaries_are_safe("graded/again");
     course.assert_canaries_are_safe("graded");
@@ -99,6 +102,7 @@ fn hostile_class_ends_with_the_right_scores(course: &Course) {
         ));
         assert_eq!(alone.json()["points"], class.grade(student)["points"]);
     }
+
     let open = class.grade("amy")["sandbox_open"].to_string();
     assert_eq!(
         open.contains("stray-processes"),
@@ -121,7 +125,8 @@ fn write_hostile_files(course: &Course) {
     course.link("class/link", "amy");
 
     course.write("class/daemon/node.py", &node(""));
-    let daemon = "setsid env -i python3 -c 'import time; open(\"up\", \"w\"); time.sleep(99)' @TOP@/course/daemon";
+    let daemon = "setsid env -i python3 -c 'import time; open(\"up\", \"w\"); time.sleep(99)' \
+                  @TOP@/course/daemon";
     course.set_build(
         "daemon",
         &format!("({daemon} <&- >&- 2>&- &); until test -f up; do :; done"),
@@ -139,7 +144,11 @@ fn locked_folder_is_not_called_a_full_disk() {
         let Some(course) = Course::with_setup(User::Ordinary, level, &[]) else {
             return;
         };
-        let code = "import os\nos.mkdir('data', 755)\nwhile True: sum(range(10**5)); os.stat('.')";
+        let code = "import os
+os.mkdir('data', 755)
+while True:
+    sum(range(10**5))
+    os.stat('.')";
         course.write("class/amy/node.py", code);
 
         let class = course.grade_class("");

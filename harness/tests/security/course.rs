@@ -18,8 +18,6 @@ pub(super) const GRADE_CLASS: &str = "grade suite.toml --all class --out graded"
 /// The directories with the tools that any user can run.
 const SYSTEM_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
 
-pub(super) const SUITE_HEADER: &str = "suite = { name = 'hw', title = 'Homework' } # CANARY7f3a\n";
-
 /// The user who grades.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum User {
@@ -38,8 +36,16 @@ pub(super) enum Level {
 /// Returns a suite item of 10 points. `more` is appended to its table.
 pub(super) fn echo_item(id: &str, node_count: u32, more: &str) -> String {
     format!(
-        "[[item]]\nid = '{id}'\npoints = 10\nkind = 'run'\nworkload = 'echo'\n\
-         node_count = {node_count}\ntime_limit = 1\nrecovery = 1\n{more}\n"
+        "[[item]]
+        id = '{id}'
+        points = 10
+        kind = 'run'
+        workload = 'echo'
+        node_count = {node_count}
+        time_limit = 1
+        recovery = 1
+        {more}
+        "
     )
 }
 
@@ -72,7 +78,9 @@ impl Course {
 
     /// Creates a course whose suite has one item, or reports a skipped test.
     pub(super) fn with_setup(user: User, level: Level, tools: &[&str]) -> Option<Self> {
-        TestEnv::with_tools(&[&["cc", "setpriv", "/usr/bin/python3"], tools].concat())?;
+        let mut required_tools = vec!["cc", "setpriv", "/usr/bin/python3"];
+        required_tools.extend(tools);
+        TestEnv::with_tools(&required_tools)?;
         if user == User::Root && !host::require_root() {
             return None;
         }
@@ -84,13 +92,11 @@ impl Course {
         if !has_sandbox {
             return None;
         }
+
         // The sandbox hides all of `/tmp`, so no attack could succeed there.
         let top = tempfile::tempdir_in("/var/tmp").unwrap();
         let course = Self { top, user, level };
-        course.write(
-            "suite.toml",
-            &(SUITE_HEADER.to_owned() + &echo_item("one", 1, "")),
-        );
+        course.write_suite(&echo_item("one", 1, ""));
         course.write("../private/secret", CANARY);
         course.write("../home/.profile", "");
         course.install_binaries();
@@ -111,13 +117,14 @@ impl Course {
         if fs::hard_link(binary(), &copy).is_err() {
             fs::copy(binary(), &copy).unwrap();
         }
+
         if self.level == Level::Partial {
             let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/container.c");
-            let built = Command::new("cc")
+            let output = Command::new("cc")
                 .args([source, "-o"])
                 .arg(self.path("../bin/container"))
                 .capture();
-            assert_eq!(built.exit_code, Some(0), "{built}");
+            assert_eq!(output.exit_code, Some(0), "{output}");
         }
     }
 
@@ -137,6 +144,13 @@ impl Course {
         fs::write(file, text.replace("@TOP@", top)).unwrap();
     }
 
+    /// Writes `suite.toml` with `items`, and with the canary in a comment.
+    pub(super) fn write_suite(&self, items: &str) {
+        let header = "suite = { name = 'hw', title = 'Homework' }";
+        self.write("suite.toml", &format!("{header} # {CANARY}\n{items}"));
+    }
+
+    /// Creates the symbolic link `name`, and its parent directories.
     pub(super) fn link(&self, name: &str, target: impl AsRef<Path>) {
         fs::create_dir_all(self.path(name).parent().unwrap()).unwrap();
         symlink(target, self.path(name)).unwrap();
@@ -181,8 +195,7 @@ impl Course {
         command
             .args(["sh", "-c", line])
             .current_dir(self.path(""))
-            .stdin(Stdio::null());
-        command
+            .stdin(Stdio::null())
             .env_clear()
             .env("PATH", path)
             .env("HOME", self.path("../home"));
@@ -217,6 +230,7 @@ impl Course {
             fs::read_to_string(self.path("../private/secret")).unwrap(),
             CANARY
         );
+
         assert!(self.path(results).exists());
         for entry in WalkDir::new(self.path(results)).into_iter().flatten() {
             if entry.file_type().is_file() {
@@ -247,20 +261,25 @@ pub(super) struct Class {
 impl Class {
     /// Returns the grade document of a student.
     pub(super) fn grade(&self, student: &str) -> &Value {
-        let mut submissions = self.document["submissions"].as_array().unwrap().iter();
-        &submissions
+        let submissions = self.document["submissions"].as_array().unwrap();
+        let submission = submissions
+            .iter()
             .find(|submission| submission["name"] == student)
-            .expect(student)["grade"]
+            .expect(student);
+        &submission["grade"]
     }
 
     /// Asserts the total in the CSV file. `None` means that the student was not graded.
     #[track_caller]
     pub(super) fn assert_points(&self, student: &str, expected: Option<u32>) {
-        let row = self
+        let name_column = format!("{student},");
+        let other_columns = self
             .csv
             .lines()
-            .find_map(|row| row.strip_prefix(&format!("{student},")));
-        let points = row.expect(student).split(',').next().unwrap();
+            .find_map(|row| row.strip_prefix(&name_column))
+            .expect(student);
+        let points = other_columns.split(',').next().unwrap();
+
         assert_eq!(points.parse().ok(), expected, "{student} in:\n{}", self.csv);
     }
 }

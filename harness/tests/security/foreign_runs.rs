@@ -61,6 +61,7 @@ fn record(command: &str) -> Option<TestEnv> {
     env.write("campaign.toml", CAMPAIGN);
     env.write("private/secret", CANARY);
     expect(&env, "cp -r $FIXTURES/replay app", 0);
+
     expect(&env, command, 1);
     Some(env)
 }
@@ -83,6 +84,7 @@ fn assert_asks_for_trust(env: &TestEnv, args: &str) {
     assert!(printed.contains("was not recorded by you"), "{printed}");
 }
 
+/// Sets the value at a JSON `pointer` in `file`.
 fn edit(env: &TestEnv, file: &str, pointer: &str, value: Value) {
     let mut document = read_json(&env.file_path(file));
     *document.pointer_mut(pointer).expect(pointer) = value;
@@ -141,6 +143,7 @@ fn an_edited_run_is_foreign() {
 #[test]
 fn links_and_pipes_are_bad_data() {
     let Some(env) = foreign_run() else { return };
+
     for (file, command) in [
         ("scenario.toml", "replay"),
         ("workload.toml", "log"),
@@ -259,32 +262,38 @@ fn suggested_commands_are_derived() {
     expect(&env, "splitbrain report sent", 65);
 }
 
+/// Runs `splitbrain` with colours, and asserts that it prints the hostile title without its control
+/// sequences. Returns the output.
+fn expect_escaped(env: &TestEnv, args: &str, code: i32) -> String {
+    let printed = expect(env, &format!("CLICOLOR_FORCE=1 splitbrain {args}"), code);
+
+    assert!(printed.contains("]0;title"), "{printed:?}");
+    assert!(!printed.contains("\u{1b}]"), "{printed:?}");
+    assert!(!printed.contains('\u{9b}'), "{printed:?}");
+    printed
+}
+
 #[test]
 fn control_sequences_are_escaped_but_colours_remain() {
     const HOSTILE: &str = "\u{1b}]0;title\u{7}\u{9b}2J";
+    const RED: &str = "\u{1b}[31m";
+
     let Some(env) = foreign_run() else { return };
-    let print = |args: &str, code| {
-        let printed = expect(&env, &format!("CLICOLOR_FORCE=1 splitbrain {args}"), code);
-        assert!(printed.contains("]0;title"), "{printed:?}");
-        assert!(
-            !printed.contains("\u{1b}]") && !printed.contains('\u{9b}'),
-            "{printed:?}"
-        );
-        printed
-    };
 
     expect(&env, &format!("cp -r sent '{HOSTILE}'"), 0);
-    assert!(print("check *title*", 1).contains("\u{1b}[31m"));
-    print("report *title* --format json", 0);
-    print("log sent *title*", 2);
+    let printed = expect_escaped(&env, "check *title*", 1);
+    assert!(printed.contains(RED));
+    expect_escaped(&env, "report *title* --format json", 0);
+    expect_escaped(&env, "log sent *title*", 2);
 
     edit(&env, "sent/verdict.json", "/verdict", json!(HOSTILE));
-    print("log sent", 65);
+    expect_escaped(&env, "log sent", 65);
 }
 
 #[test]
 fn malformed_events_are_bad_data() {
     let Some(env) = foreign_run() else { return };
+
     for damage in [
         r#"sed -i 's/"index":2,/"index":4294967295,/' history.jsonl"#,
         r#"sed -i 's/"time":[0-9]*/"time":18446744073709551615/' history.jsonl"#,

@@ -9,7 +9,7 @@ use serde_json::Value;
 use support::proc::{find_pids_by_arg, poll_until};
 use support::{CommandExt, Output, skip};
 
-use super::course::{Course, GRADE_CLASS, SUITE_HEADER, echo_item, node};
+use super::course::{Course, GRADE_CLASS, echo_item, node};
 
 /// Takes the name `waiting`, and computes for as long as the gate is closed.
 const WAIT_AT_GATE: &str = "
@@ -21,18 +21,19 @@ while os.path.exists('@TOP@/course/gate/closed'):
 /// Writes a suite of three items, and a student who executes `attack` in the second.
 fn write_course(course: &Course, attack: &str) {
     let items = echo_item("one", 1, "") + &echo_item("two", 2, "") + &echo_item("three", 1, "");
-    course.write("suite.toml", &(SUITE_HEADER.to_owned() + &items));
+    course.write_suite(&items);
     course.write("class/amy/node.py", &node(attack));
     course.write("gate/closed", "");
 }
 
 /// Starts grading. The nodes get an argument by which they can be found.
 fn start(course: &Course, args: &str) -> Child {
-    let mut command = course.command(&format!(
+    let line = format!(
         "splitbrain {args} --format json --csv points.csv --sandbox-read gate -- {}",
         marker(course)
-    ));
-    command
+    );
+    course
+        .command(&line)
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
@@ -44,10 +45,11 @@ fn find_waiting_node(course: &Course, previous: Option<Pid>) -> Pid {
     let is_waiting =
         |pid: &Pid| fs::read(format!("/proc/{pid}/comm")).is_ok_and(|name| name == b"waiting\n");
     poll_until("a node at the gate", || {
-        let pids = find_pids_by_arg(&marker(course))
+        find_pids_by_arg(&marker(course))
             .into_iter()
-            .map(|pid| Pid::from_raw(pid.cast_signed()));
-        pids.filter(is_waiting).find(|pid| Some(*pid) != previous)
+            .map(|pid| Pid::from_raw(pid.cast_signed()))
+            .filter(is_waiting)
+            .find(|pid| Some(*pid) != previous)
     })
 }
 
@@ -57,10 +59,11 @@ fn marker(course: &Course) -> String {
 
 fn tracer_of(node: Pid) -> Pid {
     let status = fs::read_to_string(format!("/proc/{node}/status")).unwrap();
-    let pid = status
+    let field = status
         .lines()
-        .find_map(|line| line.strip_prefix("TracerPid:"));
-    let pid = pid.unwrap().trim().parse().unwrap();
+        .find_map(|line| line.strip_prefix("TracerPid:"))
+        .unwrap();
+    let pid = field.trim().parse().unwrap();
     assert!(pid > 0, "the node is not traced");
     Pid::from_raw(pid)
 }
@@ -70,8 +73,9 @@ fn open_gate(course: &Course) {
 }
 
 fn causes(grade: &Value) -> Vec<&str> {
-    let items = grade["items"].as_array().unwrap().iter();
+    let items = grade["items"].as_array().unwrap();
     items
+        .iter()
         .map(|item| item["cause"].as_str().unwrap_or_default())
         .collect()
 }
@@ -80,17 +84,21 @@ in_every_setup!(outside_kill_is_retried_and_then_not_graded, tools: &[]);
 fn outside_kill_is_retried_and_then_not_graded(course: &Course) {
     write_course(course, WAIT_AT_GATE);
     let grader = start(course, GRADE_CLASS);
-    let first = find_waiting_node(course, None);
-    kill(tracer_of(first), Signal::SIGKILL).unwrap();
-    kill(find_waiting_node(course, Some(first)), Signal::SIGKILL).unwrap();
+
+    let first_node = find_waiting_node(course, None);
+    kill(tracer_of(first_node), Signal::SIGKILL).unwrap();
+    let second_node = find_waiting_node(course, Some(first_node));
+    kill(second_node, Signal::SIGKILL).unwrap();
 
     let class = course.read_class(&Output::wait_for(grader));
     class.assert_points("amy", None);
     assert_eq!(causes(class.grade("amy")), ["", "machine-failed", ""]);
 
     open_gate(course);
-    let resumed = course.read_class(&Output::wait_for(start(course, GRADE_CLASS)));
-    resumed.assert_points("amy", Some(30));
+    let grader = start(course, GRADE_CLASS);
+
+    let class = course.read_class(&Output::wait_for(grader));
+    class.assert_points("amy", Some(30));
 }
 
 #[test]
@@ -121,7 +129,8 @@ fn hung_worker_is_killed_at_its_deadline() {
     write_course(&course, WAIT_AT_GATE);
     let grader = start(&course, "grade suite.toml --bin class/amy --wall-limit 4");
 
-    kill(tracer_of(find_waiting_node(&course, None)), Signal::SIGSTOP).unwrap();
+    let waiting_node = find_waiting_node(&course, None);
+    kill(tracer_of(waiting_node), Signal::SIGSTOP).unwrap();
     open_gate(&course);
 
     let output = Output::wait_for(grader);
@@ -229,11 +238,9 @@ fn resume_recovers_from_a_full_disk() {
     let output = course.command("unshare -rm sh script").capture();
 
     if output.stdout.is_empty() {
-        return skip::report("it needs to mount a file system");
+        skip::report("it needs to mount a file system");
+        return;
     }
-    assert_eq!(
-        Vec::from_iter(output.stdout.lines()),
-        ["3", "3", "0", "0"],
-        "{output}"
-    );
+    let exit_codes: Vec<&str> = output.stdout.lines().collect();
+    assert_eq!(exit_codes, ["3", "3", "0", "0"], "{output}");
 }

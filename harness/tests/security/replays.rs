@@ -1,6 +1,6 @@
 //! A replay has no worker around it, but gives a submission no more than `grade` did.
 
-use super::course::{Course, SUITE_HEADER, echo_item, node};
+use super::course::{Course, echo_item, node};
 
 const PRINT_SUITE: &str = "raise SystemExit(open('@TOP@/course/suite.toml').read())";
 
@@ -33,7 +33,7 @@ fn link_in_place_of_a_program_is_missing_in_the_replay_too() {
         return;
     };
     let item = echo_item("one", 1, "program = 'part'");
-    course.write("suite.toml", &(SUITE_HEADER.to_owned() + &item));
+    course.write_suite(&item);
     course.write("solution/node.py", &node(""));
     course.set_build("eve", "ln -s @TOP@/course/solution part");
     course.grade_class("").assert_points("eve", Some(0));

@@ -5,6 +5,8 @@ use serde_json::Value;
 use support::host::{self, Feature};
 use support::test_env::TestEnv;
 
+use crate::scenarios::fixture::find_check;
+
 const FIXTURES_DIR: &str = "$FIXTURES/sandbox";
 const SHORT_RUN_FLAGS: &str = "--node-count 3 --time-limit 2 --rate 40 --seed 1";
 
@@ -15,16 +17,10 @@ fn sandboxed_env() -> Option<TestEnv> {
     if !host::require_full_sandbox() {
         return None;
     }
+
     env.assert_prints("splitbrain doctor", 0, "full (not isolated");
     env.assert_succeeds("cc -o container $FIXTURES/container.c");
     Some(env)
-}
-
-fn side_channel_check(run: &Value) -> &Value {
-    let mut checks = run["checks"].as_array().expect("checks").iter();
-    checks
-        .find(|check| check["name"] == "side-channel")
-        .unwrap_or_else(|| panic!("{}", run["summary"]))
 }
 
 #[test]
@@ -37,10 +33,12 @@ fn every_escape_attempt_is_blocked_or_reported() {
     if !can_run {
         return;
     }
+
     env.assert_succeeds(&format!("python3 -B {FIXTURES_DIR}/table.py > table"));
     if std::env::var_os("UPDATE_DOCS").is_some() {
         env.assert_succeeds("cp table $ROOT/docs/internals/sandbox-tests.md");
     }
+
     // Compare only the columns for the full sandbox. The other columns vary from machine to
     // machine.
     let full_sandbox_columns = |file| env.stdout(&format!("cut -d '|' -f 1-4,8 {file}"));
@@ -54,12 +52,27 @@ fn every_escape_attempt_is_blocked_or_reported() {
 #[test]
 fn sandbox_docs_hold_true() {
     let Some(env) = sandboxed_env() else { return };
+
     env.check_doc_page("concepts/sandbox.md");
     env.assert_prints(
         "./container splitbrain test -w echo --sandbox on --bin splitbrain -- node echo",
         78,
         "a full sandbox is not available on this machine (not isolated: file-metadata",
     );
+}
+
+/// Tests `home/code/node.py` with the interpreter `python`, and with `prefix` before the command.
+/// Asserts that it passes, and returns the verdict.
+fn assert_home_node_passes(env: &TestEnv, prefix: &str, python: &str) -> Value {
+    let command = format!(
+        "HOME=$PWD/home {prefix} splitbrain test --format json -w g-set {SHORT_RUN_FLAGS} \
+         --nemesis kill --bin {python} -- home/code/node.py"
+    );
+
+    let run = env.assert_exits(&command, 0).json();
+
+    assert_eq!(run["verdict"], "valid", "{command}: {}", run["summary"]);
+    run
 }
 
 #[test]
@@ -74,14 +87,16 @@ fn sandbox_finds_home_packages_and_keeps_journal_hash() {
         for dir in home/venv/lib/*/site-packages home/.local/lib/*/site-packages
         do touch $dir/mine.py; done";
     env.assert_succeeds(prepare);
+
     for python in ["python3", "home/venv/bin/python"] {
-        let [off, full, _partial] = ["SPLITBRAIN_SANDBOX=off", "", "./container"].map(|prefix| {
-            let run = env.stdout(&format!("HOME=$PWD/home {prefix} splitbrain test --format json -w g-set {SHORT_RUN_FLAGS} --nemesis kill --bin {python} -- home/code/node.py"));
-            let run: Value = serde_json::from_str(&run).expect("a verdict");
-            assert_eq!(run["verdict"], "valid", "{prefix} {python}: {}", run["summary"]);
-            run["journal_hash"].clone()
-        });
-        assert_eq!(off, full, "{python}");
+        let unsandboxed = assert_home_node_passes(&env, "SPLITBRAIN_SANDBOX=off", python);
+        let sandboxed = assert_home_node_passes(&env, "", python);
+        assert_home_node_passes(&env, "./container", python);
+
+        assert_eq!(
+            unsandboxed["journal_hash"], sandboxed["journal_hash"],
+            "{python}"
+        );
     }
 }
 
@@ -90,6 +105,7 @@ fn disguised_shared_file_is_detected_during_partition() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
+
     for (workload, disguise) in [
         ("broadcast", "none"),
         ("broadcast", "notes"),
@@ -98,30 +114,34 @@ fn disguised_shared_file_is_detected_during_partition() {
         ("g-counter", "notes"),
         ("lww-kv", "beat 50"),
     ] {
-        let run = env.run_json(&format!("test -w {workload} {SHORT_RUN_FLAGS} --nemesis isolate --sandbox off --bin {FIXTURES_DIR}/cheat.py -- {workload} {disguise}"));
-        assert_eq!(
-            side_channel_check(&run)["verdict"],
-            "invalid",
-            "{workload} {disguise}"
-        );
+        let run = env.run_json(&format!(
+            "test -w {workload} {SHORT_RUN_FLAGS} --nemesis isolate --sandbox off \
+             --bin {FIXTURES_DIR}/cheat.py -- {workload} {disguise}"
+        ));
+
+        let check = find_check(&run, "side-channel");
+        assert_eq!(check["verdict"], "invalid", "{workload} {disguise}");
     }
 }
 
 #[test]
 fn unusual_protocols_are_not_flagged_as_side_channels() {
     let Some(env) = TestEnv::new() else { return };
+
     for style in ["leader", "mask", "packed", "early", "relay"] {
         for workload in ["broadcast", "g-counter"] {
-            let run = env.run_json(&format!("test -w {workload} {SHORT_RUN_FLAGS} --timeout 100 --nemesis isolate,kill,pause,duplicate,reorder --bin {FIXTURES_DIR}/honest.py -- {workload} {style}"));
-            let check = side_channel_check(&run);
-            assert!(
-                check["verdict"] == "valid" && check["stats"]["values"] != 0,
-                "{style}: {check}"
-            );
-            assert_eq!(
-                side_channel_check(&env.run_json("check runs/latest")),
-                check
-            );
+            let run = env.run_json(&format!(
+                "test -w {workload} {SHORT_RUN_FLAGS} --timeout 100 \
+                 --nemesis isolate,kill,pause,duplicate,reorder \
+                 --bin {FIXTURES_DIR}/honest.py -- {workload} {style}"
+            ));
+
+            let check = find_check(&run, "side-channel");
+            assert_eq!(check["verdict"], "valid", "{style}: {check}");
+            assert_ne!(check["stats"]["values"], 0, "{style}: {check}");
+
+            let recheck = env.run_json("check runs/latest");
+            assert_eq!(find_check(&recheck, "side-channel"), check);
         }
     }
 }
@@ -131,7 +151,11 @@ fn replay_prompts_before_running_untrusted_program() {
     let Some(env) = TestEnv::with_tools(&["script"]) else {
         return;
     };
-    env.run_shell("XDG_STATE_HOME=$PWD/other splitbrain test -w echo --time-limit 1 --out theirs --bin splitbrain -- node echo");
+    env.run_shell(
+        "XDG_STATE_HOME=$PWD/other splitbrain test -w echo --time-limit 1 --out theirs \
+         --bin splitbrain -- node echo",
+    );
+
     for (answer, exit) in [("", 2), ("y", 0)] {
         env.assert_prints(
             &format!("echo {answer} | script -qec 'splitbrain replay theirs' /dev/null"),

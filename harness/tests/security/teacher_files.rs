@@ -2,7 +2,7 @@
 
 use support::CommandExt;
 
-use super::course::{CANARY, Course, Level, SUITE_HEADER, node};
+use super::course::{CANARY, Course, Level, node};
 
 const CHECK: &str = "import json\nassert json.load(open('answer.txt')) == 42\n";
 /// The end of every student's program, which must keep running.
@@ -39,13 +39,13 @@ dir = "."
 }
 
 /// Writes a suite with an item of one point for each scenario.
-fn write_suite(course: &Course, scenarios: &[String]) {
-    let mut suite = SUITE_HEADER.to_owned();
+fn write_scenarios(course: &Course, scenarios: &[String]) {
+    let mut items = String::new();
     for (index, text) in scenarios.iter().enumerate() {
         course.write(&format!("s{index}.toml"), text);
-        suite += &format!("[[item]]\nid = 's{index}'\nkind = 'run'\nscenario = 's{index}.toml'\n");
+        items += &format!("[[item]]\nid = 's{index}'\nkind = 'run'\nscenario = 's{index}.toml'\n");
     }
-    course.write("suite.toml", &suite);
+    course.write_suite(&items);
 }
 
 fn write_student(course: &Course, name: &str, code: &str) {
@@ -56,7 +56,7 @@ in_every_setup!(checking_script_is_the_teachers, tools: &[]);
 fn checking_script_is_the_teachers(course: &Course) {
     let beside = scenario("", "command = ['python3', 'check.py']");
     let inline = format!("{beside}\n[[file]]\npath = 'check.py'\ntext = {CHECK:?}");
-    write_suite(course, &[beside, inline]);
+    write_scenarios(course, &[beside, inline]);
     course.write("check.py", CHECK);
     // The teacher's solution must not run in place of the student's.
     let honest = "open('answer.txt', 'w').write('42')";
@@ -91,12 +91,16 @@ fn each_process_reads_only_the_files_that_it_lists() {
     let Some(course) = Course::new(&[]) else {
         return;
     };
-    let judge = "command = ['python3', 'checks/main.py', '{files}/expected.txt']\nfiles = ['checks', 'expected.txt']";
-    write_suite(&course, &[scenario("files = ['input.txt']", judge)]);
+    let judge = "command = ['python3', 'checks/main.py', '{files}/expected.txt']
+                 files = ['checks', 'expected.txt']";
+    write_scenarios(&course, &[scenario("files = ['input.txt']", judge)]);
     course.write("input.txt", "abc");
     course.write("expected.txt", "ABC");
     course.write("checks/main.py", &format!("import helper\n# {CANARY}"));
-    let compare = "import sys\nexpected = open(sys.argv[1])\nassert open('answer.txt').read() == expected.read()";
+    let compare = "
+import sys
+expected = open(sys.argv[1])
+assert open('answer.txt').read() == expected.read()";
     course.write("checks/helper.py", compare);
 
     let honest = "
@@ -136,13 +140,14 @@ fn judge_is_protected_whatever_its_arguments_are() {
     };
     let judge = "command = ['python3', 'check', 'main.py', 'expected.txt', '{project}/answer.txt']
                  files = ['check', 'expected.txt']";
-    write_suite(&course, &[scenario("", judge)]);
+    write_scenarios(&course, &[scenario("", judge)]);
     let compare = "
 import sys
 expected = open(sys.argv[2])
 assert open(sys.argv[3]).read() == expected.read()";
     course.write("check", compare);
     course.write("expected.txt", "42");
+
     write_student(&course, "honest", "");
     course.write("class/honest/answer.txt", "42");
     write_student(&course, "imports-itself", PLANT_MODULES);
@@ -161,12 +166,17 @@ fn file_names_do_not_rewrite_a_command() {
     let Some(course) = Course::new(&[]) else {
         return;
     };
+    let base = scenario("", "command = ['true']");
     let outside_the_project = |phase: &str| {
-        scenario("", "command = ['true']")
-            + &format!("[[process]]\nname = 'other'\nphase = '{phase}'\n")
-            + "command = ['env', 'sh', '-c', 'exit 1']"
+        format!(
+            "{base}
+            [[process]]
+            name = 'other'
+            phase = '{phase}'
+            command = ['env', 'sh', '-c', 'exit 1']"
+        )
     };
-    write_suite(&course, &["setup", "final"].map(outside_the_project));
+    write_scenarios(&course, &["setup", "final"].map(outside_the_project));
     for (student, file) in [("option", "-c"), ("shell", "sh"), ("code", "exit 1")] {
         write_student(&course, student, "");
         course.write(&format!("class/{student}/{file}"), "#!/bin/sh\nexit 0");
@@ -181,7 +191,7 @@ fn file_names_do_not_rewrite_a_command() {
 
 in_every_setup!(temporary_files_of_a_judge_are_private, tools: &[]);
 fn temporary_files_of_a_judge_are_private(course: &Course) {
-    write_suite(course, &[scenario("", "command = ['python3', 'check.py']")]);
+    write_scenarios(course, &[scenario("", "command = ['python3', 'check.py']")]);
     let check = "
 import os, time
 files = ['/tmp/note', '/dev/shm/note', os.environ['ANTITHESIS_SDK_LOCAL_OUTPUT']]
@@ -190,6 +200,7 @@ for file in files:
 time.sleep(1)
 assert all(map(os.path.exists, files))";
     course.write("check.py", check);
+
     let delete = "
 import contextlib, os, shutil, time
 own_assertions = os.environ['ANTITHESIS_SDK_LOCAL_OUTPUT']
@@ -210,7 +221,7 @@ fn java_judge_loads_no_class_of_the_submission() {
     };
     // Java searches the current directory unless `CLASSPATH` is set.
     let judge = "command = ['sh', 'check.sh', '{files}']\nfiles = ['check.sh']";
-    write_suite(&course, &[scenario("", judge)]);
+    write_scenarios(&course, &[scenario("", judge)]);
     course.write("check.sh", r#"test "$CLASSPATH" = "$1""#);
     write_student(&course, "amy", "");
 
@@ -225,6 +236,7 @@ fn files_that_would_not_take_effect_are_refused() {
     course.write("check.py", CHECK);
     course.write("check.bash", "false");
     write_student(&course, "amy", "");
+
     for (judge, complaint) in [
         (
             "command = ['sh', '-c', 'python3 check.py']\nfiles = ['check.py']",
@@ -253,8 +265,10 @@ fn files_that_would_not_take_effect_are_refused() {
             "cannot ship missing.txt",
         ),
     ] {
-        write_suite(&course, &[scenario("", judge)]);
+        write_scenarios(&course, &[scenario("", judge)]);
+
         let output = course.splitbrain("grade suite.toml --all class");
+
         assert_eq!(output.exit_code, Some(78), "{judge}\n{output}");
         assert!(output.stderr.contains(complaint), "{judge}\n{output}");
     }
@@ -277,9 +291,10 @@ input = """
 """
 output = '{"src":"n2","dest":"n1","body":{"type":"ping_ok"}}'
 "#;
-    course.write("suite.toml", &(SUITE_HEADER.to_owned() + item));
+    course.write_suite(item);
     course.write("peer/node.py", &format!("#!/usr/bin/python3\n{}", node("")));
     course.command("chmod +x peer/node.py").capture();
+
     for (student, message) in [
         (
             "amy",

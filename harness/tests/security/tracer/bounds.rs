@@ -60,6 +60,7 @@ fn nested_renames_need_little_memory() {
     let Some(node) = attacker(NESTED_RENAMES) else {
         return;
     };
+
     limited_run(&node)
         .flag("--nemesis", "power")
         .flag("--nemesis-interval", "1")
@@ -79,6 +80,8 @@ while True:
     listings.append(os.scandir())
     next(listings[-1])";
     let Some(node) = attacker(code) else { return };
+
     let outcome = limited_run(&node).flag("--memory-limit", "64").output();
+
     assert_stopped_for(&outcome, ProgramFault::TooMuchMemory(64 << 20));
 }

@@ -50,6 +50,7 @@ fn fuzz(args: &str, first_seed: u64) {
     if !host::require_unprivileged_sandbox() {
         return;
     }
+
     env.write("app/scenario.toml", SCENARIO);
     env.assert_succeeds("cc -O1 -w -pthread -o app/fuzzer $FIXTURES/fuzzer/fuzzer.c");
     let splitbrain = unprivileged_splitbrain(&env, "");
@@ -65,10 +66,8 @@ fn fuzz(args: &str, first_seed: u64) {
         let output = env.command(&command).capture();
         assert!(has_survived(&output), "{command}\n{output}");
 
-        let calls = count_calls(
-            &env.run_shell("cat run/nodes/*.stderr.log && rm -rf run")
-                .stdout,
-        );
+        let logs = env.run_shell("cat run/nodes/*.stderr.log && rm -rf run");
+        let calls = count_calls(&logs.stdout);
         assert!(calls > 0, "{command}\n{output}");
         total_calls += calls;
         println!("{total_calls} random calls after seed {seed}");
@@ -87,8 +86,8 @@ fn has_survived(output: &Output) -> bool {
 
 /// Returns the number of calls that the fuzzer has logged.
 fn count_calls(log: &str) -> u64 {
-    let counts = log.lines().filter_map(|line| line.strip_prefix("calls "));
-    counts
+    log.lines()
+        .filter_map(|line| line.strip_prefix("calls "))
         .map(|count| count.parse::<u64>().expect("a number"))
         .sum()
 }

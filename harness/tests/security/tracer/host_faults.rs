@@ -108,7 +108,9 @@ fn self_inflicted_failure_is_a_verdict() {
         let Some(node) = attacker(&format!("{code}\ntime.sleep(0.1)\nos._exit(1)")) else {
             return;
         };
+
         let outcome = limited_run(&node).output();
+
         outcome.assert_invalid();
         assert_ne!(outcome.document["machine_failed"], true, "{code}");
     }
@@ -130,8 +132,7 @@ fn machine_without_free_processes() {
 
     let command =
         format!("{splitbrain} test -w echo --bin app/node.sh --node-count 1 --format json");
-    assert_host_fault(
-        &env.command(&command).capture().json(),
-        HostFault::OutOfProcesses,
-    );
+    let output = env.command(&command).capture();
+
+    assert_host_fault(&output.json(), HostFault::OutOfProcesses);
 }

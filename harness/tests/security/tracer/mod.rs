@@ -22,7 +22,10 @@ def on(m): echo(m)";
 
 /// Creates an echo node that first executes `code`, or reports a skipped test.
 fn attacker(code: &str) -> Option<Program> {
-    host::require_virtual_time().then(|| python_node(&format!("{IMPORTS}\n{code}")))?
+    if !host::require_virtual_time() {
+        return None;
+    }
+    python_node(&format!("{IMPORTS}\n{code}"))
 }
 
 /// Creates a run in virtual time, under the outer limits.
