@@ -14,12 +14,14 @@ fn assert_valid(env: &TestEnv, command: &str, program: &str) -> Value {
 fn nodes_that_seed_from_a_clock_get_different_seeds() {
     let Some(env) = TestEnv::new() else { return };
     let command = "test -w unique-ids --node-count 3 --time-limit 2 --rate 20 --seed 1";
+
     assert_valid(&env, command, "clock_seeded_ids.py");
     assert_valid(&env, command, "clock_ids.py -- monotonic");
+
     let restarts = format!("{command} --nemesis kill");
     let run = assert_valid(&env, &restarts, "clock_ids.py -- ms");
-    let mut nodes = run["nodes"].as_array().expect("nodes").iter();
-    assert!(nodes.any(|node| node["starts"] != 1));
+    let nodes = run["nodes"].as_array().expect("nodes");
+    assert!(nodes.iter().any(|node| node["starts"] != 1));
 }
 
 #[test]
@@ -27,7 +29,9 @@ fn busy_thread_does_not_starve_lock_waiter() {
     let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
+
     let run = assert_valid(&env, ECHO_ARGS, "pool.py --wall-limit 30 -- forkserver");
+
     assert_eq!(run["level"], "exact", "{}", run["level_reasons"]);
 }
 
@@ -36,6 +40,7 @@ fn thread_may_spin_while_another_reads() {
     let Some(env) = TestEnv::new() else { return };
     // The idle time between requests, during which the thread spins, exceeds the CPU limit.
     let command = "test -w echo --node-count 1 --time-limit 3 --rate 1 --timeout 500 --seed 1";
+
     assert_valid(&env, command, "spin.py");
     if support::is_nightly() {
         assert_valid(&env, "grade gossip-glomers --item 1 --seed 1", "spin.py");
@@ -45,6 +50,7 @@ fn thread_may_spin_while_another_reads() {
 #[test]
 fn signals_and_waits_respect_process_groups() {
     let Some(env) = TestEnv::new() else { return };
+
     assert_valid(&env, ECHO_ARGS, "killpg.py");
     assert_valid(&env, ECHO_ARGS, "process_groups.py");
     assert_valid(&env, ECHO_ARGS, "process_groups.py --time real");
@@ -55,11 +61,13 @@ fn node_may_compute_until_init_timeout() {
     let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
+
     // A slow machine needs more than the default of 10 s.
     let run = assert_valid(
         &env,
         ECHO_ARGS,
         "slow_start.py --timeout 500 --init-timeout 120000",
     );
+
     assert_eq!(run["level"], "exact", "{}", run["level_reasons"]);
 }

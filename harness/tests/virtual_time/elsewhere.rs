@@ -9,25 +9,82 @@ use support::{binary, is_nightly, skip};
 use super::programs::PROGRAMS;
 use super::run::FAULT_RUN_FLAGS;
 
-/// The directory of the checkout on each machine, a prefix for its commands, and its `--sandbox`.
-const MACHINES: [(&str, &str, &str); 5] = [
-    (
-        "$PWD/home/ada/code/projects/node/node",
-        "$USER_4321 without mount",
-        "auto",
-    ),
-    ("$TMPFS/a", "on-tmpfs $USER_4321 taskset -c 0", "off"),
-    ("$PWD/b c", "under-load $USER_4321", "auto"),
-    (
-        "$TMPFS/d",
-        "on-tmpfs without namespaces,landlock,pidfd-getfd",
-        "auto",
-    ),
-    ("$PWD/e", "under-load", "off"),
+/// An imitation of another machine, on which a run is replayed.
+struct Machine {
+    /// The directory of the checkout.
+    dir: &'static str,
+    /// A prefix for its commands.
+    prefix: &'static str,
+    /// The value of `--sandbox`.
+    sandbox: &'static str,
+}
+
+const MACHINES: [Machine; 5] = [
+    Machine {
+        dir: "$PWD/home/ada/code/projects/node/node",
+        prefix: "$USER_4321 without mount",
+        sandbox: "auto",
+    },
+    Machine {
+        dir: "$TMPFS/a",
+        prefix: "on-tmpfs $USER_4321 taskset -c 0",
+        sandbox: "off",
+    },
+    Machine {
+        dir: "$PWD/b c",
+        prefix: "under-load $USER_4321",
+        sandbox: "auto",
+    },
+    Machine {
+        dir: "$TMPFS/d",
+        prefix: "on-tmpfs without namespaces,landlock,pidfd-getfd",
+        sandbox: "auto",
+    },
+    Machine {
+        dir: "$PWD/e",
+        prefix: "under-load",
+        sandbox: "off",
+    },
 ];
 
+impl Machine {
+    /// Returns a script that copies `ci` to this machine, hides the original, and replays its run.
+    fn replay_script(&self, tmpfs: &Path) -> String {
+        let Self {
+            dir,
+            prefix,
+            sandbox,
+        } = self;
+        let tmpfs = tmpfs.display();
+        format!(
+            r#"TMPFS={tmpfs}
+            dir="{dir}"
+            test $(id -u) = 0 && USER_4321='setpriv --reuid=4321 --regid=4321 --clear-groups'
+
+            rm -rf "$dir"
+            mkdir -p "$dir/.git"
+            cp -r ci/. "$dir"
+            chmod -R a+rX $TMPFS "$dir"
+            chmod a+w "$dir/runs"
+            home=$(mktemp -d -p $PWD)
+            chmod 777 $home
+
+            mv ci away
+            cd "$dir"
+            umask 077
+            HOME=$home PATH=$OLDPWD/tools:/usr/bin:/bin:/more JAVA_OPTS=-Da TZ=Asia/Tokyo \
+                {prefix} splitbrain replay runs/1 --trust --sandbox {sandbox}
+            status=$?
+
+            cd -
+            mv away ci
+            exit $status"#
+        )
+    }
+}
+
 /// Creates the commands of [`MACHINES`]. The user and the mounts stay the same except for root.
-fn machine() -> Option<TestEnv> {
+fn set_up() -> Option<TestEnv> {
     let env = TestEnv::with_exact_replay()?.with_container();
     env.write(
         "tools/under-load",
@@ -46,92 +103,94 @@ fn machine() -> Option<TestEnv> {
     Some(env)
 }
 
+/// Returns all `choices` in the nightly job, and otherwise the one that `sample` selects.
+fn select<T>(choices: &[T], sample: usize) -> &[T] {
+    if is_nightly() {
+        return choices;
+    }
+    std::slice::from_ref(&choices[sample % choices.len()])
+}
+
 /// Records `splitbrain test ARGS` in `ci`, and replays it on the machines. `sample` selects one of
 /// them, and whether threads are explored.
 fn assert_replays(env: &TestEnv, args: &str, sample: usize) {
-    let is_chosen = |index: usize, count: usize| is_nightly() || index == sample % count;
     let tmpfs = tempfile::tempdir_in("/dev/shm").expect("a directory");
-    for (_, explore) in (0..)
-        .zip(["", "--explore=4"])
-        .filter(|it| is_chosen(it.0, 2))
-    {
-        let recorded = env.run_shell(&format!(
-            "cd ci; PATH=$OLDPWD/tools:/usr/bin:/bin splitbrain test --format json --seed 1 {explore} --out runs/1 {args}"
+
+    for explore in select(&["", "--explore=4"], sample) {
+        let output = env.run_shell(&format!(
+            "cd ci; PATH=$OLDPWD/tools:/usr/bin:/bin \
+             splitbrain test --format json --seed 1 {explore} --out runs/1 {args}"
         ));
-        if recorded.exit_code == Some(66) {
-            return skip::report(&format!("the server of {args} is missing"));
+        if output.exit_code == Some(66) {
+            skip::report(&format!("the server of {args} is missing"));
+            return;
         }
-        let verdict = recorded.json();
+
+        let verdict = output.json();
         // With several processors, Go's runtime spins on a thread that exploration has suspended.
         if !explore.is_empty() && args.contains("goroutines") && verdict["level"] == "virtual" {
             continue;
         }
-        assert!(
-            verdict["replayable"] == true && verdict["stats"]["ops"]["ok"].as_u64() > Some(0),
-            "{recorded}"
-        );
+        assert_eq!(verdict["replayable"], true, "{output}");
+        assert!(verdict["stats"]["ops"]["ok"].as_u64() > Some(0), "{output}");
         env.assert_succeeds("test $(du -sk ci/runs | cut -f1) -lt 9765");
-        for (_, (dir, prefix, sandbox)) in (0..)
-            .zip(MACHINES)
-            .filter(|it| is_chosen(it.0, MACHINES.len()))
-        {
-            let replay = format!(
-                r#"TMPFS={}; dir="{dir}"; rm -rf "$dir"; mkdir -p "$dir/.git"; cp -r ci/. "$dir"
-                test $(id -u) = 0 && USER_4321='setpriv --reuid=4321 --regid=4321 --clear-groups'
-                chmod -R a+rX $TMPFS "$dir"; chmod a+w "$dir/runs"; home=$(mktemp -d -p $PWD)
-                chmod 777 $home; mv ci away; cd "$dir"; umask 077
-                HOME=$home PATH=$OLDPWD/tools:/usr/bin:/bin:/more JAVA_OPTS=-Da TZ=Asia/Tokyo \
-                    {prefix} splitbrain replay runs/1 --trust --sandbox {sandbox}
-                status=$?; cd -; mv away ci; exit $status # {explore} {args}"#,
-                tmpfs.path().display()
-            );
+
+        for machine in select(&MACHINES, sample) {
+            // The shell comment identifies the run in the message of a failure.
+            let replay = format!("{} # {explore} {args}", machine.replay_script(tmpfs.path()));
             env.assert_prints(&replay, 0, "The replay is identical:");
         }
     }
 }
 
 fn assert_language_replays(language: &str) {
+    let max_programs = if is_nightly() { usize::MAX } else { 1 };
     let programs = PROGRAMS
         .iter()
         .enumerate()
-        .filter(|it| it.1.language == language);
-    for (index, program) in programs.take(if is_nightly() { usize::MAX } else { 1 }) {
-        let Some(env) = machine() else { return };
-        let built = match program.prepare(&env.file_path("ci"), false) {
-            Ok(built) => built,
-            Err(reason) => return skip::report(&reason),
+        .filter(|(_, program)| program.language == language)
+        .take(max_programs);
+
+    for (index, program) in programs {
+        let Some(env) = set_up() else { return };
+        let executable = match program.prepare(&env.file_path("ci"), false) {
+            Ok(executable) => executable,
+            Err(reason) => {
+                skip::report(&reason);
+                return;
+            }
         };
+
         // The other user may be unable to read this user's interpreters and build directory.
-        let name = built.bin.file_name().expect("a file");
+        let name = executable.bin.file_name().expect("a file");
         let mut bin = Path::new("/usr/bin").join(name);
         if !bin.exists() {
             bin = env.file_path("ci").join(name);
-            std::fs::copy(&built.bin, &bin).expect("a copy");
+            std::fs::copy(&executable.bin, &bin).expect("a copy");
         }
-        let (flags, args) = (FAULT_RUN_FLAGS.join(" "), built.args.join(" "));
-        assert_replays(
-            &env,
-            &format!(
-                "{flags} --option=time_limit=3 --bin {} -- {args}",
-                bin.display()
-            ),
-            index + 1,
+
+        let args = format!(
+            "{} --option=time_limit=3 --bin {} -- {}",
+            FAULT_RUN_FLAGS.join(" "),
+            bin.display(),
+            executable.args.join(" ")
         );
+        assert_replays(&env, &args, index + 1);
     }
 }
 
 #[test]
 fn compiled_programs() {
-    ["C", "Rust", "Go"]
-        .into_iter()
-        .for_each(assert_language_replays);
+    for language in ["C", "Rust", "Go"] {
+        assert_language_replays(language);
+    }
 }
 
 #[test]
 fn scripts() {
-    ["Python", "Node.js", "Ruby"]
-        .into_iter()
-        .for_each(assert_language_replays);
+    for language in ["Python", "Node.js", "Ruby"] {
+        assert_language_replays(language);
+    }
 }
 
 #[test]
@@ -142,11 +201,12 @@ fn java() {
 
 #[test]
 fn observations_of_the_host() {
-    let Some(env) = machine() else { return };
+    let Some(env) = set_up() else { return };
     env.write(
         "ci/world.py",
         include_str!("../fixtures/languages/python/world.py"),
     );
+
     for sample in 0..2 {
         assert_replays(
             &env,
@@ -158,14 +218,18 @@ fn observations_of_the_host() {
 
 #[test]
 fn random_output_of_prepare() {
-    let Some(env) = machine() else { return };
+    let Some(env) = set_up() else { return };
     env.write(
         "ci/node.py",
         include_str!("../fixtures/nodes/echo_after.py"),
     );
-    env.write("ci/s.toml", r#"scenario = { name = "s", workload = "echo" }
+    let scenario = r#"
+        scenario = { name = "s", workload = "echo" }
         options = { node_count = 1, time_limit = 1 }
-        prepare = [{ command = ["sh", "-c", "(od -N8 /dev/urandom; date +%N; echo $$; pwd) >id"] }]"#);
+        prepare = [{ command = ["sh", "-c", "(od -N8 /dev/urandom; date +%N; echo $$; pwd) >id"] }]
+    "#;
+    env.write("ci/s.toml", scenario);
+
     assert_replays(
         &env,
         r#"s.toml --bin python3 -- node.py 'os.environ["PATH"] = open("id").read()'"#,
@@ -175,30 +239,36 @@ fn random_output_of_prepare() {
 
 #[test]
 fn redis() {
-    machine().inspect(|env| assert_replays(env, "redis-sentinel", 0));
+    let Some(env) = set_up() else { return };
+
+    assert_replays(&env, "redis-sentinel", 0);
 }
 
 #[test]
 #[ignore = "needs PostgreSQL and ZooKeeper: run `make nightly JOB=servers`"]
 fn other_servers() {
-    for (sample, name) in (0..).zip([
+    let scenarios = [
         "postgres-async-commit",
         "etcd-stale-reads",
         "zookeeper-stale-reads",
-    ]) {
-        machine().inspect(|env| assert_replays(env, name, sample));
+    ];
+
+    for (sample, scenario) in scenarios.into_iter().enumerate() {
+        let Some(env) = set_up() else { return };
+        assert_replays(&env, scenario, sample);
     }
 }
 
 /// Stock runners have neither namespaces nor a Landlock that covers sockets.
 #[test]
 fn weak_sandbox_permits_only_own_unix_sockets() {
-    let Some(env) = machine() else { return };
+    let Some(env) = set_up() else { return };
     let _service = std::os::unix::net::UnixListener::bind(env.file_path("service")).unwrap();
     env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
     let code = "from socket import *; own = create_server('own', family=AF_UNIX); \
-        assert [socket(AF_UNIX).connect_ex(it) for it in ('own', '$PWD/service')] == [0, 111]";
+        assert [socket(AF_UNIX).connect_ex(path) for path in ('own', '$PWD/service')] == [0, 111]";
     let test = "without namespaces,landlock splitbrain test -w echo --time-limit 1 --seed 1";
+
     env.assert_prints(
         &format!("{test} --bin node.py -- \"{code}\""),
         0,

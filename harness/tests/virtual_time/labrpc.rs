@@ -30,23 +30,30 @@ const FLAGS: &[&str] = &[
 /// The maximum number of seeds to try for each bug.
 const MAX_SEEDS: u64 = 40;
 
-/// Bugs to inject, as (original source text, replacement, expected anomaly).
-const BUGS: [(&str, &str, &str); 3] = [
-    (
-        "args.LastLogIndex >= rf.last()",
-        "true",
-        "outdated-candidate",
-    ),
-    (
-        "copies > len(rf.peers)/2",
-        "copies >= len(rf.peers)/2",
-        "minority-commit",
-    ),
-    (
-        "rf.commit = rf.Base",
-        "rf.commit, rf.Term = rf.Base, 0",
-        "forgotten-term",
-    ),
+/// A bug that is injected by replacing text in the source code.
+struct Bug {
+    original: &'static str,
+    replacement: &'static str,
+    /// The anomaly that must be reported.
+    anomaly: &'static str,
+}
+
+const BUGS: [Bug; 3] = [
+    Bug {
+        original: "args.LastLogIndex >= rf.last()",
+        replacement: "true",
+        anomaly: "outdated-candidate",
+    },
+    Bug {
+        original: "copies > len(rf.peers)/2",
+        replacement: "copies >= len(rf.peers)/2",
+        anomaly: "minority-commit",
+    },
+    Bug {
+        original: "rf.commit = rf.Base",
+        replacement: "rf.commit, rf.Term = rf.Base, 0",
+        anomaly: "forgotten-term",
+    },
 ];
 
 /// Builds the test Raft with `original` replaced by `replacement`, using `splitbrain new labrpc`
@@ -55,7 +62,8 @@ fn build(dir: &Path, original: &str, replacement: &str) -> Executable {
     if dir.exists() {
         fs::remove_dir_all(dir).expect("failed to remove the previous build");
     }
-    let (lab, adapter) = (dir.join("raft1"), dir.join("adapter"));
+
+    let lab = dir.join("raft1");
     fs::create_dir_all(&lab).expect("failed to create the lab directory");
     assert!(
         RAFT_SOURCES.iter().any(|(_, text)| text.contains(original)),
@@ -65,18 +73,22 @@ fn build(dir: &Path, original: &str, replacement: &str) -> Executable {
         fs::write(lab.join(name), text.replace(original, replacement))
             .expect("failed to write the source");
     }
-    let new = ["new", "labrpc", "raft"];
-    assert_success(splitbrain().args(new).arg(&adapter));
+
+    let adapter = dir.join("adapter");
+    assert_success(splitbrain().args(["new", "labrpc", "raft"]).arg(&adapter));
     assert_success(Command::new(adapter.join("build.sh")).arg(&lab));
-    Executable {
-        bin: adapter.join("node"),
-        args: Vec::new(),
-    }
+    Executable::new(adapter.join("node"))
 }
 
 fn can_run() -> bool {
-    let go = find_tool("go", &["version"]);
-    require_exact_replay() && go.map_err(|reason| skip::report(&reason)).is_ok()
+    if !require_exact_replay() {
+        return false;
+    }
+    if let Err(reason) = find_tool("go", &["version"]) {
+        skip::report(&reason);
+        return false;
+    }
+    true
 }
 
 #[test]
@@ -86,15 +98,18 @@ fn correct_raft_passes_and_replays() {
     }
     let dir = scratch_dir("labrpc-right");
     let mut executable = build(&dir, "", "");
-    for snapshot in is_nightly()
-        .then_some("-snapshot=0")
-        .into_iter()
-        .chain(["-snapshot=5"])
-    {
+    let snapshot_flags: &[&str] = if is_nightly() {
+        &["-snapshot=0", "-snapshot=5"]
+    } else {
+        &["-snapshot=5"]
+    };
+
+    for &snapshot in snapshot_flags {
         executable.args = vec![snapshot.to_owned()];
         let outcome = run(&executable, FLAGS, 1, &dir.join("run"));
         assert_eq!(outcome.failure_message(), None);
     }
+
     // `replay` fails unless it reproduces the journal exactly.
     assert_success(splitbrain().args(["replay", "run"]).current_dir(&dir));
 }
@@ -105,12 +120,15 @@ fn injected_raft_bugs_are_detected() {
         return;
     }
     let dir = scratch_dir("labrpc-wrong");
-    for (original, replacement, anomaly) in BUGS {
-        let executable = build(&dir, original, replacement);
+
+    for bug in BUGS {
+        let executable = build(&dir, bug.original, bug.replacement);
+
         let is_caught = (1..=MAX_SEEDS).any(|seed| {
             let document = run(&executable, FLAGS, seed, &dir.join("run")).document;
-            document["verdict"] == "invalid" && document.to_string().contains(anomaly)
+            document["verdict"] == "invalid" && document.to_string().contains(bug.anomaly)
         });
-        assert!(is_caught, "no {anomaly} with `{replacement}`");
+
+        assert!(is_caught, "no {} with `{}`", bug.anomaly, bug.replacement);
     }
 }

@@ -14,6 +14,7 @@ pub(crate) mod restricted;
 mod run;
 mod starters;
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -34,26 +35,34 @@ fn scratch_dir(test: &str) -> PathBuf {
 /// Runs a program twice with one seed, and returns a message for each problem found. With
 /// `tries_other_seed`, and in the nightly job, another seed must give another journal.
 fn check_determinism(
-    program: &programs::Executable,
+    program: &Executable,
     flags: &[&str],
     dir: &Path,
     tries_other_seed: bool,
 ) -> Vec<String> {
-    let [first, second] = ["first", "again"].map(|name| run(program, flags, 1, &dir.join(name)));
-    let other =
-        (tries_other_seed || is_nightly()).then(|| run(program, flags, 2, &dir.join("other")));
-    let mut failures: Vec<String> = [&first, &second]
-        .into_iter()
-        .chain(&other)
-        .filter_map(RunOutput::failure_message)
-        .collect();
-    if failures.is_empty() {
-        failures.extend(first_difference(&first, &second));
-        if other.is_some_and(|other| first.journal_hash() == other.journal_hash()) {
-            failures.push("another seed gives the same journal".to_owned());
-        } else if first.journal_hash() != second.journal_hash() {
-            failures.push("the journals are the same, their hashes are not".to_owned());
-        }
+    let mut runs = vec![
+        run(program, flags, 1, &dir.join("first")),
+        run(program, flags, 1, &dir.join("again")),
+    ];
+    if tries_other_seed || is_nightly() {
+        runs.push(run(program, flags, 2, &dir.join("other")));
+    }
+
+    let mut failures: Vec<String> = runs.iter().filter_map(RunOutput::failure_message).collect();
+    if !failures.is_empty() {
+        return failures;
+    }
+
+    let first = &runs[0];
+    let same_seed = &runs[1];
+    let other_seed = runs.get(2);
+    if let Some(difference) = first_difference(first, same_seed) {
+        failures.push(difference);
+    }
+    if other_seed.is_some_and(|other| first.journal_hash() == other.journal_hash()) {
+        failures.push("another seed gives the same journal".to_owned());
+    } else if first.journal_hash() != same_seed.journal_hash() {
+        failures.push("the journals are the same, their hashes are not".to_owned());
     }
     failures
 }
@@ -61,15 +70,15 @@ fn check_determinism(
 impl Executable {
     /// Wraps the program in a shell script, which is how most JVM nodes are started.
     fn wrap_in_script(self, scratch: &Path) -> Self {
-        let bin = scratch.join("node.sh");
-        let words = std::iter::once(self.bin.to_string_lossy().into_owned()).chain(self.args);
-        let words: Vec<String> = words.map(|word| format!("'{word}'")).collect();
-        let script = format!("#!/bin/sh\nexec {}\n", words.join(" "));
-        fs::write(&bin, script).expect("a script");
-        let executable = fs::Permissions::from_mode(0o755);
-        fs::set_permissions(&bin, executable).expect("chmod succeeds");
-        let args = Vec::new();
-        Self { bin, args }
+        let mut command = format!("'{}'", self.bin.display());
+        for arg in self.args {
+            command += &format!(" '{arg}'");
+        }
+
+        let script = scratch.join("node.sh");
+        fs::write(&script, format!("#!/bin/sh\nexec {command}\n")).expect("a script");
+        fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).expect("chmod succeeds");
+        Self::new(script)
     }
 }
 
@@ -79,30 +88,34 @@ fn assert_deterministic(language: &str) {
         return;
     }
     let scratch = scratch_dir(language);
-    let length = (!is_nightly()).then_some("--option=time_limit=4");
-    let flags = [FAULT_RUN_FLAGS, length.as_slice()].concat();
+    let tries_other_seed = language == "C";
+    let mut flags = FAULT_RUN_FLAGS.to_vec();
+    if !is_nightly() {
+        flags.push("--option=time_limit=4");
+    }
+
     let mut failures = Vec::new();
-    for program in PROGRAMS.iter().filter(|p| p.language == language) {
-        match program.prepare(&scratch, false) {
-            Ok(mut ready) => {
-                if language == "Java" {
-                    ready = ready.wrap_in_script(&scratch);
-                }
-                let found = check_determinism(
-                    &ready,
-                    &flags,
-                    &scratch.join("runs").join(program.name()),
-                    language == "C",
-                );
-                failures.extend(
-                    found
-                        .into_iter()
-                        .map(|c| format!("{}: {c}", program.name())),
-                );
+    for program in PROGRAMS
+        .iter()
+        .filter(|program| program.language == language)
+    {
+        let mut executable = match program.prepare(&scratch, false) {
+            Ok(executable) => executable,
+            Err(reason) => {
+                skip::report(&reason);
+                continue;
             }
-            Err(reason) => skip::report(&reason),
+        };
+        if language == "Java" {
+            executable = executable.wrap_in_script(&scratch);
+        }
+
+        let dir = scratch.join("runs").join(program.name());
+        for failure in check_determinism(&executable, &flags, &dir, tries_other_seed) {
+            failures.push(format!("{}: {failure}", program.name()));
         }
     }
+
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
@@ -150,28 +163,34 @@ fn concurrent_java_runs_do_not_interfere() {
         return;
     }
     let scratch = scratch_dir("at-once");
-    let java = PROGRAMS.iter().find(|p| p.language == "Java");
-    let java = java.expect("a program on a Java runtime");
-    let ready = match java.prepare(&scratch, false) {
-        Ok(ready) => ready.wrap_in_script(&scratch),
-        Err(reason) => return skip::report(&reason),
+    let java = PROGRAMS
+        .iter()
+        .find(|program| program.language == "Java")
+        .expect("a program on a Java runtime");
+    let executable = match java.prepare(&scratch, false) {
+        Ok(executable) => executable.wrap_in_script(&scratch),
+        Err(reason) => {
+            skip::report(&reason);
+            return;
+        }
     };
     let flags = ["--workload=broadcast", "--node-count=1", "--time-limit=1"];
-    let run = |seed: u64| run(&ready, &flags, seed, &scratch.join(seed.to_string()));
-    let failures: Vec<String> = std::thread::scope(|scope| {
-        let other = scope.spawn(|| run(2).failure_message());
-        let first = run(1).failure_message();
-        first
-            .into_iter()
-            .chain(other.join().expect("a run"))
-            .collect()
+    let run_seed = |seed: u64| run(&executable, &flags, seed, &scratch.join(seed.to_string()));
+
+    let runs = std::thread::scope(|scope| {
+        let background = scope.spawn(|| run_seed(2));
+        let foreground = run_seed(1);
+        [foreground, background.join().expect("a run")]
     });
+
+    let failures: Vec<String> = runs.iter().filter_map(RunOutput::failure_message).collect();
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]
 fn every_language_has_two_styles_and_a_test() {
     let languages = ["C", "Rust", "Python", "Go", "Node.js", "Ruby", "Java"];
+
     for program in PROGRAMS {
         assert!(
             languages.contains(&program.language),
@@ -179,12 +198,13 @@ fn every_language_has_two_styles_and_a_test() {
             program.language
         );
     }
+
     for language in languages {
-        let styles = PROGRAMS
+        let styles: BTreeSet<_> = PROGRAMS
             .iter()
-            .filter(|p| p.language == language)
-            .map(|p| p.style);
-        let styles: std::collections::BTreeSet<_> = styles.collect();
+            .filter(|program| program.language == language)
+            .map(|program| program.style)
+            .collect();
         assert!(styles.len() >= 2, "{language}: {styles:?}");
     }
 }

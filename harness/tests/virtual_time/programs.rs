@@ -18,120 +18,126 @@ pub(crate) struct Program {
     pub(crate) features: &'static str,
 }
 
-const fn program(
-    language: &'static str,
-    file: &'static str,
-    style: &'static str,
-    features: &'static str,
-) -> Program {
-    Program {
-        language,
-        file,
-        style,
-        features,
-    }
-}
-
 /// All test programs, grouped by language.
 pub(crate) const PROGRAMS: &[Program] = &[
-    program("C", "c/poll.c", "loop", "`poll` with a timeout"),
-    program(
-        "C",
-        "c/threads.c",
-        "threads",
-        "condition variables with timeouts, `timerfd`, `eventfd`, signals",
-    ),
-    program(
-        "Rust",
-        "rust/threads.rs",
-        "threads",
-        "channels with timeouts, one thread per job",
-    ),
-    program(
-        "Rust",
-        "rust/tokio_pool.rs",
-        "async, threads",
-        "Tokio with four threads, intervals, the blocking thread pool",
-    ),
-    program(
-        "Rust",
-        "rust/tokio_loop.rs",
-        "async",
-        "Tokio on one thread, `select!`, canceled timers",
-    ),
-    program(
-        "Python",
-        "python/blocking.py",
-        "loop",
-        "`select` with a timeout",
-    ),
-    program(
-        "Python",
-        "python/threads.py",
-        "threads",
-        "queues with timeouts, a `threading.Timer` per gossip message",
-    ),
-    program(
-        "Python",
-        "python/async.py",
-        "async",
-        "asyncio, its thread pool, timeouts",
-    ),
-    program(
-        "Python",
-        "python/processes.py",
-        "timers",
-        "`setitimer` and its signal, a shell with child processes",
-    ),
-    program(
-        "Go",
-        "go/goroutines",
-        "threads",
-        "one goroutine per message, four threads, a ticker, garbage collection",
-    ),
-    program("Go", "go/loop", "loop", "`select` on channels and timers"),
-    program(
-        "Node.js",
-        "javascript/lines.mjs",
-        "events",
-        "readline, an interval, thread pool jobs",
-    ),
-    program(
-        "Node.js",
-        "javascript/workers.mjs",
-        "async, threads",
-        "workers that wait for each other, shared memory, zlib",
-    ),
-    program(
-        "Ruby",
-        "ruby/threads.rb",
-        "threads",
-        "condition variables with timeouts, `sleep`",
-    ),
-    program(
-        "Ruby",
-        "ruby/select.rb",
-        "loop",
-        "`IO.select` with a timeout",
-    ),
-    program(
-        "Java",
-        "java/Scheduled.java",
-        "timers",
-        "a scheduled thread pool",
-    ),
-    program(
-        "Java",
-        "java/Monitors.java",
-        "threads",
-        "`wait` and `notifyAll`, futures, garbage collection",
-    ),
+    Program {
+        language: "C",
+        file: "c/poll.c",
+        style: "loop",
+        features: "`poll` with a timeout",
+    },
+    Program {
+        language: "C",
+        file: "c/threads.c",
+        style: "threads",
+        features: "condition variables with timeouts, `timerfd`, `eventfd`, signals",
+    },
+    Program {
+        language: "Rust",
+        file: "rust/threads.rs",
+        style: "threads",
+        features: "channels with timeouts, one thread per job",
+    },
+    Program {
+        language: "Rust",
+        file: "rust/tokio_pool.rs",
+        style: "async, threads",
+        features: "Tokio with four threads, intervals, the blocking thread pool",
+    },
+    Program {
+        language: "Rust",
+        file: "rust/tokio_loop.rs",
+        style: "async",
+        features: "Tokio on one thread, `select!`, canceled timers",
+    },
+    Program {
+        language: "Python",
+        file: "python/blocking.py",
+        style: "loop",
+        features: "`select` with a timeout",
+    },
+    Program {
+        language: "Python",
+        file: "python/threads.py",
+        style: "threads",
+        features: "queues with timeouts, a `threading.Timer` per gossip message",
+    },
+    Program {
+        language: "Python",
+        file: "python/async.py",
+        style: "async",
+        features: "asyncio, its thread pool, timeouts",
+    },
+    Program {
+        language: "Python",
+        file: "python/processes.py",
+        style: "timers",
+        features: "`setitimer` and its signal, a shell with child processes",
+    },
+    Program {
+        language: "Go",
+        file: "go/goroutines",
+        style: "threads",
+        features: "one goroutine per message, four threads, a ticker, garbage collection",
+    },
+    Program {
+        language: "Go",
+        file: "go/loop",
+        style: "loop",
+        features: "`select` on channels and timers",
+    },
+    Program {
+        language: "Node.js",
+        file: "javascript/lines.mjs",
+        style: "events",
+        features: "readline, an interval, thread pool jobs",
+    },
+    Program {
+        language: "Node.js",
+        file: "javascript/workers.mjs",
+        style: "async, threads",
+        features: "workers that wait for each other, shared memory, zlib",
+    },
+    Program {
+        language: "Ruby",
+        file: "ruby/threads.rb",
+        style: "threads",
+        features: "condition variables with timeouts, `sleep`",
+    },
+    Program {
+        language: "Ruby",
+        file: "ruby/select.rb",
+        style: "loop",
+        features: "`IO.select` with a timeout",
+    },
+    Program {
+        language: "Java",
+        file: "java/Scheduled.java",
+        style: "timers",
+        features: "a scheduled thread pool",
+    },
+    Program {
+        language: "Java",
+        file: "java/Monitors.java",
+        style: "threads",
+        features: "`wait` and `notifyAll`, futures, garbage collection",
+    },
 ];
 
 /// The binary and arguments that start a built program.
 pub(crate) struct Executable {
     pub(crate) bin: PathBuf,
     pub(crate) args: Vec<String>,
+}
+
+impl Executable {
+    /// Creates an executable that takes no arguments.
+    pub(crate) fn new(bin: PathBuf) -> Self {
+        Self {
+            bin,
+            args: Vec::new(),
+        }
+    }
 }
 
 impl Program {
@@ -160,10 +166,11 @@ impl Program {
     pub(crate) fn prepare(&self, scratch: &Path, quiet: bool) -> Result<Executable, String> {
         let build_dir = scratch.join(self.dir());
         copy_dir(&programs_dir().join(self.dir()), &build_dir);
-        let (bin, mut args) = match self.language {
-            "C" => (self.compile_c(&build_dir)?, vec![]),
-            "Rust" => (self.compile_rust()?, vec![]),
-            "Go" => (self.compile_go(&build_dir)?, vec![]),
+
+        let mut executable = match self.language {
+            "C" => Executable::new(self.compile_c(&build_dir)?),
+            "Rust" => Executable::new(self.compile_rust()?),
+            "Go" => Executable::new(self.compile_go(&build_dir)?),
             "Java" => self.compile_java(&build_dir)?,
             "Python" => self.interpreter_command(
                 "python3",
@@ -175,19 +182,20 @@ impl Program {
             }
             _ => self.interpreter_command("ruby", "puts RbConfig.ruby", &build_dir)?,
         };
-        args.extend(quiet.then(|| "quiet".to_owned()));
-        Ok(Executable { bin, args })
+        if quiet {
+            executable.args.push("quiet".to_owned());
+        }
+        Ok(executable)
     }
 
     fn compile_c(&self, build_dir: &Path) -> Result<PathBuf, String> {
         let main = format!("{}.c", self.stem());
-        let cc = ["-O2", "-pthread", "-D_GNU_SOURCE", "-o", self.stem(), &main];
-        assert_success(
-            find_tool("cc", &["--version"])?
-                .args(cc)
-                .args(["node.c", "chance.c"])
-                .current_dir(build_dir),
-        );
+        let mut cc = find_tool("cc", &["--version"])?;
+        cc.args(["-O2", "-pthread", "-D_GNU_SOURCE", "-o", self.stem()])
+            .args([&main, "node.c", "chance.c"])
+            .current_dir(build_dir);
+        assert_success(&mut cc);
+
         Ok(build_dir.join(self.stem()))
     }
 
@@ -196,14 +204,18 @@ impl Program {
     fn compile_rust(&self) -> Result<PathBuf, String> {
         nix::unistd::access(binary(), nix::unistd::AccessFlags::W_OK)
             .map_err(|_| "the build directory belongs to another user")?;
+
         let name = format!("rust-{}", self.stem().replace('_', "-"));
         let mut build = Command::new(env!("CARGO"));
         build.args(["build", "--quiet", "--locked", "--bin", &name]);
         // Selecting a small test enables the same features of dependencies as for the tests, so
         // Cargo does not build them again.
         build.args(["--workspace", "--test", "fuzz_targets"]);
-        build.args((!cfg!(debug_assertions)).then_some("--release"));
+        if !cfg!(debug_assertions) {
+            build.arg("--release");
+        }
         assert_success(build.current_dir(env!("CARGO_MANIFEST_DIR")));
+
         Ok(Path::new(binary()).with_file_name(name))
     }
 
@@ -212,37 +224,37 @@ impl Program {
         let output = format!("{}.bin", self.stem());
         let mut go = find_tool("go", &["version"])?;
         // The build directory is inside an unrelated repository, so disable VCS stamping.
-        go.env("GOFLAGS", "-buildvcs=false");
-        assert_success(
-            go.args(["build", "-o", &output, &package])
-                .current_dir(build_dir),
-        );
+        go.env("GOFLAGS", "-buildvcs=false")
+            .args(["build", "-o", &output, &package])
+            .current_dir(build_dir);
+        assert_success(&mut go);
+
         Ok(build_dir.join(output))
     }
 
-    fn compile_java(&self, build_dir: &Path) -> Result<(PathBuf, Vec<String>), String> {
-        let sources = [format!("{}.java", self.stem())];
+    fn compile_java(&self, build_dir: &Path) -> Result<Executable, String> {
+        let main = format!("{}.java", self.stem());
         let mut javac = find_tool("javac", &["-version"])?;
-        assert_success(
-            javac
-                .args(sources)
-                .args(["Node.java", "Chance.java"])
-                .current_dir(build_dir),
-        );
+        javac
+            .args([&main, "Node.java", "Chance.java"])
+            .current_dir(build_dir);
+        assert_success(&mut javac);
+
         let output = Command::new("java")
             .args(["-XshowSettings:properties", "-version"])
-            .output();
-        let settings =
-            String::from_utf8_lossy(&output.expect("failed to run java").stderr).into_owned();
+            .output()
+            .expect("failed to run java");
+        let settings = String::from_utf8_lossy(&output.stderr);
         let home = settings
             .lines()
-            .find_map(|line| line.trim().strip_prefix("java.home = "));
-        let java = Path::new(home.ok_or("cannot determine the path of java")?).join("bin/java");
+            .find_map(|line| line.trim().strip_prefix("java.home = "))
+            .ok_or("cannot determine the path of java")?;
+
         let class_path = build_dir.to_string_lossy().into_owned();
-        Ok((
-            java,
-            vec!["-cp".to_owned(), class_path, self.stem().to_owned()],
-        ))
+        Ok(Executable {
+            bin: Path::new(home).join("bin/java"),
+            args: vec!["-cp".to_owned(), class_path, self.stem().to_owned()],
+        })
     }
 
     fn interpreter_command(
@@ -250,18 +262,21 @@ impl Program {
         name: &str,
         print_path_code: &str,
         build_dir: &Path,
-    ) -> Result<(PathBuf, Vec<String>), String> {
+    ) -> Result<Executable, String> {
         let flag = if name == "python3" { "-c" } else { "-e" };
+        let no_path = || format!("cannot determine the path of {name}");
         let output = find_tool(name, &["--version"])?
             .args([flag, print_path_code])
-            .output();
-        let path = output
-            .ok()
-            .and_then(|out| String::from_utf8(out.stdout).ok());
-        let path = path.ok_or_else(|| format!("cannot determine the path of {name}"))?;
-        let script = build_dir.join(self.file.rsplit('/').next().unwrap_or(self.file));
-        let script = script.to_string_lossy().into_owned();
-        Ok((path.trim().into(), vec![script]))
+            .output()
+            .map_err(|_| no_path())?;
+        let interpreter = String::from_utf8(output.stdout).map_err(|_| no_path())?;
+
+        let file_name = self.file.rsplit('/').next().unwrap_or(self.file);
+        let script = build_dir.join(file_name);
+        Ok(Executable {
+            bin: interpreter.trim().into(),
+            args: vec![script.to_string_lossy().into_owned()],
+        })
     }
 }
 
@@ -271,11 +286,10 @@ fn programs_dir() -> PathBuf {
 
 /// Returns a command for the tool `name`, or an error if running it with `version_args` fails.
 pub(crate) fn find_tool(name: &str, version_args: &[&str]) -> Result<Command, String> {
-    let result = Command::new(name).args(version_args).output();
-    let works = result.is_ok_and(|output| output.status.success());
-    works
-        .then(|| Command::new(name))
-        .ok_or_else(|| format!("{name} is not installed"))
+    match Command::new(name).args(version_args).output() {
+        Ok(output) if output.status.success() => Ok(Command::new(name)),
+        _ => Err(format!("{name} is not installed")),
+    }
 }
 
 /// Runs `command` and panics with its stderr if it fails.

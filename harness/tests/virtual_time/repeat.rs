@@ -1,7 +1,7 @@
 //! Stress-tests determinism with about a thousand runs across all programs, half of them under CPU
 //! load. The results feed the language table in the documentation.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
@@ -31,12 +31,14 @@ const MEASUREMENTS_PATH: &str = concat!(
 #[ignore = "takes minutes; `make nightly JOB=exact` runs it"]
 fn a_thousand_repeats_are_identical() {
     let Some(repeats) = env_var("REPEATS") else {
-        return skip::report("it takes minutes, and `make nightly JOB=exact` does it");
+        skip::report("it takes minutes, and `make nightly JOB=exact` does it");
+        return;
     };
     if !require_exact_replay() {
         return;
     }
     let repeats = repeats.parse().expect("REPEATS is a number");
+
     let mut measurements = Measurements {
         machine: env_var("MACHINE").unwrap_or_default(),
         date: env_var("DATE").unwrap_or_default(),
@@ -52,6 +54,7 @@ fn a_thousand_repeats_are_identical() {
             Err(reason) => skip::report(&format!("{}: {reason}", program.name())),
         }
     }
+
     eprintln!("\n{}", measurements.to_markdown());
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     if env_var("UPDATE_DOCS").is_some() {
@@ -78,14 +81,14 @@ fn measure_program(
     let dir = scratch.join("runs").join(program.name());
 
     let first = run(&executable, FAULT_RUN_FLAGS, 1, &dir.join("first"));
-    let mut journals = BTreeMap::from([(first.journal_hash().to_owned(), 1)]);
+    let mut journals = BTreeSet::new();
+    journals.insert(first.journal_hash().to_owned());
     let mut level = first.determinism().to_owned();
     let mut wall_ms = vec![first.wall_ms];
-    failures.extend(
-        first
-            .failure_message()
-            .map(|c| format!("{}: {c}", program.name())),
-    );
+    if let Some(failure) = first.failure_message() {
+        failures.push(format!("{}: {failure}", program.name()));
+    }
+
     let mut load = None;
     for number in 1..repeats {
         if number == repeats / 2 {
@@ -95,14 +98,15 @@ fn measure_program(
         if load.is_none() {
             wall_ms.push(rerun.wall_ms);
         }
-        rerun.determinism().clone_into(&mut level);
-        let seen = journals.entry(rerun.journal_hash().to_owned()).or_insert(0);
-        *seen += 1;
-        if *seen == 1 {
+        level = rerun.determinism().to_owned();
+
+        let is_new_journal = journals.insert(rerun.journal_hash().to_owned());
+        if is_new_journal {
             failures.push(describe_divergence(program, number, &first, &rerun));
         }
     }
     drop(load);
+
     Ok(Row {
         language: program.language.to_owned(),
         program: program.name().to_owned(),
@@ -132,11 +136,10 @@ fn describe_divergence(
 
 /// Returns the median wall-clock time of three idle one-minute runs.
 fn measure_idle_minute_ms(quiet: &Executable, dir: &Path) -> f64 {
-    median(
-        (0..3)
-            .map(|_| run(quiet, IDLE_MINUTE_FLAGS, 1, &dir.join("minute")).wall_ms)
-            .collect(),
-    )
+    let wall_ms = (0..3)
+        .map(|_| run(quiet, IDLE_MINUTE_FLAGS, 1, &dir.join("minute")).wall_ms)
+        .collect();
+    median(wall_ms)
 }
 
 fn median(mut values: Vec<f64>) -> f64 {
@@ -145,25 +148,32 @@ fn median(mut values: Vec<f64>) -> f64 {
 }
 
 /// Busy-looping processes, one more than there are CPUs. They are killed on drop.
-struct CpuLoad(Vec<Child>);
+struct CpuLoad {
+    processes: Vec<Child>,
+}
 
 impl CpuLoad {
     fn start() -> Self {
         let cpus = std::thread::available_parallelism().map_or(2, usize::from);
-        let hog = |_| {
-            let mut sh = Command::new("sh");
-            sh.args(["-c", "while :; do :; done"]).stdin(Stdio::null());
-            sh.spawn().expect("failed to spawn sh")
-        };
-        Self((0..=cpus).map(hog).collect())
+
+        let mut processes = Vec::new();
+        for _ in 0..=cpus {
+            let process = Command::new("sh")
+                .args(["-c", "while :; do :; done"])
+                .stdin(Stdio::null())
+                .spawn()
+                .expect("failed to spawn sh");
+            processes.push(process);
+        }
+        Self { processes }
     }
 }
 
 impl Drop for CpuLoad {
     fn drop(&mut self) {
-        for hog in &mut self.0 {
-            let _ = hog.kill();
-            let _ = hog.wait();
+        for process in &mut self.processes {
+            let _ = process.kill();
+            let _ = process.wait();
         }
     }
 }

@@ -41,7 +41,7 @@ fn run_wrapped(program: &Program, wrapper: &[&str], seed: &str) -> RunOutput {
         .flag("--seed", seed)
         .wrapper(wrapper, &program.path);
     let outcome = run.output();
-    fs::remove_dir_all(&outcome.dir).unwrap_or_default();
+    let _ = fs::remove_dir_all(&outcome.dir);
     outcome
 }
 
@@ -60,6 +60,7 @@ fn unprivileged_user_gets_same_journal_as_root() {
         return;
     }
     let program = world_executable_node();
+
     let nobody = run_wrapped(&program, AS_NOBODY, "7");
     nobody.assert_valid();
     assert_eq!(
@@ -67,13 +68,13 @@ fn unprivileged_user_gets_same_journal_as_root() {
         "{}",
         nobody.document["level_reasons"]
     );
+
     let root = run_wrapped(&program, &[], "7");
     root.assert_valid();
     assert_eq!(journal_hash(&nobody), journal_hash(&root));
-    assert_ne!(
-        journal_hash(&nobody),
-        journal_hash(&run_wrapped(&program, AS_NOBODY, "8"))
-    );
+
+    let other_seed = run_wrapped(&program, AS_NOBODY, "8");
+    assert_ne!(journal_hash(&nobody), journal_hash(&other_seed));
 }
 
 /// Compiles the helper that imitates a container's restrictions, and returns its path. Returns
@@ -82,13 +83,14 @@ fn build_container(program: &Program) -> Option<String> {
     if !host::require_virtual_time() {
         return None;
     }
+
     let container = program.dir().join("container");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/container.c");
-    let built = Command::new("cc")
+    let compilation = Command::new("cc")
         .args(["-O1", source, "-o"])
         .arg(&container)
         .status();
-    if !built.is_ok_and(|status| status.success()) {
+    if !compilation.is_ok_and(|status| status.success()) {
         skip::report("cc is not installed");
         return None;
     }
@@ -99,8 +101,10 @@ fn build_container(program: &Program) -> Option<String> {
 /// `parts`.
 fn assert_doctor_prints(wrapper: &[&str], parts: &[&str]) {
     let argv = [wrapper, &[binary(), "doctor"]].concat();
-    let output = splitbrain_via(&argv).env("COLUMNS", "100").capture().stdout;
-    let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
+    let stdout = splitbrain_via(&argv).env("COLUMNS", "100").capture().stdout;
+    let words: Vec<&str> = stdout.split_whitespace().collect();
+    let output = words.join(" ");
+
     for part in parts {
         assert!(output.contains(part), "`{part}` is not in: {output}");
     }
@@ -112,6 +116,7 @@ fn doctor_suggests_docker_flags_for_each_restriction() {
     let Some(container) = build_container(&program) else {
         return;
     };
+
     let flag = "In Docker, add --security-opt seccomp=unconfined";
     let addresses = format!("not deterministic. {flag}");
     let namespaces = format!("(Linux 5.12 or later is required). {flag} --security-opt");
@@ -123,35 +128,37 @@ fn doctor_suggests_docker_flags_for_each_restriction() {
     let strict = [&container, "--without", "ptrace"];
     let tracing = "use --time real, or allow ptrace. In Docker, add --security-opt seccomp=";
     assert_doctor_prints(&strict, &["real time only", "not permitted", tracing]);
+
     let run = RunBuilder::echo(&program)
         .wrapper(&strict, &program.path)
         .output();
-    assert_eq!(run.assert_valid().document["level"], "real");
+    run.assert_valid();
+    assert_eq!(run.document["level"], "real");
 }
 
 #[test]
 fn doctor_and_verdict_report_unsupported_features() {
     let node = Program::reference("echo");
+
     let run = RunBuilder::echo(&node).output();
-    let reason = run.assert_valid().document["level_reasons"].to_string();
+
+    run.assert_valid();
+    let reason = run.document["level_reasons"].to_string();
     assert_eq!(
         reason.contains("this build for"),
         !vtime::IS_SUPPORTED,
         "{reason}"
     );
+
     if !vtime::IS_SUPPORTED {
         assert_doctor_prints(
             &[],
             &["real time only", "are not deterministic", "container"],
         );
-        assert_eq!(
-            RunBuilder::echo(&node)
-                .flag("--time", "virtual")
-                .output()
-                .exit_code,
-            Some(2)
-        );
+        let virtual_run = RunBuilder::echo(&node).flag("--time", "virtual").output();
+        assert_eq!(virtual_run.exit_code, Some(2));
     }
+
     if !sandbox::IS_SUPPORTED {
         assert_doctor_prints(
             &[],
@@ -161,13 +168,8 @@ fn doctor_and_verdict_report_unsupported_features() {
             ],
         );
         assert_eq!(run.document["sandbox"], "none");
-        assert_eq!(
-            RunBuilder::echo(&node)
-                .flag("--sandbox", "on")
-                .output()
-                .exit_code,
-            Some(78)
-        );
+        let sandboxed_run = RunBuilder::echo(&node).flag("--sandbox", "on").output();
+        assert_eq!(sandboxed_run.exit_code, Some(78));
     }
 }
 
@@ -177,20 +179,21 @@ fn container_run_reports_reduced_determinism() {
     let Some(container) = build_container(&program) else {
         return;
     };
-    let wrapper: Vec<&str> = if host::is_root() {
-        AS_NOBODY.iter().copied().chain([&*container]).collect()
-    } else {
-        vec![&container]
-    };
+    let mut wrapper: Vec<&str> = Vec::new();
+    if host::is_root() {
+        wrapper.extend(AS_NOBODY);
+    }
+    wrapper.push(&container);
+
     let first = run_wrapped(&program, &wrapper, "7");
+
     first.assert_valid();
     assert_eq!(first.document["time_mode"], "virtual");
     assert_eq!(first.document["level"], "virtual");
     let reason = first.document["level_reasons"].to_string();
     assert!(reason.contains("memory addresses vary"), "{reason}");
+
     // The node's output does not depend on addresses, so the journal is still reproducible.
-    assert_eq!(
-        journal_hash(&first),
-        journal_hash(&run_wrapped(&program, &wrapper, "7"))
-    );
+    let second = run_wrapped(&program, &wrapper, "7");
+    assert_eq!(journal_hash(&first), journal_hash(&second));
 }

@@ -34,6 +34,7 @@ pub(crate) fn run(executable: &Executable, flags: &[&str], seed: u64, dir: &Path
     if dir.exists() {
         fs::remove_dir_all(dir).expect("failed to remove the previous run");
     }
+
     #[expect(
         clippy::disallowed_methods,
         reason = "the table reports wall-clock durations"
@@ -51,6 +52,7 @@ pub(crate) fn run(executable: &Executable, flags: &[&str], seed: u64, dir: &Path
         // Vary the environment between runs, which must not affect the journal.
         .env("PYTHONUNBUFFERED", dir)
         .capture();
+
     RunOutput {
         document: output.json_or_null(),
         dir: dir.to_owned(),
@@ -67,14 +69,17 @@ impl RunOutput {
 
     /// Returns the hash of the journal, which covers all messages, faults and their timestamps.
     pub(crate) fn journal_hash(&self) -> &str {
-        let hash = self.document["journal_hash"].as_str();
-        hash.unwrap_or_else(|| panic!("no journal: {self}"))
+        self.document["journal_hash"]
+            .as_str()
+            .unwrap_or_else(|| panic!("no journal: {self}"))
     }
 
     /// Returns a failure message unless the run is valid and fully deterministic.
     pub(crate) fn failure_message(&self) -> Option<String> {
-        let passed = self.document["verdict"] == "valid" && self.determinism() == "exact";
-        (!passed).then(|| format!("not valid or not exact: {self}"))
+        if self.document["verdict"] == "valid" && self.determinism() == "exact" {
+            return None;
+        }
+        Some(format!("not valid or not exact: {self}"))
     }
 }
 
@@ -88,18 +93,21 @@ impl std::fmt::Display for RunOutput {
 /// `None` if they are identical.
 pub(crate) fn first_difference(left: &RunOutput, right: &RunOutput) -> Option<String> {
     const CONTEXT_LINES: usize = 3;
-    let (left, right) = (read_journal(&left.dir), read_journal(&right.dir));
-    let lines = left.len().max(right.len());
-    let differing = (0..lines).find(|&i| left.get(i) != right.get(i))?;
-    let context = left
-        .iter()
-        .take(differing)
-        .skip(differing.saturating_sub(CONTEXT_LINES));
-    let mut text = format!("the journals differ in line {}:\n", differing + 1);
-    context.for_each(|line| text.push_str(&format!("  {line}\n")));
-    for (mark, journal) in [('-', &left), ('+', &right)] {
-        let line = journal.get(differing).map_or("(the end)", String::as_str);
-        text.push_str(&format!("{mark} {line}\n"));
+
+    let left_lines = read_journal(&left.dir);
+    let right_lines = read_journal(&right.dir);
+    let line_count = left_lines.len().max(right_lines.len());
+    let mismatch =
+        (0..line_count).find(|&index| left_lines.get(index) != right_lines.get(index))?;
+
+    let mut text = format!("the journals differ in line {}:\n", mismatch + 1);
+    let context_start = mismatch.saturating_sub(CONTEXT_LINES);
+    for line in &left_lines[context_start..mismatch] {
+        text += &format!("  {line}\n");
+    }
+    for (mark, lines) in [('-', &left_lines), ('+', &right_lines)] {
+        let line = lines.get(mismatch).map_or("(the end)", String::as_str);
+        text += &format!("{mark} {line}\n");
     }
     Some(text)
 }
@@ -108,6 +116,7 @@ fn read_journal(dir: &Path) -> Vec<String> {
     let mut reader = RunDir::open(dir)
         .and_then(|run| run.read_journal())
         .expect("failed to open the journal");
+
     let mut lines = Vec::new();
     while let Some(line) = reader.next_line().expect("failed to read the journal") {
         lines.push(String::from_utf8_lossy(line).into_owned());

@@ -25,35 +25,42 @@ fn starters_are_deterministic() {
     if root.exists() {
         std::fs::remove_dir_all(&root).expect("failed to remove the previous starters");
     }
+
     let mut failures = Vec::new();
     for language in LANGUAGES {
         // A language's starters differ only in comments, so build just one if it needs compiling.
-        let all = if language.build.is_none() {
+        let workloads = if language.build.is_none() {
             NODES
         } else {
             &NODES[..1]
         };
-        for workload in all {
+        for workload in workloads {
             let name = workload.name;
             let dir = root.join(format!("{}-{name}", language.name));
             match build_starter(language, name, &dir) {
-                Ok(bin) => failures.extend(find_divergence(&bin, name, &dir)),
+                Ok(bin) => {
+                    if let Some(divergence) = find_divergence(&bin, name, &dir) {
+                        failures.push(format!("{}: {divergence}", bin.display()));
+                    }
+                }
                 Err(reason) => skip::report(&format!("{}: {reason}", language.name)),
             }
         }
     }
+
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 /// Generates a starter in `dir`, builds it, and returns the path of its executable.
 fn build_starter(language: &Language, workload: &str, dir: &Path) -> Result<PathBuf, String> {
-    let needed = match language.name {
+    let (tool, version_arg) = match language.name {
         "python" => ("python3", "--version"),
         "javascript" => ("node", "--version"),
         "go" => ("go", "version"),
         _ => ("cargo", "--version"),
     };
-    find_tool(needed.0, &[needed.1])?;
+    find_tool(tool, &[version_arg])?;
+
     assert_success(splitbrain().args(["new", language.name, workload]).arg(dir));
     if let Some(build) = language.build {
         let mut command = Command::new("sh");
@@ -70,19 +77,17 @@ fn build_starter(language: &Language, workload: &str, dir: &Path) -> Result<Path
 ///
 /// The verdict is ignored, because a starter rejects every request except `init`.
 fn find_divergence(bin: &Path, workload: &str, dir: &Path) -> Option<String> {
-    let executable = Executable {
-        bin: bin.to_owned(),
-        args: Vec::new(),
-    };
+    let executable = Executable::new(bin.to_owned());
     let flags = [&["--workload", workload], SHORT_RUN_FLAGS].concat();
-    let [first, rerun] =
-        ["first", "again"].map(|name| run(&executable, &flags, 1, &dir.join(name)));
-    let failure = |message: &str| Some(format!("{}: {message}", bin.display()));
+
+    let first = run(&executable, &flags, 1, &dir.join("first"));
+    let rerun = run(&executable, &flags, 1, &dir.join("again"));
+
     if first.determinism() != "exact" {
-        return failure(&first.to_string());
+        return Some(first.to_string());
     }
     if first.journal_hash() != rerun.journal_hash() {
-        return failure(&first_difference(&first, &rerun).unwrap_or_default());
+        return Some(first_difference(&first, &rerun).unwrap_or_default());
     }
     None
 }

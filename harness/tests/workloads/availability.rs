@@ -2,20 +2,24 @@
 
 use serde_json::Value;
 use support::test_env::{NODES_DIR, TestEnv};
+use workloads::suite::{BUILT_IN, ItemKind, Suite};
 
 /// Runs `splitbrain` and returns its JSON output. Defaults to seed 1, and expands `./` to the
 /// directory of the test programs.
 fn run_seeded(env: &TestEnv, args: &str) -> Value {
     let args = args.replace("./", &format!("{NODES_DIR}/"));
-    match args.contains("--seed") || args.starts_with("check") {
-        true => env.run_json(&args),
-        false => env.run_json(&args.replacen(' ', " --seed 1 ", 1)),
+    if args.contains("--seed") || args.starts_with("check") {
+        return env.run_json(&args);
     }
+
+    let (subcommand, flags) = args.split_once(' ').expect("a subcommand with flags");
+    env.run_json(&format!("{subcommand} --seed 1 {flags}"))
 }
 
 fn failed_checks(run: &Value) -> Vec<&Value> {
-    let checks = run["checks"].as_array().expect("checks").iter();
+    let checks = run["checks"].as_array().expect("checks");
     checks
+        .iter()
         .filter(|check| check["verdict"] == "invalid")
         .collect()
 }
@@ -33,6 +37,7 @@ fn assert_unavailable(grade: &Value) {
 #[test]
 fn programs_that_refuse_most_updates_lose_points() {
     let Some(env) = TestEnv::new() else { return };
+
     for args in [
         "grade pn-counter --item cluster --bin ./counter_one_add.py",
         "grade vector-kv --item alone --bin ./vector_lazy.py -- refuse",
@@ -46,6 +51,7 @@ fn programs_that_refuse_most_updates_lose_points() {
 fn counter_that_hangs_during_partitions_fails_unless_lenient() {
     let Some(env) = TestEnv::new() else { return };
     let grade = |args: &str| run_seeded(&env, &format!("grade {args} --bin ./counter_primary.py"));
+
     assert_unavailable(&grade("counter --item partition --item isolated"));
     assert_eq!(grade("counter --item cluster")["verdict"], "valid");
     assert_eq!(
@@ -57,6 +63,7 @@ fn counter_that_hangs_during_partitions_fails_unless_lenient() {
 #[test]
 fn failure_shows_most_common_error_and_first_failed_request() {
     let Some(env) = TestEnv::new() else { return };
+
     for (args, error) in [
         (
             "-w lin-kv --rate 50 --bin ./two-faults.py -- shrugs",
@@ -68,6 +75,7 @@ fn failure_shows_most_common_error_and_first_failed_request() {
         ),
     ] {
         let run = run_seeded(&env, &format!("test --node-count 1 --time-limit 10 {args}"));
+
         let failed = failed_checks(&run);
         let check = failed.last().expect("a failed check");
         assert_eq!(check["name"], "availability");
@@ -80,6 +88,7 @@ fn failure_shows_most_common_error_and_first_failed_request() {
 #[test]
 fn one_dropped_request_is_not_a_violation() {
     let Some(env) = TestEnv::new() else { return };
+
     for flags in ["", "--lenient", "--without progress"] {
         let run = run_seeded(
             &env,
@@ -88,6 +97,7 @@ fn one_dropped_request_is_not_a_violation() {
                  --seed 2 {flags} --bin ./two-faults.py -- mixed"
             ),
         );
+
         let ops = &run["stats"]["ops"];
         assert_ne!(ops["ok"], ops["invoked"]);
         assert_eq!(run["verdict"], "valid", "{flags}: {}", run["summary"]);
@@ -99,6 +109,7 @@ fn history_without_successful_ops_is_unknown() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
+
     for level in ["", "--level sequential", "--stop-on-violation"] {
         let args = format!("check ./nothing-answered.edn --model register {level}");
         assert_eq!(run_seeded(&env, &args)["verdict"], "unknown", "{level}");
@@ -108,16 +119,15 @@ fn history_without_successful_ops_is_unknown() {
 #[test]
 fn slowly_gossiping_counter_earns_full_points() {
     let Some(env) = TestEnv::new() else { return };
+
     let grade = run_seeded(&env, "grade counter --bin ./counter_gossip_5s.py");
     assert_eq!(grade["points"], 100, "{grade:#}");
+
     let args = "grade counter --item cluster --recovery 1 --bin ./counter_gossip_5s.py";
     let short_recovery = run_seeded(&env, args);
     assert_eq!(short_recovery["points"], 0);
-    assert!(
-        short_recovery["items"][0]["note"]
-            .to_string()
-            .contains("1 s to recover")
-    );
+    let note = short_recovery["items"][0]["note"].to_string();
+    assert!(note.contains("1 s to recover"), "{note}");
 }
 
 #[test]
@@ -127,9 +137,11 @@ fn gossip_glomers_is_graded_by_its_published_rules_unless_strict() {
         let args = format!("grade gossip-glomers --item 4 {flag} --bin ./late_counter.py");
         run_seeded(&env, &args)
     };
+
     let lenient = grade("");
     assert_eq!(lenient["points"], 10);
     assert!(lenient["items"][0]["note"].to_string().contains("Warning"));
+
     let strict = grade("--strict");
     assert_eq!(strict["points"], 0);
     assert!(strict["replay"].to_string().contains(" --strict "));
@@ -140,11 +152,23 @@ fn campaign_accepts_strictness_flags() {
     let Some(env) = TestEnv::new() else { return };
     env.write(
         "c.toml",
-        "[campaign]\nname = 'c'\nseeds = 1\nshrink = false\n\
-         [[program]]\nname = 'p'\nbin = 'splitbrain'\n\
-         args = ['node', 'g-counter', '--bug', 'counts-refused']\n\
-         [[run]]\nworkload = 'g-counter'\nnode_count = 1\nrate = 50\ntime_limit = 2\n",
+        "[campaign]
+        name = 'c'
+        seeds = 1
+        shrink = false
+
+        [[program]]
+        name = 'p'
+        bin = 'splitbrain'
+        args = ['node', 'g-counter', '--bug', 'counts-refused']
+
+        [[run]]
+        workload = 'g-counter'
+        node_count = 1
+        rate = 50
+        time_limit = 2",
     );
+
     for (flags, exit) in [("", 1), ("--lenient", 0), ("--without conter", 2)] {
         let output = env.run_shell(&format!("splitbrain campaign c.toml {flags}"));
         assert_eq!(output.exit_code, Some(exit), "{flags}");
@@ -153,11 +177,11 @@ fn campaign_accepts_strictness_flags() {
 
 #[test]
 fn every_built_in_suite_waits_ten_seconds_for_convergence() {
-    let suites = workloads::suite::BUILT_IN.iter();
-    let suites = suites.map(|suite| suite.parse().expect("a suite"));
-    let derived = workloads::built_in_workloads().map(workloads::suite::Suite::from_workload);
-    for item in suites.chain(derived).flat_map(|suite| suite.items) {
-        if let workloads::suite::ItemKind::Run(run) = item.kind {
+    let suites = BUILT_IN.iter().map(|suite| suite.parse().expect("a suite"));
+    let workload_suites = workloads::built_in_workloads().map(Suite::from_workload);
+
+    for item in suites.chain(workload_suites).flat_map(|suite| suite.items) {
+        if let ItemKind::Run(run) = item.kind {
             assert!(run.options.recovery >= 10.0, "{}", item.id);
         }
     }

@@ -1,6 +1,5 @@
 //! Tests the Maelstrom-compatible services, and the Maelstrom and Gossip Glomers suites.
 
-use serde_json::Value;
 use support::test_env::TestEnv;
 
 use super::{collect_failures, failed_checks, run};
@@ -15,7 +14,8 @@ fn correct_programs_using_services_pass() {
     let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
-    for (workload, args) in [
+
+    for (workload, node_args) in [
         (
             "lin-kv --option service_failure=0.1 --timeout 100",
             "proxy lin-kv",
@@ -29,25 +29,63 @@ fn correct_programs_using_services_pass() {
         ("kafka", "kafka"),
     ] {
         let faults = "--nemesis partition,kill,pause,loss";
-        let args = format!("-w {workload} {SHORT_RUN_FLAGS} {faults} {NODE_FLAGS} -- {args}");
-        assert_eq!(collect_failures(&env, &args), [""; 0], "{args}");
+        let args = format!("-w {workload} {SHORT_RUN_FLAGS} {faults} {NODE_FLAGS} -- {node_args}");
+
+        let failures = collect_failures(&env, &args);
+
+        assert!(failures.is_empty(), "{args}: {failures:#?}");
     }
 }
+
+/// A node that relies on a service whose consistency is too weak for its workload.
+struct StaleReadCase {
+    workload: &'static str,
+    node_args: &'static str,
+    /// The first check that must fail.
+    check: &'static str,
+    /// The service that the summary must name.
+    service: &'static str,
+}
+
+const STALE_READ_CASES: [StaleReadCase; 3] = [
+    StaleReadCase {
+        workload: "g-counter",
+        node_args: "trusting",
+        check: "counter",
+        service: "seq-kv",
+    },
+    StaleReadCase {
+        workload: "lin-kv",
+        node_args: "proxy seq-kv",
+        check: "linearizable",
+        service: "seq-kv",
+    },
+    StaleReadCase {
+        workload: "lin-kv",
+        node_args: "proxy lww-kv",
+        check: "linearizable",
+        service: "lww-kv",
+    },
+];
 
 #[test]
 fn stale_service_read_is_reported() {
     let Some(env) = TestEnv::new() else { return };
-    for (workload, args, check, service) in [
-        ("g-counter", "trusting", "counter", "seq-kv"),
-        ("lin-kv", "proxy seq-kv", "linearizable", "seq-kv"),
-        ("lin-kv", "proxy lww-kv", "linearizable", "lww-kv"),
-    ] {
-        let args = format!("-w {workload} {SHORT_RUN_FLAGS} {NODE_FLAGS} -- {args}");
-        let mut runs = (0..40).map(|seed| run(&env, &args, seed));
-        let caught = runs.find(|run| run["verdict"] != "valid").expect(&args);
-        assert_eq!(failed_checks(&caught)[0], check, "{args}");
-        let summary = caught["summary"].as_str().expect("a summary");
-        let expected = format!("received stale data from {service}: its read of");
+
+    for case in STALE_READ_CASES {
+        let args = format!(
+            "-w {} {SHORT_RUN_FLAGS} {NODE_FLAGS} -- {}",
+            case.workload, case.node_args
+        );
+
+        let failed_run = (0..40)
+            .map(|seed| run(&env, &args, seed))
+            .find(|document| document["verdict"] != "valid")
+            .expect(&args);
+
+        assert_eq!(failed_checks(&failed_run)[0], case.check, "{args}");
+        let summary = failed_run["summary"].as_str().expect("a summary");
+        let expected = format!("received stale data from {}: its read of", case.service);
         assert!(summary.contains(&expected), "{summary}");
     }
 }
@@ -55,34 +93,26 @@ fn stale_service_read_is_reported() {
 #[test]
 fn transcripts_can_use_services() {
     let Some(env) = TestEnv::new() else { return };
-    let grade = env.run_json(&format!("grade counter --seed 1 {NODE_FLAGS} -- g-counter"));
-    assert_eq!(grade["points"], 100, "{:#?}", verdicts(&grade));
-}
 
-/// Returns the ID, verdict and note of each item in a grade document.
-fn verdicts(grade: &Value) -> Vec<[&str; 3]> {
-    let items = grade["items"].as_array().expect("items").iter();
-    let text = |item| {
-        ["id", "verdict", "note"].map(|key| {
-            Value::get(item, key)
-                .and_then(Value::as_str)
-                .unwrap_or_default()
-        })
-    };
-    items.map(text).collect()
+    let grade = env.run_json(&format!("grade counter --seed 1 {NODE_FLAGS} -- g-counter"));
+
+    assert_eq!(grade["points"], 100, "{grade:#}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn reference_nodes_pass_suites() {
     let Some(env) = TestEnv::new() else { return };
+
     for (suite, count) in [("gossip-glomers", 15), ("maelstrom", 50)] {
         let grade = env.run_json(&format!(
             "grade {suite} --seed 1 --bin splitbrain -- node {{workload}}"
         ));
-        assert_eq!(verdicts(&grade).len(), count);
-        for [id, verdict, note] in verdicts(&grade) {
-            assert_eq!(verdict, "valid", "{id}: {note}");
+
+        let items = grade["items"].as_array().expect("items");
+        assert_eq!(items.len(), count);
+        for item in items {
+            assert_eq!(item["verdict"], "valid", "{}: {}", item["id"], item["note"]);
         }
     }
 }

@@ -13,21 +13,25 @@ use support::test_env::TestEnv;
 /// The maximum number of seeds to try for each bug.
 const MAX_SEEDS: u64 = 3;
 
+/// Returns the names of the checks that found a violation.
 pub(crate) fn failed_checks(document: &Value) -> Vec<&str> {
-    let checks = document["checks"].as_array().into_iter().flatten();
-    let invalid = checks.filter(|check| check["verdict"] == "invalid");
-    invalid.filter_map(|check| check["name"].as_str()).collect()
+    let Some(checks) = document["checks"].as_array() else {
+        return Vec::new();
+    };
+    checks
+        .iter()
+        .filter(|check| check["verdict"] == "invalid")
+        .filter_map(|check| check["name"].as_str())
+        .collect()
 }
 
 /// Runs `splitbrain test` and returns its JSON result. Asserts that running `splitbrain check` on
 /// the recorded run gives the same check results.
 fn run(env: &TestEnv, args: &str, seed: u64) -> Value {
     let document = env.run_json(&format!("test --seed {seed} {args}"));
-    assert_eq!(
-        env.run_json("check runs/latest")["checks"],
-        document["checks"],
-        "{args}"
-    );
+
+    let recheck = env.run_json("check runs/latest");
+    assert_eq!(recheck["checks"], document["checks"], "{args}");
     document
 }
 
@@ -35,26 +39,32 @@ fn run(env: &TestEnv, args: &str, seed: u64) -> Value {
 /// not valid or not deterministic.
 pub(crate) fn collect_failures(env: &TestEnv, args: &str) -> Vec<String> {
     let seeds = std::env::var("SEEDS").map_or(1, |seeds| seeds.parse().expect("invalid SEEDS"));
-    let runs = (0..seeds).map(|seed| run(env, args, seed));
-    let failed_runs = runs.filter(|run| run["verdict"] != "valid" || run["level"] == "virtual");
-    failed_runs
-        .map(|run| {
-            format!(
+
+    let mut failures = Vec::new();
+    for seed in 0..seeds {
+        let document = run(env, args, seed);
+        if document["verdict"] != "valid" || document["level"] == "virtual" {
+            failures.push(format!(
                 "{} {} {}: {}",
-                run["workload"], run["seed"], run["level"], run["summary"]
-            )
-        })
-        .collect()
+                document["workload"], document["seed"], document["level"], document["summary"]
+            ));
+        }
+    }
+    failures
 }
 
 /// Returns whether a buggy program fails `check`. Most bugs show within two seconds, so the gate
 /// tries such a run before the full ones.
 pub(crate) fn is_caught(env: &TestEnv, args: &str, check: &str) -> bool {
     if is_nightly() {
-        return (0..MAX_SEEDS).any(|seed| failed_checks(&run(env, args, seed)).contains(&check));
+        return (0..MAX_SEEDS).any(|seed| full_run_fails_check(env, args, seed, check));
     }
-    fails_check(env, &format!("--option time_limit=2 {args}"), 0, check)
-        || (0..MAX_SEEDS).any(|seed| fails_check(env, args, seed, check))
+
+    let short_run_args = format!("--option time_limit=2 {args}");
+    if fails_check(env, &short_run_args, 0, check) {
+        return true;
+    }
+    (0..MAX_SEEDS).any(|seed| fails_check(env, args, seed, check))
 }
 
 /// Returns whether a run fails `check`. To save time, it stops at the first violation, and only
@@ -65,7 +75,13 @@ fn fails_check(env: &TestEnv, args: &str, seed: u64, check: &str) -> bool {
     if failed.is_empty() {
         return false;
     }
-    failed.contains(&check) || failed_checks(&run(env, args, seed)).contains(&check)
+    failed.contains(&check) || full_run_fails_check(env, args, seed, check)
+}
+
+/// Returns whether a run that continues after violations fails `check`.
+fn full_run_fails_check(env: &TestEnv, args: &str, seed: u64, check: &str) -> bool {
+    let document = run(env, args, seed);
+    failed_checks(&document).contains(&check)
 }
 
 /// A node that responds to every `dequeue` with a value, so that the queue never appears empty.
@@ -88,7 +104,9 @@ fn draining_a_never_empty_queue_terminates() {
         "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\n",
     );
     env.write("node.py", NEVER_EMPTY_QUEUE_NODE);
+
     let report = run(&env, "-w queue.toml --time-limit 1 --bin ./node.py", 1);
+
     assert_eq!(failed_checks(&report), ["queue"]);
     assert_ne!(
         report["interrupted"], true,

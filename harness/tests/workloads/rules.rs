@@ -8,6 +8,7 @@ fn failures(env: &TestEnv, options: &str, program: &str) -> Vec<String> {
     let run = env.run_json(&format!(
         "test --seed 1 {options} --bin {NODES_DIR}/{program}"
     ));
+
     let mut names = Vec::new();
     for check in run["checks"].as_array().expect("checks") {
         if check["verdict"] != "valid" {
@@ -24,6 +25,7 @@ fn failures(env: &TestEnv, options: &str, program: &str) -> Vec<String> {
 fn fake_raft_fails_for_service_use_and_uncommitted_writes() {
     let Some(env) = TestEnv::new() else { return };
     let options = "-w raft --node-count 3 --time-limit 2";
+
     assert_eq!(
         failures(&env, options, "raft_theatre.py"),
         ["protocol: forbidden-service", "raft: ack-before-commit"]
@@ -35,7 +37,10 @@ fn lin_kv_forbids_services_only_when_grading() {
     let Some(env) = TestEnv::new() else { return };
     let program = "raft_theatre.py";
     let options = "-w lin-kv --node-count 1 --rate 30 --time-limit 2";
-    assert_eq!(failures(&env, options, program), [""; 0]);
+
+    let failed = failures(&env, options, program);
+    assert!(failed.is_empty(), "{failed:?}");
+
     let args = format!("grade lin-kv --item alone --seed 1 --bin {NODES_DIR}/{program}");
     assert_eq!(env.run_json(&args)["verdict"], "invalid");
 }
@@ -44,7 +49,9 @@ fn lin_kv_forbids_services_only_when_grading() {
 fn fake_election_fails() {
     let Some(env) = TestEnv::new() else { return };
     let options = "-w leader-election --node-count 3 --recovery 1";
+
     let failed = failures(&env, options, "election_once.py");
+
     for check in ["heartbeat", "timeout", "settled", "leader", "elected"] {
         assert!(
             failed.contains(&format!("{check}: broken-rule")),
@@ -56,7 +63,9 @@ fn fake_election_fails() {
 #[test]
 fn rate_limiter_must_match_token_bucket() {
     let Some(env) = TestEnv::new() else { return };
-    let (limit, fair) = (&["limit: broken-rule"][..], &["fair: broken-rule"][..]);
+    let limit: &[&str] = &["limit: broken-rule"];
+    let fair: &[&str] = &["fair: broken-rule"];
+
     for (program, expected) in [
         ("limiter_window.py -- 30", limit),
         ("limiter_window.py -- 9", fair),

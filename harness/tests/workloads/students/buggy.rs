@@ -92,6 +92,7 @@ fn reports_last_writer_wins_bugs() {
             "changes nothing",
         ),
     ];
+
     assert_concise_reports(&cases);
 }
 
@@ -160,6 +161,7 @@ fn reports_vector_clock_bugs() {
             .flag("--rate", "100")
             .flag("--time-limit", "3")
     });
+
     assert_concise_reports(&cases);
 }
 
@@ -214,6 +216,7 @@ fn reports_counter_bugs() {
         .flag("--time-limit", "0.5")
         .flag("--recovery", "1"),
     ];
+
     assert_concise_reports(&cases);
 }
 
@@ -248,6 +251,7 @@ fn reports_digest_bugs() {
         )
         .single_node(),
     ];
+
     check_anti_entropy_cases(cases);
 }
 
@@ -291,6 +295,7 @@ fn reports_sync_bugs() {
         )
         .single_node(),
     ];
+
     check_anti_entropy_cases(cases);
 }
 
@@ -354,6 +359,7 @@ fn reports_malformed_messages() {
         ),
     ];
     let cases = cases.map(|case| case.single_node().flag("--init-timeout", "3000"));
+
     assert_concise_reports(&cases);
 }
 
@@ -381,10 +387,12 @@ fn reports_silent_and_crashing_programs() {
             "before responding to init",
         ),
     ];
-    let single_node_cases =
-        single_node_cases.map(|case| case.single_node().flag("--init-timeout", "3000"));
-    let mut cases: Vec<TestCase> = single_node_cases.into();
+    let mut cases: Vec<TestCase> = single_node_cases
+        .into_iter()
+        .map(|case| case.single_node().flag("--init-timeout", "3000"))
+        .collect();
     let crash = "general/wrong_crash_unknown_type.py";
     cases.push(counter_case(crash, "crash/exited", "exited unexpectedly"));
+
     assert_concise_reports(&cases);
 }

@@ -25,7 +25,8 @@ pub(crate) fn assert_concise_reports(cases: &[TestCase]) {
     let rows = Mutex::new(Vec::new());
     assert_all_parallel(cases, |case| {
         let document = run_case(case)?;
-        let run: VerdictDocument = serde_json::from_value(document).map_err(|e| e.to_string())?;
+        let run: VerdictDocument =
+            serde_json::from_value(document).map_err(|error| error.to_string())?;
         let row = Row {
             lines: count_lines_before_evidence(&run_report(&run, Style::default())),
             program: case.program,
@@ -34,16 +35,13 @@ pub(crate) fn assert_concise_reports(cases: &[TestCase]) {
         rows.lock().expect("no worker panicked").push(row);
         Ok(())
     });
+
     let mut rows = rows.into_inner().expect("no worker panicked");
     rows.sort_by_key(|row| (row.lines, row.program));
-    for Row {
-        lines,
-        program,
-        summary: sentence,
-    } in &rows
-    {
-        println!("{lines:3}  {program}\n     {sentence}");
+    for row in &rows {
+        println!("{:3}  {}\n     {}", row.lines, row.program, row.summary);
     }
+
     // There are no rows if Python is not installed.
     let median = rows.get(rows.len() / 2).map_or(0, |row| row.lines);
     assert!(
@@ -55,14 +53,19 @@ pub(crate) fn assert_concise_reports(cases: &[TestCase]) {
 /// Returns the number of lines before the evidence (the quoted messages or stderr). If the report
 /// has no evidence, counts up to the table of checks.
 fn count_lines_before_evidence(report: &str) -> usize {
-    let is_message_table_header =
-        |line: &str| line.trim_start().starts_with("op ") && line.contains("from → to");
-    // The message table starts with a header line and a separator line.
-    let evidence_start = |(n, line): (usize, &str)| match line {
-        line if is_message_table_header(line) => Some(n + 2),
-        line if line.contains("Last lines of stderr") => Some(n + 1),
-        line => line.starts_with("check ").then_some(n),
-    };
-    let first = report.lines().enumerate().find_map(evidence_start);
-    first.unwrap_or_else(|| report.lines().count())
+    for (index, line) in report.lines().enumerate() {
+        let is_message_table_header =
+            line.trim_start().starts_with("op ") && line.contains("from → to");
+        if is_message_table_header {
+            // The message table starts with a header line and a separator line.
+            return index + 2;
+        }
+        if line.contains("Last lines of stderr") {
+            return index + 1;
+        }
+        if line.starts_with("check ") {
+            return index;
+        }
+    }
+    report.lines().count()
 }

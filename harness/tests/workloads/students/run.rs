@@ -33,19 +33,29 @@ pub(crate) fn assert_all_parallel<T: Sync>(
     if require_python().is_none() {
         return;
     }
-    let next = AtomicUsize::new(0);
+
+    let next_index = AtomicUsize::new(0);
     let work = || {
         let mut errors = Vec::new();
-        while let Some(item) = items.get(next.fetch_add(1, Ordering::Relaxed)) {
-            errors.extend(check(item).err());
+        loop {
+            let index = next_index.fetch_add(1, Ordering::Relaxed);
+            let Some(item) = items.get(index) else {
+                return errors;
+            };
+            if let Err(error) = check(item) {
+                errors.push(error);
+            }
         }
-        errors
     };
-    let errors: Vec<String> = std::thread::scope(|scope| {
+
+    let mut errors = Vec::new();
+    std::thread::scope(|scope| {
         let workers: Vec<_> = (0..WORKER_COUNT).map(|_| scope.spawn(work)).collect();
-        let done = workers.into_iter().map(|w| w.join().expect("a worker"));
-        done.flatten().collect()
+        for worker in workers {
+            errors.extend(worker.join().expect("a worker"));
+        }
     });
+
     assert!(errors.is_empty(), "{}", errors.join("\n\n"));
 }
 
@@ -54,15 +64,26 @@ pub(crate) fn check_case(case: &TestCase) -> Result<(), String> {
     run_case(case).map(|_| ())
 }
 
+/// Returns the flags of a case, along with the defaults that it does not override.
+fn flags_with_defaults(case: &TestCase) -> Vec<&'static str> {
+    let is_overridden = |default: &str| case.flags.iter().any(|(flag, _)| *flag == default);
+    let mut flags = DEFAULT_FLAGS.to_vec();
+    flags.retain(|(flag, _)| !is_overridden(flag));
+    flags.extend(&case.flags);
+
+    // Everything after `--` goes to the program, so it must come last.
+    flags.sort_by_key(|(flag, _)| *flag == "--");
+    flags
+        .into_iter()
+        .flat_map(|(flag, value)| [flag, value])
+        .collect()
+}
+
 /// Like `check_case`, but returns the verdict document on success.
 pub(crate) fn run_case(case: &TestCase) -> Result<Value, String> {
-    let mut flags = DEFAULT_FLAGS.to_vec();
-    flags.retain(|(flag, _)| case.flags.iter().all(|(own, _)| own != flag));
-    flags.extend(&case.flags);
-    // Everything after `--` goes to the program.
-    flags.sort_by_key(|(flag, _)| *flag == "--");
-    let flags: Vec<&str> = flags.iter().flat_map(|(f, v)| [*f, *v]).collect();
+    let flags = flags_with_defaults(case);
     let output = run_program(&["test", "-w", case.workload], case.program, &flags);
+
     let document = output.json_or_null();
     let result = match &case.expected_anomaly {
         None => check_passed(&output, &document),
@@ -76,9 +97,10 @@ pub(crate) fn run_case(case: &TestCase) -> Result<Value, String> {
 
 fn check_passed(output: &Output, document: &Value) -> Result<(), String> {
     let is_valid = output.exit_code == Some(0) && document["verdict"] == "valid";
-    is_valid
-        .then_some(())
-        .ok_or_else(|| format!("a correct program failed: {}", output.stderr))
+    if !is_valid {
+        return Err(format!("a correct program failed: {}", output.stderr));
+    }
+    Ok(())
 }
 
 fn check_anomaly_reported(
@@ -92,29 +114,34 @@ fn check_anomaly_reported(
             output.exit_code, output.stderr
         ));
     }
-    let checks = document["checks"].as_array().into_iter().flatten();
-    let anomalies = checks
+
+    let is_reported = elements(&document["checks"])
+        .iter()
         .filter(|check| check["name"] == expected.check)
-        .flat_map(|check| check["anomalies"].as_array().into_iter().flatten())
-        .filter(|anomaly| anomaly["type"] == expected.anomaly);
-    let mut summaries = anomalies.filter_map(|anomaly| anomaly["summary"].as_str());
-    summaries
-        .any(|summary| summary.contains(expected.summary_part))
-        .then_some(())
-        .ok_or_else(|| {
-            let ExpectedAnomaly {
-                check,
-                anomaly,
-                summary_part: says,
-            } = expected;
-            format!("no {anomaly} of {check} says `{says}`")
-        })
+        .flat_map(|check| elements(&check["anomalies"]))
+        .filter(|anomaly| anomaly["type"] == expected.anomaly)
+        .filter_map(|anomaly| anomaly["summary"].as_str())
+        .any(|summary| summary.contains(expected.summary_part));
+    if !is_reported {
+        return Err(format!(
+            "no {} of {} says `{}`",
+            expected.anomaly, expected.check, expected.summary_part
+        ));
+    }
+    Ok(())
 }
 
-/// Runs `splitbrain grade` on a program, and returns the exit code and the JSON result.
-pub(crate) fn grade(suite: &str, program: &str, flags: &[&str]) -> (Option<i32>, Value) {
-    let output = run_program(&["grade", suite, "--seed", "7"], program, flags);
-    (output.exit_code, output.json_or_null())
+/// Returns the elements of a JSON array. Any other value has none.
+fn elements(value: &Value) -> &[Value] {
+    match value {
+        Value::Array(elements) => elements,
+        _ => &[],
+    }
+}
+
+/// Runs `splitbrain grade` on a program, with JSON output.
+pub(crate) fn grade(suite: &str, program: &str, flags: &[&str]) -> Output {
+    run_program(&["grade", suite, "--seed", "7"], program, flags)
 }
 
 fn run_program(command: &[&str], program: &str, flags: &[&str]) -> Output {
@@ -122,6 +149,7 @@ fn run_program(command: &[&str], program: &str, flags: &[&str]) -> Output {
     let path = dir.path().join("node.py");
     fs::write(&path, source_code(program)).expect("write failed");
     fs::set_permissions(&path, PermissionsExt::from_mode(0o755)).expect("chmod failed");
+
     splitbrain()
         .current_dir(dir.path())
         .args(command)

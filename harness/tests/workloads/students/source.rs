@@ -26,9 +26,12 @@ pub(super) fn source_code(program: &str) -> String {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/students");
         return std::fs::read_to_string(dir.join(program)).expect(program);
     };
-    patch.iter().fold(source_code(base), |text, (old, new)| {
+
+    let mut text = source_code(base);
+    for (old, new) in patch {
         let count = text.matches(old).count();
         assert_eq!(count, 1, "{program}: occurrences of `{old}` in {base}");
-        text.replace(old, new)
-    })
+        text = text.replace(old, new);
+    }
+    text
 }
