@@ -10,7 +10,7 @@ const ARCH_DIR: &str = "harness/vtime/src/arch/";
 
 /// Tokens that indicate architecture-specific code, separated by spaces.
 const ARCH_TOKENS: &str = "target_arch target_feature std::arch core::arch asm! __asm__ __x86_64__ \
-                     __aarch64__ user_regs_struct PTRACE_GETREGS PTRACE_SETREGS";
+                           __aarch64__ user_regs_struct PTRACE_GETREGS PTRACE_SETREGS";
 
 /// Register names, separated by spaces. Omits names such as `x16`, which also occur in hexadecimal
 /// escapes.
@@ -23,17 +23,21 @@ fn arch_specific_code_stays_in_arch_dir() {
         collect_files("harness", extension, &mut files);
     }
     files.retain(|file| !file.path.starts_with(ARCH_DIR) && file.path != file!());
-    let register_names = BTreeSet::<&str>::from_iter(REGISTERS.split(' '));
+    let register_names: BTreeSet<&str> = REGISTERS.split(' ').collect();
+
     let mut violations = Vec::new();
     for file in files {
         let tokens = ARCH_TOKENS
             .split(' ')
             .filter(|token| file.text.contains(token));
-        let words = file.text.split(|c: char| !c.is_alphanumeric() && c != '_');
-        let registers = words.filter(|word| register_names.contains(word));
+        let registers = file
+            .text
+            .split(|character: char| !character.is_alphanumeric() && character != '_')
+            .filter(|word| register_names.contains(word));
         for token in tokens.chain(registers) {
             violations.push(format!("{}: `{token}` belongs in {ARCH_DIR}", file.path));
         }
     }
+
     assert_no_violations(&violations);
 }

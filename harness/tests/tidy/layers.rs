@@ -47,14 +47,15 @@ fn regex(pattern: &str) -> Regex {
 }
 
 /// Returns whether `file` or one of its ancestors is declared with `#[cfg(test)]`.
-fn is_test_only(file: &SourceFile, all: &[SourceFile]) -> bool {
+fn is_test_only(file: &SourceFile, sources: &[SourceFile]) -> bool {
     let Some(declaration) = file.mod_declaration() else {
         return false;
     };
-    let gated = regex(&format!(r"#\[cfg\(test\)\]\n(pub\S* )?{declaration}"));
-    let paths = file.possible_parents();
-    let mut parents = all.iter().filter(|other| paths.contains(&other.path));
-    parents.any(|parent| gated.is_match(&parent.text) || is_test_only(parent, all))
+
+    let test_declaration = regex(&format!(r"#\[cfg\(test\)\]\n(pub\S* )?{declaration}"));
+    file.possible_parents(sources)
+        .iter()
+        .any(|parent| test_declaration.is_match(&parent.text) || is_test_only(parent, sources))
 }
 
 /// Returns the names that `code` takes from the crate root. `depth` is the number of `super::`
@@ -66,27 +67,30 @@ fn root_imports(code: &str, depth: usize) -> Vec<String> {
         LazyLock::new(|| regex(r"(crate::|(?:super::)+)(\w+|\{[^;]*)"));
     static PATH: LazyLock<Regex> =
         LazyLock::new(|| regex(r"(\w+)(?:::(?:\w+|\{[^}]*\}))*(?: as \w+)?"));
+
     let code = COMMENT.replace_all(code, "");
     let to_root = "super::".repeat(depth);
     let mut names = Vec::new();
     for import in IMPORT.captures_iter(&code) {
-        if !["crate::", &to_root].contains(&&import[1]) {
-            continue;
+        let prefix = &import[1];
+        if prefix == "crate::" || prefix == to_root {
+            for path in PATH.captures_iter(&import[2]) {
+                names.push(path[1].to_owned());
+            }
         }
-        let paths = PATH.captures_iter(&import[2]);
-        names.extend(paths.map(|path| path[1].to_owned()));
     }
     names
 }
 
 #[test]
 fn modules_import_only_from_lower_layers() {
-    let all = rust_sources();
+    let sources = rust_sources();
+
     let mut violations = Vec::new();
     for (dir, layers) in LAYERS {
         let layers: Vec<&str> = layers.split(' ').collect();
         let rank = |name: &str| layers.iter().position(|layer| *layer == name);
-        for file in &all {
+        for file in &sources {
             let Some(path) = file.path.strip_prefix(&format!("{dir}/src/")) else {
                 continue;
             };
@@ -95,20 +99,22 @@ fn modules_import_only_from_lower_layers() {
             if ["lib", "main"].contains(&top) || file.is_test() {
                 continue;
             }
-            let Some(own) = rank(top) else {
+            let Some(own_rank) = rank(top) else {
                 violations.push(format!("{}: add `{top}` to LAYERS", file.path));
                 continue;
             };
+
             // Also reject names that are not in `LAYERS`. They are re-exports from the crate root,
             // which would hide the layer that an item comes from.
             let mut imports = root_imports(file.without_tests(), module.split('/').count());
-            imports.retain(|name| rank(name).is_none_or(|other| other > own));
-            if !imports.is_empty() && !is_test_only(file, &all) {
+            imports.retain(|name| rank(name).is_none_or(|imported_rank| imported_rank > own_rank));
+            if !imports.is_empty() && !is_test_only(file, &sources) {
                 let path = &file.path;
                 violations.push(format!("{path}: {imports:?} must be modules below `{top}`"));
             }
         }
     }
+
     assert_no_violations(&violations);
 }
 
@@ -118,5 +124,6 @@ fn finds_imports_in_every_form() {
                 use crate::{c::{D, E}, F};\n\
                 use super::sibling;\n\
                 fn f() { super::super::g::h() }";
+
     assert_eq!(root_imports(code, 2), ["a", "c", "F", "g"]);
 }

@@ -62,7 +62,7 @@ pub(crate) const CRATES: &[WorkspaceCrate] = &[
 ];
 
 /// Packages that access the operating system or the terminal. Only the harness may use them, except
-/// as [`NETWORK_EXCEPTION`] allows.
+/// for the [`NETWORK_PACKAGES`] in [`NETWORK_DIR`].
 pub(crate) const HARNESS_ONLY_PACKAGES: &[&str] = &[
     "clap",
     "clap_complete",
@@ -72,10 +72,11 @@ pub(crate) const HARNESS_ONLY_PACKAGES: &[&str] = &[
     "tokio",
 ];
 
-/// The only directory outside the harness that may use the network, and the packages that it uses
-/// for that. The rest of its crate must not use them.
-pub(crate) const NETWORK_EXCEPTION: (&str, &[&str]) =
-    ("nodes/src/quorum/http/", &["axum", "hyper-util", "tokio"]);
+/// The only directory outside the harness that may use the network.
+pub(crate) const NETWORK_DIR: &str = "nodes/src/quorum/http/";
+
+/// The packages that [`NETWORK_DIR`] uses for the network. The rest of its crate must not use them.
+pub(crate) const NETWORK_PACKAGES: &[&str] = &["axum", "hyper-util", "tokio"];
 
 /// A parsed `Cargo.toml`.
 pub(crate) struct Manifest {
@@ -88,21 +89,30 @@ impl Manifest {
         let text = read_repo_file(&format!("{dir}/Cargo.toml"));
         let table = text
             .parse()
-            .unwrap_or_else(|e| panic!("{dir}/Cargo.toml: {e}"));
+            .unwrap_or_else(|error| panic!("{dir}/Cargo.toml: {error}"));
         Self { table }
     }
 
     /// Returns the names of all normal, dev, build and target-specific dependencies.
     pub(crate) fn dependencies(&self) -> BTreeSet<String> {
-        let targets = self.table.get("target").and_then(toml::Value::as_table);
-        let target_tables = targets.into_iter().flat_map(toml::Table::values);
-        ["dependencies", "dev-dependencies", "build-dependencies"]
-            .iter()
-            .filter_map(|section| self.table.get(*section))
-            .chain(target_tables.filter_map(|target| target.get("dependencies")))
-            .filter_map(toml::Value::as_table)
-            .flat_map(|section| section.keys().cloned())
-            .collect()
+        let mut sections = vec![
+            self.table.get("dependencies"),
+            self.table.get("dev-dependencies"),
+            self.table.get("build-dependencies"),
+        ];
+        if let Some(toml::Value::Table(targets)) = self.table.get("target") {
+            for target in targets.values() {
+                sections.push(target.get("dependencies"));
+            }
+        }
+
+        let mut names = BTreeSet::new();
+        for section in sections {
+            if let Some(toml::Value::Table(dependencies)) = section {
+                names.extend(dependencies.keys().cloned());
+            }
+        }
+        names
     }
 }
 

@@ -9,7 +9,7 @@ mod suggestions;
 
 use std::collections::BTreeSet;
 
-use manifests::{CRATES, Manifest};
+use manifests::{CRATES, HARNESS_ONLY_PACKAGES, Manifest, NETWORK_DIR, NETWORK_PACKAGES};
 use sources::{SourceFile, rust_sources};
 
 /// The maximum line length. Lines that contain a string literal are exempt, so that messages need
@@ -36,59 +36,64 @@ fn lines_are_within_column_limit() {
             }
         }
     }
+
     assert_no_violations(&violations);
 }
 
 #[test]
 fn files_are_within_line_limit() {
-    let too_long = |source: SourceFile| {
+    let mut violations = Vec::new();
+    for source in rust_sources() {
         let limit = if source.is_test() {
             MAX_TEST_LINES
         } else {
             MAX_LINES
         };
         let lines = source.text.lines().count();
-        (lines > limit).then(|| format!("{}: {lines} lines are more than {limit}", source.path))
-    };
-    assert_no_violations(
-        &rust_sources()
-            .into_iter()
-            .filter_map(too_long)
-            .collect::<Vec<_>>(),
-    );
+        if lines > limit {
+            violations.push(format!(
+                "{}: {lines} lines are more than {limit}",
+                source.path
+            ));
+        }
+    }
+
+    assert_no_violations(&violations);
 }
 
 #[test]
 fn every_file_has_module_docs() {
-    let missing_docs = |source: SourceFile| {
-        (!source.text.starts_with("//! ")).then(|| {
-            format!(
-                "{}: does not begin with `//! ` and its purpose",
-                source.path
-            )
-        })
-    };
-    assert_no_violations(
-        &rust_sources()
-            .into_iter()
-            .filter_map(missing_docs)
-            .collect::<Vec<_>>(),
-    );
+    let mut violations = Vec::new();
+    for SourceFile { path, text } in rust_sources() {
+        if !text.starts_with("//! ") {
+            violations.push(format!(
+                "{path}: does not begin with `//! ` and its purpose"
+            ));
+        }
+    }
+
+    assert_no_violations(&violations);
 }
 
 #[test]
 fn every_file_belongs_to_a_module() {
-    let all = rust_sources();
-    let orphan = |source: &SourceFile| {
-        let declaration = source.mod_declaration()?;
-        let declared = source
-            .possible_parents()
+    let sources = rust_sources();
+
+    let mut violations = Vec::new();
+    for source in &sources {
+        let Some(declaration) = source.mod_declaration() else {
+            continue;
+        };
+        let is_declared = source
+            .possible_parents(&sources)
             .iter()
-            .filter_map(|path| all.iter().find(|s| s.path == *path))
             .any(|parent| parent.text.contains(&declaration));
-        (!declared).then(|| format!("{}: nobody says `{declaration}`", source.path))
-    };
-    assert_no_violations(&all.iter().filter_map(orphan).collect::<Vec<_>>());
+        if !is_declared {
+            violations.push(format!("{}: nobody says `{declaration}`", source.path));
+        }
+    }
+
+    assert_no_violations(&violations);
 }
 
 /// Standard library modules that perform I/O or are otherwise impure. They are forbidden in the
@@ -101,32 +106,34 @@ const IO_MODULES: &[&str] = &[
     "std::env",
 ];
 
+/// The sans-I/O parts of the workspace, apart from [`NETWORK_DIR`].
+const PURE_DIRS: &[&str] = &[
+    "checker/src",
+    "workloads/src",
+    "workloads/hardware/src",
+    "workloads/protocol/src",
+    "harness/src/engine",
+    "nodes/src/quorum",
+    "nodes/src/reference",
+];
+
 #[test]
 fn pure_modules_do_no_io() {
     let mut violations = Vec::new();
     for source in rust_sources() {
-        let pure = [
-            "checker/src",
-            "workloads/src",
-            "workloads/hardware/src",
-            "workloads/protocol/src",
-            "harness/src/engine",
-            "nodes/src/quorum",
-            "nodes/src/reference",
-        ]
-        .iter()
-        .any(|dir| source.path.starts_with(dir));
-        let pure = pure && !source.path.starts_with(manifests::NETWORK_EXCEPTION.0);
-        if !pure || source.is_test() {
+        let is_pure = PURE_DIRS.iter().any(|dir| source.path.starts_with(dir))
+            && !source.path.starts_with(NETWORK_DIR);
+        if !is_pure || source.is_test() {
             continue;
         }
-        for module in IO_MODULES
-            .iter()
-            .filter(|module| source.without_tests().contains(**module))
-        {
-            violations.push(format!("{}: uses {module}", source.path));
+
+        for module in IO_MODULES {
+            if source.without_tests().contains(module) {
+                violations.push(format!("{}: uses {module}", source.path));
+            }
         }
     }
+
     assert_no_violations(&violations);
 }
 
@@ -161,7 +168,6 @@ fn crates_have_only_allowed_dependencies() {
     let mut violations = Vec::new();
     let mut earlier = BTreeSet::new();
     for member in CRATES {
-        let manifest = Manifest::read(member.dir);
         for dependency in member.allowed_deps {
             assert!(
                 earlier.contains(dependency),
@@ -170,42 +176,43 @@ fn crates_have_only_allowed_dependencies() {
             );
         }
         earlier.insert(member.name);
-        let crate_names = CRATES.iter().map(|r| r.name);
-        for other in crate_names.filter(|name| manifest.dependencies().contains(*name)) {
-            if !member.allowed_deps.contains(&other) {
-                violations.push(format!("{} must not depend on {other}", member.name));
+
+        let dependencies = Manifest::read(member.dir).dependencies();
+        for other in CRATES {
+            if dependencies.contains(other.name) && !member.allowed_deps.contains(&other.name) {
+                violations.push(format!("{} must not depend on {}", member.name, other.name));
             }
         }
-        for os_package in manifests::HARNESS_ONLY_PACKAGES
-            .iter()
-            .filter(|name| manifest.dependencies().contains(**name))
-        {
-            let (network_dir, packages) = manifests::NETWORK_EXCEPTION;
-            let has_network_dir = network_dir.starts_with(&format!("{}/", member.dir));
-            let is_exempt = has_network_dir && packages.contains(os_package);
-            if !is_exempt && !member.dir.starts_with("harness") {
-                violations.push(format!("{} must not depend on {os_package}", member.name));
+
+        let has_network_dir = NETWORK_DIR.starts_with(&format!("{}/", member.dir));
+        for package in HARNESS_ONLY_PACKAGES {
+            let is_allowed = member.dir.starts_with("harness")
+                || (has_network_dir && NETWORK_PACKAGES.contains(package));
+            if dependencies.contains(*package) && !is_allowed {
+                violations.push(format!("{} must not depend on {package}", member.name));
             }
         }
     }
+
     assert_no_violations(&violations);
 }
 
 #[test]
 fn networking_in_nodes_is_confined_to_one_directory() {
-    let (network_dir, packages) = manifests::NETWORK_EXCEPTION;
-    let mut violations = Vec::new();
     let (inside, outside): (Vec<SourceFile>, Vec<SourceFile>) = rust_sources()
         .into_iter()
         .filter(|source| source.path.starts_with("nodes/"))
-        .partition(|source| source.path.starts_with(network_dir));
-    assert!(inside.len() > 3, "too few source files in {network_dir}");
-    for package in packages {
+        .partition(|source| source.path.starts_with(NETWORK_DIR));
+    assert!(inside.len() > 3, "too few source files in {NETWORK_DIR}");
+
+    let mut violations = Vec::new();
+    for package in NETWORK_PACKAGES {
         let path = format!("{}::", package.replace('-', "_"));
-        for source in outside.iter().filter(|s| s.text.contains(&path)) {
+        for source in outside.iter().filter(|source| source.text.contains(&path)) {
             violations.push(format!("{}: uses {package}", source.path));
         }
     }
+
     assert_no_violations(&violations);
 }
 
@@ -216,6 +223,7 @@ fn every_dependency_is_documented() {
         used.extend(Manifest::read(member.dir).dependencies());
     }
     used.retain(|name| CRATES.iter().all(|member| member.name != name));
+
     let mut declared = manifests::workspace_dependencies();
     declared.retain(|name| CRATES.iter().all(|member| member.name != name));
     assert_eq!(
@@ -250,12 +258,19 @@ fn links_of_top_level_pages_resolve() {
 
 #[test]
 fn troubleshooting_page_quotes_existing_messages() {
-    let code = rust_sources()
+    let code: String = rust_sources()
         .into_iter()
-        .filter(|source| !source.is_test());
-    let texts: String = code.map(|source| source.text).collect();
+        .filter(|source| !source.is_test())
+        .map(|source| source.text)
+        .collect();
     let page = sources::read_repo_file("docs/how-to/troubleshooting.md");
-    let quotes = page.lines().filter_map(|line| line.strip_prefix("### `"));
-    let missing = quotes.filter(|quote| !texts.contains(quote.trim_end_matches('`')));
-    assert_no_violations(&missing.map(str::to_owned).collect::<Vec<_>>());
+
+    let missing_quotes: Vec<String> = page
+        .lines()
+        .filter_map(|line| line.strip_prefix("### `"))
+        .filter(|quote| !code.contains(quote.trim_end_matches('`')))
+        .map(str::to_owned)
+        .collect();
+
+    assert_no_violations(&missing_quotes);
 }

@@ -12,8 +12,10 @@ const CHILD_ENV: &str = "SPLITBRAIN_TEST_SKIP_CHILD";
 #[test]
 fn entry_names_the_skipped_test() {
     if std::env::var_os(CHILD_ENV).is_some() {
-        return skip::report("reason");
+        skip::report("reason");
+        return;
     }
+
     let list = tempfile::NamedTempFile::new().expect("a file");
     for threads in ["--test-threads=1", "--test-threads=2"] {
         let output = Command::new(std::env::current_exe().expect("the test binary"))
@@ -23,6 +25,7 @@ fn entry_names_the_skipped_test() {
             .capture();
         assert_eq!(output.exit_code, Some(0), "{output}");
     }
+
     let entries = std::fs::read_to_string(list.path()).expect("the list");
     assert_eq!(entries, format!("SKIPPED: {TEST_NAME}: reason\n").repeat(2));
 }

@@ -1,6 +1,7 @@
 //! Loads the repository's source files and documentation.
 
 use std::fs;
+
 use support::repo_root;
 
 /// A source or text file, with its path relative to the repository root.
@@ -11,7 +12,7 @@ pub(crate) struct SourceFile {
 
 /// Reads a file, given its path relative to the repository root.
 pub(crate) fn read_repo_file(path: &str) -> String {
-    fs::read_to_string(repo_root().join(path)).unwrap_or_else(|e| panic!("{path}: {e}"))
+    fs::read_to_string(repo_root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
 /// Loads all Rust files except the starter templates.
@@ -26,18 +27,14 @@ pub(crate) fn rust_sources() -> Vec<SourceFile> {
 
 /// Recursively appends the files under `dir` whose names end with `suffix`, in sorted order.
 pub(crate) fn collect_files(dir: &str, suffix: &str, files: &mut Vec<SourceFile>) {
-    let entries = fs::read_dir(repo_root().join(dir)).unwrap_or_else(|e| panic!("{dir}: {e}"));
-    let mut names: Vec<String> = entries
-        .map(|entry| {
-            entry
-                .expect("an entry")
-                .file_name()
-                .into_string()
-                .expect("UTF-8")
-        })
-        .filter(|name| !name.starts_with('.') && name != "target")
-        .collect();
+    let mut names = Vec::new();
+    for entry in fs::read_dir(repo_root().join(dir)).expect(dir) {
+        let file_name = entry.expect("an entry").file_name();
+        names.push(file_name.into_string().expect("UTF-8"));
+    }
+    names.retain(|name| !name.starts_with('.') && name != "target");
     names.sort_unstable();
+
     for name in names {
         let path = format!("{dir}/{name}");
         if path == "nodes/starters" {
@@ -71,18 +68,28 @@ impl SourceFile {
         let module = relative
             .strip_suffix("/mod.rs")
             .or(relative.strip_suffix(".rs"))?;
+        if matches!(module, "lib" | "main") {
+            return None;
+        }
+
         let name = module.rsplit('/').next()?;
-        (!matches!(module, "lib" | "main")).then(|| format!("mod {name};"))
+        Some(format!("mod {name};"))
     }
 
-    /// Returns the paths of the files that could contain this file's `mod` declaration.
-    pub(crate) fn possible_parents(&self) -> Vec<String> {
+    /// Returns the files among `sources` that could contain this file's `mod` declaration.
+    pub(crate) fn possible_parents<'a>(&self, sources: &'a [Self]) -> Vec<&'a Self> {
         let module_path = self.path.strip_suffix("/mod.rs").unwrap_or(&self.path);
         let dir = module_path.rsplit_once('/').map_or("", |(dir, _)| dir);
-        let mut parents: Vec<String> = ["mod", "lib", "main"]
-            .map(|name| format!("{dir}/{name}.rs"))
-            .to_vec();
-        parents.push(format!("{dir}.rs"));
-        parents
+        let paths = [
+            format!("{dir}/mod.rs"),
+            format!("{dir}/lib.rs"),
+            format!("{dir}/main.rs"),
+            format!("{dir}.rs"),
+        ];
+
+        sources
+            .iter()
+            .filter(|source| paths.contains(&source.path))
+            .collect()
     }
 }

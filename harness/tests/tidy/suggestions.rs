@@ -19,20 +19,19 @@ fn messages() -> Vec<String> {
     let token =
         Regex::new(r#"//.*|'\\?.'|r\#"(?s:.*?)"\#|"((?:[^"\\]|\\(?s:.))*)""#).expect("valid");
     let continuation = Regex::new(r"\\\n\s*").expect("valid");
-    let (mut files, mut messages) = (rust_sources(), Vec::new());
+    let mut files = rust_sources();
     files.retain(|file| !file.is_test() && file.path.contains("/src/"));
     collect_files("checker/src", ".def", &mut files);
     collect_files("harness/src", ".toml", &mut files);
+
+    let mut messages = Vec::new();
     for file in &files {
-        for literal in token
-            .captures_iter(file.without_tests())
-            .filter_map(|it| it.get(1))
-        {
-            messages.push(
-                continuation
-                    .replace_all(literal.as_str(), "")
-                    .replace("\\n", "\n"),
-            );
+        for captures in token.captures_iter(file.without_tests()) {
+            // Comments, characters and raw strings match without the group.
+            if let Some(literal) = captures.get(1) {
+                let message = continuation.replace_all(literal.as_str(), "");
+                messages.push(message.replace("\\n", "\n"));
+            }
         }
     }
     messages
@@ -47,28 +46,34 @@ fn suggested_commands_and_flags_exist() {
         .args(["generate", "completions", "bash"])
         .capture()
         .stdout;
-    let known = BTreeSet::from_iter(
-        completions
-            .split([' ', '"'])
-            .chain(FOREIGN_FLAGS.split(' ')),
-    );
-    let (mut commands, mut violations) = (BTreeSet::new(), Vec::new());
-    for message in messages().iter().filter(|it| it.contains(' ')) {
-        let found = command.captures_iter(message);
-        commands.extend(found.map(|it| placeholder.replace_all(&it[1], PLACEHOLDER).into_owned()));
-        let unknown = flag
-            .captures_iter(message)
-            .filter(|it| !known.contains(&it[1]));
-        violations.extend(unknown.map(|it| format!("{} does not exist: {message}", &it[1])));
+    let mut known_flags: BTreeSet<&str> = completions.split([' ', '"']).collect();
+    known_flags.extend(FOREIGN_FLAGS.split(' '));
+
+    let mut commands = BTreeSet::new();
+    let mut violations = Vec::new();
+    for message in messages().iter().filter(|message| message.contains(' ')) {
+        for captures in command.captures_iter(message) {
+            let line = placeholder.replace_all(&captures[1], PLACEHOLDER);
+            commands.insert(line.into_owned());
+        }
+        for captures in flag.captures_iter(message) {
+            let name = &captures[1];
+            if !known_flags.contains(name) {
+                violations.push(format!("{name} does not exist: {message}"));
+            }
+        }
     }
     assert!(commands.len() > 30, "{commands:?}");
+
     for line in commands {
         // The parser stops at the first error, or else at `--help`.
         let words = line.split_whitespace().take_while(|word| *word != "--");
         let output = splitbrain().args(words).arg("--help").capture();
-        if output.exit_code != Some(0) && !output.stderr.contains(&format!("'{PLACEHOLDER}'")) {
+        let rejects_placeholder = output.stderr.contains(&format!("'{PLACEHOLDER}'"));
+        if !output.is_success() && !rejects_placeholder {
             violations.push(format!("splitbrain {line}: {}", output.stderr));
         }
     }
+
     assert_no_violations(&violations);
 }

@@ -95,8 +95,10 @@ pub trait CommandExt {
 
 impl CommandExt for Command {
     fn capture(&mut self) -> Output {
-        let output = self.output();
-        Output::from(output.unwrap_or_else(|error| panic!("failed to run {self:?}: {error}")))
+        match self.output() {
+            Ok(output) => Output::from(output),
+            Err(error) => panic!("failed to run {self:?}: {error}"),
+        }
     }
 }
 
@@ -161,16 +163,24 @@ impl fmt::Display for Output {
 /// The path bypasses `python3` on `PATH`, which may be a wrapper that is slow to start.
 pub fn require_python() -> Option<&'static str> {
     static INTERPRETER: OnceLock<Option<String>> = OnceLock::new();
-    let find = || {
-        let output = Command::new("python3")
-            .args(["-c", "import sys; print(sys.executable)"])
-            .output();
-        let text = String::from_utf8(output.ok()?.stdout).ok()?;
-        Some(text.trim().to_owned()).filter(|path| !path.is_empty())
-    };
-    let interpreter = INTERPRETER.get_or_init(find).as_deref();
+    let interpreter = INTERPRETER.get_or_init(find_python).as_deref();
     if interpreter.is_none() {
         skip::report("python3 is not installed");
     }
     interpreter
+}
+
+/// Asks `python3` for the path of its executable.
+fn find_python() -> Option<String> {
+    let output = Command::new("python3")
+        .args(["-c", "import sys; print(sys.executable)"])
+        .output()
+        .ok()?;
+
+    let stdout = String::from_utf8(output.stdout).ok()?;
+    let path = stdout.trim();
+    if path.is_empty() {
+        return None;
+    }
+    Some(path.to_owned())
 }

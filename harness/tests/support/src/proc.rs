@@ -31,29 +31,34 @@ pub fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
 /// Returns whether `/proc` is mounted. If it is not, reports the test as skipped.
 pub fn require_procfs() -> bool {
     let exists = fs::exists("/proc/self").unwrap_or_default();
-    if !exists {
-        crate::skip::report("there is no /proc");
-    }
-    exists
+    crate::skip::unless(exists, "there is no /proc")
 }
 
 /// Returns the PIDs of the running processes that have `text` as a command-line argument.
 pub fn find_pids_by_arg(text: &str) -> Vec<u32> {
-    let has_arg = |pid: &u32| {
-        let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-        let mut arguments = line.split(|byte| *byte == 0);
-        arguments.any(|argument| argument == text.as_bytes())
-    };
-    let entries = fs::read_dir("/proc").expect("/proc").flatten();
-    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    pids.filter(has_arg).collect()
+    fs::read_dir("/proc")
+        .expect("/proc")
+        .flatten()
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+        .filter(|pid| has_arg(*pid, text))
+        .collect()
+}
+
+/// Returns whether the process exists and has `text` as a command-line argument.
+fn has_arg(pid: u32, text: &str) -> bool {
+    let command_line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
+    command_line
+        .split(|byte| *byte == 0)
+        .any(|argument| argument == text.as_bytes())
 }
 
 /// Returns the peak resident set size (`VmHWM`) of a running process, in MiB.
 pub fn peak_memory_mb(pid: u32) -> Option<u64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let line = status.lines().find_map(|l| l.strip_prefix("VmHWM:"))?;
-    let kb: u64 = line.trim().trim_end_matches(" kB").parse().ok()?;
+    let value = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmHWM:"))?;
+    let kb: u64 = value.trim().trim_end_matches(" kB").parse().ok()?;
     Some(kb / 1024)
 }
 
@@ -61,5 +66,6 @@ pub fn peak_memory_mb(pid: u32) -> Option<u64> {
 pub fn process_state(pid: u32) -> Option<char> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     // Split from the right, because the command name in parentheses may contain any character.
-    stat.rsplit_once(") ")?.1.chars().next()
+    let (_, fields) = stat.rsplit_once(") ")?;
+    fields.chars().next()
 }

@@ -99,8 +99,6 @@ pub fn python_node(functions: &str) -> Option<Program> {
 /// Creates a Python program from `text`, adding only a shebang line.
 pub fn python_script(name: &str, text: &str) -> Option<Program> {
     let interpreter = require_python()?;
-    Some(Program::from_source(
-        name,
-        &format!("#!{interpreter}\n{text}"),
-    ))
+    let source = format!("#!{interpreter}\n{text}");
+    Some(Program::from_source(name, &source))
 }

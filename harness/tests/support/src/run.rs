@@ -67,9 +67,8 @@ impl<'a> RunBuilder<'a> {
 
     /// Runs `binary` instead of the default binary, under the wrapper `command`.
     pub fn wrapper(mut self, command: &[&str], binary: &Path) -> Self {
-        let binary = binary.to_string_lossy().into_owned();
-        let words = command.iter().map(|word| (*word).to_owned());
-        self.launcher = words.chain([binary]).collect();
+        self.launcher = command.iter().map(|word| (*word).to_owned()).collect();
+        self.launcher.push(binary.to_string_lossy().into_owned());
         self
     }
 
@@ -152,26 +151,33 @@ impl RunOutput {
 
     /// Returns the result of the named check, and panics if there is none.
     pub fn check(&self, name: &str) -> &Value {
-        let checks = self.document["checks"].as_array();
-        let found = checks.and_then(|all| all.iter().find(|check| check["name"] == name));
-        found.unwrap_or_else(|| panic!("no check {name}: {self}"))
+        if let Some(checks) = self.document["checks"].as_array()
+            && let Some(check) = checks.iter().find(|check| check["name"] == name)
+        {
+            return check;
+        }
+        panic!("no check {name}: {self}")
     }
 
     /// Returns the summary of the anomaly of type `kind`. Asserts that there is exactly one, and
     /// that `check` failed.
     pub fn anomaly(&self, check: &str, kind: &str) -> &str {
-        let all = self.anomalies(check, kind);
-        assert_eq!(all.len(), 1, "anomalies {kind}: {self}");
+        let summaries = self.anomalies(check, kind);
+        assert_eq!(summaries.len(), 1, "anomalies {kind}: {self}");
         assert_eq!(self.check(check)["verdict"], "invalid", "{self}");
-        all[0]
+        summaries[0]
     }
 
     /// Returns the summaries of all anomalies of type `kind` that `check` reported.
     pub fn anomalies(&self, check: &str, kind: &str) -> Vec<&str> {
-        let has_kind = |a: &&Value| a["type"] == kind;
-        let all = self.check(check)["anomalies"].as_array();
-        let all = all.into_iter().flatten().filter(has_kind);
-        all.filter_map(|a| a["summary"].as_str()).collect()
+        let Some(anomalies) = self.check(check)["anomalies"].as_array() else {
+            return Vec::new();
+        };
+        anomalies
+            .iter()
+            .filter(|anomaly| anomaly["type"] == kind)
+            .filter_map(|anomaly| anomaly["summary"].as_str())
+            .collect()
     }
 
     /// Asserts that `check` reported one anomaly of type `kind`, and that its summary contains all

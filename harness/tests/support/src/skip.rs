@@ -8,16 +8,21 @@ use std::io::Write;
 ///
 /// Call this on the test's own thread, which is named after the test.
 pub fn report(reason: &str) {
-    let test = std::thread::current();
-    let line = format!("SKIPPED: {}: {reason}\n", test.name().unwrap_or("unnamed"));
-    let line = line.as_bytes();
+    let thread = std::thread::current();
+    let test = thread.name().unwrap_or("unnamed");
+    let line = format!("SKIPPED: {test}: {reason}\n");
     std::io::stderr()
-        .write_all(line)
+        .write_all(line.as_bytes())
         .expect("failed to write to stderr");
+
     if let Some(path) = std::env::var_os("SPLITBRAIN_SKIPPED") {
         // A single write in append mode keeps the lines of concurrent tests from interleaving.
-        let file = OpenOptions::new().create(true).append(true).open(path);
-        file.and_then(|mut file| file.write_all(line))
+        let mut file = OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(path)
+            .expect("failed to open the skip list");
+        file.write_all(line.as_bytes())
             .expect("failed to append to the skip list");
     }
 }

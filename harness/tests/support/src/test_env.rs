@@ -29,26 +29,30 @@ impl TestEnv {
     ///
     /// In real time, the runs would take minutes and would not be deterministic.
     pub fn new() -> Option<Self> {
-        host::require_virtual_time().then(Self::with_any_clock)?
+        if !host::require_virtual_time() {
+            return None;
+        }
+        Self::with_any_clock()
     }
 
     /// Like [`Self::new`], for a test that needs fully deterministic runs.
     pub fn with_exact_replay() -> Option<Self> {
-        host::require_exact_replay().then(Self::with_any_clock)?
+        if !host::require_exact_replay() {
+            return None;
+        }
+        Self::with_any_clock()
     }
 
     /// Like [`Self::new`], for a test that does not need virtual time.
     pub fn with_any_clock() -> Option<Self> {
         let python = require_python()?;
-        let [bin_dir, python] =
-            [binary(), python].map(|file| Path::new(file).parent().expect("no parent").display());
-        let path = format!(
-            "{bin_dir}:{python}:{}",
-            std::env::var("PATH").unwrap_or_default()
-        );
+        let python_dir = Path::new(python).parent().expect("no parent").display();
+        let bin_dir = Path::new(binary()).parent().expect("no parent").display();
+        let inherited_path = std::env::var("PATH").unwrap_or_default();
+
         Some(Self {
             dir: tempfile::tempdir().expect("failed to create a temporary directory"),
-            path,
+            path: format!("{bin_dir}:{python_dir}:{inherited_path}"),
         })
     }
 
@@ -83,11 +87,16 @@ impl TestEnv {
     /// Returns the commands that `splitbrain --help` lists, except `help`.
     pub fn subcommands(&self) -> Vec<String> {
         let help = self.stdout("splitbrain --help");
-        let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
-        let rows = lines.take_while(|line| !line.is_empty());
-        let names = rows.filter_map(|row| row.strip_prefix("  ")?.split(' ').next());
-        let names = names.filter(|name| !name.is_empty() && *name != "help");
-        names.map(str::to_owned).collect()
+        let rows = help
+            .lines()
+            .skip_while(|line| *line != "Commands:")
+            .skip(1)
+            .take_while(|line| !line.is_empty());
+
+        rows.filter_map(|row| row.strip_prefix("  ")?.split(' ').next())
+            .filter(|name| !name.is_empty() && *name != "help")
+            .map(str::to_owned)
+            .collect()
     }
 
     /// Asserts that a shell command succeeds, and returns its stdout.
@@ -116,8 +125,7 @@ impl TestEnv {
         command
             .args(["-c", line])
             .current_dir(&self.dir)
-            .env("PATH", &self.path);
-        command
+            .env("PATH", &self.path)
             .env("ROOT", repo_root())
             .env("FIXTURES", fixtures_dir())
             .env("COLUMNS", "80");
@@ -168,33 +176,40 @@ impl TestEnv {
         if !host::require_exact_replay() {
             return;
         }
+
         let path = repo_root().join("docs").join(page);
-        let page = std::fs::read_to_string(&path).expect("failed to read the page");
-        assert!(page.contains("```console\n$ "), "the page has no commands");
-        let mut parts: Vec<String> = page.split("\n```").map(str::to_owned).collect();
+        let original = std::fs::read_to_string(&path).expect("failed to read the page");
+        assert!(
+            original.contains("```console\n$ "),
+            "the page has no commands"
+        );
+
+        // Prose and code blocks alternate.
+        let mut parts: Vec<String> = original.split("\n```").map(str::to_owned).collect();
         for block in parts.iter_mut().skip(1).step_by(2) {
             let (language, text) = block.split_once('\n').expect("empty code block");
-            let mut comments = text.lines().take(2).filter_map(|l| l.strip_prefix("# "));
-            if let Some(name) = comments.find(|name| name.contains('.') && !name.contains(' ')) {
+            if let Some(name) = documented_file_name(text) {
                 self.write(name, &format!("{text}\n"));
             }
             if language == "console" {
-                let steps = block.split("\n$ ").skip(1);
-                let steps: Vec<String> = steps.map(|step| self.check_doc_step(step)).collect();
+                let mut steps = Vec::new();
+                for step in block.split("\n$ ").skip(1) {
+                    steps.push(self.check_doc_step(step));
+                }
                 *block = format!("console\n$ {}", steps.join("\n$ "));
             }
         }
-        if parts.join("\n```") != page {
-            std::fs::write(path, parts.join("\n```")).expect("failed to update the page");
+
+        let updated = parts.join("\n```");
+        if updated != original {
+            std::fs::write(path, updated).expect("failed to update the page");
         }
     }
 
     /// Checks one documented command against its expected output. Returns the text that the page
     /// should contain for it.
     fn check_doc_step(&self, step: &str) -> String {
-        let mut line_ends = step.match_indices('\n').map(|(at, _)| at);
-        let end = line_ends.find(|at| !step[..*at].ends_with('\\'));
-        let (command, expected) = step.split_at(end.unwrap_or(step.len()));
+        let (command, expected) = split_doc_step(step);
         let output = self.run_shell(&merge_stderr(command));
         assert_documented_exit(command, expected, &output);
 
@@ -244,6 +259,24 @@ impl TestEnv {
     }
 }
 
+/// Returns the name from a `# NAME.EXT` comment in the first two lines of a code block.
+fn documented_file_name(code: &str) -> Option<&str> {
+    code.lines()
+        .take(2)
+        .filter_map(|line| line.strip_prefix("# "))
+        .find(|comment| comment.contains('.') && !comment.contains(' '))
+}
+
+/// Splits a step into its command, which may have continuation lines, and its output.
+fn split_doc_step(step: &str) -> (&str, &str) {
+    for (line_end, _) in step.match_indices('\n') {
+        if !step[..line_end].ends_with('\\') {
+            return step.split_at(line_end);
+        }
+    }
+    (step, "")
+}
+
 /// Returns a shell command that runs `command` with its stderr redirected to its stdout.
 fn merge_stderr(command: &str) -> String {
     format!("({command}\n) 2>&1")
@@ -287,30 +320,35 @@ fn assert_matches(command: &str, printed: &str, expected: &str) {
 /// Replaces timestamps, durations, hashes and the horizontal lines of tables with `#`, because they
 /// vary between runs.
 fn mask_volatile(text: &str) -> String {
-    let varying = Regex::new(r"\d{8}T\d{6}(-(0x\w+|\d+))+|\b\d+(\.\d+)?\s+m?s\b|blake3:\w+|─+");
-    varying
-        .expect("the regex is valid")
-        .replace_all(text, "#")
-        .into_owned()
+    let pattern = r"\d{8}T\d{6}(-(0x\w+|\d+))+|\b\d+(\.\d+)?\s+m?s\b|blake3:\w+|─+";
+    let volatile = Regex::new(pattern).expect("the regex is valid");
+    volatile.replace_all(text, "#").into_owned()
+}
+
+/// Returns the words of `text`, each with one space in front of it.
+fn normalize_spaces(text: &str) -> String {
+    text.split_whitespace()
+        .map(|word| format!(" {word}"))
+        .collect()
 }
 
 /// Returns the first expected part that was not printed. Ignores white space, and lets `...` match
 /// any text.
 fn find_missing_part(printed: &str, expected: &str) -> Option<String> {
-    let words = |text: &str| -> String {
-        let words = text.split_whitespace();
-        words.map(|word| format!(" {word}")).collect()
-    };
-    let mut rest = &*words(printed);
-    // Treat a line that ends in `…` as a prefix. The point at which a table cell is truncated
-    // depends on the width of the other columns, which varies between runs.
-    let lines = expected.lines().map(|line| line.trim_end_matches('…'));
-    for (index, part) in lines.flat_map(|line| line.split("...").map(words).enumerate()) {
-        // A wildcard can end in the middle of a word.
-        let text = if index == 0 { &part } else { part.trim_start() };
-        match rest.split_once(text) {
-            Some((_, after)) => rest = after,
-            None => return Some(part),
+    let printed = normalize_spaces(printed);
+    let mut rest = printed.as_str();
+
+    for line in expected.lines() {
+        // Treat a line that ends in `…` as a prefix. The point at which a table cell is truncated
+        // depends on the width of the other columns, which varies between runs.
+        let prefix = line.trim_end_matches('…');
+        for (index, part) in prefix.split("...").map(normalize_spaces).enumerate() {
+            // A wildcard can end in the middle of a word.
+            let text = if index == 0 { &part } else { part.trim_start() };
+            match rest.split_once(text) {
+                Some((_, after)) => rest = after,
+                None => return Some(part),
+            }
         }
     }
     None
