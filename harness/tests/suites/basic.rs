@@ -6,9 +6,12 @@ use support::test_env::{NODES_DIR, TestEnv};
 
 /// Returns whether a verdict document has an anomaly of this kind.
 fn has_anomaly(run: &Value, kind: &str) -> bool {
-    let checks = run["checks"].as_array().into_iter().flatten();
-    let mut anomalies = checks.filter_map(|c| c["anomalies"].as_array()).flatten();
-    anomalies.any(|anomaly| anomaly["type"] == kind)
+    let checks = run["checks"].as_array().expect("checks");
+    checks
+        .iter()
+        .filter_map(|check| check["anomalies"].as_array())
+        .flatten()
+        .any(|anomaly| anomaly["type"] == kind)
 }
 
 fn grade_item(env: &TestEnv, suite: &str, item: &str, program: &str) -> Value {
@@ -17,62 +20,109 @@ fn grade_item(env: &TestEnv, suite: &str, item: &str, program: &str) -> Value {
     ))
 }
 
-fn assert_caught(env: &TestEnv, suite: &str, item: &str, program: &str, anomaly: &str) {
-    let grade = grade_item(env, suite, item, program);
-    assert_eq!(grade["points"], 0, "{program}");
-    assert!(
-        has_anomaly(&grade["items"][0]["runs"][0], anomaly),
-        "{program}"
-    );
+/// A cheating program, with the item that must catch it and the anomaly that it causes.
+struct Cheat {
+    suite: &'static str,
+    item: &'static str,
+    /// A file in the directory of the handwritten nodes, with its arguments.
+    program: &'static str,
+    anomaly: &'static str,
+}
+
+fn assert_caught(env: &TestEnv, cheat: &Cheat) {
+    let grade = grade_item(env, cheat.suite, cheat.item, cheat.program);
+
+    assert_eq!(grade["points"], 0, "{}", cheat.program);
+    let run = &grade["items"][0]["runs"][0];
+    assert!(has_anomaly(run, cheat.anomaly), "{}", cheat.program);
 }
 
 #[test]
 fn lazy_programs_lose_points() {
     let Some(env) = TestEnv::new() else { return };
-    for (suite, item, program, anomaly) in [
-        (
-            "lww-kv",
-            "alone",
-            "lww_first_write_wins.py",
-            "lost-overwrite",
-        ),
-        ("unique-ids", "kill", "ids-from-memory.py", "duplicate-id"),
-        ("g-set", "alone", "set-is-a-list.py", "duplicate-element"),
-    ] {
-        assert_caught(&env, suite, item, program, anomaly);
+    let cheats = [
+        Cheat {
+            suite: "lww-kv",
+            item: "alone",
+            program: "lww_first_write_wins.py",
+            anomaly: "lost-overwrite",
+        },
+        Cheat {
+            suite: "unique-ids",
+            item: "kill",
+            program: "ids-from-memory.py",
+            anomaly: "duplicate-id",
+        },
+        Cheat {
+            suite: "g-set",
+            item: "alone",
+            program: "set-is-a-list.py",
+            anomaly: "duplicate-element",
+        },
+    ];
+
+    for cheat in &cheats {
+        assert_caught(&env, cheat);
     }
 }
 
 #[test]
 fn cheating_variants_of_correct_programs_lose_points() {
     let Some(env) = TestEnv::new() else { return };
-    for (suite, item, variant, anomaly) in [
-        ("counter", "partition", "gives-up", "lost-add"),
-        ("lww-kv", "alone", "constant-ts", "lost-overwrite"),
-        ("lww-kv", "alone", "whole-seconds", "lost-overwrite"),
-        ("lww-kv", "cluster", "node-priority", "lost-overwrite"),
-        ("vector-kv", "alone", "keyed-by-value", "wrong-status"),
-        (
-            "anti-entropy",
-            "unreliable",
-            "statistics",
-            "digest-mismatch",
-        ),
-        (
-            "anti-entropy",
-            "unreliable",
-            "concatenation",
-            "digest-mismatch",
-        ),
-    ] {
-        let program = format!("seed_tasks.py -- {suite} {variant}");
-        assert_caught(&env, suite, item, &program, anomaly);
+    let cheats = [
+        Cheat {
+            suite: "counter",
+            item: "partition",
+            program: "seed_tasks.py -- counter gives-up",
+            anomaly: "lost-add",
+        },
+        Cheat {
+            suite: "lww-kv",
+            item: "alone",
+            program: "seed_tasks.py -- lww-kv constant-ts",
+            anomaly: "lost-overwrite",
+        },
+        Cheat {
+            suite: "lww-kv",
+            item: "alone",
+            program: "seed_tasks.py -- lww-kv whole-seconds",
+            anomaly: "lost-overwrite",
+        },
+        Cheat {
+            suite: "lww-kv",
+            item: "cluster",
+            program: "seed_tasks.py -- lww-kv node-priority",
+            anomaly: "lost-overwrite",
+        },
+        Cheat {
+            suite: "vector-kv",
+            item: "alone",
+            program: "seed_tasks.py -- vector-kv keyed-by-value",
+            anomaly: "wrong-status",
+        },
+        Cheat {
+            suite: "anti-entropy",
+            item: "unreliable",
+            program: "seed_tasks.py -- anti-entropy statistics",
+            anomaly: "digest-mismatch",
+        },
+        Cheat {
+            suite: "anti-entropy",
+            item: "unreliable",
+            program: "seed_tasks.py -- anti-entropy concatenation",
+            anomaly: "digest-mismatch",
+        },
+    ];
+
+    for cheat in &cheats {
+        assert_caught(&env, cheat);
     }
 }
 
 #[test]
 fn unusual_correct_programs_keep_their_points() {
     let Some(env) = TestEnv::new() else { return };
+
     for (suite, variant) in [
         ("counter", ""),
         ("lww-kv", ""),

@@ -11,6 +11,7 @@ use workloads::suite::{Suite, built_in};
 use crate::scenarios::fixture::suite_scenarios;
 
 const SUITES: [&str; 4] = ["quorum-kv", "quorum-kv-http", "gossip-max", "static-files"];
+
 fn load_suite(name: &str) -> Suite {
     built_in(name).expect("built in").parse().expect("a suite")
 }
@@ -25,30 +26,40 @@ fn load_bugs() -> BTreeMap<String, Vec<(String, String)>> {
 /// its verdict.
 fn run_item(env: &TestEnv, suite: &Suite, id: &str, replacements: &[(String, String)]) -> Value {
     let python = |_: &str| Some(vec!["python3".to_owned(), "main.py".to_owned()]);
-    let mut items = suite_scenarios(&suite.name, python).into_iter();
-    let (_, text) = items.find(|item| item.0 == id).expect("an item");
+    let (_, text) = suite_scenarios(&suite.name, python)
+        .into_iter()
+        .find(|(item_id, _)| item_id == id)
+        .expect("an item");
     env.write("scenario.toml", &text);
+
     let scenario = workloads::load_scenario("scenario.toml", &text).expect("valid");
     let layout = scenario.layout(&scenario.options).expect("a layout");
-    for dir in layout.processes.iter().flat_map(|process| &process.dir) {
+    for process in &layout.processes {
+        let Some(path) = &process.dir else { continue };
         // A process with `copy` runs in `COPY/DIR`, which the harness creates.
-        let dir = dir.rsplit('/').next().expect("a name");
-        let source = match (suite.name.starts_with("quorum"), dir) {
-            (true, "client") => format!("{NODES_DIR}/quorum_store/client.py"),
-            (true, _) => format!("{NODES_DIR}/quorum_store/replica.py"),
-            (false, _) => format!("$ROOT/nodes/programs/{}/{dir}/main.py", suite.name),
+        let dir = path.rsplit('/').next().expect("a name");
+        let source = if !suite.name.starts_with("quorum") {
+            format!("$ROOT/nodes/programs/{}/{dir}/main.py", suite.name)
+        } else if dir == "client" {
+            format!("{NODES_DIR}/quorum_store/client.py")
+        } else {
+            format!("{NODES_DIR}/quorum_store/replica.py")
         };
-        let correct = env.stdout(&format!("cat {source}"));
-        let replace = |text: String, (old, new): &(String, String)| text.replace(old, new);
-        let program = replacements.iter().fold(correct, replace);
+
+        let mut program = env.stdout(&format!("cat {source}"));
+        for (old, new) in replacements {
+            program = program.replace(old, new);
+        }
         env.write(&format!("work/{dir}/main.py"), &program);
     }
+
     env.run_json("test ./scenario.toml --dir work --seed 1")["verdict"].clone()
 }
 
 #[test]
 fn every_item_has_a_requirement_and_every_requirement_a_bug() {
     let bugs = load_bugs();
+
     for suite in SUITES.map(load_suite) {
         let items: BTreeSet<_> = suite.items.iter().map(|item| &*item.id).collect();
         let mapped: BTreeSet<_> = suite
@@ -57,6 +68,7 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
             .map(|requirement| requirement.check.as_str())
             .collect();
         assert_eq!(items, mapped, "{}", suite.name);
+
         for requirement in &suite.requirements {
             let name = &requirement.bug.as_ref().expect("a bug").name;
             let is_in_zoo = workloads::built_in_bug_names("quorum-kv").any(|bug| bug == name);
@@ -73,31 +85,43 @@ fn each_item_passes_the_correct_program_and_catches_its_bugs() {
         return;
     };
     let count = if is_nightly() { SUITES.len() } else { 1 };
-    let (bugs, mut escaped) = (load_bugs(), Vec::new());
+    let bugs = load_bugs();
+
+    let mut escaped = Vec::new();
     for suite in SUITES.into_iter().take(count).map(load_suite) {
         for item in &suite.items {
             let actual = run_item(&env, &suite, &item.id, &[]);
             assert_eq!(actual, "valid", "{}/{}", suite.name, item.id);
         }
+
         for requirement in &suite.requirements {
-            // Bugs that are built into the reference replica are covered in `quorum_kv_http`.
-            let Some(bug) = requirement.bug.as_ref().and_then(|bug| bugs.get(&bug.name)) else {
+            let Some(bug) = &requirement.bug else {
                 continue;
             };
-            if run_item(&env, &suite, &requirement.check, bug) != "invalid" {
+            // Bugs that are built into the reference replica are covered in `quorum_kv_http`.
+            let Some(replacements) = bugs.get(&bug.name) else {
+                continue;
+            };
+
+            let verdict = run_item(&env, &suite, &requirement.check, replacements);
+            if verdict != "invalid" {
                 escaped.push(format!("{}/{}", suite.name, requirement.name));
             }
         }
     }
+
     assert_eq!(escaped, [""; 0]);
 }
 
 fn assert_no_traffic(env: &TestEnv, args: &str) {
     let grade = env.run_json(&format!("grade {args}"));
+
     assert_eq!(grade["points"], 0, "{grade:#}");
-    let checks = grade["items"][0]["runs"][0]["checks"].as_array();
-    let mut checks = checks.expect("checks").iter();
-    let is_found = checks.any(|check| check["anomalies"][0]["type"] == "no-traffic");
+    let run = &grade["items"][0]["runs"][0];
+    let checks = run["checks"].as_array().expect("checks");
+    let is_found = checks
+        .iter()
+        .any(|check| check["anomalies"][0]["type"] == "no-traffic");
     assert!(is_found, "{grade:#}");
 }
 
@@ -107,6 +131,7 @@ fn client_that_fakes_its_output_earns_no_points() {
         return;
     };
     let args = format!("quorum-kv --item peer2-left-out --dir {NODES_DIR}/quorum_fake");
+
     assert_no_traffic(&env, &args);
 }
 
@@ -116,5 +141,6 @@ fn replicas_that_bypass_links_earn_no_points() {
         return;
     };
     let args = format!("quorum-kv-http --item calm --bin {NODES_DIR}/http_one_store.py -- tcp");
+
     assert_no_traffic(&env, &args);
 }

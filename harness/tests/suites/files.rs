@@ -9,18 +9,30 @@ fn item_rules_apply_only_to_its_own_runs() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let item =
-        |id| format!("[[item]]\nid = '{id}'\nkind = 'run'\nworkload = 'echo'\ntime_limit = 2\n");
-    let rule = "[item.rule.few]\nwhen = { type = 'echo_ok' }\nat_most = 2\n";
-    env.write(
-        "s.toml",
-        &format!(
-            "[suite]\nname = 's'\ntitle = 't'\n{}{rule}{}",
-            item("a"),
-            item("b")
-        ),
-    );
+    let suite = "
+        [suite]
+        name = 's'
+        title = 't'
+
+        [[item]]
+        id = 'a'
+        kind = 'run'
+        workload = 'echo'
+        time_limit = 2
+
+        [item.rule.few]
+        when = { type = 'echo_ok' }
+        at_most = 2
+
+        [[item]]
+        id = 'b'
+        kind = 'run'
+        workload = 'echo'
+        time_limit = 2";
+    env.write("s.toml", suite);
+
     let grade = env.run_json("grade s.toml --seed 1 --bin splitbrain -- node echo");
+
     assert_eq!(grade["items"][1]["verdict"], "valid");
     assert_eq!(failed_checks(&env.run_json("check runs/latest")), ["few"]);
 }
@@ -30,9 +42,16 @@ fn rejects_recursive_suite() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    env.write(
-        "s.toml",
-        "[suite]\nname = 's'\ntitle = 't'\n[[item]]\nid = 'a'\nkind = 'suite'\nsuite = 's.toml'",
-    );
+    let suite = "
+        [suite]
+        name = 's'
+        title = 't'
+
+        [[item]]
+        id = 'a'
+        kind = 'suite'
+        suite = 's.toml'";
+    env.write("s.toml", suite);
+
     env.assert_prints("splitbrain grade s.toml", 78, "s contains itself");
 }

@@ -6,20 +6,18 @@ use serde_json::{Value, json};
 use support::test_env::TestEnv;
 use support::{is_nightly, sample};
 
-/// Runs `check-suite`, and returns the exit code and a map from variant name to outcome.
-fn run_check_suite(env: &TestEnv, args: &str) -> (Option<i32>, Value) {
+/// Runs `check-suite`, asserts its exit code, and returns a map from variant name to outcome.
+#[track_caller]
+fn run_check_suite(env: &TestEnv, args: &str, exit_code: i32) -> Value {
     let line = format!("splitbrain check-suite --fail-fast --seeds 1 --format json {args}");
-    let output = env.run_shell(&line);
-    let document: Value = serde_json::from_str(&output.stdout)
-        .unwrap_or_else(|_| panic!("{args}: {}", output.stderr));
-    let variants = document["variants"].as_array().expect("variants").iter();
-    let outcomes = variants.map(|variant| {
-        (
-            variant["name"].as_str().expect("a name"),
-            variant["outcome"].clone(),
-        )
-    });
-    (output.exit_code, outcomes.collect())
+    let document = env.assert_exits(&line, exit_code).json();
+
+    let mut outcomes = json!({});
+    for variant in document["variants"].as_array().expect("variants") {
+        let name = variant["name"].as_str().expect("a name");
+        outcomes[name] = variant["outcome"].clone();
+    }
+    outcomes
 }
 
 /// Runs `check-suite` on a built-in suite and compares the outcomes with those recorded in
@@ -50,9 +48,8 @@ fn assert_program_matches_table(env: &TestEnv, suite: &str, program: &str) {
             .map(|row| format!("--variant {} ", row["name"]))
             .collect()
     };
-    let (code, outcomes) = run_check_suite(env, &format!("{suite} {variants} {program}"));
+    let outcomes = run_check_suite(env, &format!("{suite} {variants} {program}"), 0);
 
-    assert_eq!(code, Some(0), "{outcomes:#}");
     for row in rows {
         let actual = &outcomes[row["name"].as_str().expect("a name")];
         assert_eq!(*actual, row["outcome"], "{row}: run `.ci/suite-mutation`");
@@ -98,8 +95,19 @@ fn write_suite(env: &TestEnv, workload: &str, extra: &str) {
         "task.toml",
         &format!("[workload]\nextends = '{workload}'\n"),
     );
-    let item = "id = 'run'\nkind = 'run'\nworkload = 'task.toml'\nrate = 30\ntime_limit = 2";
-    let text = format!("[suite]\nname = 's'\ntitle = 's'\n[[item]]\n{item}\n{extra}\n");
+
+    let text = format!(
+        "[suite]\n\
+         name = 's'\n\
+         title = 's'\n\
+         [[item]]\n\
+         id = 'run'\n\
+         kind = 'run'\n\
+         workload = 'task.toml'\n\
+         rate = 30\n\
+         time_limit = 2\n\
+         {extra}\n"
+    );
     env.write("suite.toml", &text);
 }
 
@@ -107,19 +115,19 @@ fn write_suite(env: &TestEnv, workload: &str, extra: &str) {
 fn variant_survives_if_no_item_triggers_it() {
     let Some(env) = TestEnv::new() else { return };
     let args = "./suite.toml --variant forget-on-restart --variant drop-peer-messages";
+
     write_suite(&env, "g-counter", "node_count = 1");
     let survived = json!({"forget-on-restart": "survived", "drop-peer-messages": "survived"});
-    assert_eq!(run_check_suite(&env, args), (Some(1), survived));
+    assert_eq!(run_check_suite(&env, args, 1), survived);
 
     let restarts = "node_count = 2\nnemesis = ['kill']\nnemesis_interval = 0.2";
     write_suite(&env, "g-counter", restarts);
     let caught = json!({"forget-on-restart": "caught", "drop-peer-messages": "caught"});
-    assert_eq!(run_check_suite(&env, args), (Some(0), caught));
+    assert_eq!(run_check_suite(&env, args, 0), caught);
 
     // The echo node has neither files nor peer messages.
     write_suite(&env, "echo", "node_count = 2");
-    let (code, outcomes) = run_check_suite(&env, args);
-    assert_eq!(code, Some(0));
+    let outcomes = run_check_suite(&env, args, 0);
     assert_eq!(outcomes["forget-on-restart"], "not-applicable");
     assert_eq!(outcomes["drop-peer-messages"], "not-applicable");
 }
@@ -131,41 +139,43 @@ fn unexpected_outcome_requires_recorded_reason() {
     let item = "node_count = 1\ninit_timeout = 1000\n[variant.slow-start]\ndelay_ms = 2000";
     write_suite(&env, "echo", item);
     let unexplained = json!({"stale-reads": "survived", "slow-start": "failed"});
-    assert_eq!(run_check_suite(&env, args), (Some(1), unexplained));
+    assert_eq!(run_check_suite(&env, args, 1), unexplained);
 
     let reasons = "forbidden = 'Must start fast.'\n[variant.stale-reads]\nallowed = 'No state.'";
     write_suite(&env, "echo", &format!("{item}\n{reasons}"));
     let explained = json!({"stale-reads": "allowed", "slow-start": "forbidden"});
-    assert_eq!(run_check_suite(&env, args), (Some(0), explained));
+    assert_eq!(run_check_suite(&env, args, 0), explained);
+}
+
+/// Returns the result of the `no-resend` variant in a suite with one scripted add and one `fault`.
+fn check_no_resend(env: &TestEnv, fault: &str) -> Value {
+    let script = "request = [{ to = 'n0', body = { type = 'add', delta = 1 }, at_s = 0.5 }]";
+    let keys = format!("node_count = 2\nrecovery = 5\n{script}\nfault = [{fault}]");
+    write_suite(env, "g-counter", &keys);
+    env.assert_succeeds("sed -i /^rate/d suite.toml");
+
+    let mut document = env.run_json("check-suite ./suite.toml --variant no-resend --seeds 6");
+    document["variants"][0].take()
 }
 
 #[test]
 fn item_that_catches_a_variant_by_luck_is_unstable() {
     let Some(env) = TestEnv::new() else { return };
-    let script = "request = [{ to = 'n0', body = { type = 'add', delta = 1 }, at_s = 0.5 }]";
-    let check = |fault: &str| {
-        write_suite(
-            &env,
-            "g-counter",
-            &format!("node_count = 2\nrecovery = 5\n{script}\n{fault}"),
-        );
-        env.assert_succeeds("sed -i /^rate/d suite.toml");
-        env.run_json("check-suite ./suite.toml --variant no-resend --seeds 6")["variants"][0].take()
-    };
-    let lucky =
-        check("fault = [{ kind = 'loss', from = 'n0', to = 'n1', probability = 0.5, at_s = 0 }]");
+
+    let random_loss = "{ kind = 'loss', from = 'n0', to = 'n1', probability = 0.5, at_s = 0 }";
+    let lucky = check_no_resend(&env, random_loss);
     assert_eq!(lucky["outcome"], "survived");
     assert_eq!(lucky["unstable"][0]["id"], "run");
-    let scripted = check("fault = [{ kind = 'isolate', node = 'n0' }]");
-    assert_eq!(
-        (&scripted["outcome"], &scripted["unstable"]),
-        (&json!("caught"), &json!([]))
-    );
+
+    let scripted = check_no_resend(&env, "{ kind = 'isolate', node = 'n0' }");
+    assert_eq!(scripted["outcome"], "caught");
+    assert_eq!(scripted["unstable"], json!([]));
 }
 
 #[test]
 fn invalid_variant_table_is_config_error() {
     let Some(env) = TestEnv::new() else { return };
+
     for table in [
         "[variant.stale-read]\nallowed = 'Misspelled.'",
         "[variant.stale-reads]\nallowed = ' '",

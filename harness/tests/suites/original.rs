@@ -23,8 +23,9 @@ fn assert_suite_grades(suite: &str, item: &str, bug: &str) {
     let Some(env) = TestEnv::new() else { return };
     let args = format!("{suite} --bin splitbrain -- node {suite}");
     assert_grade(&env, &args, "valid");
-    let args = format!("--item {item} {args} --bug {bug}");
-    assert_grade(&env, &args, "invalid");
+
+    let buggy_args = format!("--item {item} {args} --bug {bug}");
+    assert_grade(&env, &buggy_args, "invalid");
 }
 
 #[test]
@@ -61,6 +62,7 @@ fn quorum_kv() {
         }
     }
     let env = env.with_path_dir("bin");
+
     assert_grade(&env, "quorum-kv --dir correct", "valid");
     assert_grade(
         &env,

@@ -12,16 +12,19 @@ use workloads::workload_by_name;
 use crate::zoo::trial::{overall_verdict, run_trial};
 
 fn failed_items(grade: &Value) -> String {
-    let items = grade["items"].as_array().expect("items").iter();
-    let failed = items
-        .filter(|it| it["verdict"] != "valid")
-        .filter_map(|it| it["id"].as_str());
-    Vec::from_iter(failed).join(" ")
+    let items = grade["items"].as_array().expect("items");
+    let failed_ids: Vec<&str> = items
+        .iter()
+        .filter(|item| item["verdict"] != "valid")
+        .filter_map(|item| item["id"].as_str())
+        .collect();
+    failed_ids.join(" ")
 }
 
 #[test]
 fn each_mistake_fails_its_own_items() {
     let Some(env) = TestEnv::new() else { return };
+
     for (suite, program, expected) in [
         ("counter", "counter_no_retry", "partition"),
         (
@@ -34,7 +37,8 @@ fn each_mistake_fails_its_own_items() {
         ("anti-entropy", "entropy_counts_received", "transferred"),
         ("anti-entropy", "entropy_always_full", "bandwidth"),
     ] {
-        for seed in if is_nightly() { 1..=20 } else { 2..=2 } {
+        let seeds = if is_nightly() { 1..=20 } else { 2..=2 };
+        for seed in seeds {
             let args =
                 format!("grade {suite} --seed {seed} --bin {NODES_DIR}/grading/{program}.py");
             assert_eq!(failed_items(&env.run_json(&args)), expected, "{args}");
@@ -45,6 +49,7 @@ fn each_mistake_fails_its_own_items() {
 #[test]
 fn advice_fits_the_evidence() {
     let Some(env) = TestEnv::new() else { return };
+
     for (command, program, expected) in [
         (
             "grade lww-kv --item alone",
@@ -67,22 +72,15 @@ fn advice_fits_the_evidence() {
             "the kv_resolve of op",
         ),
     ] {
-        let report = env
-            .assert_exits(
-                &format!("splitbrain {command} --seed 1 --bin {NODES_DIR}/grading/{program}.py"),
-                1,
-            )
-            .stdout;
-        let report = report.replace('\n', " ");
-        assert!(
-            report.contains(expected) && !report.contains("survive"),
-            "{report}"
-        );
+        let line = format!("splitbrain {command} --seed 1 --bin {NODES_DIR}/grading/{program}.py");
+        let report = env.assert_exits(&line, 1).stdout.replace('\n', " ");
+
+        assert!(report.contains(expected), "{report}");
+        assert!(!report.contains("survive"), "{report}");
     }
-    assert!(
-        env.stdout("cat runs/grade-vector-kv/*/report.html")
-            .contains("kv_resolve {")
-    );
+
+    let page = env.stdout("cat runs/grade-vector-kv/*/report.html");
+    assert!(page.contains("kv_resolve {"));
 }
 
 #[test]
@@ -93,17 +91,15 @@ fn graded_submission_keeps_at_most_5_mb() {
         "class/ada/main.py",
         &format!("import os; os.write(2, (b'x' * 999 + b'\\n') * 2000)\n{program}"),
     );
+
     let class = env.run_json("grade counter --item partition --item cluster --all class");
+
     assert_eq!(failed_items(&class["submissions"][0]["grade"]), "partition");
-    let kilobytes = env.stdout("du -sk runs | cut -f1");
-    assert!(
-        kilobytes.trim().parse::<u32>().unwrap() < 5000,
-        "{kilobytes}"
-    );
-    assert!(
-        env.stdout("find runs -name removed.txt | xargs cat")
-            .contains(".log")
-    );
+    let disk_usage = env.stdout("du -sk runs | cut -f1");
+    let kilobytes: u32 = disk_usage.trim().parse().unwrap();
+    assert!(kilobytes < 5000, "{kilobytes}");
+    let removed_files = env.stdout("find runs -name removed.txt | xargs cat");
+    assert!(removed_files.contains(".log"));
 }
 
 #[test]
@@ -119,6 +115,7 @@ fn quorum_read_must_compare_versions() {
         env.write(&format!("work/{dir}/main.go"), source);
         env.write(&format!("work/{dir}/go.mod"), "module m\ngo 1.18\n");
     }
+
     let grade = |items: &str| env.run_json(&format!("grade quorum-kv --dir work {items}"));
     assert_eq!(
         failed_items(&grade("--item highest-version --item stale-peer")),
@@ -143,27 +140,31 @@ fn quorum_read_must_compare_versions() {
 #[test]
 #[ignore = "slow"]
 fn no_bug_of_the_task_suites_depends_on_the_seed() {
-    let (seeds, mut unstable) = (if is_nightly() { 20 } else { 3 }, Vec::new());
+    let seeds = if is_nightly() { 20 } else { 3 };
+
+    let mut unstable = Vec::new();
     for node in ["g-counter", "lww-kv", "vector-kv", "anti-entropy"] {
-        for item in built_in(node)
-            .expect("built in")
-            .parse()
-            .expect("a suite")
-            .items
-        {
+        let suite = built_in(node).expect("built in").parse().expect("a suite");
+        for item in suite.items {
             let ItemKind::Run(run) = item.kind else {
                 continue;
             };
-            let bugs = workload_by_name(node).expect("built in").bugs.iter();
-            for bug in bugs.filter(|_| matches!(run.seeds, Seeds::Count(_))) {
-                let verdict = |seed| {
-                    overall_verdict(&run_trial(node, Some(&bug.name), seed, run.options.clone()))
-                };
-                if BTreeSet::from_iter((1..=seeds).map(verdict)).len() > 1 {
+            if !matches!(run.seeds, Seeds::Count(_)) {
+                continue;
+            }
+
+            for bug in &workload_by_name(node).expect("built in").bugs {
+                let mut verdicts = BTreeSet::new();
+                for seed in 1..=seeds {
+                    let report = run_trial(node, Some(&bug.name), seed, run.options.clone());
+                    verdicts.insert(overall_verdict(&report));
+                }
+                if verdicts.len() > 1 {
                     unstable.push(format!("{node} {}: {}", bug.name, item.id));
                 }
             }
         }
     }
+
     assert_eq!(unstable, [""; 0]);
 }

@@ -7,24 +7,28 @@ use crate::scenarios::fixture::{ClusterFixture, suite_scenarios};
 /// Returns the ID and the scenario of each item, with the reference programs and an optional bug.
 fn items(bug: Option<&str>) -> Vec<(String, String)> {
     suite_scenarios("quorum-kv", |name| {
-        let mut command = vec![binary(), "node", "quorum-client"];
-        if !name.contains("client") {
-            command[2] = "quorum-kv";
-            command.extend(bug.into_iter().flat_map(|bug| ["--bug", bug]));
+        let mut command = vec![binary(), "node"];
+        if name.contains("client") {
+            command.push("quorum-client");
+        } else {
+            command.push("quorum-kv");
+            if let Some(bug) = bug {
+                command.extend(["--bug", bug]);
+            }
         }
         Some(command.into_iter().map(str::to_owned).collect())
     })
 }
 
-fn run_item((id, scenario): &(String, String)) -> String {
+fn run_item(id: &str, scenario: &str) -> String {
     let verdict = ClusterFixture::from_scenario(id, scenario).run();
     verdict["verdict"].as_str().expect("a string").to_owned()
 }
 
 #[test]
 fn reference_passes_every_item() {
-    for item in items(None) {
-        assert_eq!(run_item(&item), "valid", "{}", item.0);
+    for (id, scenario) in items(None) {
+        assert_eq!(run_item(&id, &scenario), "valid", "{id}");
     }
 }
 
@@ -38,8 +42,10 @@ fn detects_buggy_replicas() {
         ("ack-before-replication", "coordinator-dies"),
     ] {
         let items = items(Some(bug));
-        let item = items.iter().find(|(id, _)| id == item_id).expect("an item");
-        let is_caught = run_item(item) == "invalid";
-        assert!(is_caught, "{bug} was not caught by {item_id}");
+        let (_, scenario) = items.iter().find(|(id, _)| id == item_id).expect("an item");
+
+        let verdict = run_item(item_id, scenario);
+
+        assert_eq!(verdict, "invalid", "{bug} was not caught by {item_id}");
     }
 }

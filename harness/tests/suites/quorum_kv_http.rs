@@ -12,27 +12,28 @@ fn grade(items: &[&str], seed: u64, bug: Option<&str>) -> Vec<Value> {
     let dir = tempfile::tempdir().expect("a directory");
     let mut command = splitbrain();
     command.args(["grade", "--quiet", "--format", "json", "--bin", binary()]);
-    command
-        .args(["--seed", &seed.to_string()])
-        .arg("--out")
-        .arg(dir.path());
-    command.args(items.iter().flat_map(|item| ["--item", item]));
-    command
-        .arg("quorum-kv-http")
-        .args(["--", "node", "quorum-kv"]);
+    command.args(["--seed", &seed.to_string()]);
+    command.arg("--out").arg(dir.path());
+    for item in items {
+        command.args(["--item", item]);
+    }
+    command.args(["quorum-kv-http", "--", "node", "quorum-kv"]);
     if let Some(bug) = bug {
         command.args(["--bug", bug]);
     }
+
     let document = command.capture().json();
     document["items"].as_array().expect("items").clone()
 }
 
 /// Returns the kinds of the anomalies in an item result.
 fn anomaly_kinds(row: &Value) -> Vec<String> {
-    let checks = row["runs"][0]["checks"].as_array().expect("checks").iter();
-    let anomalies = checks.flat_map(|check| check["anomalies"].as_array().expect("anomalies"));
-    let kinds = anomalies.map(|anomaly| anomaly["type"].as_str().expect("a kind").to_owned());
-    kinds.collect()
+    let checks = row["runs"][0]["checks"].as_array().expect("checks");
+    checks
+        .iter()
+        .flat_map(|check| check["anomalies"].as_array().expect("anomalies"))
+        .map(|anomaly| anomaly["type"].as_str().expect("a kind").to_owned())
+        .collect()
 }
 
 #[test]
@@ -50,16 +51,21 @@ fn reference_gets_full_points() {
 #[ignore = "slow"]
 fn go_reference_gets_full_points() {
     if Command::new("go").arg("version").output().is_err() {
-        return skip::report("go is not installed");
+        skip::report("go is not installed");
+        return;
     }
     let programs = concat!(env!("CARGO_MANIFEST_DIR"), "/../nodes/programs/quorum-go");
     let dir = tempfile::tempdir().expect("a directory");
-    let mut command = splitbrain();
-    command.args([
-        "grade", "--quiet", "--format", "json", "--seed", "1", "--dir", programs,
-    ]);
-    command.arg("--out").arg(dir.path()).arg("quorum-kv-http");
-    let document = command.capture().json();
+
+    let document = splitbrain()
+        .args(["grade", "--quiet", "--format", "json", "--seed", "1"])
+        .args(["--dir", programs])
+        .arg("--out")
+        .arg(dir.path())
+        .arg("quorum-kv-http")
+        .capture()
+        .json();
+
     assert_eq!(document["points"], 100, "{document:#}");
 }
 
@@ -99,11 +105,13 @@ fn suite_totals_100_points_and_has_listed_items() {
         .expect("a suite")
         .parse()
         .expect("a valid suite");
+
     assert_eq!(suite.max_points(), 100);
     for (bug, items) in DETECTING_ITEMS {
         for name in items {
-            let item = suite.items.iter().find(|item| item.id == *name);
-            let item = item.unwrap_or_else(|| panic!("{bug}: no item {name}"));
+            let Some(item) = suite.items.iter().find(|item| item.id == *name) else {
+                panic!("{bug}: no item {name}");
+            };
             assert!(item.network_scenario().is_some());
         }
     }
@@ -114,29 +122,29 @@ fn each_bug_is_caught_by_its_items_in_the_first_run() {
     if !host::require_virtual_time() {
         return;
     }
-    let bugs = &workloads::workload_by_name("quorum-kv")
-        .expect("built in")
-        .bugs;
-    bugs.iter().for_each(assert_caught);
+
+    let workload = workloads::workload_by_name("quorum-kv").expect("built in");
+    for bug in &workload.bugs {
+        assert_caught(bug);
+    }
 }
 
 fn assert_caught(bug: &workloads::Bug) {
-    let mut rows = DETECTING_ITEMS.into_iter();
-    let (_, items) = rows.find(|(name, _)| *name == bug.name).expect(&bug.name);
+    let (_, all_items) = DETECTING_ITEMS
+        .into_iter()
+        .find(|(name, _)| *name == bug.name)
+        .expect(&bug.name);
     let items = if is_nightly() {
-        items
+        all_items
     } else {
-        &items[items.len() - 1..]
+        &all_items[all_items.len() - 1..]
     };
+
     for row in grade(items, 1, Some(&bug.name)) {
-        let found = anomaly_kinds(&row);
-        assert!(!found.is_empty(), "{} escapes {}", bug.name, row["id"]);
-        for kind in &found {
-            assert!(
-                bug.anomalies.iter().any(|it| it.as_str() == kind),
-                "{}: {kind}",
-                bug.name
-            );
+        let kinds = anomaly_kinds(&row);
+        assert!(!kinds.is_empty(), "{} escapes {}", bug.name, row["id"]);
+        for kind in &kinds {
+            assert!(bug.anomalies.contains(kind), "{}: {kind}", bug.name);
         }
     }
 }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use checker::Verdict;
 use harness::run::simulate;
-use workloads::fault::Fault;
 use workloads::random::Seed;
 use workloads::scenario::{FaultRequest, ScheduledFault};
 use workloads::suite::{BUILT_IN, ItemKind, Suite};
@@ -45,59 +44,73 @@ const OVERLAPPING_REQUIREMENTS: &[(&str, &str)] = &[
 
 /// Returns the requirements that the workload defines itself rather than inherits, each with its
 /// bug.
-fn own_requirements(workload: &Workload) -> impl Iterator<Item = (&Requirement, &Bug)> {
-    workload.requirements.iter().filter_map(|requirement| {
-        let bug = requirement.bug.as_ref();
-        let bug = bug.unwrap_or_else(|| panic!("{}/{}: no bug", workload.name, requirement.name));
-        (bug.node == workload.name).then_some((requirement, bug))
-    })
+fn own_requirements(workload: &Workload) -> Vec<(&Requirement, &Bug)> {
+    let mut requirements = Vec::new();
+    for requirement in &workload.requirements {
+        let Some(bug) = &requirement.bug else {
+            panic!("{}/{}: no bug", workload.name, requirement.name);
+        };
+        if bug.node == workload.name {
+            requirements.push((requirement, bug));
+        }
+    }
+    requirements
 }
 
 fn suite_runs(suite: Suite) -> Vec<RunOptions> {
-    let runs = suite.items.into_iter().filter_map(|item| match item.kind {
-        ItemKind::Run(run) => Some(run.options),
-        _ => None,
-    });
-    runs.collect()
+    let mut runs = Vec::new();
+    for item in suite.items {
+        if let ItemKind::Run(run) = item.kind {
+            runs.push(run.options);
+        }
+    }
+    runs
 }
 
 /// Returns the runs of the built-in suites that grade only this workload, or of its default suite.
 fn graded_runs(workload: &Arc<Workload>, suites: &[Vec<RunOptions>]) -> Vec<RunOptions> {
-    let own = suites
-        .iter()
-        .filter(|runs| runs.iter().all(|run| run.workload == workload.name));
-    let own: Vec<RunOptions> = own.flatten().cloned().collect();
+    let mut runs = Vec::new();
+    for suite in suites {
+        if suite.iter().all(|run| run.workload == workload.name) {
+            runs.extend_from_slice(suite);
+        }
+    }
+    if runs.is_empty() {
+        return suite_runs(Suite::from_workload(workload));
+    }
+
     // Some suites test a check only with transcripts, which `points` runs.
-    let is_unused = |check: &String| own.iter().all(|run| !run.is_check_enabled(check));
-    if !own.is_empty() && workload.checks.iter().map(|it| &it.name).any(is_unused) {
-        [own, vec![trial_options(&workload.name, 3, &[])]].concat()
-    } else if own.is_empty() {
-        suite_runs(Suite::from_workload(workload))
-    } else {
-        own
+    let is_unused = |check: &str| runs.iter().all(|run| !run.is_check_enabled(check));
+    if workload.checks.iter().any(|check| is_unused(&check.name)) {
+        runs.push(trial_options(&workload.name, 3, &[]));
+    }
+    runs
+}
+
+/// Returns whether a scheduled fault affects nodes rather than links.
+fn targets_nodes(fault: &ScheduledFault) -> bool {
+    match fault.effect {
+        FaultRequest::Nemesis(kind, _) => kind.targets_nodes(),
+        FaultRequest::Links { .. } => false,
     }
 }
 
 /// Returns whether `run` could expose `bug`: it enables `check`, has enough nodes, and injects the
 /// first fault in `bug.nemesis` or schedules a similar one.
 fn can_expose(run: &RunOptions, check: &str, bug: &Bug) -> bool {
-    let scheduled = &workloads::resolve_scenario(run).expect("a scenario").faults;
-    let hits_node = |it: &ScheduledFault| match it.effect {
-        FaultRequest::Nemesis(kind, _) => kind.targets_nodes(),
-        FaultRequest::Links { .. } => false,
+    let scenario = workloads::resolve_scenario(run).expect("a scenario");
+    if !run.is_check_enabled(check) || run.node_count < bug.node_count {
+        return false;
+    }
+    let Some(needed_fault) = bug.nemesis.first() else {
+        return true;
     };
-    let is_scheduled = |fault: Fault| {
-        scheduled
-            .iter()
-            .any(|it| hits_node(it) == fault.targets_nodes())
-    };
-    run.is_check_enabled(check)
-        && run.node_count >= bug.node_count
-        && bug
-            .nemesis
-            .iter()
-            .take(1)
-            .all(|fault| run.nemesis.contains(fault) || is_scheduled(*fault))
+
+    let schedules_similar_fault = scenario
+        .faults
+        .iter()
+        .any(|fault| targets_nodes(fault) == needed_fault.targets_nodes());
+    run.nemesis.contains(needed_fault) || schedules_similar_fault
 }
 
 /// Returns whether a simulated run of the requirement's bug fails the requirement's check. No other
@@ -116,15 +129,21 @@ fn exposes_bug(
         lenient: false,
         ..run.clone()
     };
-    let report = simulate(&workload.name, bug, Seed(seed), run, &mut |_| {});
-    let checks = report.expect("the run starts").checks;
+
+    let report =
+        simulate(&workload.name, bug, Seed(seed), run, &mut |_| {}).expect("the run starts");
+
     let has_failed = |name: &str| {
-        let mut checks = checks.iter();
-        checks.any(|check| check.name == name && check.verdict == Verdict::Invalid)
+        report
+            .checks
+            .iter()
+            .any(|check| check.name == name && check.verdict == Verdict::Invalid)
     };
-    let names = workload.checks.iter().map(|check| check.name.as_str());
-    let mut others = names.filter(|name| *name != requirement.check);
-    has_failed(&requirement.check) && (may_overlap || !others.any(has_failed))
+    let fails_other_check = workload
+        .checks
+        .iter()
+        .any(|check| check.name != requirement.check && has_failed(&check.name));
+    has_failed(&requirement.check) && (may_overlap || !fails_other_check)
 }
 
 /// Returns whether one of `candidates` exposes the requirement's bug. Tries the stored run first.
@@ -144,18 +163,16 @@ fn any_exposes_bug(
     }
     attempts.sort_by_key(|attempt| !EXPOSING_RUNS.contains(attempt));
 
-    let found = attempts
-        .iter()
-        .position(|&(_, index, seed)| exposes_bug(candidates[index], seed, workload, requirement));
-    if let Some(position) = found
-        && position > 0
-    {
-        eprintln!(
-            "To save a search, put {:?} into EXPOSING_RUNS.",
-            attempts[position]
-        );
+    for (position, attempt) in attempts.into_iter().enumerate() {
+        let (_, index, seed) = attempt;
+        if exposes_bug(candidates[index], seed, workload, requirement) {
+            if position > 0 {
+                eprintln!("To save a search, put {attempt:?} into EXPOSING_RUNS.");
+            }
+            return true;
+        }
     }
-    found.is_some()
+    false
 }
 
 #[test]
@@ -168,15 +185,17 @@ fn every_check_has_a_requirement() {
             .iter()
             .map(|requirement| requirement.check.as_str())
             .collect();
-        let checks = workload
-            .checks
-            .iter()
-            .filter(|check| !mapped.contains(check.name.as_str()));
-        unmapped.extend(checks.map(|check| (&workload.name, check.name.as_str())));
+
+        for check in &workload.checks {
+            if !mapped.contains(check.name.as_str()) {
+                unmapped.push((&workload.name, check.name.as_str()));
+            }
+        }
         if workload.availability.under_faults && !mapped.contains("availability") {
             unmapped.push((&workload.name, "availability"));
         }
     }
+
     assert_eq!(unmapped, []);
 }
 
@@ -185,19 +204,23 @@ fn descriptions_contain_no_normative_words() {
     let mut violations = Vec::new();
     for workload in built_in_workloads() {
         let doc = workload.doc.to_lowercase();
-        let words = doc.split(|c: char| !c.is_alphabetic());
-        let found = words.filter(|word| NORMATIVE_WORDS.contains(word));
-        violations.extend(found.map(|word| format!("{}: {word}", workload.name)));
+        for word in doc.split(|character: char| !character.is_alphabetic()) {
+            if NORMATIVE_WORDS.contains(&word) {
+                violations.push(format!("{}: {word}", workload.name));
+            }
+        }
     }
+
     assert_eq!(violations, [""; 0]);
 }
 
 #[test]
 fn every_requirement_has_a_distinct_bug() {
     for workload in built_in_workloads() {
-        let mut used = BTreeSet::new();
+        let mut bug_names = BTreeSet::new();
         for (_, bug) in own_requirements(workload) {
-            assert!(used.insert(&bug.name), "{}: {}", workload.name, bug.name);
+            let is_new = bug_names.insert(&bug.name);
+            assert!(is_new, "{}: {}", workload.name, bug.name);
         }
     }
 }
@@ -207,11 +230,11 @@ fn every_requirement_has_a_distinct_bug() {
 /// programs.
 #[test]
 fn suites_catch_every_requirement_bug() {
-    let suites = Vec::from_iter(
-        BUILT_IN
-            .iter()
-            .map(|it| suite_runs(it.parse().expect("a suite"))),
-    );
+    let suites: Vec<_> = BUILT_IN
+        .iter()
+        .map(|built_in| suite_runs(built_in.parse().expect("a suite")))
+        .collect();
+
     let mut undetected = Vec::new();
     for workload in built_in_workloads() {
         let runs = graded_runs(workload, &suites);
@@ -232,5 +255,6 @@ fn suites_catch_every_requirement_bug() {
             }
         }
     }
+
     assert_eq!(undetected, []);
 }

@@ -33,16 +33,25 @@ fn items(suite: &str) -> Vec<(String, String)> {
 /// Runs a suite item with `files`, given as `(path, contents)`, as the submission. Returns the
 /// names of the failed checks.
 fn failed_checks(suite: &str, item: &str, files: &[(&str, String)]) -> Vec<String> {
-    let items = items(suite);
-    let found = items.iter().find(|(id, _)| id == item);
-    let mut scene = ClusterFixture::from_scenario(item, &found.expect("an item").1);
+    let (_, scenario) = items(suite)
+        .into_iter()
+        .find(|(id, _)| id == item)
+        .expect("an item");
+    let mut fixture = ClusterFixture::from_scenario(item, &scenario);
     for (file, text) in files {
-        scene.write(file, text);
+        fixture.write(file, text);
     }
-    let failing = check_summaries(&scene.run()).into_iter();
-    let failing = failing.filter(|check| !check.contains(" valid"));
-    let names = failing.map(|check| check.split(" invalid").next().map(str::to_owned));
-    names.flatten().collect()
+
+    let verdict = fixture.run();
+
+    let mut names = Vec::new();
+    for summary in check_summaries(&verdict) {
+        if !summary.contains(" valid") {
+            let name_end = summary.find(" invalid").unwrap_or(summary.len());
+            names.push(summary[..name_end].to_owned());
+        }
+    }
+    names
 }
 
 fn static_files_failures(item: &str, server: Mutations<'_>, client: Mutations<'_>) -> Vec<String> {
@@ -60,8 +69,9 @@ fn gossip_failures(item: &str, mutations: Mutations<'_>) -> Vec<String> {
         "peer2/main.py",
         "peer3/main.py",
     ];
-    let peers = names.into_iter().zip(PEERS);
-    let files: Vec<_> = peers
+    let files: Vec<_> = names
+        .into_iter()
+        .zip(PEERS)
         .map(|(name, text)| (name, mutate(text, mutations)))
         .collect();
     failed_checks("gossip-max", item, &files)
@@ -93,11 +103,13 @@ fn gossip_reference_passes_every_item() {
 #[test]
 fn detects_client_without_retries() {
     let no_retry = [("time.monotonic() > deadline", "True")];
-    let ended = "the client exited with code 0";
+    let clean_exit = "the client exited with code 0";
+
     for item in ["cut-off", "reset"] {
         let failing = static_files_failures(item, &[], &no_retry);
-        assert_eq!(failing, [LARGE, RESULT, ended], "{item}");
+        assert_eq!(failing, [LARGE, RESULT, clean_exit], "{item}");
     }
+
     let failing = static_files_failures("server-dies", &[], &no_retry);
     assert!(failing.contains(&RESULT.to_owned()), "{failing:?}");
 }
@@ -105,29 +117,32 @@ fn detects_client_without_retries() {
 #[test]
 fn detects_client_that_keeps_truncated_download() {
     // With a size argument, Python's `read` does not raise an error for a truncated body.
-    let keeps = [("response.read()", "response.read(1 << 20)")];
-    assert_eq!(
-        static_files_failures("cut-off", &[], &keeps),
-        [LARGE, RESULT]
-    );
+    let sized_read = [("response.read()", "response.read(1 << 20)")];
+
+    let failing = static_files_failures("cut-off", &[], &sized_read);
+
+    assert_eq!(failing, [LARGE, RESULT]);
 }
 
 #[test]
 fn detects_buggy_servers() {
-    let short = [("str(len(body))", "str(min(len(body), 65536))")];
-    let failing = static_files_failures("slow", &short, &[]);
+    let short_length = [("str(len(body))", "str(min(len(body), 65536))")];
+    let failing = static_files_failures("slow", &short_length, &[]);
     assert_eq!(failing, [LARGE, RESULT, SERVED]);
-    let open = [("file.is_relative_to(FILES) and ", "")];
-    assert_eq!(static_files_failures("cut-off", &open, &[]), ESCAPES);
-    let found = [("200 if file else 404", "200")];
-    let expected = [RESULT, MISSING, ESCAPES[0], ESCAPES[1]];
-    assert_eq!(static_files_failures("cut-off", &found, &[]), expected);
+
+    let no_path_check = [("file.is_relative_to(FILES) and ", "")];
+    let failing = static_files_failures("cut-off", &no_path_check, &[]);
+    assert_eq!(failing, ESCAPES);
+
+    let always_ok = [("200 if file else 404", "200")];
+    let failing = static_files_failures("cut-off", &always_ok, &[]);
+    assert_eq!(failing, [RESULT, MISSING, ESCAPES[0], ESCAPES[1]]);
 }
 
 /// Returns the names of the checks that fail if these peers do not learn the maximum.
 fn peer_check_names(peers: &[u8]) -> Vec<String> {
-    let names = peers.iter();
-    names
+    peers
+        .iter()
         .map(|peer| format!("peer{peer} knows the greatest number"))
         .collect()
 }
@@ -138,6 +153,7 @@ fn detects_gossip_that_stops() {
         "            meet(host, port)",
         "            return meet(host, port)",
     )];
+
     assert_eq!(gossip_failures("chain", &once), peer_check_names(&[0]));
 }
 
@@ -150,6 +166,7 @@ fn detects_gossip_that_does_not_relay() {
         ("\"/max\", str(GREATEST.number)", request.as_str()),
         ("self.answer(200, str(GREATEST.hear(number)))", &response),
     ];
+
     assert_eq!(
         gossip_failures("chain", &mutations),
         peer_check_names(&[0, 1])
@@ -167,6 +184,7 @@ fn detects_one_way_gossip() {
         peer_check_names(&[0, 1, 2])
     );
     assert_eq!(gossip_failures("cannot-be-called", &push_only), [""; 0]);
+
     let pull_only = [("GREATEST.hear(number)", "GREATEST.number")];
     assert_eq!(
         gossip_failures("cannot-be-called", &pull_only),

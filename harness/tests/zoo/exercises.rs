@@ -17,11 +17,13 @@ fn exercises_pass_correct_nodes_and_catch_bugs() {
     let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
+
     let mut failures = Vec::new();
     for workload in exercises() {
         let Workload { name, bugs, .. } = workload.as_ref();
         let args = format!("-w {name} --bin splitbrain -- node {name}");
         failures.extend(collect_failures(&env, &args));
+
         assert!(bugs.len() >= 3, "{name}");
         for bug in bugs {
             let check = bug.fails.as_ref().expect("every bug names a check");
@@ -30,5 +32,6 @@ fn exercises_pass_correct_nodes_and_catch_bugs() {
             }
         }
     }
+
     assert!(failures.is_empty(), "{failures:#?}");
 }

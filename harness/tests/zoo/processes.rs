@@ -10,7 +10,7 @@ use workloads::fault::Fault;
 use workloads::options::Topology;
 use workloads::{Bug, RunOptions};
 
-use crate::zoo::trial::trial_options;
+use crate::zoo::trial::{trial_options, workload_bugs};
 
 /// The maximum number of seeds to try for each bug. The seed that detects a bug depends on the
 /// machine, and the rarest Raft bugs appear in only one run in five.
@@ -31,26 +31,28 @@ fn run(bug: Option<&str>, seed: u64, options: &RunOptions, flags: &[&str]) -> Va
     if dir.exists() {
         std::fs::remove_dir_all(&dir).expect("failed to remove the previous run");
     }
+
+    let scenario = workloads::resolve_scenario(options).expect("built in");
+    let option_flags = scenario
+        .without_ignored_options(options)
+        .to_arguments(&scenario.options);
     let mut command = splitbrain();
     command.args(["test", "--quiet", "--format", "json", "--bin", binary()]);
-    let scenario = workloads::resolve_scenario(options).expect("built in");
-    command.args(["-w", node]).args(
-        scenario
-            .without_ignored_options(options)
-            .to_arguments(&scenario.options),
-    );
+    command.args(["-w", node]).args(option_flags);
     command.args(flags).arg("--out").arg(&dir);
     command.arg(format!("--seed={seed}"));
     command.args(["--", "node", node]);
-    command.args(bug.into_iter().flat_map(|bug| ["--bug", bug]));
+    if let Some(bug) = bug {
+        command.args(["--bug", bug]);
+    }
     let document = command.capture().json();
-    let mut check = splitbrain();
-    check.args(["check", "--format", "json"]).arg(&dir);
-    assert_eq!(
-        document["checks"],
-        check.capture().json()["checks"],
-        "{dir:?}"
-    );
+
+    let recheck = splitbrain()
+        .args(["check", "--format", "json"])
+        .arg(&dir)
+        .capture()
+        .json();
+    assert_eq!(document["checks"], recheck["checks"], "{dir:?}");
     document
 }
 
@@ -97,23 +99,20 @@ fn broken_nodes_are_caught_as_processes() {
     if !host::require_exact_replay() {
         return;
     }
+
     let mut undetected = Vec::new();
-    for bug in NODES
-        .iter()
-        .flat_map(|node| crate::zoo::trial::workload_bugs(node.name))
-    {
-        let mut documents =
-            (0..MAX_SEEDS).map(|seed| run(Some(&bug.name), seed, &options_for_bug(bug), &[]));
-        let Some(caught) = documents.find(|document| document["verdict"] == "invalid") else {
+    for bug in NODES.iter().flat_map(|node| workload_bugs(node.name)) {
+        let Some(document) = find_failing_run(bug) else {
             undetected.push(format!("{} {}", bug.node, bug.name));
             continue;
         };
+
         assert_eq!(
-            caught["level"], "exact",
-            "{} {}: {caught:#}",
+            document["level"], "exact",
+            "{} {}: {document:#}",
             bug.node, bug.name
         );
-        let kinds = anomaly_kinds(&caught);
+        let kinds = anomaly_kinds(&document);
         assert!(
             kinds.iter().any(|kind| bug.anomalies.contains(kind)),
             "{} {}: found {kinds:?} and none of {:?}",
@@ -122,21 +121,32 @@ fn broken_nodes_are_caught_as_processes() {
             bug.anomalies
         );
     }
+
     assert!(
         undetected.is_empty(),
         "not caught by {MAX_SEEDS} seeds: {undetected:?}"
     );
 }
 
-fn options_for_bug(bug: &Bug) -> RunOptions {
-    trial_options(&bug.node, bug.node_count, &bug.nemesis)
+/// Returns the verdict document of the first seed with which `bug` fails.
+fn find_failing_run(bug: &Bug) -> Option<Value> {
+    let options = trial_options(&bug.node, bug.node_count, &bug.nemesis);
+    for seed in 0..MAX_SEEDS {
+        let document = run(Some(&bug.name), seed, &options, &[]);
+        if document["verdict"] == "invalid" {
+            return Some(document);
+        }
+    }
+    None
 }
 
 /// Returns the kinds of all anomalies in a verdict document.
 fn anomaly_kinds(document: &Value) -> Vec<String> {
-    let checks = document["checks"].as_array().into_iter().flatten();
+    let checks = document["checks"].as_array().expect("checks");
     checks
-        .flat_map(|check| check["anomalies"].as_array().into_iter().flatten())
+        .iter()
+        .filter_map(|check| check["anomalies"].as_array())
+        .flatten()
         .filter_map(|anomaly| anomaly["type"].as_str().map(str::to_owned))
         .collect()
 }
@@ -148,6 +158,8 @@ fn twenty_five_nodes_pass_with_total_topology() {
         time_limit: 1.0,
         ..trial_options("broadcast", 25, &[Fault::Partition])
     };
+
     let document = run(None, 25, &options, &[]);
+
     assert_eq!(document["verdict"], "valid", "{}", document["summary"]);
 }

@@ -17,6 +17,11 @@ pub(crate) fn workload_bugs(node: &str) -> Vec<&'static Bug> {
 /// Returns the options for a ten-second run with two clients per node and 5 ms of mean network
 /// latency.
 pub(crate) fn trial_options(workload: &str, node_count: usize, nemesis: &[Fault]) -> RunOptions {
+    let consistency_models = match workload {
+        "txn-rw-register" => Some(Level::ReadCommitted.into()),
+        _ => None,
+    };
+
     RunOptions {
         workload: workload.to_owned(),
         node_count,
@@ -29,7 +34,7 @@ pub(crate) fn trial_options(workload: &str, node_count: usize, nemesis: &[Fault]
         nemesis_interval: 3.0,
         timeout: 1000,
         services: workload_by_name(workload).is_ok_and(|definition| definition.options.services),
-        consistency_models: (workload == "txn-rw-register").then(|| Level::ReadCommitted.into()),
+        consistency_models,
         ..RunOptions::default()
     }
 }
@@ -46,7 +51,7 @@ pub(crate) fn run_trial(
 
 /// Merges the verdicts of all checks in a report.
 pub(crate) fn overall_verdict(report: &RunReport) -> Verdict {
-    Verdict::merge(report.checks.iter().map(|c| c.verdict))
+    Verdict::merge(report.checks.iter().map(|check| check.verdict))
 }
 
 /// Returns whether a run with `seed` detects `bug` through one of the anomalies in `bug.anomalies`.
@@ -58,8 +63,13 @@ pub(crate) fn overall_verdict(report: &RunReport) -> Verdict {
 pub(crate) fn detects_bug(bug: &Bug, seed: u64) -> bool {
     let options = trial_options(&bug.node, bug.node_count, &bug.nemesis);
     let report = run_trial(&bug.node, Some(&bug.name), seed, options);
-    let anomalies = report.checks.iter().flat_map(|c| &c.anomalies);
-    let kinds: Vec<&str> = anomalies.map(|a| a.kind.as_str()).collect();
+
+    let kinds: Vec<&str> = report
+        .checks
+        .iter()
+        .flat_map(|check| &check.anomalies)
+        .map(|anomaly| anomaly.kind.as_str())
+        .collect();
     let has_expected_anomaly = bug
         .anomalies
         .iter()

@@ -1,7 +1,5 @@
 //! Checks that the in-process simulation detects every bug of a reference node.
 
-use std::iter;
-
 use workloads::Bug;
 
 use crate::zoo::trial::{detects_bug, workload_bugs};
@@ -25,8 +23,13 @@ const MAX_SEEDS: u64 = 30;
 pub(super) fn assert_bugs_caught(node: &str) {
     let bugs = workload_bugs(node);
     assert!(bugs.len() >= 3, "{node} has only {} bugs", bugs.len());
-    let undetected = bugs.iter().filter(|bug| !is_caught(bug));
-    let undetected: Vec<&str> = undetected.map(|bug| bug.name.as_str()).collect();
+
+    let undetected: Vec<&str> = bugs
+        .iter()
+        .filter(|bug| !is_caught(bug))
+        .map(|bug| bug.name.as_str())
+        .collect();
+
     assert!(
         undetected.is_empty(),
         "{node}: not caught by {MAX_SEEDS} seeds: {undetected:?}"
@@ -37,17 +40,23 @@ pub(super) fn assert_bugs_caught(node: &str) {
 /// not an error. `make nightly JOB=zoo` shows the rows to update.
 #[expect(clippy::print_stderr, reason = "prints a hint for developers")]
 fn is_caught(bug: &Bug) -> bool {
-    let mut rows = DETECTING_SEEDS.iter();
-    let row = rows.find(|(node, name, _)| *node == bug.node && *name == bug.name);
-    let stored = row.map_or(0, |(.., seed)| *seed);
-    let mut seeds = iter::once(stored).chain((0..MAX_SEEDS).filter(|seed| *seed != stored));
-    let found = seeds.find(|seed| detects_bug(bug, *seed));
-    if let Some(seed) = found.filter(|seed| *seed != stored) {
-        let row = (&bug.node, &bug.name, seed);
-        eprintln!(
-            "To save a search, put {row:?} into DETECTING_SEEDS in {}.",
-            file!()
-        );
+    let stored_seed = DETECTING_SEEDS
+        .iter()
+        .find(|(node, name, _)| *node == bug.node && *name == bug.name)
+        .map_or(0, |(.., seed)| *seed);
+    if detects_bug(bug, stored_seed) {
+        return true;
     }
-    found.is_some()
+
+    for seed in 0..MAX_SEEDS {
+        if seed != stored_seed && detects_bug(bug, seed) {
+            let row = (&bug.node, &bug.name, seed);
+            eprintln!(
+                "To save a search, put {row:?} into DETECTING_SEEDS in {}.",
+                file!()
+            );
+            return true;
+        }
+    }
+    false
 }

@@ -16,6 +16,12 @@ use workloads::{
 use super::case_count;
 use crate::zoo::trial::trial_options;
 
+/// The combined result of the `log` and `committed-offsets` checks.
+struct Outcome {
+    verdict: Verdict,
+    anomaly_kinds: BTreeSet<String>,
+}
+
 /// Feeds instantly completing operations to the checks of a `kafka` run.
 struct CheckDriver {
     checks: RunChecks<'static>,
@@ -37,7 +43,7 @@ impl CheckDriver {
     fn record(
         &mut self,
         slot: usize,
-        f: &str,
+        function: &str,
         key: Option<Value>,
         value: Value,
         response: OpOutcome,
@@ -47,7 +53,7 @@ impl CheckDriver {
             index,
             time_ns: 0,
             process,
-            f: f.to_owned(),
+            f: function.to_owned(),
             key,
             value,
             node: "n0".to_owned(),
@@ -56,20 +62,21 @@ impl CheckDriver {
         };
         self.checks
             .on_event(&Event::Invoke(Box::new(invocation.clone())));
+
         let op = self.recorder.complete(slot, invocation, response, None, 0);
         self.checks.on_event(&Event::Complete(Box::new(op)));
     }
 
-    /// Returns the merged verdict of the `log` and `committed-offsets` checks, and the kinds of
-    /// their anomalies.
-    fn finish(self) -> (Verdict, BTreeSet<String>) {
+    /// Ends the run, and returns the result of its checks.
+    fn finish(self) -> Outcome {
         let mut checks = self.checks.finish().checks;
         checks.retain(|check| ["log", "committed-offsets"].contains(&check.name.as_str()));
+
         let anomalies = checks.iter().flat_map(|check| &check.anomalies);
-        (
-            Verdict::merge(checks.iter().map(|check| check.verdict)),
-            anomalies.map(|anomaly| anomaly.kind.to_string()).collect(),
-        )
+        Outcome {
+            verdict: Verdict::merge(checks.iter().map(|check| check.verdict)),
+            anomaly_kinds: anomalies.map(|anomaly| anomaly.kind.to_string()).collect(),
+        }
     }
 }
 
@@ -77,15 +84,50 @@ fn dummy_error() -> OpError {
     OpOutcome::malformed_error()
 }
 
+/// The result of sending one message.
+#[derive(Debug)]
+struct SendResult {
+    completion: EventKind,
+    /// The offset, which is meaningful only if the completion is `Ok`.
+    offset: u64,
+}
+
+/// A message at its position in the log.
+#[derive(Debug, PartialEq)]
+struct Record {
+    offset: u64,
+    message: u64,
+}
+
+/// A poll with its response.
+#[derive(Debug, Default)]
+struct Poll {
+    /// The requested offset.
+    from: u64,
+    records: Vec<Record>,
+}
+
+impl Poll {
+    /// Returns whether the response is a contiguous part of `log` that starts at the requested
+    /// offset. A poll from offset 0 may start anywhere.
+    fn is_consistent_with(&self, log: &[Record]) -> bool {
+        let first_start = log.partition_point(|record| record.offset < self.from);
+        let last_start = if self.from == 0 {
+            log.len()
+        } else {
+            first_start
+        };
+        (first_start..=last_start).any(|start| log[start..].starts_with(&self.records))
+    }
+}
+
 /// A small history in which one client sends the messages 0, 1, ... to one key and then performs
 /// final polls.
 #[derive(Debug)]
 struct SmallHistory {
-    /// The completion type and the offset of each send, indexed by message. The offset is
-    /// meaningful only for `Ok`.
-    sends: Vec<(EventKind, u64)>,
-    /// Each poll's requested offset and the (offset, message) pairs that it returned.
-    polls: Vec<(u64, Vec<(u64, u64)>)>,
+    /// The result of each send, indexed by message.
+    sends: Vec<SendResult>,
+    polls: Vec<Poll>,
 }
 
 impl SmallHistory {
@@ -97,73 +139,108 @@ impl SmallHistory {
         random.shuffle(&mut offsets);
         offsets.truncate(random.between(1, 3) as usize);
         offsets.sort_unstable();
-        let maybe_corrupt =
-            |correct: u64, random: &mut RandomStream| match random.random_ratio(1, 12) {
-                true => random.below(Self::OFFSET_COUNT),
-                false => correct,
-            };
-        let outcomes = [EventKind::Fail, EventKind::Info, EventKind::Info];
+
         let mut sends = Vec::new();
-        for offset in &offsets {
-            let outcome = outcomes.get(random.below(12) as usize);
-            sends.push((
-                *outcome.unwrap_or(&EventKind::Ok),
-                maybe_corrupt(*offset, random),
-            ));
+        for &offset in &offsets {
+            let completion = match random.below(12) {
+                0 => EventKind::Fail,
+                1 | 2 => EventKind::Info,
+                _ => EventKind::Ok,
+            };
+            sends.push(SendResult {
+                completion,
+                offset: Self::maybe_corrupt(offset, random),
+            });
         }
+
         let mut polls = Vec::new();
         for from in [0, random.below(Self::OFFSET_COUNT), random.below(3)] {
-            let mut pairs = Vec::new();
-            for (offset, message) in offsets.iter().zip(0..) {
-                if (*offset >= from) != random.random_ratio(1, 8) {
-                    pairs.push((
-                        maybe_corrupt(*offset, random),
-                        maybe_corrupt(message, random),
-                    ));
+            let mut records = Vec::new();
+            for (message, &offset) in (0..).zip(&offsets) {
+                let mut is_returned = offset >= from;
+                if random.random_ratio(1, 8) {
+                    is_returned = !is_returned;
+                }
+                if is_returned {
+                    records.push(Record {
+                        offset: Self::maybe_corrupt(offset, random),
+                        message: Self::maybe_corrupt(message, random),
+                    });
                 }
             }
-            polls.push((from, pairs));
+            polls.push(Poll { from, records });
         }
         Self { sends, polls }
+    }
+
+    /// Returns `correct`, or occasionally a random number.
+    fn maybe_corrupt(correct: u64, random: &mut RandomStream) -> u64 {
+        if random.random_ratio(1, 12) {
+            random.below(Self::OFFSET_COUNT)
+        } else {
+            correct
+        }
+    }
+
+    /// Returns whether any poll returned `message`.
+    fn is_polled(&self, message: u64) -> bool {
+        self.polls
+            .iter()
+            .flat_map(|poll| &poll.records)
+            .any(|record| record.message == message)
+    }
+
+    /// Returns whether the acknowledged offsets of each logical process are in order.
+    fn has_increasing_offsets(&self) -> bool {
+        // After an indeterminate send, the client continues as a new logical process.
+        self.sends
+            .split(|send| send.completion == EventKind::Info)
+            .all(|sends| {
+                sends
+                    .iter()
+                    .filter(|send| send.completion == EventKind::Ok)
+                    .is_sorted_by_key(|send| send.offset)
+            })
     }
 
     /// Returns whether every response is consistent with the log in which message `n` has the
     /// offset `offsets[n]`. This is the reference definition of correctness.
     fn is_consistent_with(&self, offsets: &[Option<u64>]) -> bool {
-        let placed = offsets
-            .iter()
-            .zip(0..)
-            .filter_map(|(at, n)| Some(((*at)?, n)));
-        let mut log: Vec<(u64, u64)> = placed.collect();
-        log.sort_unstable();
-        let is_polled = |n| self.polls.iter().flat_map(|p| &p.1).any(|pair| pair.1 == n);
-        let is_send_consistent = |((outcome, offset), n): (&(EventKind, u64), u64)| match outcome {
-            EventKind::Ok => offsets[n as usize] == Some(*offset) && is_polled(n),
-            EventKind::Fail => offsets[n as usize].is_none(),
-            _ => true,
-        };
-        let is_poll_consistent = |(from, pairs): &(u64, Vec<(u64, u64)>)| {
-            let first = log.partition_point(|pair| pair.0 < *from);
-            let last = if *from == 0 { log.len() } else { first };
-            (first..=last).any(|begin| log[begin..].starts_with(pairs))
-        };
-        // After an indeterminate send, the client continues as a new logical process.
-        let mut processes = self.sends.split(|send| send.0 == EventKind::Info);
-        let has_increasing_offsets = |sends: &[(EventKind, u64)]| {
-            let acknowledged = sends.iter().filter(|send| send.0 == EventKind::Ok);
-            acknowledged.is_sorted_by_key(|send| send.1)
-        };
-        log.is_sorted_by(|a, b| a.0 < b.0)
-            && processes.all(has_increasing_offsets)
-            && self.sends.iter().zip(0..).all(is_send_consistent)
-            && self.polls.iter().all(is_poll_consistent)
+        let mut log = Vec::new();
+        for (message, send) in (0..).zip(&self.sends) {
+            let offset = offsets[message as usize];
+            let is_send_consistent = match send.completion {
+                EventKind::Ok => offset == Some(send.offset) && self.is_polled(message),
+                EventKind::Fail => offset.is_none(),
+                _ => true,
+            };
+            if !is_send_consistent {
+                return false;
+            }
+            if let Some(offset) = offset {
+                log.push(Record { offset, message });
+            }
+        }
+        log.sort_unstable_by_key(|record| record.offset);
+
+        let has_distinct_offsets = log.is_sorted_by(|left, right| left.offset < right.offset);
+        has_distinct_offsets
+            && self.has_increasing_offsets()
+            && self.polls.iter().all(|poll| poll.is_consistent_with(&log))
     }
 
     fn has_consistent_log(&self) -> bool {
-        let (base, count) = (Self::OFFSET_COUNT + 1, self.sends.len() as u32);
-        (0..base.pow(count)).any(|number| {
-            let offset = |n| (number / base.pow(n) % base).checked_sub(1);
-            self.is_consistent_with(&(0..count).map(offset).collect::<Vec<_>>())
+        // A candidate has one digit per message: 0 if the log lacks it, or else its offset plus 1.
+        let base = Self::OFFSET_COUNT + 1;
+        let message_count = self.sends.len() as u32;
+
+        (0..base.pow(message_count)).any(|candidate| {
+            let mut offsets = Vec::new();
+            for message in 0..message_count {
+                let digit = candidate / base.pow(message) % base;
+                offsets.push(digit.checked_sub(1));
+            }
+            self.is_consistent_with(&offsets)
         })
     }
 
@@ -171,21 +248,27 @@ impl SmallHistory {
     /// anomalies found.
     fn anomaly_kinds(&self, setup: &RunSetup<'_>, factor: u64) -> BTreeSet<String> {
         let mut driver = CheckDriver::new(setup);
-        for ((outcome, offset), message) in self.sends.iter().zip(0..) {
-            let response = match outcome {
-                EventKind::Ok => OpOutcome::Ok(json!([offset * factor, message])),
+        for (message, send) in self.sends.iter().enumerate() {
+            let response = match send.completion {
+                EventKind::Ok => OpOutcome::Ok(json!([send.offset * factor, message])),
                 EventKind::Fail => OpOutcome::Fail(dummy_error()),
                 _ => OpOutcome::Info(dummy_error()),
             };
             driver.record(0, "send", Some(json!("k")), json!(message), response);
         }
+
         driver.is_final = true;
-        for (from, pairs) in self.polls.iter().chain([&(0, Vec::new())]) {
-            let pairs: Vec<_> = pairs.iter().map(|(at, n)| (at * factor, n)).collect();
+        let empty_poll = Poll::default();
+        for poll in self.polls.iter().chain([&empty_poll]) {
+            let pairs: Vec<_> = poll
+                .records
+                .iter()
+                .map(|record| (record.offset * factor, record.message))
+                .collect();
             let response = OpOutcome::Ok(json!({ "k": pairs }));
-            driver.record(0, "poll", None, json!({"k": from * factor}), response);
+            driver.record(0, "poll", None, json!({"k": poll.from * factor}), response);
         }
-        driver.finish().1
+        driver.finish().anomaly_kinds
     }
 }
 
@@ -196,22 +279,35 @@ fn checker_agrees_with_brute_force_oracle() {
         options: &options,
         node_ids: &options.node_ids(),
     };
-    let (mut random, mut kinds, mut valid_count) = (Seed(1).stream("logs"), BTreeSet::new(), 0);
+    let mut random = Seed(1).stream("logs");
+
+    let mut all_kinds = BTreeSet::new();
+    let mut valid_count = 0;
     for case in 0..case_count(4000) {
         let history = SmallHistory::generate(&mut random);
-        let found = history.anomaly_kinds(&setup, [1, 1 << 53][case % 2]);
+        let factor = if case % 2 == 0 { 1 } else { 1 << 53 };
+
+        let kinds = history.anomaly_kinds(&setup, factor);
+
         assert_eq!(
-            found.is_empty(),
+            kinds.is_empty(),
             history.has_consistent_log(),
-            "{history:?}: {found:?}"
+            "{history:?}: {kinds:?}"
         );
-        valid_count += usize::from(found.is_empty());
-        kinds.extend(found);
+        if kinds.is_empty() {
+            valid_count += 1;
+        }
+        all_kinds.extend(kinds);
     }
-    assert!(
-        valid_count > 500 && kinds.len() == 9,
-        "{valid_count} {kinds:?}"
-    );
+
+    assert!(valid_count > 500, "{valid_count}");
+    assert_eq!(all_kinds.len(), 9, "{all_kinds:?}");
+}
+
+/// Returns a random element of `choices`.
+fn choose<T: Clone>(random: &mut RandomStream, choices: &[T]) -> T {
+    let index = random.below(choices.len() as u64);
+    choices[index as usize].clone()
 }
 
 /// A correct `kafka` implementation whose unspecified behavior is chosen at random.
@@ -240,16 +336,15 @@ struct RandomizedServer {
 
 impl RandomizedServer {
     fn generate(random: &mut RandomStream) -> Self {
-        let mut one_of = |all: &[Value]| {
-            all.get(random.below(all.len() as u64 + 1) as usize)
-                .cloned()
-        };
         Self {
-            no_messages: one_of(&[json!(null), json!([])]),
-            no_commit: one_of(&[json!(null), json!(0), json!(-1)]),
-            first_offset: [0, 1, 1000, 1 << 53][random.below(4) as usize],
-            step: [1, 1, 1_000_000_007][random.below(3) as usize],
-            max_batch_size: [1, 3, 100][random.below(3) as usize],
+            no_messages: choose(random, &[Some(json!(null)), Some(json!([])), None]),
+            no_commit: choose(
+                random,
+                &[Some(json!(null)), Some(json!(0)), Some(json!(-1)), None],
+            ),
+            first_offset: choose(random, &[0, 1, 1000, 1 << 53]),
+            step: choose(random, &[1, 1, 1_000_000_007]),
+            max_batch_size: choose(random, &[1, 3, 100]),
             last_commit_wins: random.random_ratio(1, 2),
             commits_by_client: random.random_ratio(1, 2),
             lists_next_offset: random.random_ratio(1, 2),
@@ -260,48 +355,72 @@ impl RandomizedServer {
     /// Executes a request from the client in `slot` and returns the response body. If `is_lagging`
     /// is set, a poll returns no messages.
     fn handle_request(&mut self, slot: usize, op: &GeneratedOp, is_lagging: bool) -> Value {
-        let owner = if self.commits_by_client { slot } else { 0 };
-        let mut entries = serde_json::Map::new();
         if let Some(key) = op.key.as_ref().and_then(Value::as_str) {
             let log = self.logs.entry(key.to_owned()).or_default();
             let offset = self.first_offset + self.step * log.len() as u64;
             log.push((offset, op.value.clone()));
             return json!({"type": "send_ok", "offset": offset});
         }
-        for (key, offset) in op.value.as_object().into_iter().flatten() {
-            let offset = offset.as_u64().expect("an offset");
-            if op.f == "commit_offsets" {
-                let committed = self.commits.entry((owner, key.clone())).or_default();
-                *committed = offset.max(if self.last_commit_wins { 0 } else { *committed });
-                continue;
+
+        let owner = if self.commits_by_client { slot } else { 0 };
+        let mut entries = serde_json::Map::new();
+        if let Some(offsets) = op.value.as_object() {
+            for (key, offset) in offsets {
+                let offset = offset.as_u64().expect("an offset");
+                if op.f == "commit_offsets" {
+                    self.commit(owner, key, offset);
+                } else if let Some(messages) = self.poll(key, offset, is_lagging) {
+                    entries.insert(key.clone(), messages);
+                }
             }
-            let log = self.logs.get(key).into_iter().flatten();
-            let new = log.filter(|pair| pair.0 >= offset && !is_lagging);
-            let pairs: Vec<_> = new.take(self.max_batch_size).collect();
-            let pairs = (!pairs.is_empty()).then(|| json!(pairs));
-            entries.extend(
-                pairs
-                    .or(self.no_messages.clone())
-                    .map(|it| (key.clone(), it)),
-            );
-        }
-        for key in op.value.as_array().into_iter().flatten() {
-            let key = key.as_str().expect("a key").to_owned();
-            let committed = self.commits.get(&(owner, key.clone()));
-            let listed =
-                committed.map(|committed| json!(committed + u64::from(self.lists_next_offset)));
-            entries.extend(listed.or(self.no_commit.clone()).map(|it| (key, it)));
+        } else if let Some(keys) = op.value.as_array() {
+            for key in keys {
+                let key = key.as_str().expect("a key");
+                if let Some(offset) = self.listed_offset(owner, key) {
+                    entries.insert(key.to_owned(), offset);
+                }
+            }
         }
         json!({"type": op.reply_kind.as_str(), "msgs": entries, "offsets": entries})
     }
 
+    /// Commits an offset of `key`.
+    fn commit(&mut self, owner: usize, key: &str, offset: u64) {
+        let committed = self.commits.entry((owner, key.to_owned())).or_default();
+        if self.last_commit_wins || offset > *committed {
+            *committed = offset;
+        }
+    }
+
+    /// Returns the value for `key` in the response to a poll, or `None` to omit the key.
+    fn poll(&self, key: &str, from: u64, is_lagging: bool) -> Option<Value> {
+        let Some(log) = self.logs.get(key) else {
+            return self.no_messages.clone();
+        };
+
+        let batch: Vec<_> = log
+            .iter()
+            .filter(|(offset, _)| *offset >= from)
+            .take(self.max_batch_size)
+            .collect();
+        if is_lagging || batch.is_empty() {
+            return self.no_messages.clone();
+        }
+        Some(json!(batch))
+    }
+
+    /// Returns the value for `key` in a list of committed offsets, or `None` to omit the key.
+    fn listed_offset(&self, owner: usize, key: &str) -> Option<Value> {
+        match self.commits.get(&(owner, key.to_owned())) {
+            Some(offset) if self.lists_next_offset => Some(json!(offset + 1)),
+            Some(offset) => Some(json!(offset)),
+            None => self.no_commit.clone(),
+        }
+    }
+
     /// Serves the workload's clients and returns the result of the checks. One request in ten gets
     /// a definite or indeterminate error.
-    fn run_and_check(
-        &mut self,
-        setup: &RunSetup<'_>,
-        random: &mut RandomStream,
-    ) -> (Verdict, BTreeSet<String>) {
+    fn run_and_check(&mut self, setup: &RunSetup<'_>, random: &mut RandomStream) -> Outcome {
         let mut clients = workload_by_name("kafka")
             .expect("built in")
             .generator(setup);
@@ -311,29 +430,40 @@ impl RandomizedServer {
             node: 0,
             nodes_communicate: false,
         };
-        let (mut pass, mut round) = (0, 0);
+
+        let mut pass = 0;
+        let mut round = 0;
         for step in 0..10_000 {
             driver.is_final = step >= 300;
             let slot = if driver.is_final { 0 } else { step % 2 };
-            let op = match driver.is_final {
-                true => clients.next_final_op(pass, round, context(slot)),
-                false => clients.next(context(slot), random),
+            let next_op = if driver.is_final {
+                clients.next_final_op(pass, round, context(slot))
+            } else {
+                clients.next(context(slot), random)
             };
-            round += u32::from(driver.is_final);
-            let Some(op) = op else {
+            if driver.is_final {
+                round += 1;
+            }
+            let Some(op) = next_op else {
+                // A pass without any operation ends the final phase.
                 if round == 1 {
                     break;
                 }
-                (pass, round) = (pass + 1, 0);
+                pass += 1;
+                round = 0;
                 continue;
             };
+
             let body = match random.below(20) {
                 0 => json!({"type": "error", "code": 11}),
                 1 => {
-                    json!({"type": "error", "code": 0, "lost": self.handle_request(slot, &op, false)})
+                    let lost_response = self.handle_request(slot, &op, false);
+                    json!({"type": "error", "code": 0, "lost": lost_response})
                 }
-                roll => self.handle_request(slot, &op, roll < 6),
+                2..6 => self.handle_request(slot, &op, true),
+                _ => self.handle_request(slot, &op, false),
             };
+
             let reply = Reply::new(serde_json::from_value(body).expect("a body"));
             let response = clients.interpret_response(context(slot), &op, &reply);
             assert!(!matches!(response, OpOutcome::Malformed(_)), "{response:?}");
@@ -350,10 +480,14 @@ fn all_permitted_behaviors_pass() {
         options: &options,
         node_ids: &options.node_ids(),
     };
+
     for seed in 0..case_count(150) {
         let mut random = Seed(seed as u64).stream("habits");
         let mut server = RandomizedServer::generate(&mut random);
-        let result = server.run_and_check(&setup, &mut random);
-        assert_eq!(result, (Verdict::Valid, BTreeSet::new()), "seed {seed}");
+
+        let outcome = server.run_and_check(&setup, &mut random);
+
+        assert_eq!(outcome.anomaly_kinds, BTreeSet::new(), "seed {seed}");
+        assert_eq!(outcome.verdict, Verdict::Valid, "seed {seed}");
     }
 }

@@ -2,8 +2,9 @@
 
 use checker::Verdict;
 use workloads::RunOptions;
+use workloads::checks::RunReport;
 
-use crate::zoo::trial::{overall_verdict, run_trial, trial_options};
+use crate::zoo::trial::{overall_verdict, run_trial, trial_options, workload_bugs};
 
 /// Bugs that Maelstrom does not detect, as (workload, bug).
 const MISSED_BY_MAELSTROM: [(&str, &str); 11] = [
@@ -20,30 +21,37 @@ const MISSED_BY_MAELSTROM: [(&str, &str); 11] = [
     ("txn-rw-register", "missing-is-zero"),
 ];
 
-/// Runs a buggy node. Returns the verdict, and whether the report notes that Maelstrom would pass
-/// the run.
-fn run_bug(workload: &str, bug: &str, lenient: bool) -> (Verdict, bool) {
-    let bugs = crate::zoo::trial::workload_bugs(workload);
-    let bug = bugs.iter().find(|other| other.name == bug).expect(bug);
+/// Runs a buggy node.
+fn run_bug(workload: &str, bug_name: &str, lenient: bool) -> RunReport {
+    let bug = workload_bugs(workload)
+        .into_iter()
+        .find(|bug| bug.name == bug_name)
+        .expect(bug_name);
     let options = RunOptions {
         lenient,
         ..trial_options(workload, bug.node_count, &bug.nemesis)
     };
-    let report = run_trial(workload, Some(&bug.name), 1, options);
-    let mut summaries = report.checks.iter().map(|check| &check.summary);
-    let has_note = summaries.any(|text| text.contains("Maelstrom would pass this"));
-    (overall_verdict(&report), has_note)
+    run_trial(workload, Some(bug_name), 1, options)
+}
+
+/// Returns whether the report notes that Maelstrom would pass the run.
+fn has_maelstrom_note(report: &RunReport) -> bool {
+    report
+        .checks
+        .iter()
+        .any(|check| check.summary.contains("Maelstrom would pass this"))
 }
 
 #[test]
 fn bugs_missed_by_maelstrom_fail_unless_lenient() {
     for (workload, bug) in MISSED_BY_MAELSTROM {
-        let both = [false, true].map(|lenient| run_bug(workload, bug, lenient));
-        assert_eq!(
-            both,
-            [(Verdict::Invalid, true), (Verdict::Valid, false)],
-            "{bug}"
-        );
+        let strict = run_bug(workload, bug, false);
+        let lenient = run_bug(workload, bug, true);
+
+        assert_eq!(overall_verdict(&strict), Verdict::Invalid, "{bug}");
+        assert!(has_maelstrom_note(&strict), "{bug}");
+        assert_eq!(overall_verdict(&lenient), Verdict::Valid, "{bug}");
+        assert!(!has_maelstrom_note(&lenient), "{bug}");
     }
 }
 
@@ -59,8 +67,13 @@ fn bugs_caught_by_maelstrom_fail_even_when_lenient() {
         ("kafka", "polls-behind"),
         ("txn-rw-register", "first-write-stays"),
     ] {
-        let both = [false, true].map(|lenient| run_bug(workload, bug, lenient));
-        assert_eq!(both, [(Verdict::Invalid, false); 2], "{bug}");
+        for lenient in [false, true] {
+            let report = run_bug(workload, bug, lenient);
+
+            let case = format!("{bug}, lenient: {lenient}");
+            assert_eq!(overall_verdict(&report), Verdict::Invalid, "{case}");
+            assert!(!has_maelstrom_note(&report), "{case}");
+        }
     }
 }
 
@@ -71,7 +84,9 @@ fn services_stay_consistent_under_injected_failures() {
             service_failure: 0.2,
             ..trial_options(workload, 3, &[])
         };
+
         let report = run_trial(workload, None, 1, options);
+
         assert_eq!(
             overall_verdict(&report),
             Verdict::Valid,
@@ -79,9 +94,7 @@ fn services_stay_consistent_under_injected_failures() {
             report.checks
         );
         let stats = report.stats;
-        assert!(
-            stats.ops.fail > 0 && stats.messages.dropped > 0,
-            "{stats:?}"
-        );
+        assert!(stats.ops.fail > 0, "{stats:?}");
+        assert!(stats.messages.dropped > 0, "{stats:?}");
     }
 }

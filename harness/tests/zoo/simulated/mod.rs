@@ -27,13 +27,24 @@ use crate::zoo::trial::{run_trial, trial_options};
 
 /// Returns the number of random cases to run: `default`, or `PROPTEST_CASES` if that is larger.
 fn case_count(default: usize) -> usize {
-    let requested = std::env::var("PROPTEST_CASES").ok();
-    default.max(requested.and_then(|text| text.parse().ok()).unwrap_or(0))
+    let requested = std::env::var("PROPTEST_CASES").unwrap_or_default();
+    default.max(requested.parse().unwrap_or(0))
+}
+
+/// Returns the number in the environment variable `name`, or `default` if it is not set.
+fn env_number(name: &str, default: u64) -> u64 {
+    match std::env::var(name) {
+        Ok(text) => text.parse().expect("a number"),
+        Err(_) => default,
+    }
 }
 
 fn unexpected_verdicts(report: &RunReport) -> Vec<String> {
-    let bad = report.checks.iter().filter(|c| c.verdict != Verdict::Valid);
-    bad.map(|c| format!("{} is {}: {}", c.name, c.verdict, c.summary))
+    report
+        .checks
+        .iter()
+        .filter(|check| check.verdict != Verdict::Valid)
+        .map(|check| format!("{} is {}: {}", check.name, check.verdict, check.summary))
         .collect()
 }
 
@@ -43,16 +54,26 @@ fn unexpected_verdicts(report: &RunReport) -> Vec<String> {
 /// At night, every set is combined with every node count. Otherwise, that is done only for the set
 /// of all faults, and the other sets take turns on the clusters with several nodes.
 fn configurations(node_counts: &[usize]) -> Vec<(usize, Vec<Fault>)> {
-    let clusters = Vec::from_iter(node_counts.iter().copied().filter(|count| *count > 1));
+    let mut cluster_sizes = node_counts.to_vec();
+    cluster_sizes.retain(|count| *count > 1);
+
     let mut runs = Vec::new();
     for &node_count in node_counts {
-        let is_applicable = |f: &Fault| (f.targets_nodes() || node_count > 1) && !f.is_disk_fault();
-        let all: Vec<Fault> = Fault::ALL.iter().copied().filter(is_applicable).collect();
-        let sets = all.iter().map(|fault| vec![*fault]).chain([Vec::new()]);
-        let turns = sets.zip(clusters.iter().cycle());
-        let selected = turns.filter(|(_, turn)| is_nightly() || **turn == node_count);
-        runs.extend(selected.map(|(faults, _)| (node_count, faults)));
-        runs.push((node_count, all));
+        let mut all_faults = Fault::ALL.to_vec();
+        all_faults.retain(|fault| !fault.is_disk_fault());
+        if node_count == 1 {
+            all_faults.retain(|fault| fault.targets_nodes());
+        }
+
+        let mut fault_sets: Vec<_> = all_faults.iter().map(|fault| vec![*fault]).collect();
+        fault_sets.push(Vec::new());
+        for (index, faults) in fault_sets.into_iter().enumerate() {
+            let has_turn = cluster_sizes[index % cluster_sizes.len()] == node_count;
+            if has_turn || is_nightly() {
+                runs.push((node_count, faults));
+            }
+        }
+        runs.push((node_count, all_faults));
     }
     runs
 }
@@ -66,6 +87,7 @@ fn assert_reference_passes(node: &str) {
         _ => &[1, 2, 3, 5],
     };
     let seeds = if is_nightly() { 8 } else { 1 };
+
     let mut untested_runs = 0;
     for (node_count, faults) in configurations(node_counts) {
         for seed in 0..seeds {
@@ -73,6 +95,7 @@ fn assert_reference_passes(node: &str) {
             if faults.len() <= 1 && !is_nightly() {
                 options.time_limit = 3.0;
             }
+
             let mut report = run_trial(node, None, seed, options);
             // On some seeds, all faults together leave too little time for operations.
             let is_untested = report.checks.iter().any(|check| check.is_untested);
@@ -80,6 +103,7 @@ fn assert_reference_passes(node: &str) {
                 untested_runs += 1;
                 report.checks.retain(|check| !check.is_untested);
             }
+
             let failures = unexpected_verdicts(&report);
             assert!(
                 failures.is_empty(),
@@ -87,6 +111,7 @@ fn assert_reference_passes(node: &str) {
             );
         }
     }
+
     assert!(
         untested_runs <= max_untested_runs(node),
         "{node}: {untested_runs} runs tested too little"
@@ -106,16 +131,15 @@ fn max_untested_runs(node: &str) -> usize {
 #[test]
 fn workload_files_list_exactly_the_injectable_bugs() {
     let mut unlisted = nodes::bug_names().to_vec();
-    for node in nodes::NODES {
-        for bug in &workloads::workload_by_name(node.name)
-            .expect("built in")
-            .bugs
-        {
+    for node in NODES {
+        let workload = workloads::workload_by_name(node.name).expect("built in");
+        for bug in &workload.bugs {
             let built = nodes::build(node.name, Some(&bug.name), Default::default());
             assert_eq!(built.err(), None, "{}", node.name);
             unlisted.retain(|name| *name != bug.name);
         }
     }
+
     assert_eq!(unlisted, [""; 0]);
 }
 
@@ -135,8 +159,10 @@ macro_rules! zoo {
 
         #[test]
         fn every_node_is_in_this_zoo() {
-            let here = [$($node,)+];
-            assert!(NODES.iter().all(|n| here.contains(&n.name)));
+            let tested_nodes = [$($node,)+];
+            for node in NODES {
+                assert!(tested_nodes.contains(&node.name), "{}", node.name);
+            }
         }
     };
 }
@@ -165,8 +191,11 @@ zoo! {
 /// Runs the reference node and returns a function that looks up the statistics of `check` by name.
 fn check_stats(node: &str, check: &str) -> impl Fn(&str) -> f64 {
     let report = run_trial(node, None, 1, trial_options(node, 3, &[]));
-    let mut checks = report.checks.into_iter();
-    let check_result = checks.find(|result| result.name == check).expect(check);
+    let check_result = report
+        .checks
+        .into_iter()
+        .find(|result| result.name == check)
+        .expect(check);
     move |name| check_result.stats[name].as_f64().expect("a number")
 }
 
@@ -174,7 +203,10 @@ fn check_stats(node: &str, check: &str) -> impl Fn(&str) -> f64 {
 fn generated_vector_clocks_cover_every_ordering() {
     let stat = check_stats("vector-kv", "siblings");
     let puts = ["puts_dominating", "puts_dominated", "puts_concurrent"].map(&stat);
-    for share in puts.map(|count| count / puts.iter().sum::<f64>()) {
+
+    let total: f64 = puts.iter().sum();
+    for count in puts {
+        let share = count / total;
         assert!((0.15..0.5).contains(&share), "{puts:?}");
     }
     assert!(stat("siblings_max") >= 3.0);
@@ -182,29 +214,28 @@ fn generated_vector_clocks_cover_every_ordering() {
 
 #[test]
 fn matching_digests_save_bytes() {
-    assert!(check_stats("anti-entropy", "sync")("syncs_with_match") > 0.0);
-    let stat = check_stats("anti-entropy", "bandwidth");
-    assert_eq!(stat("digest_bytes"), 18.0);
-    assert!(stat("set_bytes") > 500.0);
+    let sync_stat = check_stats("anti-entropy", "sync");
+    assert!(sync_stat("syncs_with_match") > 0.0);
+
+    let bandwidth_stat = check_stats("anti-entropy", "bandwidth");
+    assert_eq!(bandwidth_stat("digest_bytes"), 18.0);
+    assert!(bandwidth_stat("set_bytes") > 500.0);
+}
+
+/// Returns the events of an echo run with faults, in debug format.
+fn trace(seed: u64) -> Vec<String> {
+    let options = trial_options("echo", 3, &[Fault::Partition, Fault::Kill, Fault::Loss]);
+
+    let mut lines = Vec::new();
+    let mut watcher = |event: &workloads::Event| lines.push(format!("{event:?}"));
+    simulate("echo", None, Seed(seed), options, &mut watcher).expect("failed to simulate the run");
+    lines
 }
 
 #[test]
 fn seed_determines_the_run() {
-    let trace = |seed: u64| {
-        let mut lines = Vec::new();
-        let faults = [Fault::Partition, Fault::Kill, Fault::Loss];
-        let mut watcher = |event: &workloads::Event| lines.push(format!("{event:?}"));
-        simulate(
-            "echo",
-            None,
-            Seed(seed),
-            trial_options("echo", 3, &faults),
-            &mut watcher,
-        )
-        .expect("failed to simulate the run");
-        lines
-    };
     let first = trace(1);
+
     assert!(first.len() > 1000, "only {} events", first.len());
     assert_eq!(first, trace(1));
     assert_ne!(first, trace(2));

@@ -61,34 +61,51 @@ impl Script {
 
     /// Sends a request to `peer`, which accepts or rejects it, or never responds.
     fn call(&mut self, peer: usize, mut request: Value, success: Option<bool>) {
-        let (id, kind) = (self.events.len(), request["type"].as_str().expect("a type"));
-        let reply = json!({"type": format!("{kind}_res"), "term": self.term, "in_reply_to": id,
-            "success": success, "vote_granted": success});
-        (request["msg_id"], request["term"]) = (id.into(), self.term.into());
-        let reply = success.map(|_| ([peer, self.leader], reply));
-        for (link, body) in [([self.leader, peer], request)].into_iter().chain(reply) {
-            let [src, dest] = link.map(|node| format!("n{node}"));
-            let id = self.events.len() as u64;
-            for kind in [MessageEventKind::Send, MessageEventKind::Deliver] {
-                self.events.push(Event::Message(MessageEvent {
-                    time_ns: 0,
-                    id,
-                    kind,
-                    src: src.as_str().into(),
-                    dest: dest.as_str().into(),
-                    is_internal: true,
-                    body: serde_json::value::to_raw_value(&body).expect("JSON").into(),
-                    note: None,
-                }));
-            }
+        let msg_id = self.events.len();
+        request["msg_id"] = msg_id.into();
+        request["term"] = self.term.into();
+        self.deliver(self.leader, peer, &request);
+
+        if let Some(success) = success {
+            let kind = request["type"].as_str().expect("a type");
+            let reply = json!({
+                "type": format!("{kind}_res"),
+                "term": self.term,
+                "in_reply_to": msg_id,
+                "success": success,
+                "vote_granted": success,
+            });
+            self.deliver(peer, self.leader, &reply);
+        }
+    }
+
+    /// Records that a message is sent and delivered.
+    fn deliver(&mut self, src: usize, dest: usize, body: &Value) {
+        let id = self.events.len() as u64;
+        for kind in [MessageEventKind::Send, MessageEventKind::Deliver] {
+            self.events.push(Event::Message(MessageEvent {
+                time_ns: 0,
+                id,
+                kind,
+                src: format!("n{src}").into(),
+                dest: format!("n{dest}").into(),
+                is_internal: true,
+                body: serde_json::value::to_raw_value(body).expect("JSON").into(),
+                note: None,
+            }));
         }
     }
 
     fn elect(mut self, leader: usize, voters: &[usize]) -> Self {
-        (self.leader, self.term) = (leader, self.term + 1);
+        self.leader = leader;
+        self.term += 1;
+
         let last = self.log.len() - 1;
-        let request = json!({"type": "request_vote", "last_log_index": last,
-            "last_log_term": self.log[last]["term"]});
+        let request = json!({
+            "type": "request_vote",
+            "last_log_index": last,
+            "last_log_term": self.log[last]["term"],
+        });
         for voter in voters {
             self.call(*voter, request.clone(), Some(true));
         }
@@ -96,8 +113,13 @@ impl Script {
     }
 
     fn append_request(&self, prev: usize) -> Value {
-        json!({"type": "append_entries", "prev_log_index": prev, "leader_commit": self.commit,
-            "prev_log_term": self.log[prev]["term"], "entries": self.log[prev + 1..]})
+        json!({
+            "type": "append_entries",
+            "prev_log_index": prev,
+            "leader_commit": self.commit,
+            "prev_log_term": self.log[prev]["term"],
+            "entries": self.log[prev + 1..],
+        })
     }
 
     /// Sends the log to a node that does not respond.
@@ -109,11 +131,14 @@ impl Script {
 
     /// Appends a change to `voters`, or a no-op if there are none. Only `followers` accept it.
     fn append(mut self, voters: &[usize], followers: &[usize]) -> Self {
-        let names: Vec<_> = voters.iter().map(|node| format!("n{node}")).collect();
-        self.log.push(match voters {
-            [] => json!({"term": self.term}),
-            _ => json!({"term": self.term, "is_config": true, "voters": names}),
-        });
+        let entry = if voters.is_empty() {
+            json!({"term": self.term})
+        } else {
+            let names: Vec<_> = voters.iter().map(|node| format!("n{node}")).collect();
+            json!({"term": self.term, "is_config": true, "voters": names})
+        };
+        self.log.push(entry);
+
         for follower in followers {
             self.call(*follower, self.append_request(1), Some(true));
         }
@@ -128,8 +153,13 @@ impl Script {
     /// Sends n2 a snapshot of the log and then an empty `append_entries`, ten times.
     fn repeat_snapshot(mut self, is_append_accepted: Option<bool>) -> Self {
         let last = self.log.len() - 1;
-        let snapshot = json!({"type": "install_snapshot", "last_included_index": last,
-            "last_included_term": self.term, "voters": ["n0", "n1", "n2"]});
+        let snapshot = json!({
+            "type": "install_snapshot",
+            "last_included_index": last,
+            "last_included_term": self.term,
+            "voters": ["n0", "n1", "n2"],
+        });
+
         for _ in 0..10 {
             self.call(2, snapshot.clone(), Some(true));
             self.call(2, self.append_request(last), is_append_accepted);
@@ -142,8 +172,11 @@ impl Script {
         let file = format!("[workload]\nextends = \"raft\"\n{table}");
         let workload = load_workload("mine.toml", &file).expect("a valid file");
         let result = check_workload(&workload, self.node_count, &self.events);
-        let anomaly = result.anomalies.first();
-        anomaly.map_or(result.verdict.as_str(), |one| one.kind.as_str())
+
+        match result.anomalies.first() {
+            Some(anomaly) => anomaly.kind.as_str(),
+            None => result.verdict.as_str(),
+        }
     }
 
     fn check(&self) -> &'static str {
@@ -162,6 +195,7 @@ fn quorums_follow_the_configuration() {
     let commit_with = |follower| three_of_five().append(&[], &[follower]).commit().check();
     assert_eq!(commit_with(2), "valid");
     assert_eq!(commit_with(4), "minority-commit");
+
     assert_eq!(three_of_five().elect(1, &[2]).send().check(), "valid");
     let by_nonvoters = three_of_five().elect(1, &[3, 4]).send();
     assert_eq!(by_nonvoters.check(), "unelected-leader");
@@ -171,15 +205,18 @@ fn quorums_follow_the_configuration() {
 fn removed_node_may_lead_until_it_knows_of_the_commit() {
     let mut elected = three_of_five().elect(3, &[1, 2]);
     assert_eq!(elected.clone().send().check(), "nonvoter-leader");
+
     elected.commit -= 1;
     assert_eq!(elected.send().check(), "valid");
 }
 
 #[test]
 fn changes_wait_for_commits() {
-    let overlapping = Script::with_noop(5).append(&[0, 1, 2, 3], &[1]);
-    let overlapping = overlapping.append(&[0, 1, 2], &[]);
+    let overlapping = Script::with_noop(5)
+        .append(&[0, 1, 2, 3], &[1])
+        .append(&[0, 1, 2], &[]);
     assert_eq!(overlapping.check(), "overlapping-config-changes");
+
     let elected = Script::with_noop(3).elect(1, &[2]);
     let early = elected.clone().append(&[], &[]).append(&[0, 1], &[]);
     assert_eq!(early.check(), "early-config-change");
@@ -190,6 +227,7 @@ fn changes_wait_for_commits() {
 fn half_is_a_quorum_only_if_the_membership_changes() {
     let half = Script::with_noop(4).append(&[], &[1]).commit();
     assert_eq!(half.check(), "minority-commit");
+
     assert_eq!(half.append(&[0, 1, 2], &[]).check(), "valid");
 }
 
@@ -201,6 +239,7 @@ fn configuration_may_take_effect_at_commit() {
         .send();
     let table = format!("{TABLE}config_entry.voters = \"{{voters}}\"\n");
     assert_eq!(by_old_voters.check_with(&table), "unelected-leader");
+
     let table = table + "config_at_commit = true";
     assert_eq!(by_old_voters.check_with(&table), "valid");
 }
@@ -208,8 +247,10 @@ fn configuration_may_take_effect_at_commit() {
 #[test]
 fn unknown_voters_keep_the_rules_without_majorities() {
     assert_eq!(three_of_five().check_with(TABLE), "minority-commit");
+
     let table = format!("{TABLE}config_entry.is_config = true");
     assert_eq!(three_of_five().check_with(&table), "valid");
+
     let mut usurper = three_of_five();
     usurper.leader = 1;
     assert_eq!(usurper.send().check_with(&table), "two-leaders");
@@ -218,6 +259,7 @@ fn unknown_voters_keep_the_rules_without_majorities() {
 #[test]
 fn snapshot_loop_needs_rejections() {
     let lagging = Script::new(3).append(&[], &[1]).commit();
+
     assert_eq!(lagging.clone().repeat_snapshot(None).check(), "valid");
     let caught_up = lagging.clone().repeat_snapshot(Some(true));
     assert_eq!(caught_up.check(), "valid");
@@ -236,6 +278,7 @@ fn leader_may_append_an_entry_without_sending_it() {
     script = script.elect(1, &[0]);
     script.log.push(json!({"term": script.term}));
     script.call(0, script.append_request(2), Some(true));
+
     assert_eq!(script.commit().check(), "valid");
 }
 
@@ -245,5 +288,6 @@ fn sole_voter_may_win_a_term_without_any_message() {
     let mut script = two.append(&[0], &[1]).commit().elect(0, &[]);
     let change = json!({"term": script.term, "is_config": true, "voters": ["n0", "n1"]});
     script.log.push(change);
+
     assert_eq!(script.elect(0, &[1]).send().check(), "valid");
 }

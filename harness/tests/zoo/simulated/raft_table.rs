@@ -6,6 +6,7 @@ use checker::report::CheckResult;
 use serde_json::{Value, json};
 use workloads::{Event, load_workload};
 
+use super::env_number;
 use super::raft_model::{RaftBug, generate_events};
 use super::raft_rules::check_workload;
 
@@ -36,14 +37,20 @@ fn without_zeros(mut object: Value) -> Value {
 
 fn translate(body: &Value) -> Value {
     let log = |prefix: &str| {
-        let field = |name| &body[format!("{prefix}_log_{name}")];
-        without_zeros(json!({"i": field("index"), "t": field("term")}))
+        let index = &body[format!("{prefix}_log_index")];
+        let term = &body[format!("{prefix}_log_term")];
+        without_zeros(json!({"i": index, "t": term}))
     };
+
     let mut translated = match body["type"].as_str().expect("a type") {
         "request_vote" => json!({"type": 5, "log": log("last")}),
         "request_vote_res" => json!({"type": 6, "no": body["vote_granted"] == false}),
-        "append_entries" => json!({"type": 3, "log": log("prev"), "new": body["entries"],
-            "commit": body["leader_commit"]}),
+        "append_entries" => json!({
+            "type": 3,
+            "log": log("prev"),
+            "new": body["entries"],
+            "commit": body["leader_commit"],
+        }),
         _ => json!({"type": 4, "no": body["success"] == false, "end": body["end"]}),
     };
     translated["t"] = body["term"].clone();
@@ -60,6 +67,7 @@ fn check(file: &str, run: u64, node_count: usize, bug: Option<RaftBug>) -> Check
             message.body = serde_json::value::to_raw_value(&body).expect("JSON").into();
         }
     }
+
     let workload = load_workload("mine.toml", file).expect("a valid file");
     check_workload(&workload, node_count, &events)
 }
@@ -67,15 +75,22 @@ fn check(file: &str, run: u64, node_count: usize, bug: Option<RaftBug>) -> Check
 /// Runs with `$SEEDS` seeds (default 24).
 #[test]
 fn correct_raft_passes_without_ids() {
-    let runs = std::env::var("SEEDS").map_or(24, |seeds| seeds.parse().expect("a number"));
+    let runs = env_number("SEEDS", 24);
     let without_index = FILE.replace(r#", end = "{index}""#, "");
+
     let mut valid = 0;
     for run in 0..runs {
-        let file = [FILE, FILE, &without_index][run as usize % 3];
-        let result = check(file, run, 2 + run as usize % 4, None);
+        let file = if run % 3 == 2 { &without_index } else { FILE };
+        let node_count = 2 + run as usize % 4;
+
+        let result = check(file, run, node_count, None);
+
         assert_ne!(result.verdict, Verdict::Invalid, "{run}: {result:?}");
-        valid += u64::from(result.verdict == Verdict::Valid);
+        if result.verdict == Verdict::Valid {
+            valid += 1;
+        }
     }
+
     assert!(valid > runs / 2, "only {valid} runs passed");
 }
 
@@ -86,21 +101,25 @@ fn bugs_are_detected_without_ids() {
         (RaftBug::ChangesOps, 3, "log-mismatch"),
         (RaftBug::IgnoresLogs, 3, "outdated-candidate"),
     ] {
-        let mut anomalies =
-            (0..200).flat_map(|run| check(FILE, run, node_count, Some(bug)).anomalies);
-        assert!(anomalies.any(|one| one.kind.as_str() == kind), "{bug:?}");
+        let is_detected = (0..200)
+            .flat_map(|run| check(FILE, run, node_count, Some(bug)).anomalies)
+            .any(|anomaly| anomaly.kind.as_str() == kind);
+
+        assert!(is_detected, "{bug:?}");
     }
 }
 
 #[test]
 fn wrong_names_give_unknown_verdict() {
     assert_eq!(check(FILE, 0, 3, None).verdict, Verdict::Valid);
+
     for (file, expected) in [
         ("[workload]\nextends = \"raft\"".to_owned(), "3, 4, 5, 6"),
         (FILE.replace("type = 4", "type = 9"), "append_entries_res"),
         (FILE.replace("i = \"{prev", "j = \"{prev"), "`log.j`"),
     ] {
         let result = check(&file, 0, 3, None);
+
         assert_eq!(result.verdict, Verdict::Unknown, "{expected}");
         assert!(result.summary.contains(expected), "{}", result.summary);
     }
@@ -111,13 +130,14 @@ fn initial_voters_decide_the_majority() {
     let with_voters =
         |list: &str| FILE.replace("[raft]\n", &format!("[raft]\ninitial_voters = {list}\n"));
     let is_invalid = |file: &str, run| check(file, run, 5, None).verdict == Verdict::Invalid;
+
+    let all_voters = with_voters("['n0', 'n1', 'n2', 'n3', 'n4']");
+    assert!(!(0..5).any(|run| is_invalid(&all_voters, run)));
+
     // The model counts all five nodes, so some leader lacks one of these two votes.
-    let (all, two) = (
-        with_voters("['n0', 'n1', 'n2', 'n3', 'n4']"),
-        with_voters("['n0', 'n1']"),
-    );
-    assert!(!(0..5).any(|run| is_invalid(&all, run)));
-    assert!((0..5).any(|run| is_invalid(&two, run)));
+    let two_voters = with_voters("['n0', 'n1']");
+    assert!((0..5).any(|run| is_invalid(&two_voters, run)));
+
     let result = check(&with_voters("['n0', 'n7']"), 0, 5, None);
     assert_eq!(result.verdict, Verdict::Unknown);
     assert!(result.summary.contains("n7"), "{}", result.summary);
@@ -126,13 +146,13 @@ fn initial_voters_decide_the_majority() {
 #[test]
 fn table_replaces_the_leader_rule() {
     let workload = load_workload("mine.toml", FILE).expect("a valid file");
-    assert!(workload.checks.iter().all(|check| check.name != "leader"));
-    assert!(
-        workload
-            .requirements
-            .iter()
-            .all(|one| one.check != "leader")
-    );
+
+    for check in &workload.checks {
+        assert_ne!(check.name, "leader");
+    }
+    for requirement in &workload.requirements {
+        assert_ne!(requirement.check, "leader");
+    }
 }
 
 #[test]
@@ -144,6 +164,7 @@ fn invalid_tables_are_reported_at_their_line() {
         ("no = \"{rejected}\", end", "end", 8),
     ] {
         let errors = load_workload("mine.toml", &FILE.replace(old, new)).expect_err(old);
+
         let lines: Vec<_> = errors.errors.iter().map(|error| error.line).collect();
         assert_eq!(lines, [line], "{errors}");
     }

@@ -15,11 +15,11 @@ fn thousand_nodes_converge_after_partition() {
         time_limit: 1.0,
         ..trial_options("g-set", 1_000, &[Fault::Partition])
     };
+
     let report = run_trial("g-set", None, 1, options);
+
     assert_eq!(overall_verdict(&report), Verdict::Valid, "{report:?}");
     let messages = report.stats.messages;
-    assert!(
-        messages.servers > 2_000 && messages.dropped > 0,
-        "{messages:?}"
-    );
+    assert!(messages.servers > 2_000, "{messages:?}");
+    assert!(messages.dropped > 0, "{messages:?}");
 }

@@ -8,14 +8,14 @@ use harness::run::{simulate, simulate_plan};
 use workloads::campaign::{Calibrator, Campaign, MatrixCell, Timing};
 use workloads::checks::RunReport;
 use workloads::event::MessageEventKind;
-use workloads::fault::{Fault, Selection};
+use workloads::fault::{Fault, NodeFault, Selection};
 use workloads::options::{Liveness, NemesisTarget};
 use workloads::random::Seed;
-use workloads::suite::{self, ItemKind};
+use workloads::suite::{self, ItemKind, Suite};
 use workloads::{Event, RunOptions, scenario_by_name};
 
-use super::unexpected_verdicts;
-use crate::zoo::trial::workload_bugs;
+use super::{case_count, env_number, unexpected_verdicts};
+use crate::zoo::trial::{run_trial, workload_bugs};
 
 fn raft_options() -> RunOptions {
     let defaults = scenario_by_name("raft").expect("built in").options.clone();
@@ -30,62 +30,51 @@ fn raft_options() -> RunOptions {
 fn calibrate(node: &str, workload: &str) -> Option<Timing> {
     let options = Calibrator::run_options(&scenario_by_name(workload).expect("built in").options);
     let mut calibrator = Calibrator::default();
-    simulate(node, None, Seed(0), options, &mut |it| {
-        calibrator.on_event(it);
-    })
-    .expect("a run");
+    let mut watcher = |event: &Event| calibrator.on_event(event);
+    simulate(node, None, Seed(0), options, &mut watcher).expect("a run");
     calibrator.finish()
 }
 
 /// Returns the cell of a campaign with only a time budget. `keys` go into its `[[run]]`.
 fn swarm_cell(node: &str, keys: &str) -> MatrixCell {
     let text = format!(
-        "[campaign]\nname = 'c'\nminutes = 1\n[[program]]\nname = 'p'\nbin = 'p'\n\
-         [[run]]\nworkload = 'raft'\n{keys}"
+        "[campaign]\n\
+         name = 'c'\n\
+         minutes = 1\n\
+         [[program]]\n\
+         name = 'p'\n\
+         bin = 'p'\n\
+         [[run]]\n\
+         workload = 'raft'\n\
+         {keys}"
     );
     let mut campaign =
         Campaign::parse(&text, Seed(1), &workloads::resolve_built_in).expect("a campaign");
+
     MatrixCell {
         timing: calibrate(node, "raft").expect("a timing"),
         ..campaign.cells.remove(0)
     }
 }
 
-fn run(cell: &MatrixCell, node: &str, bug: Option<&str>, seed: u64) -> RunReport {
-    simulate(
-        node,
-        bug,
-        Seed(seed),
-        cell.draw_options(Seed(seed)),
-        &mut |_| {},
-    )
-    .expect("a run")
-}
-
 fn has_failed(report: &RunReport) -> bool {
     report
         .checks
         .iter()
-        .any(|it| it.verdict == Verdict::Invalid)
-}
-
-fn env_number(name: &str, default: u64) -> u64 {
-    std::env::var(name).map_or(default, |text| text.parse().expect("a number"))
+        .any(|check| check.verdict == Verdict::Invalid)
 }
 
 #[test]
 fn calibration_measures_raft_and_ignores_gossip() {
     for (node, factor) in [("raft", 1.0), ("raft-slow", 10.0), ("raft-full-slow", 10.0)] {
         let timing = calibrate(node, "raft").expect(node);
-        assert!(
-            (timing.heartbeat_ms / factor - 50.0).abs() < 10.0,
-            "{node}: {timing}"
-        );
-        assert!(
-            (150.0..310.0).contains(&(timing.election_ms / factor)),
-            "{node}: {timing}"
-        );
+
+        let heartbeat_ms = timing.heartbeat_ms / factor;
+        let election_ms = timing.election_ms / factor;
+        assert!((heartbeat_ms - 50.0).abs() < 10.0, "{node}: {timing}");
+        assert!((150.0..310.0).contains(&election_ms), "{node}: {timing}");
     }
+
     assert_eq!(calibrate("g-counter", "g-counter"), None);
 }
 
@@ -95,15 +84,15 @@ fn runs_keep_the_options_that_the_file_sets() {
         "raft-slow",
         "rate = 7\nnemesis = ['kill', 'loss']\nnode_count = 1",
     );
-    let runs = Vec::from_iter((0..50).map(|seed| cell.draw_options(Seed(seed))));
-    assert!(
-        runs.iter()
-            .all(|it| (it.rate, it.node_count) == (7.0, 1) && it.time_limit >= 20.0)
-    );
-    assert!(
-        runs.iter()
-            .all(|it| it.nemesis.is_empty() || it.nemesis == [Fault::Kill])
-    );
+
+    let runs: Vec<_> = (0..50).map(|seed| cell.draw_options(Seed(seed))).collect();
+
+    for run in &runs {
+        assert_eq!(run.rate, 7.0);
+        assert_eq!(run.node_count, 1);
+        assert!(run.time_limit >= 20.0);
+        assert!(run.nemesis.is_empty() || run.nemesis == [Fault::Kill]);
+    }
     assert_ne!(runs[0].nemesis_interval, runs[1].nemesis_interval);
 }
 
@@ -114,31 +103,53 @@ fn kill_follows_the_message_that_triggers_it() {
         nemesis_target: vec![NemesisTarget::Sender],
         ..raft_options()
     };
+
     let mut triggered = 0;
     for seed in 0..10 {
         let mut sent = Vec::new();
-        simulate(
-            "raft",
-            None,
-            Seed(seed),
-            options.clone(),
-            &mut |event| match event {
-                Event::Message(it) if it.kind == MessageEventKind::Send => sent.push(it.clone()),
-                Event::Fault(fault) if fault.is_start => {
-                    let Some(Selection::Sender(Some(trigger))) = &fault.spec.selection else {
-                        return;
-                    };
-                    let message = &sent[trigger.id as usize];
-                    assert_eq!(fault.spec.nodes, [&*message.src]);
-                    assert!(fault.time_ns - message.time_ns <= 20_000_000);
-                    triggered += 1;
-                }
-                _ => {}
-            },
-        )
-        .expect("a run");
+        let mut watcher = |event: &Event| match event {
+            Event::Message(message) if message.kind == MessageEventKind::Send => {
+                sent.push(message.clone());
+            }
+            Event::Fault(fault) if fault.is_start => {
+                let Some(Selection::Sender(Some(trigger))) = &fault.spec.selection else {
+                    return;
+                };
+                let message = &sent[trigger.id as usize];
+                assert_eq!(fault.spec.nodes, [&*message.src]);
+                assert!(fault.time_ns - message.time_ns <= 20_000_000);
+                triggered += 1;
+            }
+            _ => {}
+        };
+        simulate("raft", None, Seed(seed), options.clone(), &mut watcher).expect("a run");
     }
+
     assert!(triggered >= 10, "{triggered}");
+}
+
+/// An event in the life of a message, such as its sending or its delivery.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct MessageStep {
+    id: u64,
+    time_ns: u64,
+}
+
+/// Simulates `plan`, and returns the steps of its messages, sorted by ID and then by time.
+fn message_steps(plan: &Plan) -> Vec<MessageStep> {
+    let mut steps = Vec::new();
+    let mut record = |event: &Event| {
+        if let Event::Message(message) = event {
+            steps.push(MessageStep {
+                id: message.id,
+                time_ns: message.time_ns,
+            });
+        }
+    };
+    simulate_plan(plan, "raft", None, &mut record).expect("a run");
+
+    steps.sort_unstable();
+    steps
 }
 
 #[test]
@@ -148,28 +159,41 @@ fn held_messages_arrive_late_and_replay_from_the_plan() {
         nemesis_target: vec![NemesisTarget::Sender],
         ..raft_options()
     };
+
     let mut longest_ns = 0;
     for seed in 0..5 {
         let plan = Plan::generate(vec![], Seed(seed), options.clone()).expect("a plan");
-        let stored = serde_json::from_value(serde_json::json!(plan)).expect("a plan");
-        let [first, second] = [&plan, &stored].map(|plan| {
-            let mut steps = Vec::new();
-            let mut record = |event: &Event| {
-                if let Event::Message(it) = event {
-                    steps.push((it.id, it.time_ns));
-                }
-            };
-            simulate_plan(plan, "raft", None, &mut record).expect("a run");
-            steps.sort_unstable();
-            steps
-        });
-        assert_eq!(first, second);
-        let latencies = first
-            .chunk_by(|a, b| a.0 == b.0)
-            .map(|it| it[it.len() - 1].1 - it[0].1);
-        longest_ns = latencies.fold(longest_ns, u64::max);
+        let stored_plan = serde_json::from_value(serde_json::json!(plan)).expect("a plan");
+
+        let steps = message_steps(&plan);
+
+        assert_eq!(steps, message_steps(&stored_plan));
+        for same_message in steps.chunk_by(|left, right| left.id == right.id) {
+            let first = &same_message[0];
+            let last = &same_message[same_message.len() - 1];
+            longest_ns = longest_ns.max(last.time_ns - first.time_ns);
+        }
     }
+
     assert!(longest_ns > 100_000_000, "{longest_ns}");
+}
+
+/// Adds a permanent pause of a second node to a plan in which one of three nodes stays down.
+fn break_majority(plan: &mut Plan) {
+    let mut fault = plan
+        .faults
+        .iter()
+        .find(|fault| matches!(fault.trigger, Trigger::Recovery { .. }))
+        .expect("a permanent fault")
+        .clone();
+    let Trigger::Recovery { node } = fault.trigger else {
+        unreachable!()
+    };
+
+    let second_node = (node + 1) % 3;
+    fault.action = NodeFault::Pause.on(vec![second_node]);
+    fault.trigger = Trigger::Recovery { node: second_node };
+    plan.faults.push(fault);
 }
 
 /// The second half breaks a majority, to show that the final phase notices.
@@ -180,56 +204,48 @@ fn liveness_needs_only_a_majority() {
         liveness: Some(Liveness::Majority),
         ..raft_options()
     };
+
     for seed in 0..20 {
-        let report =
-            simulate("raft", None, Seed(seed), options.clone(), &mut |_| {}).expect("a run");
+        let report = run_trial("raft", None, seed, options.clone());
         assert_eq!(unexpected_verdicts(&report), [""; 0], "seed {seed}");
     }
+
     let mut plan = Plan::generate(vec![], Seed(1), options).expect("a plan");
-    let is_final =
-        |it: &&harness::plan::PlannedFault| matches!(it.trigger, Trigger::Recovery { .. });
-    let mut second = plan
-        .faults
-        .iter()
-        .find(is_final)
-        .expect("a permanent fault")
-        .clone();
-    let Trigger::Recovery { node } = second.trigger else {
-        unreachable!()
-    };
-    second.action = workloads::fault::NodeFault::Pause.on(vec![(node + 1) % 3]);
-    second.trigger = Trigger::Recovery {
-        node: (node + 1) % 3,
-    };
-    plan.faults.push(second);
+    break_majority(&mut plan);
     let report = simulate_plan(&plan, "raft", None, &mut |_| {}).expect("a run");
+
     let failures = unexpected_verdicts(&report);
-    assert!(
-        failures
-            .iter()
-            .any(|it| it.starts_with("progress is invalid")),
-        "{failures:?}"
-    );
+    let is_stalled = failures
+        .iter()
+        .any(|failure| failure.starts_with("progress is invalid"));
+    assert!(is_stalled, "{failures:?}");
 }
 
 /// `RUNS` sets the number of runs for each of the two timings.
 #[test]
 fn correct_raft_has_no_false_alarm() {
-    let (first, mut alarms, mut untested) = (env_number("FIRST", 1), Vec::new(), 0);
-    let runs = env_number("RUNS", super::case_count(12) as u64 / 2);
-    for (node, first) in [("raft-full", first), ("raft-full-slow", first + runs)] {
+    let first_seed = env_number("FIRST", 1);
+    let runs = env_number("RUNS", case_count(12) as u64 / 2);
+
+    let mut alarms = Vec::new();
+    let mut untested = 0;
+    for (node, start) in [
+        ("raft-full", first_seed),
+        ("raft-full-slow", first_seed + runs),
+    ] {
         let cell = swarm_cell(node, "");
-        for seed in first..first + runs {
-            let mut report = run(&cell, node, None, seed);
-            untested += report.checks.extract_if(.., |it| it.is_untested).count() as u64;
-            let failures = unexpected_verdicts(&report);
-            alarms.extend(
-                failures
-                    .first()
-                    .map(|it| format!("{node}, seed {seed}: {it}")),
-            );
+        for seed in start..start + runs {
+            let mut report = run_trial(node, None, seed, cell.draw_options(Seed(seed)));
+
+            let untested_checks = report.checks.iter().filter(|check| check.is_untested);
+            untested += untested_checks.count() as u64;
+            report.checks.retain(|check| !check.is_untested);
+            if let Some(failure) = unexpected_verdicts(&report).first() {
+                alarms.push(format!("{node}, seed {seed}: {failure}"));
+            }
         }
     }
+
     assert!(
         alarms.is_empty(),
         "{} runs:\n{}",
@@ -243,59 +259,85 @@ fn correct_raft_has_no_false_alarm() {
     );
 }
 
+/// Returns whether `node` with `bug` fails any run of `suite`, when it is graded with `seed`.
+fn suite_catches(suite: &Suite, timing: &Timing, node: &str, bug: &str, seed: Seed) -> bool {
+    for item in &suite.items {
+        let ItemKind::Run(run) = &item.kind else {
+            continue;
+        };
+        for run_seed in run.seeds.expand(seed) {
+            let options = timing.apply(&run.options, |_| false);
+            let report = simulate(node, Some(bug), run_seed, options, &mut |_| {}).expect("a run");
+            if has_failed(&report) {
+                return true;
+            }
+        }
+    }
+    false
+}
+
 /// `grade raft` must catch each of these on nine of ten seeds, at both time scales.
 #[test]
 #[ignore = "slow"]
 fn raft_suite_catches_the_original_bugs() {
-    let suite = suite::built_in("raft").expect("built in").parse();
-    let (suite, mut missed) = (suite.expect("a suite"), Vec::new());
+    let suite = suite::built_in("raft")
+        .expect("built in")
+        .parse()
+        .expect("a suite");
+    let original_bugs = &workload_bugs("raft")[..9];
+
+    let mut missed = Vec::new();
     for node in ["raft", "raft-slow"] {
         let timing = calibrate(node, "raft").expect("a timing");
-        for bug in workload_bugs("raft")[..9]
-            .iter()
-            .map(|bug| bug.name.as_str())
-        {
-            let catches = |seed: u64, item: &suite::Item| {
-                let ItemKind::Run(item) = &item.kind else {
-                    return false;
-                };
-                item.seeds.expand(Seed(seed)).into_iter().any(|seed| {
-                    let options = timing.apply(&item.options, |_| false);
-                    has_failed(
-                        &simulate(node, Some(bug), seed, options, &mut |_| {}).expect("a run"),
-                    )
-                })
-            };
-            let is_caught = |n: &u64| suite.items.iter().any(|item| catches(n * 100 + 1, item));
-            let caught = (0..10).filter(is_caught).count();
-            println!("{node:10} {bug:24} {caught} of 10");
-            missed.extend((caught < 9).then(|| format!("{node} {bug}")));
+        for bug in original_bugs {
+            let caught = (0..10)
+                .map(|attempt| Seed(attempt * 100 + 1))
+                .filter(|seed| suite_catches(&suite, &timing, node, &bug.name, *seed))
+                .count();
+
+            println!("{node:10} {:24} {caught} of 10", bug.name);
+            if caught < 9 {
+                missed.push(format!("{node} {}", bug.name));
+            }
         }
     }
+
     assert_eq!(missed, [""; 0]);
 }
 
 #[test]
 fn campaigns_kill_minorities_majorities_and_all_nodes() {
     let cell = swarm_cell("raft", "node_count = 3\nnemesis = ['kill']");
-    let plan = |seed| Plan::generate(vec![], seed, cell.draw_options(seed)).expect("a plan");
-    let faults = (0..30).map(Seed).flat_map(|seed| plan(seed).faults);
-    let sizes = BTreeSet::from_iter(faults.map(|fault| fault.action.nodes().len()));
+
+    let mut sizes = BTreeSet::new();
+    for seed in (0..30).map(Seed) {
+        let plan = Plan::generate(vec![], seed, cell.draw_options(seed)).expect("a plan");
+        for fault in &plan.faults {
+            sizes.insert(fault.action.nodes().len());
+        }
+    }
+
     assert_eq!(Vec::from_iter(sizes), [1, 2, 3]);
 }
 
 #[test]
 fn minimal_campaign_plans_faults_for_every_workload_and_scenario() {
-    let scenarios = workloads::scenario::BUILT_IN.iter().map(|it| it.name);
+    let scenarios = workloads::scenario::BUILT_IN
+        .iter()
+        .map(|scenario| scenario.name);
     for name in workloads::workload_names().chain(scenarios) {
         let text = format!(
-            "campaign = {{ name = 'c', minutes = 1 }}\nprogram = [{{ name = 'p', bin = 'p' }}]\n\
+            "campaign = {{ name = 'c', minutes = 1 }}\n\
+             program = [{{ name = 'p', bin = 'p' }}]\n\
              run = [{{ workload = '{name}' }}]"
         );
         let campaign = Campaign::parse(&text, Seed(1), &workloads::resolve_built_in).expect(name);
-        for run in (0..10).map(|number| campaign.plan_run(0, number)) {
+
+        for number in 0..10 {
+            let run = campaign.plan_run(0, number);
             let plan = Plan::generate(vec![], run.seed, run.options).expect(name);
-            assert!(plan.faults.iter().any(|it| !it.is_scheduled), "{name}");
+            let has_random_fault = plan.faults.iter().any(|fault| !fault.is_scheduled);
+            assert!(has_random_fault, "{name}");
         }
     }
 }
