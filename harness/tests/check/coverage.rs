@@ -1,54 +1,57 @@
 //! Tests that `check` applies or refuses each flag, and does not pass a history that shows nothing.
 
-use super::check;
+use super::{check, check_exits};
 
 /// Checks sequential operations in EDN, and returns the exit code. Each is a function, an argument
 /// and the fields of its completion.
 fn exit_code(ops: &[(&str, &str, &str)], flags: &str) -> i32 {
-    let events = ops.iter().map(|(f, value, end)| {
-        format!("{{:process 0 :f :{f} :type :invoke :value {value}}}\n{{:process 0 :f :{f} :type {end}}}\n")
-    });
-    let flags = Vec::from_iter(flags.split_whitespace());
-    check(&String::from_iter(events), &flags)
-        .2
-        .expect("an exit code")
+    let mut history = String::new();
+    for (function, argument, completion) in ops {
+        history += &format!("{{:process 0 :f :{function} :type :invoke :value {argument}}}\n");
+        history += &format!("{{:process 0 :f :{function} :type {completion}}}\n");
+    }
+
+    let flags: Vec<&str> = flags.split_whitespace().collect();
+    check(&history, &flags).exit_code.expect("an exit code")
 }
 
 #[test]
 fn history_without_reads_or_without_updates_is_unknown() {
-    let (write, read) = (
-        ("write", "1", ":ok :value 1"),
-        ("read", "nil", ":ok :value 1"),
-    );
+    let write = ("write", "1", ":ok :value 1");
+    let read = ("read", "nil", ":ok :value 1");
     assert_eq!(exit_code(&[write, read], ""), 0);
+
     let misspelled = [
         ("write", "nil", ":ok :val 1"),
         ("read", "nil", ":ok :val 2"),
     ];
     assert_eq!(exit_code(&misspelled, ""), 3);
-    assert_eq!(exit_code(&[write, ("read", "nil", ":fail")], ""), 3);
-    assert_eq!(
-        exit_code(&[("write", "1", ":fail"), ("read", "nil", ":ok")], ""),
-        3
-    );
-    assert_eq!(exit_code(&[("enqueue", "1", ":ok")], "--model queue"), 3);
-    let read = ("txn", "[[:r :x nil]]", ":ok :value [[:r :x nil]]");
-    assert_eq!(
-        exit_code(&[("txn", "[[:append :x 1]]", ":fail"), read], ""),
-        3
-    );
+
+    let failed_read = [write, ("read", "nil", ":fail")];
+    assert_eq!(exit_code(&failed_read, ""), 3);
+
+    let failed_write = [("write", "1", ":fail"), ("read", "nil", ":ok")];
+    assert_eq!(exit_code(&failed_write, ""), 3);
+
+    let no_dequeue = [("enqueue", "1", ":ok")];
+    assert_eq!(exit_code(&no_dequeue, "--model queue"), 3);
+
+    let failed_append = [
+        ("txn", "[[:append :x 1]]", ":fail"),
+        ("txn", "[[:r :x nil]]", ":ok :value [[:r :x nil]]"),
+    ];
+    assert_eq!(exit_code(&failed_append, ""), 3);
 }
 
 #[test]
 fn initial_value_applies_to_transactions() {
     let txn = |result| [("txn", "[[:r :x nil] [:w :x 1]]", result)];
     let reads_zero = txn(":ok :value [[:r :x 0] [:w :x 1]]");
+    let reads_nil = txn(":ok :value [[:r :x nil] [:w :x 1]]");
+
     assert_eq!(exit_code(&reads_zero, "--initial 0"), 0);
     assert_eq!(exit_code(&reads_zero, ""), 1);
-    assert_eq!(
-        exit_code(&txn(":ok :value [[:r :x nil] [:w :x 1]]"), "--initial 0"),
-        1
-    );
+    assert_eq!(exit_code(&reads_nil, "--initial 0"), 1);
 }
 
 #[test]
@@ -58,6 +61,7 @@ fn flag_without_an_effect_is_refused() {
         ("read", "nil", ":ok :value 1"),
     ];
     assert_eq!(exit_code(&ops, "--level bounded"), 0);
+
     for flags in [
         "--level linearizable --level causal",
         "--initial 5",
@@ -73,16 +77,17 @@ fn flag_without_an_effect_is_refused() {
 #[test]
 fn only_a_dequeue_that_found_the_queue_empty_proves_a_loss() {
     for (error, expected) in [("empty", 1), ("connection-refused", 3)] {
-        let end = format!(":fail :error :{error}");
-        let ops = [("enqueue", "1", ":ok"), ("dequeue", "nil", &*end)];
+        let completion = format!(":fail :error :{error}");
+        let ops = [("enqueue", "1", ":ok"), ("dequeue", "nil", &completion)];
         assert_eq!(exit_code(&ops, "--model total-queue"), expected, "{error}");
+
         let json = format!(
             r#"{{"process":0,"type":"invoke","f":"enqueue","value":1}}
 {{"process":0,"type":"ok","f":"enqueue","value":1}}
 {{"process":0,"type":"invoke","f":"dequeue"}}
 {{"process":0,"type":"fail","f":"dequeue","error":"{error}"}}"#
         );
-        assert_eq!(check(&json, &["--model", "total-queue"]).2, Some(expected));
+        check_exits(&json, &["--model", "total-queue"], expected);
     }
 }
 
@@ -92,23 +97,27 @@ fn capitalized_key_separates_objects() {
 {"process":0,"type":"ok","f":"write","Key":"x","value":1}
 {"process":0,"type":"invoke","f":"read","Key":"y"}
 {"process":0,"type":"ok","f":"read","Key":"y","value":1}"#;
-    assert_eq!(check(json, &["--model", "kv"]).2, Some(1));
+
+    check_exits(json, &["--model", "kv"], 1);
 }
 
 #[test]
 fn misnamed_field_gets_a_note() {
     let json = r#"{"process":0,"type":"invoke","f":"read","timestamp":1,"key":1,"keys":2}"#;
-    let report = check(json, &["--model", "kv"]).0;
-    assert!(
-        report.contains("timestamp") && !report.contains("keys"),
-        "{report}"
-    );
+
+    let report = check(json, &["--model", "kv"]).stdout;
+
+    assert!(report.contains("timestamp"), "{report}");
+    assert!(!report.contains("keys"), "{report}");
 }
 
 #[test]
 fn fencing_token_in_quotes_is_refused() {
-    let passes = |end| exit_code(&[("acquire", "nil", end)], "--model mutex") == 0;
-    assert!(passes(":ok :value \"granted\"") && !passes(":ok :value \"5\""));
+    let without_token = ("acquire", "nil", ":ok :value \"granted\"");
+    let quoted_token = ("acquire", "nil", ":ok :value \"5\"");
+
+    assert_eq!(exit_code(&[without_token], "--model mutex"), 0);
+    assert_ne!(exit_code(&[quoted_token], "--model mutex"), 0);
 }
 
 #[test]
@@ -117,6 +126,8 @@ fn bank_total_in_quotes_is_not_ignored() {
         ("transfer", "{:from 0 :to 1 :amount 1}", ":ok"),
         ("read", "nil", ":ok :value {0 4 1 5}"),
     ];
-    let check = |total| exit_code(&ops, &format!("--model bank --initial {total}"));
-    assert_eq!(["9", "10", "\"10\""].map(check), [0, 1, 3]);
+
+    assert_eq!(exit_code(&ops, "--model bank --initial 9"), 0);
+    assert_eq!(exit_code(&ops, "--model bank --initial 10"), 1);
+    assert_eq!(exit_code(&ops, "--model bank --initial \"10\""), 3);
 }

@@ -34,7 +34,9 @@ fn model_decides_the_verdict() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
+
     assert_eq!(check(&env, APPEND, STREAM)["verdict"], "invalid");
+
     env.assert_succeeds(&format!("sed 's/.2,0./[2,3]/' {STREAM} > valid.jsonl"));
     assert_eq!(check(&env, APPEND, "valid.jsonl")["verdict"], "valid");
 }
@@ -44,6 +46,7 @@ fn broken_model_gives_unknown_with_its_error() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
+
     for (step, error) in [
         ("return 1 / 0", "ZeroDivisionError"),
         ("sys.exit(0)", "The model exited"),
@@ -51,9 +54,11 @@ fn broken_model_gives_unknown_with_its_error() {
         ("print('hello'); return []", "hello"),
     ] {
         let document = check(&env, step, STREAM);
+
         assert_eq!(document["verdict"], "unknown", "{step}: {document}");
         assert!(document.to_string().contains(error), "{step}: {document}");
     }
+
     let document = check(&env, "time.sleep(600)", &format!("{STREAM} --timeout 1"));
     assert_eq!(document["verdict"], "unknown", "{document}");
 }
@@ -65,9 +70,12 @@ fn starter_model_checks_a_counter() {
     };
     env.assert_succeeds("splitbrain new python model");
     let path = env.stdout("find . -name model.py");
+
     for (total, verdict) in [("2", "valid"), ("3", "invalid")] {
         env.write("h.jsonl", &super::history(&[("add", "2"), ("read", total)]));
+
         let document = env.run_json(&format!("check h.jsonl --model {}", path.trim()));
+
         assert_eq!(document["verdict"], verdict, "{document}");
     }
 }
@@ -78,6 +86,7 @@ fn guide_holds_true() {
         return;
     };
     env.check_doc_page("how-to/write-a-model.md");
+
     // The guide leaves a workload, a model and a node that is correct only on its own.
     let run = env.run_json("test -w ./auction.toml --bin ./node.py --node-count 2 --seed 1");
     assert_eq!(run["verdict"], "invalid");
@@ -109,9 +118,9 @@ fn rule_that_compares_messages_points_to_custom_models() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let file = "$FIXTURES/histories/auction.toml";
-    let errors = env
-        .assert_exits(&format!("splitbrain test -w {file} --bin cat 2>&1"), 78)
-        .stdout;
+    let command = "splitbrain test -w $FIXTURES/histories/auction.toml --bin cat 2>&1";
+
+    let errors = env.assert_exits(command, 78).stdout;
+
     assert!(errors.contains("write a custom model"), "{errors}");
 }

@@ -4,15 +4,14 @@
 use support::test_env::TestEnv;
 use support::{CommandExt, Output, splitbrain};
 
-use super::{strip_timing, unwrap_lines};
+use super::{check_exits, history, strip_timing, unwrap_lines};
+
+const HISTORIES_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/histories");
 
 /// Runs `splitbrain check` in the directory of the files.
 fn check(args: &str) -> Output {
     splitbrain()
-        .current_dir(concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/tests/fixtures/histories"
-        ))
+        .current_dir(HISTORIES_DIR)
         .env("COLUMNS", "80")
         .arg("check")
         .args(args.split(' '))
@@ -74,10 +73,13 @@ own-model-stream.jsonl --model bank | 65 | line 1";
 #[test]
 fn files_get_the_expected_verdicts() {
     for case in CASES.lines() {
-        let [args, exit, text] = case.split(" | ").collect::<Vec<_>>()[..] else {
+        let columns: Vec<&str> = case.split(" | ").collect();
+        let [args, exit, text] = columns[..] else {
             panic!("malformed case: {case}");
         };
+
         let output = check(args);
+
         assert_eq!(output.exit_code, exit.parse().ok(), "{args}: {output}");
         let printed = unwrap_lines(&output.to_string());
         assert!(printed.contains(text), "{args}: {output}");
@@ -95,10 +97,12 @@ fn cycle_is_drawn_in_html_and_dot() {
         return;
     };
     let file = "$FIXTURES/histories/write-skew.jsonl";
+
     env.assert_exits(
         &format!("splitbrain check {file} --dot a.dot --html a.html"),
         1,
     );
+
     insta::assert_snapshot!(env.stdout("cat a.dot"), @r#"
     digraph {
         0 [ label = "op 1, process 0\l[r 1 [], append 2 10]\l" shape = box ]
@@ -107,10 +111,8 @@ fn cycle_is_drawn_in_html_and_dot() {
         1 -> 0 [ label = "rw" ]
     }
     "#);
-    assert_eq!(
-        env.stdout("grep -o '>rw</abbr>' a.html | wc -l").trim(),
-        "2"
-    );
+    let edge_count = env.stdout("grep -o '>rw</abbr>' a.html | wc -l");
+    assert_eq!(edge_count.trim(), "2");
 }
 
 #[test]
@@ -122,6 +124,7 @@ fn reads_a_store_directory() {
         "mkdir -p store/bank/1; ln -s bank/1 store/latest; \
          cp $FIXTURES/histories/bank.edn store/bank/1/history.edn",
     );
+
     for directory in ["store", "store/latest", "store/bank/1"] {
         let document = env.run_json(&format!("check {directory}"));
         assert_eq!(document["verdict"], "invalid", "{directory}");
@@ -130,30 +133,29 @@ fn reads_a_store_directory() {
 
 #[test]
 fn cycle_before_a_malformed_line_is_reported() {
-    let history = format!(
-        "{}{{\"process\":\n",
-        include_str!("../fixtures/histories/write-skew.jsonl")
-    );
-    let (report, errors, exit) = super::check(&history, &["--model", "list-append"]);
-    assert_eq!(exit, Some(1), "{report}{errors}");
-    assert!(report.contains("Write skew (G2-item)"), "{report}");
-    assert!(format!("{report}{errors}").contains("line 7"), "{errors}");
+    let write_skew = include_str!("../fixtures/histories/write-skew.jsonl");
+    let truncated = format!("{write_skew}{{\"process\":\n");
+
+    let output = check_exits(&truncated, &["--model", "list-append"], 1);
+
+    assert!(output.stdout.contains("Write skew (G2-item)"), "{output}");
+    assert!(output.to_string().contains("line 7"), "{output}");
 }
 
 #[test]
 fn set_read_with_a_repeated_element_is_an_anomaly() {
-    let history = super::history(&[("add", "1"), ("read", "[1,1]")]);
+    let repeated = history(&[("add", "1"), ("read", "[1,1]")]);
+
     for model in ["g-set", "set", "set-full"] {
-        let (report, errors, exit) = super::check(&history, &["--model", model]);
-        assert_eq!(exit, Some(1), "{model}: {report}{errors}");
+        let report = check_exits(&repeated, &["--model", model], 1).stdout;
         assert!(report.contains("explain duplicate"), "{model}: {report}");
     }
 }
 
 #[test]
 fn single_object_model_rejects_transactions() {
-    let (_, stderr, exit) = super::check(&super::history(&[("txn", "[]")]), &["--model", "kv"]);
-    assert_eq!(exit, Some(65), "{stderr}");
+    let stderr = check_exits(&history(&[("txn", "[]")]), &["--model", "kv"], 65).stderr;
+
     insta::assert_snapshot!(
         stderr,
         @"splitbrain: -: line 1: this model does not support transactions (`txn`). Use the \
@@ -166,30 +168,18 @@ fn hard_searches_end() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let store = "--clients 20 --keys 200 --writes-per-key 0 --lag 100 | splitbrain check - --level serializable";
-    for (line, exit_code, expected) in [
-        (
-            format!("python3 store.py serializable 5000 {store}"),
-            0,
-            "PASS",
-        ),
-        (
-            format!("python3 store.py snapshot 3000 {store} --timeout 1"),
-            3,
-            "UNKNOWN\nTry --timeout 10",
-        ),
-        // Fewer timeouts keep this fast in a debug build.
-        (
-            "sed 1,10d revisions-stale-read.jsonl | splitbrain check - --model ./revisions.py"
-                .to_owned(),
-            1,
-            "FAIL\nthese 3 operations",
-        ),
-    ] {
-        env.assert_prints(
-            &format!("cp $FIXTURES/histories/* .; {line}"),
-            exit_code,
-            expected,
-        );
-    }
+    env.assert_succeeds("cp $FIXTURES/histories/* .");
+    let store_flags = "--clients 20 --keys 200 --writes-per-key 0 --lag 100";
+    let checker = "splitbrain check - --level serializable";
+
+    let serializable = format!("python3 store.py serializable 5000 {store_flags} | {checker}");
+    env.assert_prints(&serializable, 0, "PASS");
+
+    let snapshot = format!("python3 store.py snapshot 3000 {store_flags} | {checker} --timeout 1");
+    env.assert_prints(&snapshot, 3, "UNKNOWN\nTry --timeout 10");
+
+    // Fewer timeouts keep this fast in a debug build.
+    let stale_read =
+        "sed 1,10d revisions-stale-read.jsonl | splitbrain check - --model ./revisions.py";
+    env.assert_prints(stale_read, 1, "FAIL\nthese 3 operations");
 }

@@ -11,9 +11,10 @@ use serde_json::Value;
 use support::{Output, splitbrain};
 
 const VALID_OPS: &[(&str, &str)] = &[("write", "1"), ("read", "1")];
+const STALE_READ_OPS: &[(&str, &str)] = &[("write", "1"), ("write", "2"), ("read", "1")];
 
-/// Runs `splitbrain check` with `history` on stdin, and returns its stdout, stderr and exit code.
-fn check(history: &str, flags: &[&str]) -> (String, String, Option<i32>) {
+/// Runs `splitbrain check` with `history` on stdin.
+fn check(history: &str, flags: &[&str]) -> Output {
     let mut child = splitbrain()
         .args(["check", "-"])
         .args(flags)
@@ -23,32 +24,47 @@ fn check(history: &str, flags: &[&str]) -> (String, String, Option<i32>) {
         .stderr(Stdio::piped())
         .spawn()
         .expect("the binary starts");
+
     let mut stdin = child.stdin.take().expect("a pipe");
     stdin
         .write_all(history.as_bytes())
         .expect("stdin is writable");
     drop(stdin);
-    let output = Output::wait_for(child);
-    (output.stdout, output.stderr, output.exit_code)
+
+    Output::wait_for(child)
+}
+
+/// Like [`check`], and asserts the exit code.
+#[track_caller]
+fn check_exits(history: &str, flags: &[&str], exit_code: i32) -> Output {
+    let output = check(history, flags);
+    assert_eq!(output.exit_code, Some(exit_code), "{flags:?}: {output}");
+    output
+}
+
+/// Formats one line of a history. `value` is JSON.
+fn event(process: u32, kind: &str, function: &str, value: &str) -> String {
+    format!(r#"{{"process":{process},"type":"{kind}","f":"{function}","value":{value}}}"#) + "\n"
 }
 
 /// Builds a sequential history from `(function, JSON value)` pairs, with an invocation line and a
 /// completion line for each operation.
 fn history(ops: &[(&str, &str)]) -> String {
-    let lines = ops.iter().map(|(f, value)| {
-        let argument = if *f == "read" { "null" } else { value };
-        format!(
-            "{{\"process\":0,\"type\":\"invoke\",\"f\":\"{f}\",\"value\":{argument}}}\n\
-             {{\"process\":0,\"type\":\"ok\",\"f\":\"{f}\",\"value\":{value}}}\n"
-        )
-    });
-    lines.collect()
+    let mut text = String::new();
+    for &(function, value) in ops {
+        let argument = if function == "read" { "null" } else { value };
+        text += &event(0, "invoke", function, argument);
+        text += &event(0, "ok", function, value);
+    }
+    text
 }
 
 /// Strips the last line of a report, which contains the elapsed time.
 fn strip_timing(report: &str) -> &str {
-    let lines = report.trim_end().rsplit_once('\n');
-    lines.map_or(report, |(body, _)| body)
+    match report.trim_end().rsplit_once('\n') {
+        Some((body, _timing)) => body,
+        None => report,
+    }
 }
 
 /// Undoes line wrapping by joining all words with single spaces.
@@ -56,12 +72,11 @@ fn unwrap_lines(report: &str) -> String {
     report.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-const STALE_READ_OPS: &[(&str, &str)] = &[("write", "1"), ("write", "2"), ("read", "1")];
-
 #[test]
 fn violation_is_reported_with_line_numbers() {
-    let (report, _, exit) = check(&history(STALE_READ_OPS), &["--model", "register"]);
-    assert_eq!(exit, Some(1), "{report}");
+    let stale = history(STALE_READ_OPS);
+
+    let report = check_exits(&stale, &["--model", "register"], 1).stdout;
     insta::assert_snapshot!(strip_timing(&report), @r"
     FAIL: Stale read: op 5 read 1, after op 3 had changed it to 2.
       Op 1 wrote 1 and completed before op 3 started, so 1 is older than 2.
@@ -81,7 +96,8 @@ fn violation_is_reported_with_line_numbers() {
     monotonic-reads (a client never sees an older value than it saw before),
     monotonic-writes and writes-follow-reads. Use `-v` to see all levels.
     ");
-    let (report, _, _) = check(&history(STALE_READ_OPS), &["--model", "register", "-v"]);
+
+    let report = check(&stale, &["--model", "register", "-v"]).stdout;
     let levels = &report[report.find("  consistency level  ").expect("levels")..];
     insta::assert_snapshot!(strip_timing(levels), @r"
       consistency level    result   details
@@ -111,25 +127,29 @@ fn violation_is_reported_with_line_numbers() {
 
 /// Builds a history of concurrent adds, and a read that matches no subset sum of them.
 fn subset_sum_history() -> String {
-    let number = |n: u32| 2 * 3_u64.pow(n);
-    let event = |process: u32, kind: &str, f: &str, value: String| {
-        format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}}}\n")
-    };
-    let adds = |kind| (0..16).map(move |n| event(n, kind, "add", number(n).to_string()));
-    let read = [
-        event(16, "invoke", "read", "null".to_owned()),
-        event(16, "ok", "read", (number(15) + 1).to_string()),
-    ];
-    adds("invoke").chain(read).chain(adds("ok")).collect()
+    const ADD_COUNT: u32 = 16;
+    let delta = |process: u32| 2 * 3_u64.pow(process);
+    let reader = ADD_COUNT;
+    let odd_total = delta(ADD_COUNT - 1) + 1;
+
+    let mut text = String::new();
+    for process in 0..ADD_COUNT {
+        text += &event(process, "invoke", "add", &delta(process).to_string());
+    }
+    text += &event(reader, "invoke", "read", "null");
+    text += &event(reader, "ok", "read", &odd_total.to_string());
+    for process in 0..ADD_COUNT {
+        text += &event(process, "ok", "add", &delta(process).to_string());
+    }
+    text
 }
 
 #[test]
 fn inconclusive_check_reports_progress_and_next_step() {
-    let (report, _, exit) = check(
-        &subset_sum_history(),
-        &["--model", "counter", "--memory-limit", "1"],
-    );
-    assert_eq!(exit, Some(3), "{report}");
+    let flags = ["--model", "counter", "--memory-limit", "1"];
+
+    let report = check_exits(&subset_sum_history(), &flags, 3).stdout;
+
     insta::assert_snapshot!(strip_timing(&report), @r"
     UNKNOWN: No violation was found, but the check did not finish.
 
@@ -138,51 +158,44 @@ fn inconclusive_check_reports_progress_and_next_step() {
     at a point with 16 pending operations, each of which can double the work. The
     required limit cannot be estimated. Try --memory-limit 1024.
     ");
+
     // The whole search takes 20 s without optimization.
     if support::is_nightly() {
-        let (report, _, exit) = check(&subset_sum_history(), &["--model", "counter"]);
-        assert_eq!(exit, Some(1), "{report}");
+        check_exits(&subset_sum_history(), &["--model", "counter"], 1);
     }
+}
+
+/// Builds `count` writes by two processes, which alternate if `overlap` is 0, and overlap if it
+/// is 1. Values repeat, so no fast path applies.
+fn repeated_writes(count: u32, overlap: u32) -> String {
+    let write = |index: u32, kind: &str| {
+        let value = if index % 4 < 2 { index / 2 % 3 } else { 7 };
+        event(index % 2, kind, "write", &value.to_string())
+    };
+
+    let mut text = String::new();
+    for index in 0..count + overlap {
+        if index < count {
+            text += &write(index, "invoke");
+        }
+        if index >= overlap {
+            text += &write(index - overlap, "ok");
+        }
+    }
+    text
 }
 
 #[test]
 fn suggested_memory_limit_is_sufficient() {
-    // Values repeat, so no fast path applies. The two processes either alternate or overlap.
     for (count, overlap) in [(40_000, 0), (100_000, 0), (60_000, 1)] {
-        let event = |n: usize, kind: &str| {
-            let (process, value) = (n % 2, n / 2 % 3);
-            let (f, argument) = if n % 4 < 2 {
-                ("write", value.to_string())
-            } else {
-                ("write", "7".to_owned())
-            };
-            format!(
-                "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{argument}}}\n"
-            )
-        };
-        let mut text = history(VALID_OPS);
-        for n in 0..count + overlap {
-            text += &(if n < count {
-                event(n, "invoke")
-            } else {
-                String::new()
-            });
-            text += &(if n >= overlap {
-                event(n - overlap, "ok")
-            } else {
-                String::new()
-            });
-        }
-        let run = |memory: &str| check(&text, &["--model", "register", "--memory-limit", memory]);
-        let (report, _, exit) = run("1");
-        assert_eq!(exit, Some(3), "{report}");
-        let report = report.replace('\n', " ");
-        let suggested = report
-            .split_once("--memory-limit ")
-            .and_then(|(_, rest)| rest.split_once(" should be enough"));
-        let suggested = suggested.unwrap_or_else(|| panic!("{report}")).0;
-        let (report, _, exit) = run(suggested);
-        assert_eq!(exit, Some(0), "{suggested}: {report}");
+        let text = history(VALID_OPS) + &repeated_writes(count, overlap);
+
+        let output = check_exits(&text, &["--model", "register", "--memory-limit", "1"], 3);
+        let report = output.stdout.replace('\n', " ");
+        let (_, advice) = report.split_once("--memory-limit ").expect(&report);
+        let (limit, _) = advice.split_once(" should be enough").expect(&report);
+
+        check_exits(&text, &["--model", "register", "--memory-limit", limit], 0);
     }
 }
 
@@ -195,16 +208,18 @@ fn checks_open_pipe_incrementally() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("the binary starts");
+
     let mut stdin = child.stdin.take().expect("a pipe");
-    let many: Vec<(&str, &str)> = [("write", "1"), ("read", "1")].repeat(100);
-    let text = history(&many) + &history(STALE_READ_OPS) + "{\"process\":0,";
+    let text = history(&VALID_OPS.repeat(100)) + &history(STALE_READ_OPS) + "{\"process\":0,";
     stdin.write_all(text.as_bytes()).expect("stdin is writable");
+
     // Keep stdin open until the command has exited.
     let mut report = String::new();
     let mut stdout = child.stdout.take().expect("a pipe");
     stdout.read_to_string(&mut report).expect("text");
     let exit = child.wait().expect("the process exits").code();
     drop(stdin);
+
     assert_eq!(exit, Some(1), "{report}");
     assert!(
         report.starts_with("FAIL: Stale read: op 405 read 1"),
@@ -217,46 +232,43 @@ fn checks_open_pipe_incrementally() {
 #[test]
 fn stop_on_violation_reports_verdict_at_eof() {
     let flags = ["--model", "register", "--stop-on-violation"];
-    let (report, _, exit) = check(&history(VALID_OPS), &flags);
-    assert_eq!(exit, Some(0), "{report}");
+
+    let report = check_exits(&history(VALID_OPS), &flags, 0).stdout;
     assert!(report.starts_with("PASS: The history is linearizable.\n"));
-    let (report, _, exit) = check(&history(STALE_READ_OPS), &flags);
-    assert_eq!(exit, Some(1), "{report}");
+
+    check_exits(&history(STALE_READ_OPS), &flags, 1);
 }
 
 #[test]
 fn writes_html_report_and_order_file() {
     let dir = tempfile::tempdir().expect("a directory");
-    let file = |name: &str| dir.path().join(name).display().to_string();
-    let (page, order) = (file("page.html"), file("order.jsonl"));
+    let page = dir.path().join("page.html").display().to_string();
+    let order = dir.path().join("order.jsonl").display().to_string();
     let flags = ["--model", "register", "--html", &page, "--order", &order];
-    let (report, _, exit) = check(&history(VALID_OPS), &flags);
-    assert_eq!(exit, Some(0), "{report}");
     let read = |file: &str| std::fs::read_to_string(file).expect("the file exists");
+
+    check_exits(&history(VALID_OPS), &flags, 0);
     assert_eq!(read(&order), "{\"key\":null,\"lines\":[1,3]}\n");
     assert!(read(&page).contains("The history is linearizable."));
-    let (_, _, exit) = check(&history(STALE_READ_OPS), &flags);
-    assert_eq!(exit, Some(1));
+
+    check_exits(&history(STALE_READ_OPS), &flags, 1);
     assert_eq!(read(&order), "");
     assert!(read(&page).contains("stale-read"));
-    let (_, stderr, exit) = check(
-        &history(STALE_READ_OPS),
-        &["--model", "register", "--html", "/"],
-    );
-    assert_eq!(exit, Some(73), "{stderr}");
+
+    let unwritable_page = ["--model", "register", "--html", "/"];
+    check_exits(&history(STALE_READ_OPS), &unwritable_page, 73);
 }
 
 #[test]
 fn long_values_are_truncated_in_reports() {
     let dir = tempfile::tempdir().expect("a directory");
     let page = dir.path().join("page.html").display().to_string();
-    let [old, new] = ["a", "b"].map(|letter| format!("\"{}\"", letter.repeat(30_000)));
-    let stale_read_ops = [("write", &*old), ("write", &*new), ("read", &*old)];
-    let (report, _, exit) = check(
-        &history(&stale_read_ops),
-        &["--model", "register", "--html", &page],
-    );
-    assert_eq!(exit, Some(1), "{report}");
+    let old = format!("\"{}\"", "a".repeat(30_000));
+    let new = format!("\"{}\"", "b".repeat(30_000));
+    let stale = history(&[("write", &old), ("write", &new), ("read", &old)]);
+
+    let report = check_exits(&stale, &["--model", "register", "--html", &page], 1).stdout;
+
     assert!(report.len() < 5_000, "{report}");
     let expected = "op 5 read \"aaaaaaaaaaaaaaaaaaaaaaa...aaaaaaa\" (30002 characters)";
     assert!(unwrap_lines(&report).contains(expected), "{report}");
@@ -268,8 +280,9 @@ fn long_values_are_truncated_in_reports() {
 #[test]
 fn linearizable_history_passes() {
     let ops = [("write", "1"), ("cas", "[1,2]"), ("read", "2")];
-    let (report, _, exit) = check(&history(&ops), &["--model", "cas-register"]);
-    assert_eq!(exit, Some(0), "{report}");
+
+    let report = check_exits(&history(&ops), &["--model", "cas-register"], 0).stdout;
+
     insta::assert_snapshot!(strip_timing(&report), @r"
     PASS: The history is linearizable.
 
@@ -279,14 +292,13 @@ fn linearizable_history_passes() {
 
 #[test]
 fn set_violation_names_element() {
-    let ops = &[("add", "7"), ("remove", "7"), ("contains", "7")];
-    // The invocation holds the argument and the completion holds the result, so patch the last
-    // line.
-    let history = history(ops).trim_end().to_owned();
-    let (before, last) = history.rsplit_once('\n').expect("lines");
-    let history = format!("{before}\n{}\n", last.replace("7}", "true}"));
-    let (report, _, exit) = check(&history, &["--model", "set"]);
-    assert_eq!(exit, Some(1), "{report}");
+    let mut text = history(&[("add", "7"), ("remove", "7")]);
+    // The invocation holds the argument and the completion holds the result.
+    text += &event(0, "invoke", "contains", "7");
+    text += &event(0, "ok", "contains", "true");
+
+    let report = check_exits(&text, &["--model", "set"], 1).stdout;
+
     insta::assert_snapshot!("read_after_removal", strip_timing(&report));
 }
 
@@ -295,36 +307,39 @@ fn keys_are_checked_independently() {
     let keyed_history =
         |key: &str, ops| history(ops).replace("\"f\"", &format!("\"key\":\"{key}\",\"f\""));
     let both = keyed_history("x", &[("write", "1")]) + &keyed_history("y", STALE_READ_OPS);
-    let (json, _, exit) = check(&both, &["--model", "kv", "--format", "json"]);
-    let document: Value = serde_json::from_str(&json).expect("JSON");
-    assert_eq!(exit, Some(1));
+
+    let document = check_exits(&both, &["--model", "kv", "--format", "json"], 1).json();
+
     assert_eq!(document["objects"], 2);
     assert_eq!(document["violations"][0]["key"], "\"y\"");
-    let schema = results::schema::schema_by_name("check").expect("a schema");
-    let schema = serde_json::from_str(&schema).expect("JSON");
+    let schema_text = results::schema::schema_by_name("check").expect("a schema");
+    let schema: Value = serde_json::from_str(&schema_text).expect("JSON");
     assert!(jsonschema::is_valid(&schema, &document), "{document:#}");
+}
+
+/// Formats an operation that starts at `start_ns` and takes one millisecond.
+fn timed_op(process: u32, function: &str, value: &str, start_ns: u64) -> String {
+    let timed_event = |kind: &str, value: &str, time_ns: u64| {
+        format!(
+            "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{function}\",\
+             \"value\":{value},\"time\":{time_ns}}}\n"
+        )
+    };
+
+    let argument = if function == "read" { "null" } else { value };
+    timed_event("invoke", argument, start_ns) + &timed_event("ok", value, start_ns + 1_000_000)
 }
 
 #[test]
 fn reports_weaker_levels_when_not_linearizable() {
     // One client reads a value after another client's overwrite of it has completed.
-    let event = |process: u8, kind: &str, f: &str, value: &str, time: u64| {
-        format!(
-            "{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value},\"time\":{time}}}\n"
-        )
-    };
-    let op = |process, f, value, time| {
-        let argument = if f == "read" { "null" } else { value };
-        event(process, "invoke", f, argument, time)
-            + &event(process, "ok", f, value, time + 1_000_000)
-    };
-    let stale = op(0, "write", "1", 0)
-        + &op(0, "write", "2", 2_000_000)
-        + &op(1, "read", "1", 9_000_000)
-        + &op(1, "read", "2", 12_000_000);
-    let (report, _, exit) = check(&stale, &["--model", "register", "-v"]);
-    assert_eq!(exit, Some(1), "{report}");
-    let levels = report.split_once("The strongest").expect("levels").1;
+    let stale = timed_op(0, "write", "1", 0)
+        + &timed_op(0, "write", "2", 2_000_000)
+        + &timed_op(1, "read", "1", 9_000_000)
+        + &timed_op(1, "read", "2", 12_000_000);
+
+    let report = check_exits(&stale, &["--model", "register", "-v"], 1).stdout;
+    let (_, levels) = report.split_once("The strongest").expect("levels");
     insta::assert_snapshot!(strip_timing(levels), @r"
      consistency level that holds is
     sequential: all clients see operations in the same order, but reads may be
@@ -357,51 +372,50 @@ fn reports_weaker_levels_when_not_linearizable() {
     concurrent one. Stale reads were at most 1 version and 6.0 ms behind (p99: 1
     version and 6.0 ms).
     ");
-    let (report, _, exit) = check(&stale, &["--model", "register", "--level", "sequential"]);
-    assert_eq!(exit, Some(0), "{report}");
+
+    let report = check_exits(&stale, &["--model", "register", "--level", "sequential"], 0).stdout;
     insta::assert_snapshot!("sequential_pass", strip_timing(&report));
-    let (report, _, exit) = check(&stale, &["--model", "register", "--level", "regular"]);
-    assert_eq!(exit, Some(1), "{report}");
-    let twice = stale + &op(0, "write", "1", 20_000_000);
-    let (report, _, exit) = check(&twice, &["--model", "register", "--level", "causal"]);
-    assert_eq!(exit, Some(3), "{report}");
+
+    check_exits(&stale, &["--model", "register", "--level", "regular"], 1);
+
+    let twice = stale + &timed_op(0, "write", "1", 20_000_000);
+    let report = check_exits(&twice, &["--model", "register", "--level", "causal"], 3).stdout;
     insta::assert_snapshot!("duplicate_writes", strip_timing(&report));
-    let (_, stderr, exit) = check("", &["--model", "stack", "--level", "causal"]);
-    assert_ne!(exit, Some(0), "{stderr}");
+
+    let output = check("", &["--model", "stack", "--level", "causal"]);
+    assert!(!output.is_success(), "{output}");
 }
 
 #[test]
 fn reads_jepsen_edn_with_independent_keys() {
-    let op = |process: u8, f: &str, argument: &str, result: &str| {
+    let op = |process: u8, function: &str, argument: &str, result: &str| {
         format!(
-            "{{:process {process}, :type :invoke, :f :{f}, :value {argument}}}\n\
-             {{:process {process}, :type :ok, :f :{f}, :value {result}}}\n"
+            "{{:process {process}, :type :invoke, :f :{function}, :value {argument}}}\n\
+             {{:process {process}, :type :ok, :f :{function}, :value {result}}}\n"
         )
     };
     let valid = op(0, "write", "[:x 1]", "[:x 1]") + &op(1, "read", "[:x nil]", "[:x 1]");
     let flags = ["--model", "cas-register", "--independent"];
-    let (report, _, exit) = check(&valid, &flags);
-    assert_eq!(exit, Some(0), "{report}");
-    let (report, _, exit) = check(
-        &(valid.clone() + &op(1, "read", "[:y nil]", "[:y 1]")),
-        &flags,
-    );
-    assert_eq!(exit, Some(1), "{report}");
+
+    check_exits(&valid, &flags, 0);
+
+    let unwritten_key = valid.clone() + &op(1, "read", "[:y nil]", "[:y 1]");
+    let report = check_exits(&unwritten_key, &flags, 1).stdout;
     insta::assert_snapshot!("independent_keys", strip_timing(&report));
-    let (report, _, exit) = check(&(valid + &op(1, "read", "nil", "1")), &flags);
-    assert_eq!(exit, Some(65), "{report}");
+
+    let without_key = valid + &op(1, "read", "nil", "1");
+    let report = check_exits(&without_key, &flags, 65).stdout;
     insta::assert_snapshot!("independent_without_key", strip_timing(&report));
 }
 
 #[test]
 fn checks_prefix_before_parse_error() {
-    let broken = history(STALE_READ_OPS) + "nonsense";
-    let (report, _, exit) = check(&broken, &["--model", "register"]);
-    assert_eq!(exit, Some(1), "{report}");
+    let invalid_prefix = history(STALE_READ_OPS) + "nonsense";
+    let report = check_exits(&invalid_prefix, &["--model", "register"], 1).stdout;
     insta::assert_snapshot!("partial_file", strip_timing(&report));
-    let broken = history(VALID_OPS) + "nonsense";
-    let (report, _, exit) = check(&broken, &["--model", "register"]);
-    assert_eq!(exit, Some(65), "{report}");
+
+    let valid_prefix = history(VALID_OPS) + "nonsense";
+    let report = check_exits(&valid_prefix, &["--model", "register"], 65).stdout;
     insta::assert_snapshot!(strip_timing(&report), @r"
     UNKNOWN: line 5, column 2: Invalid JSON: expected ident. Each line must contain
     one JSON object. Input: `nonsense`.
@@ -412,80 +426,81 @@ fn checks_prefix_before_parse_error() {
 
 #[test]
 fn uncheckable_input_is_data_error_with_location() {
-    let (_, stderr, exit) = check(&history(&[("get", "1")]), &["--model", "register"]);
-    assert_eq!(exit, Some(65), "{stderr}");
+    let flags = ["--model", "register"];
+
+    let stderr = check_exits(&history(&[("get", "1")]), &flags, 65).stderr;
     insta::assert_snapshot!(
         stderr,
         @"splitbrain: -: line 1: unknown register function `get` (expected read, write or cas)"
     );
-    let (_, stderr, exit) = check(&history(&[("cas", "[1,2]")]), &["--model", "register"]);
-    assert_eq!(exit, Some(65), "{stderr}");
+
+    let stderr = check_exits(&history(&[("cas", "[1,2]")]), &flags, 65).stderr;
     assert!(
         unwrap_lines(&stderr).contains("Use the cas-register model"),
         "{stderr}"
     );
-    let (_, stderr, exit) = check("", &["--model", "register"]);
-    assert_eq!(exit, Some(65), "{stderr}");
+
+    let stderr = check_exits("", &flags, 65).stderr;
     assert!(stderr.contains("contains no operations"), "{stderr}");
 }
 
 #[test]
 fn history_without_completions_is_unknown() {
     let pending = r#"{"process":0,"type":"invoke","f":"read","value":null}"#;
-    let (report, _, exit) = check(pending, &["--model", "register"]);
-    assert_eq!(exit, Some(3), "{report}");
+
+    let report = check_exits(pending, &["--model", "register"], 3).stdout;
+
     assert!(report.contains("no operation succeeded"), "{report}");
 }
 
 #[test]
 fn unknown_model_is_usage_error() {
-    let (_, stderr, exit) = check("", &["--model", "regster"]);
-    assert_eq!(exit, Some(2), "{stderr}");
+    let stderr = check_exits("", &["--model", "regster"], 2).stderr;
+
     assert!(stderr.contains("'register'"), "{stderr}");
 }
 
 #[test]
 fn lone_surrogates_are_ordinary_values() {
     // JavaScript writes a lone surrogate when a string is cut in the middle of an emoji.
-    let [half, other] = [r#""\ud83d""#, r#""\ud83e""#];
-    let valid = history(&[("enqueue", half), ("dequeue", half)]);
-    let (report, _, exit) = check(&valid, &["--model", "queue"]);
-    assert_eq!(exit, Some(0), "{report}");
-    let invalid = history(&[("write", half), ("read", other)]);
-    let (report, _, exit) = check(&invalid, &["--model", "register"]);
-    assert_eq!(exit, Some(1), "{report}");
+    let surrogate = r#""\ud83d""#;
+    let other_surrogate = r#""\ud83e""#;
+
+    let valid = history(&[("enqueue", surrogate), ("dequeue", surrogate)]);
+    check_exits(&valid, &["--model", "queue"], 0);
+
+    let invalid = history(&[("write", surrogate), ("read", other_surrogate)]);
+    let report = check_exits(&invalid, &["--model", "register"], 1).stdout;
     assert!(report.contains(r#"read "\ud83e""#), "{report}");
+
     let deep = format!("{}{}", "[".repeat(200), "]".repeat(200));
-    let (_, stderr, exit) = check(&history(&[("write", &deep)]), &["--model", "register"]);
-    assert_eq!(exit, Some(65), "{stderr}");
+    let stderr = check_exits(&history(&[("write", &deep)]), &["--model", "register"], 65).stderr;
     insta::assert_snapshot!(
         stderr,
         @"splitbrain: -: line 1: Arrays and objects are nested more than 127 levels deep. Input: \
-          `{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[...`."
+          `{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":\
+          [[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[...`."
     );
 }
 
 #[test]
 fn violation_before_unsupported_operation_is_reported() {
-    let twice = history(&[("enqueue", "1"), ("dequeue", "1"), ("dequeue", "1")]);
-    let drain = |kind: &str| {
-        format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"drain\",\"value\":null}}\n")
-    };
-    let unsupported = drain("invoke") + &drain("info");
+    let unsupported = event(0, "invoke", "drain", "null") + &event(0, "info", "drain", "null");
+
+    let twice = history(&[("enqueue", "1"), ("dequeue", "1"), ("dequeue", "1")]) + &unsupported;
     for flags in [
         &["--model", "queue"][..],
         &["--model", "queue", "--stop-on-violation"],
     ] {
-        let (report, _, exit) = check(&(twice.clone() + &unsupported), flags);
-        assert_eq!(exit, Some(1), "{report}");
+        let report = check_exits(&twice, flags, 1).stdout;
         assert!(
             report.starts_with("FAIL: Duplicate removal: op 3 dequeued 1 and op 5 dequeued 1"),
             "{report}"
         );
     }
-    let valid = history(&[("enqueue", "1"), ("dequeue", "1")]);
-    let (report, _, exit) = check(&(valid + &unsupported), &["--model", "queue"]);
-    assert_eq!(exit, Some(65), "{report}");
+
+    let once = history(&[("enqueue", "1"), ("dequeue", "1")]) + &unsupported;
+    let report = check_exits(&once, &["--model", "queue"], 65).stdout;
     insta::assert_snapshot!(strip_timing(&report), @r"
     UNKNOWN: line 5: cannot check an indeterminate drain, because it may have
     removed any number of values. Remove values one at a time instead

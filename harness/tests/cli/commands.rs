@@ -42,9 +42,11 @@ fn assert_case(setup: &str, args: &str, exit_code: i32, expected: &str) {
     if !setup.is_empty() {
         env.assert_succeeds(setup);
     }
+
     env.assert_prints(&format!("splitbrain {args}"), exit_code, expected);
 }
 
+/// Defines one test for each row of the form `command: setup, arguments => exit code, output;`.
 macro_rules! commands {
     ($($command:ident: $setup:expr, $args:expr => $exit_code:literal, $expected:literal;)+) => {
         $(
@@ -63,7 +65,8 @@ commands! {
     blame: FAILING_RUN, "run --max-runs 2 --format json" => 3, "\"inconclusive\"";
     campaign: ECHO_FILES, "campaign.toml --seed 1" => 0, "echo ... PASS";
     check: FAILING_RUN, "run" => 1, "lost-add";
-    check_suite: ECHO_FILES, "suite.toml --seed 1 --variant slow-start" => 0, "slow-start ... passed";
+    check_suite: ECHO_FILES, "suite.toml --seed 1 --variant slow-start"
+        => 0, "slow-start ... passed";
     debug: FAILING_RUN, "run --with shell < /dev/null" => 0, "Stopped at";
     doctor: "", "" => 0, "virtual time ... sandbox";
     explain: "", "lost-add" => 0, "lost-add ... counter";
@@ -87,9 +90,12 @@ fn every_command_has_a_case() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let tested = TESTED_COMMANDS.iter().map(|name| name.replace('_', "-"));
-    assert_eq!(
-        BTreeSet::from_iter(env.subcommands()),
-        BTreeSet::from_iter(tested)
-    );
+
+    let commands = BTreeSet::from_iter(env.subcommands());
+    let tested: BTreeSet<String> = TESTED_COMMANDS
+        .iter()
+        .map(|name| name.replace('_', "-"))
+        .collect();
+
+    assert_eq!(commands, tested);
 }

@@ -5,27 +5,31 @@ use std::path::Path;
 
 use support::binary;
 use support::program::Program;
-use support::run::RunBuilder;
+use support::run::{RunBuilder, RunOutput};
+
+/// Runs an echo node with `SPLITBRAIN_LOG` set to `filter`, and with `--env passed_variable`.
+/// Asserts that the run passes, and that the node logs nothing.
+fn run_with_log(filter: &str, passed_variable: &str) -> RunOutput {
+    let program = Program::reference("echo");
+    let assignment = format!("SPLITBRAIN_LOG={filter}");
+    let output = RunBuilder::echo(&program)
+        .flag("--env", passed_variable)
+        .wrapper(&["env", &assignment], Path::new(binary()))
+        .output();
+    output.assert_valid();
+
+    let read = |file| fs::read_to_string(output.dir.join(file)).expect("a file of the run");
+    let is_passed = read("environment.json").contains("SPLITBRAIN_LOG");
+    assert_eq!(is_passed, passed_variable == "SPLITBRAIN_LOG");
+    assert_eq!(read("nodes/n0.stderr.log"), "");
+    output
+}
 
 #[test]
 fn log_goes_to_stderr_and_does_not_affect_the_run() {
-    let run = |value: &str, passed_variable: &str| {
-        let program = Program::reference("echo");
-        let output = RunBuilder::echo(&program)
-            .flag("--env", passed_variable)
-            .wrapper(
-                &["env", &format!("SPLITBRAIN_LOG={value}")],
-                Path::new(binary()),
-            )
-            .output();
-        output.assert_valid();
-        let read = |file| fs::read_to_string(output.dir.join(file)).expect("a file of the run");
-        let is_passed = read("environment.json").contains("SPLITBRAIN_LOG");
-        assert_eq!(is_passed, passed_variable == "SPLITBRAIN_LOG");
-        assert_eq!(read("nodes/n0.stderr.log"), "");
-        output
-    };
-    let (off, on) = (run("", "OTHER"), run("debug", "OTHER"));
+    let off = run_with_log("", "OTHER");
+    let on = run_with_log("debug", "OTHER");
+
     assert!(!off.stderr.contains("DEBUG"), "{off}");
     for target in ["harness::engine", "harness::driver"] {
         assert!(on.stderr.contains(&format!("DEBUG {target}")), "{on}");
@@ -35,11 +39,9 @@ fn log_goes_to_stderr_and_does_not_affect_the_run() {
         assert!(off.document["journal_hash"].is_string(), "{off}");
         assert_eq!(on.document["journal_hash"], off.document["journal_hash"]);
     }
+
     // The harness warns about an invalid value. `splitbrain node` ignores the variable.
-    let invalid = run("verbose", "SPLITBRAIN_LOG");
-    assert_eq!(
-        invalid.stderr.matches("SPLITBRAIN_LOG").count(),
-        1,
-        "{invalid}"
-    );
+    let invalid = run_with_log("verbose", "SPLITBRAIN_LOG");
+    let warning_count = invalid.stderr.matches("SPLITBRAIN_LOG").count();
+    assert_eq!(warning_count, 1, "{invalid}");
 }

@@ -12,6 +12,7 @@ fn run_failing(command: &str, variables: &[(&str, &str)]) -> (i32, String) {
         .envs(variables.iter().copied())
         .current_dir(directory.path())
         .capture();
+
     let leftovers: Vec<_> = std::fs::read_dir(directory.path())
         .expect("a directory")
         .collect();
@@ -25,6 +26,7 @@ fn reports_missing_environment_variables() {
     let (code, stderr) = run_failing("node quorum-kv", &[]);
     assert_eq!(code, 78);
     assert!(stderr.contains("PORT is not set"), "{stderr}");
+
     let incomplete = [("PORT", "7000"), ("PEER_PEER1_HOST", "127.0.0.1")];
     let (code, stderr) = run_failing("node quorum-kv", &incomplete);
     assert_eq!(code, 78);
@@ -33,6 +35,7 @@ fn reports_missing_environment_variables() {
         @"splitbrain: PEER_PEER1_HOST is set but PEER_PEER1_PORT is not. A peer needs both. \
           Example: PORT=7000 PEER_PEER1_HOST=127.0.0.1 PEER_PEER1_PORT=7001"
     );
+
     let (code, stderr) = run_failing("node quorum-client", &[]);
     assert_eq!(code, 1);
     assert!(
@@ -46,9 +49,11 @@ fn rejects_unknown_bug_names() {
     let (code, stderr) = run_failing("node quorum-kv --bug read-two", &[]);
     assert_eq!(code, 2);
     assert!(stderr.contains("did you mean read-one"), "{stderr}");
+
     let (code, stderr) = run_failing("node quorum-client --bug read-one", &[]);
     assert_eq!(code, 2);
     insta::assert_snapshot!(stderr, @"splitbrain: quorum-client has no bugs to inject");
+
     let (code, stderr) = run_failing("node echo --bug no-gossip", &[]);
     assert_eq!(code, 2, "the bug of another node was accepted: {stderr}");
 }

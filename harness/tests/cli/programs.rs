@@ -18,20 +18,17 @@ fn bin_accepts_source_directory_and_archive() {
     let Some(env) = c_env() else { return };
     env.write("ids/other.c", "int main() { this program is broken }");
     env.assert_succeeds("mkdir hw; cp ids/node.c hw; tar czf hw.tgz hw");
+
     for bin in ["ids/node.c", "hw", "hw.tgz"] {
         let run = env.run_json(&format!("{TEST} --bin {bin}"));
         assert_eq!(run["verdict"], "valid", "{bin}");
-        assert!(run["bin"][0].as_str().is_some_and(|it| it.ends_with(bin)));
+        let recorded_bin = run["bin"][0].as_str().expect("a path");
+        assert!(recorded_bin.ends_with(bin), "{recorded_bin}");
         env.assert_prints("splitbrain replay", 0, "The replay is identical");
     }
-    let exit_code = |bin: &str| {
-        let output = env.run_shell(&format!("splitbrain {TEST} --bin {bin}"));
-        output.exit_code
-    };
-    assert_eq!(
-        [exit_code("ids/other.c"), exit_code("ids")],
-        [Some(1), Some(3)]
-    );
+
+    env.assert_exits(&format!("splitbrain {TEST} --bin ids/other.c"), 1);
+    env.assert_exits(&format!("splitbrain {TEST} --bin ids"), 3);
     assert_eq!(env.stdout("find ids hw -type f | wc -l"), "3\n");
 }
 
@@ -41,6 +38,7 @@ fn replay_builds_the_edited_source() {
     env.assert_succeeds("sed -i 's/; count++/; count += 0/' ids/node.c");
     let run = env.run_json(&format!("{TEST} --out failed --bin ids/node.c"));
     assert_eq!(run["verdict"], "invalid");
+
     env.assert_succeeds("sed -i 's/count += 0/count++/' ids/node.c");
     env.assert_succeeds("splitbrain replay failed");
 }
@@ -48,12 +46,11 @@ fn replay_builds_the_edited_source() {
 #[test]
 fn script_needs_no_shebang_or_permission() {
     let Some(env) = TestEnv::new() else { return };
-    env.write(
-        "a.py",
-        &format!("#!/usr/bin/env python3\n{ECHO}").replace('\n', "\r\n"),
-    );
+    let with_crlf = format!("#!/usr/bin/env python3\n{ECHO}").replace('\n', "\r\n");
+    env.write("a.py", &with_crlf);
     env.write("b.py", ECHO);
     env.assert_succeeds("chmod -x b.py");
+
     for bin in ["./a.py", "b.py"] {
         let run = env.run_json(&format!(
             "test -w echo --time-limit 1 --node-count 1 --bin {bin}"
@@ -66,23 +63,21 @@ fn script_needs_no_shebang_or_permission() {
 fn campaign_and_suite_items_build_their_programs() {
     let Some(env) = c_env() else { return };
     let run = "workload = 'unique-ids', node_count = 2, rate = 20, time_limit = 1";
-    env.write(
-        "c.toml",
-        &format!(
-            "campaign = {{ name = 'c', seeds = 2 }}\nprogram = [{{ name = 'p', bin = 'ids' }}]\n\
-             run = [{{ {run} }}]"
-        ),
+    let campaign = format!(
+        "campaign = {{ name = 'c', seeds = 2 }}\n\
+         program = [{{ name = 'p', bin = 'ids' }}]\n\
+         run = [{{ {run} }}]"
     );
-    assert_eq!(
-        env.run_json("campaign c.toml")["cells"][0]["verdict"],
-        "valid"
+    let suite = format!(
+        "suite = {{ name = 's', title = 't' }}\n\
+         item = [{{ id = 'a', kind = 'run', program = 'node.c', {run} }}]"
     );
-    env.write(
-        "s.toml",
-        &format!(
-            "suite = {{ name = 's', title = 't' }}\n\
-             item = [{{ id = 'a', kind = 'run', program = 'node.c', {run} }}]"
-        ),
-    );
-    assert_eq!(env.run_json("grade s.toml --dir ids")["verdict"], "valid");
+    env.write("c.toml", &campaign);
+    env.write("s.toml", &suite);
+
+    let matrix = env.run_json("campaign c.toml");
+    let grade = env.run_json("grade s.toml --dir ids");
+
+    assert_eq!(matrix["cells"][0]["verdict"], "valid");
+    assert_eq!(grade["verdict"], "valid");
 }

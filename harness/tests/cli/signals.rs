@@ -7,7 +7,7 @@ use std::path::Path;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
-use support::proc::{self, find_pids_by_arg, poll_until};
+use support::proc::{self, find_pids_by_arg, wait_until};
 use support::program::{Program, python_node};
 use support::run::{RunBuilder, RunHandle, RunOutput};
 use workloads::event::MessageEventKind;
@@ -17,7 +17,11 @@ use crate::replay::journal::{messages, read_events};
 /// Creates a Python node with a unique marker argument by which its processes can be found. Returns
 /// the node and the marker.
 fn node_with_marker(functions: &str) -> Option<(Program, String)> {
-    let mut node = python_node(functions).filter(|_| proc::require_procfs())?;
+    let mut node = python_node(functions)?;
+    if !proc::require_procfs() {
+        return None;
+    }
+
     let marker = format!("--mark={}", node.dir().file_name()?.display());
     node.args.push(marker.clone());
     Some((node, marker))
@@ -26,8 +30,8 @@ fn node_with_marker(functions: &str) -> Option<(Program, String)> {
 /// Starts a long run on two nodes and waits until its history has at least 20 lines.
 fn start_and_wait_for_ops(node: &Program) -> RunHandle {
     let running = long_run(node).spawn();
-    poll_until("operations in the history", || {
-        (running.history_line_count() >= 20).then_some(())
+    wait_until("operations in the history", || {
+        running.history_line_count() >= 20
     });
     running
 }
@@ -52,9 +56,11 @@ fn assert_no_processes_left(marker: &str) {
 fn assert_interrupted_run_saved(outcome: &RunOutput) {
     assert_eq!(outcome.document["interrupted"], true, "{outcome}");
     assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
-    let file = fs::read_to_string(outcome.dir.join("verdict.json")).expect("verdict.json");
-    let file: Value = serde_json::from_str(&file).expect("JSON");
-    assert_eq!(file, outcome.document);
+
+    let text = fs::read_to_string(outcome.dir.join("verdict.json")).expect("verdict.json");
+    let saved_document: Value = serde_json::from_str(&text).expect("JSON");
+    assert_eq!(saved_document, outcome.document);
+
     assert!(outcome.ok_count() > 5, "{outcome}");
     assert_run_dir_is_readable(&outcome.dir);
 }
@@ -62,6 +68,7 @@ fn assert_interrupted_run_saved(outcome: &RunOutput) {
 fn assert_run_dir_is_readable(dir: &Path) {
     let plan = fs::read_to_string(dir.join("plan.json")).expect("plan.json");
     serde_json::from_str::<Value>(&plan).expect("JSON");
+
     let history = fs::read_to_string(dir.join("history.jsonl")).expect("history.jsonl");
     let (complete_lines, _) = history.rsplit_once('\n').expect("a line");
     let lines: Vec<Value> = complete_lines
@@ -69,9 +76,11 @@ fn assert_run_dir_is_readable(dir: &Path) {
         .map(|line| serde_json::from_str(line).expect("a line of the history"))
         .collect();
     assert!(lines.iter().filter(|line| line["type"] == "ok").count() > 5);
+
     let journal = read_events(dir);
     let responses = messages(&journal)
-        .filter(|it| it.body.get().contains("echo_ok") && it.kind == MessageEventKind::Send);
+        .filter(|message| message.kind == MessageEventKind::Send)
+        .filter(|message| message.body.get().contains("echo_ok"));
     assert!(responses.count() > 5, "too few responses in the journal");
 }
 
@@ -81,8 +90,10 @@ fn sigint_saves_run_and_kills_nodes() {
         return;
     };
     let running = start_and_wait_for_ops(&node);
+
     send_signal(&running, Signal::SIGINT);
     let outcome = running.wait();
+
     assert_eq!(outcome.exit_code, Some(130), "{outcome}");
     assert_no_processes_left(&marker);
     assert_interrupted_run_saved(&outcome);
@@ -113,19 +124,18 @@ fn sigterm_kills_all_descendants() {
         return;
     };
     let running = start_and_wait_for_ops(&node);
-    poll_until("all descendants", || {
+    wait_until("all descendants", || {
         // Expect two nodes with three descendants each. Exclude the harness and its sandbox
         // helpers, whose command lines also contain the marker.
-        let harness = find_pids_by_arg("--bin");
-        (find_pids_by_arg(&marker)
-            .iter()
-            .filter(|pid| !harness.contains(pid))
-            .count()
-            == 2 * 4)
-            .then_some(())
+        let harness_pids = find_pids_by_arg("--bin");
+        let mut node_pids = find_pids_by_arg(&marker);
+        node_pids.retain(|pid| !harness_pids.contains(pid));
+        node_pids.len() == 2 * 4
     });
+
     send_signal(&running, Signal::SIGTERM);
     let outcome = running.wait();
+
     assert_eq!(outcome.exit_code, Some(143), "{outcome}");
     assert_no_processes_left(&marker);
     assert_interrupted_run_saved(&outcome);
@@ -136,7 +146,9 @@ fn normal_exit_kills_all_descendants() {
     let Some((node, marker)) = node_with_marker(FORKING_NODE) else {
         return;
     };
+
     let outcome = RunBuilder::echo(&node).flag("--node-count", "2").output();
+
     outcome.assert_valid();
     assert_no_processes_left(&marker);
 }
@@ -151,16 +163,17 @@ def on(m):
     let Some((node, marker)) = node_with_marker(functions) else {
         return;
     };
+
     // Use real time, because the 1000-second timeout would expire instantly in virtual time.
     let running = long_run(&node)
         .flag("--init-timeout", "1000000")
         .flag("--time", "real")
         .spawn();
-    poll_until("init", || {
-        running.dir.join("nodes/n0/asked").exists().then_some(())
-    });
+    wait_until("init", || running.dir.join("nodes/n0/asked").exists());
+
     send_signal(&running, Signal::SIGINT);
     let outcome = running.wait();
+
     assert_eq!(outcome.exit_code, Some(130), "{outcome}");
     assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
     assert_eq!(outcome.document["interrupted"], true, "{outcome}");
@@ -173,9 +186,11 @@ fn violation_before_interrupt_is_still_reported() {
         return;
     };
     let running = start_and_wait_for_ops(&node);
+
     // SIGHUP (terminal closed) is handled like SIGTERM.
     send_signal(&running, Signal::SIGHUP);
     let outcome = running.wait();
+
     assert_eq!(outcome.exit_code, Some(143), "{outcome}");
     assert_eq!(outcome.document["verdict"], "invalid", "{outcome}");
     assert_eq!(outcome.document["interrupted"], true, "{outcome}");
@@ -187,11 +202,13 @@ fn sigkill_leaves_readable_run_dir_and_no_nodes() {
         return;
     };
     let running = start_and_wait_for_ops(&node);
+
     send_signal(&running, Signal::SIGKILL);
     let outcome = running.wait();
+
     assert_eq!(outcome.exit_code, None, "{outcome}");
-    poll_until("the end of all nodes", || {
-        find_pids_by_arg(&marker).is_empty().then_some(())
+    wait_until("the end of all nodes", || {
+        find_pids_by_arg(&marker).is_empty()
     });
     assert!(!outcome.dir.join("verdict.json").exists());
     assert_run_dir_is_readable(&outcome.dir);

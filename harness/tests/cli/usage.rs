@@ -16,9 +16,11 @@ fn short_help_fits_one_screen_and_starts_with_examples() {
     // The top level has its own help.
     commands.push(String::new());
     assert_eq!(commands.len(), 19 + 1, "{commands:?}");
+
     for command in commands {
-        let [short, long] =
-            ["-h", "--help"].map(|h| env.stdout(&format!("splitbrain {command} {h}")));
+        let short = env.stdout(&format!("splitbrain {command} -h"));
+        let long = env.stdout(&format!("splitbrain {command} --help"));
+
         assert!(short.lines().count() <= 24, "{short}");
         assert!(short.contains("--help"), "{short}");
         assert!(long.contains("Global options:"), "{long}");
@@ -38,13 +40,19 @@ fn help_lists_essential_flags_first_and_global_flags_last() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
+
     let help = env.stdout("splitbrain test --help");
-    let rows = help.lines().map(str::trim_start);
-    let flags: Vec<&str> = rows.filter(|row| row.starts_with('-')).collect();
+
+    let flags: Vec<&str> = help
+        .lines()
+        .map(str::trim_start)
+        .filter(|row| row.starts_with('-'))
+        .collect();
     assert!(flags[0].starts_with("-w, --workload"), "{help}");
     assert!(flags[1].starts_with("--bin"), "{help}");
     assert!(flags[flags.len() - 1].starts_with("-V"), "{help}");
     assert_eq!(env.stdout("splitbrain help test"), help);
+
     env.assert_prints(
         "splitbrain generate man",
         0,
@@ -64,6 +72,7 @@ fn default_workload_is_announced() {
         let output = env.run_shell(&format!("splitbrain test {flag} {SHORT_RUN} lin-kv"));
         output.stderr
     };
+
     assert!(stderr("").contains("default workload, lin-kv. Use -w"));
     assert!(!stderr("-w lin-kv").contains("default workload"));
 }
@@ -71,10 +80,13 @@ fn default_workload_is_announced() {
 #[test]
 fn counter_and_g_counter_are_interchangeable() {
     let Some(env) = TestEnv::new() else { return };
+
     let run = env.run_json(&format!("test -w counter {SHORT_RUN} counter"));
+
     assert_eq!(run["workload"], "g-counter");
     assert_eq!(run["verdict"], "valid");
     assert_eq!(env.run_json("list runs -w counter")["count"], 1);
+
     env.assert_prints("splitbrain new python counter", 0, "test -w g-counter");
     env.assert_prints(
         "splitbrain explain counter",
@@ -90,6 +102,7 @@ fn name_of_wrong_kind_suggests_matching_command() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
+
     for (args, exit_code, expected) in [
         ("test -w maelstrom", 2, "...splitbrain grade maelstrom"),
         (
@@ -110,9 +123,11 @@ fn replay_shrink_and_report_default_to_the_latest_run() {
         let line = format!("splitbrain {command}");
         env.assert_prints(&line, 66, "no run found at runs/latest");
     }
+
     env.run_json(&format!(
         "test -w g-counter {SHORT_RUN} g-counter --bug local-only"
     ));
+
     env.assert_prints("splitbrain report", 0, "runs/g-counter/");
     for command in ["replay", "shrink --max-runs 2"] {
         let line = format!("splitbrain {command}");
@@ -130,6 +145,7 @@ fn campaign_is_not_treated_as_latest_run() {
          [[run]]\nworkload = 'echo'\ntime_limit = 1\n",
     );
     env.run_json("campaign c.toml");
+
     env.assert_prints("splitbrain shrink", 2, "is a campaign ... runs");
     env.assert_prints("splitbrain report", 0, "runs/campaign-c/");
 }
@@ -140,16 +156,23 @@ fn every_model_level_and_fault_is_listed_and_explained() {
         return;
     };
     let listed = env.stdout("COLUMNS=120 splitbrain list models; splitbrain list faults");
-    let models = ModelKind::ALL.iter().map(|model| (model.as_str(), "model"));
-    let levels = Level::CONSISTENCY.map(|level| (level.as_str(), "consistency level"));
-    let isolation = Level::ISOLATION
-        .iter()
-        .map(|l| (l.as_str(), "isolation level"));
-    let faults = Fault::ALL.iter().map(|fault| (fault.as_str(), "fault"));
-    for (name, kind) in faults.chain(models).chain(levels).chain(isolation) {
+    let assert_documented = |name: &str, kind: &str| {
         assert!(listed.contains(name), "{name}: {listed}");
         let command = format!("splitbrain explain {name}");
         env.assert_prints(&command, 0, &format!("{name} ({kind})"));
+    };
+
+    for fault in Fault::ALL {
+        assert_documented(fault.as_str(), "fault");
+    }
+    for model in ModelKind::ALL {
+        assert_documented(model.as_str(), "model");
+    }
+    for level in Level::CONSISTENCY {
+        assert_documented(level.as_str(), "consistency level");
+    }
+    for level in Level::ISOLATION {
+        assert_documented(level.as_str(), "isolation level");
     }
     env.assert_prints(
         "splitbrain explain PL-2",
@@ -168,11 +191,8 @@ fn unknown_name_suggests_only_closest_matches() {
         2,
         "did you mean linearizable",
     );
-    let output = env.run_shell("splitbrain explain 000");
-    let error = &output.stderr;
-    assert_eq!(output.exit_code, Some(2));
-    assert!(
-        error.contains("list anomalies") && error.len() < 250,
-        "{error}"
-    );
+
+    let error = env.assert_exits("splitbrain explain 000", 2).stderr;
+    assert!(error.contains("list anomalies"), "{error}");
+    assert!(error.len() < 250, "{error}");
 }

@@ -10,6 +10,7 @@ fn readme_and_guides_hold_true() {
         return;
     };
     env.assert_succeeds("cp -r $ROOT/examples .");
+
     for page in [
         "../README.md",
         "how-to/check-a-history.md",
@@ -32,6 +33,7 @@ fn raft_tutorial_holds_true() {
         return;
     };
     env.check_doc_page("tutorials/raft.md");
+
     let args = "-w raft --time-limit 8 --nemesis-interval 1 --timeout 1000 \
                 --nemesis partition,kill,duplicate,reorder --bin python3 -- raft.py";
     assert_eq!(collect_failures(&env, args), [""; 0]);
@@ -66,6 +68,8 @@ fn maelstrom_guide_holds_true() {
 
 #[test]
 fn server_guide_holds_true() {
-    let env = TestEnv::with_tools(&["redis-server"]);
-    env.inspect(|env| env.check_doc_page("how-to/test-a-server.md"));
+    let Some(env) = TestEnv::with_tools(&["redis-server"]) else {
+        return;
+    };
+    env.check_doc_page("how-to/test-a-server.md");
 }

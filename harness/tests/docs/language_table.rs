@@ -58,6 +58,7 @@ impl Measurements {
         let repeats: usize = self.rows.iter().map(|row| row.repeats).sum();
         let diverged = self.rows.iter().filter(|row| row.journals > 1).count();
         let programs = self.rows.len();
+
         let _ = writeln!(
             page,
             "{} of {programs} programs produced identical journals in all of their runs \
@@ -66,6 +67,7 @@ impl Measurements {
             self.machine,
             self.date
         );
+
         page.push_str(TABLE_HEADER);
         for row in &self.rows {
             page.push_str(&row.to_markdown());
@@ -97,7 +99,8 @@ the machine's CPUs. The table has these measurements:
   The three nodes do nothing but gossip every 100 ms.
 
 The results are for Linux on x86-64. Linux on ARM, including containers on a Mac, is designed to be
-deterministic too, but has been tested only in an emulator (`make nightly JOB=arm`). On native macOS and on
+deterministic too, but has been tested only in an emulator (`make nightly JOB=arm`). On native \
+macOS and on
 other architectures, runs use real time and are not deterministic. See
 [Platform support](../how-to/install.md#platform-support).
 

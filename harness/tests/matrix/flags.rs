@@ -1,6 +1,7 @@
 //! Combines each command with each of its flags, according to `flags.txt`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use regex::Regex;
 use support::is_nightly;
@@ -20,20 +21,27 @@ struct Cell {
 }
 
 fn cells() -> Vec<Cell> {
-    let rows = include_str!("../fixtures/matrix/flags.txt")
-        .lines()
-        .filter(|it| !it.is_empty() && !it.starts_with('#'));
     let mut cells = Vec::new();
-    for row in rows {
+    for row in include_str!("../fixtures/matrix/flags.txt").lines() {
+        if row.is_empty() || row.starts_with('#') {
+            continue;
+        }
+
         let mut columns = row.split('|').map(str::trim);
-        let [commands, flags, context, expected] = [(); 4].map(|()| columns.next().unwrap_or(""));
+        let commands = columns.next().unwrap_or_default();
+        let flags = columns.next().unwrap_or_default();
+        let context = columns.next().unwrap_or_default();
+        let expected = columns.next().unwrap_or_default();
+
         for command in commands.split(' ') {
-            cells.extend(flags.split(", ").map(|flag| Cell {
-                command,
-                flag,
-                context,
-                expected,
-            }));
+            for flag in flags.split(", ") {
+                cells.push(Cell {
+                    command,
+                    flag,
+                    context,
+                    expected,
+                });
+            }
         }
     }
     cells
@@ -44,53 +52,73 @@ fn every_flag_has_an_entry() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let flag = Regex::new(r"(?m)^ {2,6}(?:-., )?(--[a-z-]+)").expect("valid");
+    let flag_pattern = Regex::new(r"(?m)^ {2,6}(?:-., )?(--[a-z-]+)").expect("valid");
+
     let mut untested = BTreeSet::new();
     for command in env.subcommands() {
         let help = env.stdout(&format!("splitbrain {command} --help"));
-        let (own, _) = help.split_once("Global options:").expect("a heading");
-        untested.extend(
-            flag.captures_iter(own)
-                .map(|it| format!("{command} {}", &it[1])),
-        );
+        let (own_help, _) = help.split_once("Global options:").expect("a heading");
+        for captures in flag_pattern.captures_iter(own_help) {
+            untested.insert(format!("{command} {}", &captures[1]));
+        }
     }
-    for Cell {
-        command,
-        flag,
-        expected,
-        ..
-    } in cells()
-    {
-        untested.remove(&format!(
-            "{command} {}",
-            flag.split([' ', '=']).next().unwrap_or(flag)
-        ));
-        if let Some(test) = expected.strip_prefix("see ") {
+
+    for cell in cells() {
+        let flag_name = cell.flag.split([' ', '=']).next().unwrap_or(cell.flag);
+        untested.remove(&format!("{} {flag_name}", cell.command));
+        if let Some(test) = cell.expected.strip_prefix("see ") {
             env.assert_succeeds(&format!("grep -rq 'fn {test}(' $ROOT/harness/tests"));
         }
     }
     for key in option_keys() {
         untested.remove(&format!("test --{}", key.replace('_', "-")));
     }
+
     assert_eq!(untested, BTreeSet::new());
+}
+
+/// Matches the output that a comparison ignores, except for the text of its only capture group.
+static VOLATILE: LazyLock<Regex> = LazyLock::new(|| {
+    let alternatives = [
+        r"splitbrain [a-z].*",
+        r"Started: .*",
+        r"[0-9]{8}T[0-9]{6}",
+        r"((?:computing for|until) [0-9.]+)",
+        r"[0-9.]+ m?s",
+        r"\.tmp[[:alnum:]]+",
+        r"[ ─]",
+    ];
+    Regex::new(&alternatives.join("|")).expect("valid")
+});
+
+/// The visible result of a command.
+#[derive(Debug, PartialEq)]
+struct Observation {
+    exit_code: Option<i32>,
+    /// The text that the command printed and wrote, without spaces.
+    text: String,
+}
+
+impl Observation {
+    /// Returns whether the command reported a usage or configuration error.
+    fn is_refusal(&self) -> bool {
+        // `check-suite` also exits with 2 if the flag keeps the program from starting.
+        matches!(self.exit_code, Some(2 | 78)) && !self.text.contains("failedatstartup")
+    }
 }
 
 /// Runs a command, and returns its exit code and what it printed and wrote. Leaves out times, and
 /// the commands that merely repeat the flag.
-fn observe(env: &TestEnv, cell: &Cell, flag: &str) -> (Option<i32>, String) {
-    static VOLATILE: std::sync::LazyLock<Regex> = std::sync::LazyLock::new(|| {
-        Regex::new(r"splitbrain [a-z].*|Started: .*|[0-9]{8}T[0-9]{6}|((?:computing for|until) [0-9.]+)|[0-9.]+ m?s|\.tmp[[:alnum:]]+|[ ─]")
-            .expect("valid")
-    });
+fn observe(env: &TestEnv, cell: &Cell, flag: &str) -> Observation {
     let line = format!(
         "{} sh command.sh {} {flag} 2>&1",
         cell.context, cell.command
     );
     let output = env.run_shell(&line);
-    (
-        output.exit_code,
-        VOLATILE.replace_all(&output.stdout, "$1").into_owned(),
-    )
+    Observation {
+        exit_code: output.exit_code,
+        text: VOLATILE.replace_all(&output.stdout, "$1").into_owned(),
+    }
 }
 
 #[test]
@@ -99,28 +127,31 @@ fn flag_changes_the_result_or_is_refused() {
     if !support::host::require_full_sandbox() {
         return;
     }
+
+    let mut cells = cells();
+    cells.retain(|cell| !cell.expected.starts_with("see "));
+    if !is_nightly() {
+        // The tests of limits have to wait for them.
+        cells.retain(|cell| !cell.context.contains("heavy"));
+    }
+
     let mut baselines = BTreeMap::new();
-    let cells = cells()
-        .into_iter()
-        .filter(|it| !it.expected.starts_with("see "));
-    // The tests of limits have to wait for them.
-    let cells = cells.filter(|it| is_nightly() || !it.context.contains("heavy"));
     check_cells(cells, 29, |cell| {
         let observed = observe(&env, cell, cell.flag);
-        // `check-suite` also exits with 2 if the flag keeps the program from starting.
-        let is_refused =
-            matches!(observed.0, Some(2 | 78)) && !observed.1.contains("failedatstartup");
-        if is_refused != (cell.expected == "refused") {
+        let expects_refusal = cell.expected == "refused";
+        if observed.is_refusal() != expects_refusal {
             return Err(format!("{observed:?}"));
         }
-        let baseline = baselines.entry((cell.command, cell.context));
-        let [first, second] =
-            baseline.or_insert_with(|| ["", ""].map(|none| observe(&env, cell, none)));
+
+        let [first, second] = baselines
+            .entry((cell.command, cell.context))
+            .or_insert_with(|| [observe(&env, cell, ""), observe(&env, cell, "")]);
         if first != second {
             return Err(format!("two identical runs differ:\n{first:?}\n{second:?}"));
         }
-        (observed != *first)
-            .then_some(())
-            .ok_or(format!("no effect: {observed:?}"))
+        if observed == *first {
+            return Err(format!("no effect: {observed:?}"));
+        }
+        Ok(())
     });
 }

@@ -24,80 +24,101 @@ const CAMPAIGN_WITH_FLAG: &str = "campaign = { name = 'c', seeds = 1 }
     program = [{ name = 'p', bin = 'true', args = ['--nemesis'], workloads = ['echo'] }]
     [[run]]\nworkload = 'echo'\n";
 
-/// Each mistake as a command, the start and the end of its file, the exit code and the message.
-const MISTAKES: [(&str, &str, &str, i32, &str); 12] = [
-    ("campaign --shard 8/8", CAMPAIGN, "", 4, "has no runs"),
-    (
-        "campaign",
-        CAMPAIGN,
-        "[[run]]\nworkload = 'g-set'",
-        78,
-        "no [[program]]",
-    ),
-    (
-        "campaign",
-        CAMPAIGN,
-        "liveness = 'all'",
-        78,
-        "requires a linearizable",
-    ),
-    (
-        "test",
-        NEGATED_CHECK,
-        "get = '/'\ncontains = 'a'",
-        78,
-        "add `status`",
-    ),
-    (
-        "test",
-        NEGATED_CHECK,
-        "file = 'f'\nmatches = '/a/'",
-        78,
-        "remove the slashes",
-    ),
-    (
-        "grade",
-        TRANSCRIPT,
-        "nodes = ['n0']\npeers.n0 = 'p'",
-        78,
-        "every node is a peer",
-    ),
-    (
-        "grade --bin true",
-        TRANSCRIPT,
-        "program = 'p'",
-        2,
-        "--bin has no effect",
-    ),
-    (
-        "test",
-        ECHO,
-        "ok.echo = '{vaule}'",
-        78,
-        "did you mean {value}",
-    ),
-    (
-        "test",
-        ECHO,
-        "[options]\nworkload = 'g-set'",
-        78,
-        "does not apply",
-    ),
-    (
-        "test",
-        ECHO,
-        "[rule.r]\nwhen.a = '{amount}'\nneeds.b = '{amuont}'",
-        78,
-        "did you mean {amount}",
-    ),
-    (
-        "campaign",
-        CAMPAIGN_WITH_FLAG,
-        "",
-        2,
-        "--nemesis has no effect",
-    ),
-    ("test", ECHO, "", 2, "missing --bin"),
+/// A command with a file that it must refuse.
+struct Mistake {
+    command: &'static str,
+    file_start: &'static str,
+    file_end: &'static str,
+    exit_code: i32,
+    /// A part of the error message.
+    message: &'static str,
+}
+
+const MISTAKES: [Mistake; 12] = [
+    Mistake {
+        command: "campaign --shard 8/8",
+        file_start: CAMPAIGN,
+        file_end: "",
+        exit_code: 4,
+        message: "has no runs",
+    },
+    Mistake {
+        command: "campaign",
+        file_start: CAMPAIGN,
+        file_end: "[[run]]\nworkload = 'g-set'",
+        exit_code: 78,
+        message: "no [[program]]",
+    },
+    Mistake {
+        command: "campaign",
+        file_start: CAMPAIGN,
+        file_end: "liveness = 'all'",
+        exit_code: 78,
+        message: "requires a linearizable",
+    },
+    Mistake {
+        command: "test",
+        file_start: NEGATED_CHECK,
+        file_end: "get = '/'\ncontains = 'a'",
+        exit_code: 78,
+        message: "add `status`",
+    },
+    Mistake {
+        command: "test",
+        file_start: NEGATED_CHECK,
+        file_end: "file = 'f'\nmatches = '/a/'",
+        exit_code: 78,
+        message: "remove the slashes",
+    },
+    Mistake {
+        command: "grade",
+        file_start: TRANSCRIPT,
+        file_end: "nodes = ['n0']\npeers.n0 = 'p'",
+        exit_code: 78,
+        message: "every node is a peer",
+    },
+    Mistake {
+        command: "grade --bin true",
+        file_start: TRANSCRIPT,
+        file_end: "program = 'p'",
+        exit_code: 2,
+        message: "--bin has no effect",
+    },
+    Mistake {
+        command: "test",
+        file_start: ECHO,
+        file_end: "ok.echo = '{vaule}'",
+        exit_code: 78,
+        message: "did you mean {value}",
+    },
+    Mistake {
+        command: "test",
+        file_start: ECHO,
+        file_end: "[options]\nworkload = 'g-set'",
+        exit_code: 78,
+        message: "does not apply",
+    },
+    Mistake {
+        command: "test",
+        file_start: ECHO,
+        file_end: "[rule.r]\nwhen.a = '{amount}'\nneeds.b = '{amuont}'",
+        exit_code: 78,
+        message: "did you mean {amount}",
+    },
+    Mistake {
+        command: "campaign",
+        file_start: CAMPAIGN_WITH_FLAG,
+        file_end: "",
+        exit_code: 2,
+        message: "--nemesis has no effect",
+    },
+    Mistake {
+        command: "test",
+        file_start: ECHO,
+        file_end: "",
+        exit_code: 2,
+        message: "missing --bin",
+    },
 ];
 
 #[test]
@@ -105,9 +126,15 @@ fn mistake_is_refused() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    for (command, file, more, exit_code, expected) in MISTAKES {
-        env.write("f.toml", &format!("{file}{more}"));
-        env.assert_prints(&format!("splitbrain {command} f.toml"), exit_code, expected);
+
+    for mistake in MISTAKES {
+        env.write(
+            "f.toml",
+            &format!("{}{}", mistake.file_start, mistake.file_end),
+        );
+
+        let command = format!("splitbrain {} f.toml", mistake.command);
+        env.assert_prints(&command, mistake.exit_code, mistake.message);
     }
 }
 
@@ -120,11 +147,9 @@ fn campaign_with_one_seed_injects_every_fault() {
         "c.toml",
         &format!("{CAMPAIGN}nemesis = ['partition', 'loss', 'kill']"),
     );
+
     let plan = env.run_json("campaign c.toml --dry-run");
-    assert_eq!(
-        plan["runs"][0]["options"]["nemesis"]
-            .as_array()
-            .map(Vec::len),
-        Some(3)
-    );
+
+    let faults = &plan["runs"][0]["options"]["nemesis"];
+    assert_eq!(faults.as_array().expect("a list").len(), 3);
 }

@@ -52,7 +52,11 @@ fn check_cells<T: Debug>(
 
 /// Returns the Cartesian product of two lists.
 fn product<A: Copy, B: Copy>(left: &[A], right: &[B]) -> Vec<(A, B)> {
-    left.iter()
-        .flat_map(|a| right.iter().map(move |b| (*a, *b)))
-        .collect()
+    let mut pairs = Vec::new();
+    for &first in left {
+        for &second in right {
+            pairs.push((first, second));
+        }
+    }
+    pairs
 }

@@ -1,15 +1,17 @@
 //! Combines each run option with each transport, each workload and each place that can set it.
 
 use std::collections::BTreeMap;
+use std::error::Error;
 
 use harness::run::simulate;
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
 use workloads::campaign::Campaign;
+use workloads::loader::FileLoader;
 use workloads::options::argument_name;
 use workloads::random::Seed;
 use workloads::suite::{ItemKind, Suite};
-use workloads::{RunOptions, load_scenario, load_workload, scenario_by_name};
+use workloads::{Event, RunOptions, load_scenario, load_workload, scenario_by_name};
 
 use super::{check_cells, product, set_up};
 
@@ -72,10 +74,11 @@ fn bug_for(key: &str) -> &'static str {
 /// Returns the keys of all options, according to the schema.
 pub(super) fn option_keys() -> Vec<String> {
     let schema = workloads::campaign::schema();
-    let all = schema["properties"]["run"]["items"]["properties"]
+    let properties = schema["properties"]["run"]["items"]["properties"]
         .as_object()
         .expect("the keys of a run");
-    all.keys()
+    properties
+        .keys()
         .filter(|key| *key != "workload")
         .cloned()
         .collect()
@@ -92,22 +95,28 @@ fn to_flags(assignment: &str) -> String {
         return String::new();
     };
     let value = value.trim_matches(['[', ']']);
-    match argument_name(key) {
-        flag if value == "true" && !flag.contains(' ') => flag,
-        flag => format!("{flag}={value}"),
+
+    let flag = argument_name(key);
+    let is_switch = value == "true" && !flag.contains(' ');
+    if is_switch {
+        flag
+    } else {
+        format!("{flag}={value}")
     }
 }
 
 /// Returns the journal hash and the checks of a run, or the message that refuses it.
 fn run(env: &TestEnv, scenario: &str, bug: &str, flags: &str) -> Result<Value, String> {
-    let text = env
+    let mut text = env
         .stdout(&format!("cat {scenario}.toml"))
         .replace("BUG", bug);
-    let rule = "[rule.forbidden]\nwhen = [{ type = 'ts' }, { type = 'response' }]\nat_most = 0";
-    env.write(
-        "s.toml",
-        &(text + if bug == "forbidden" { rule } else { "" }),
-    );
+    if bug == "forbidden" {
+        text += "[rule.forbidden]\n\
+                 when = [{ type = 'ts' }, { type = 'response' }]\n\
+                 at_most = 0";
+    }
+    env.write("s.toml", &text);
+
     let output = env.run_shell(&format!(
         "splitbrain test s.toml --seed 1 --format json {flags}"
     ));
@@ -121,40 +130,55 @@ fn run(env: &TestEnv, scenario: &str, bug: &str, flags: &str) -> Result<Value, S
 #[test]
 fn option_changes_the_run_or_is_refused() {
     let Some(env) = set_up() else { return };
+    let cells = product(&OPTIONS, &SCENARIOS);
+
     let mut baselines = BTreeMap::new();
-    check_cells(
-        product(&OPTIONS, &SCENARIOS),
-        9,
-        |&((key, value, context), scenario)| {
-            // Only nodes on stdio have services, so the others are already without them.
-            let value = if key == "services" && scenario != "stdio" {
-                "true"
-            } else {
-                value
-            };
-            let (bug, flag) = (bug_for(key), to_flags(&format!("{key}={value}")));
-            for other in std::collections::BTreeSet::from(["", context])
-                .into_iter()
-                .map(to_flags)
-            {
-                let result = run(&env, scenario, bug, &format!("{other} {flag}"));
-                let baseline = baselines.entry((scenario, bug, other.clone()));
-                match &result {
-                    Err(message) if other.is_empty() && message.replace('-', "_").contains(key) => {
-                    }
-                    Err(message) => return Err(message.clone()),
-                    Ok(_)
-                        if result
-                            == *baseline.or_insert_with(|| run(&env, scenario, bug, &other)) =>
-                    {
-                        return Err(format!("{other} {flag} has no effect"));
-                    }
-                    Ok(_) => {}
+    check_cells(cells, 9, |&(option, scenario)| {
+        let (key, mut value, context) = option;
+        // Only nodes on stdio have services, so the others are already without them.
+        if key == "services" && scenario != "stdio" {
+            value = "true";
+        }
+        let bug = bug_for(key);
+        let flag = to_flags(&format!("{key}={value}"));
+
+        // Try the option alone, and then with the one that it may need.
+        let mut context_flags = vec![String::new()];
+        if !context.is_empty() {
+            context_flags.push(to_flags(context));
+        }
+
+        for context_flag in context_flags {
+            let result = run(&env, scenario, bug, &format!("{context_flag} {flag}"));
+            if let Err(message) = result {
+                let names_option = message.replace('-', "_").contains(key);
+                if context_flag.is_empty() && names_option {
+                    continue;
                 }
+                return Err(message);
             }
-            Ok(())
-        },
-    );
+
+            let baseline = baselines
+                .entry((scenario, bug, context_flag.clone()))
+                .or_insert_with(|| run(&env, scenario, bug, &context_flag));
+            if result == *baseline {
+                return Err(format!("{context_flag} {flag} has no effect"));
+            }
+        }
+        Ok(())
+    });
+}
+
+/// Simulates the reference `node`, and returns the concatenated bodies of all messages.
+fn message_bodies(node: &str, options: RunOptions) -> String {
+    let mut bodies = String::new();
+    let mut record = |event: &Event| {
+        if let Event::Message(message) = event {
+            bodies += message.body.get();
+        }
+    };
+    simulate(node, None, Seed(1), options, &mut record).expect("a run");
+    bodies
 }
 
 #[test]
@@ -165,41 +189,33 @@ fn option_of_a_generator_is_refused_exactly_if_it_has_no_effect() {
         "max_writes_per_key",
         "topology",
     ];
-    let options = Vec::from_iter(OPTIONS.into_iter().filter(|it| keys.contains(&it.0)));
-    let workloads = Vec::from_iter(nodes::NODES.iter().map(|node| node.name));
-    check_cells(
-        product(&workloads, &options),
-        3,
-        |&(name, (key, value, _))| {
-            let scenario = scenario_by_name(name).expect("built in");
-            let baseline = RunOptions {
-                time_limit: 0.5,
-                rate: 100.0,
-                recovery: 0.0,
-                ..scenario.options.clone()
-            };
-            let mut changed = baseline.clone();
-            changed
-                .assign(&format!("{key}={value}"))
-                .expect("a valid assignment");
-            let is_refused = !scenario
-                .ignored_options(&changed, |it| it == key)
-                .is_empty();
-            let [before, after] = [baseline, changed].map(|options| {
-                let mut bodies = String::new();
-                let mut record = |event: &_| {
-                    if let workloads::Event::Message(it) = event {
-                        bodies += it.body.get();
-                    }
-                };
-                simulate(name, None, Seed(1), options, &mut record).expect("a run");
-                bodies
-            });
-            (is_refused == (before == after))
-                .then_some(())
-                .ok_or(format!("refused: {is_refused}"))
-        },
-    );
+    let mut options = OPTIONS.to_vec();
+    options.retain(|(key, ..)| keys.contains(key));
+    let workloads: Vec<&str> = nodes::NODES.iter().map(|node| node.name).collect();
+
+    check_cells(product(&workloads, &options), 3, |&(name, option)| {
+        let (key, value, _) = option;
+        let scenario = scenario_by_name(name).expect("built in");
+        let baseline = RunOptions {
+            time_limit: 0.5,
+            rate: 100.0,
+            recovery: 0.0,
+            ..scenario.options.clone()
+        };
+        let mut changed = baseline.clone();
+        changed
+            .assign(&format!("{key}={value}"))
+            .expect("a valid assignment");
+
+        let ignored = scenario.ignored_options(&changed, |given_key| given_key == key);
+        let is_refused = !ignored.is_empty();
+        let has_no_effect = message_bodies(name, baseline) == message_bodies(name, changed);
+
+        if is_refused != has_no_effect {
+            return Err(format!("refused: {is_refused}"));
+        }
+        Ok(())
+    });
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -212,45 +228,47 @@ enum Place {
 }
 
 /// Returns the options of a run of the scenario `text`, if `place` has the assignments in `lines`.
-fn resolve(
-    place: Place,
-    text: &str,
-    lines: &str,
-) -> Result<RunOptions, Box<dyn std::error::Error>> {
+fn resolve(place: Place, text: &str, lines: &str) -> Result<RunOptions, Box<dyn Error>> {
     let find = |name: &str| load_scenario(name, text).map_err(Box::from);
-    Ok(match place {
+    match place {
         Place::Workload => {
-            let workload = load_workload(
-                "w.toml",
-                &format!("workload.extends = 'g-set'\n[options]\n{lines}"),
-            )?;
-            workloads::loader::FileLoader::default()
-                .load_scenario_with("s.toml", &text.replace("g-set", "w.toml"), &|_| {
-                    Ok(workload.clone())
-                })?
-                .options
-                .clone()
+            let workload_text = format!("workload.extends = 'g-set'\n[options]\n{lines}");
+            let workload = load_workload("w.toml", &workload_text)?;
+
+            let scenario_text = text.replace("g-set", "w.toml");
+            let loader = FileLoader::default();
+            let scenario =
+                loader.load_scenario_with("s.toml", &scenario_text, &|_| Ok(workload.clone()))?;
+            Ok(scenario.options.clone())
         }
-        Place::Scenario => load_scenario("s.toml", &format!("{text}\n{lines}"))?
-            .options
-            .clone(),
+        Place::Scenario => {
+            let scenario = load_scenario("s.toml", &format!("{text}\n{lines}"))?;
+            Ok(scenario.options.clone())
+        }
         Place::Suite => {
             let head = "suite = { name = 's', title = 't' }\n[[item]]\nid = 'a'\nkind = 'run'";
             let mut suite = Suite::parse(&format!("{head}\nscenario = 's.toml'\n{lines}"), &find)?;
             let ItemKind::Run(run) = suite.items.remove(0).kind else {
                 panic!("not a run")
             };
-            run.options
+            Ok(run.options)
         }
         Place::Campaign | Place::DrawnCampaign => {
             let vary = matches!(place, Place::DrawnCampaign);
             let head = format!("campaign = {{ name = 'c', swarm = false, vary = {vary} }}");
             let file = format!("{head}\n[[run]]\nworkload = 's.toml'\n{lines}");
-            Campaign::parse(&file, Seed(1), &find)?
-                .plan_run(0, 0)
-                .options
+            let campaign = Campaign::parse(&file, Seed(1), &find)?;
+            Ok(campaign.plan_run(0, 0).options)
         }
-    })
+    }
+}
+
+/// Returns the text of one of the [`SCENARIOS`], without the lines that start with `key`.
+fn scenario_without_key(scenario: &str, key: &str) -> String {
+    let path = support::fixtures_dir().join(format!("matrix/files/{scenario}.toml"));
+    let text = std::fs::read_to_string(path).expect("a scenario");
+    let lines: Vec<&str> = text.lines().filter(|line| !line.starts_with(key)).collect();
+    lines.join("\n")
 }
 
 /// Together with the test of flags, this shows that an option has the same effect in every place.
@@ -264,38 +282,30 @@ fn option_in_a_file_reaches_the_plan_or_is_refused() {
         Place::DrawnCampaign,
     ];
     let mut setups = product(&places, &SCENARIOS);
-    setups.retain(|it| !matches!(it, (Place::Workload, "task")));
-    check_cells(
-        product(&OPTIONS, &setups),
-        3,
-        |&((key, value, context), (place, scenario))| {
-            let path = format!(
-                "{}/tests/fixtures/matrix/files/{scenario}.toml",
-                env!("CARGO_MANIFEST_DIR")
-            );
-            let text = std::fs::read_to_string(path).expect("a scenario");
-            let text = Vec::from_iter(text.lines().filter(|it| !it.starts_with(key))).join("\n");
-            let assignment = format!("{key}={value}");
-            let options = match resolve(place, &text, &format!("{context}\n{assignment}")) {
-                Err(error)
-                    if error
-                        .to_string()
-                        .contains(&format!("`{key}` has no effect")) =>
-                {
-                    return Ok(());
-                }
-                other => other.map_err(|error| error.to_string())?,
-            };
-            let mut expected = options.clone();
-            expected.assign(&assignment).expect("a valid assignment");
-            // A scenario may have a default that only a flag activates.
-            let ignored = workloads::resolve_scenario(&options)
-                .expect("a scenario")
-                .ignored_options(&options, |it| it == key);
-            let is_used = ignored.is_empty() || matches!(place, Place::Workload | Place::Scenario);
-            (options == expected && is_used)
-                .then_some(())
-                .ok_or(format!("ignored: {ignored:?}"))
-        },
-    );
+    setups.retain(|setup| !matches!(setup, (Place::Workload, "task")));
+
+    check_cells(product(&OPTIONS, &setups), 3, |&(option, setup)| {
+        let (key, value, context) = option;
+        let (place, scenario_name) = setup;
+        let text = scenario_without_key(scenario_name, key);
+        let assignment = format!("{key}={value}");
+        let refusal = format!("`{key}` has no effect");
+
+        let options = match resolve(place, &text, &format!("{context}\n{assignment}")) {
+            Ok(options) => options,
+            Err(error) if error.to_string().contains(&refusal) => return Ok(()),
+            Err(error) => return Err(error.to_string()),
+        };
+
+        let mut expected = options.clone();
+        expected.assign(&assignment).expect("a valid assignment");
+        let scenario = workloads::resolve_scenario(&options).expect("a scenario");
+        let ignored = scenario.ignored_options(&options, |given_key| given_key == key);
+        // A scenario may have a default that only a flag activates.
+        let is_used = ignored.is_empty() || matches!(place, Place::Workload | Place::Scenario);
+        if options != expected || !is_used {
+            return Err(format!("ignored: {ignored:?}"));
+        }
+        Ok(())
+    });
 }

@@ -74,23 +74,32 @@ fn bug_for(fault: Fault) -> (&'static str, usize) {
 /// Writes the scenario `s.toml`.
 fn write_scenario(env: &TestEnv, transport: &str, fault: Fault, is_broken: bool) {
     let (bug, node_count) = bug_for(fault);
-    let text = env.stdout(&format!("rm -rf run* seeds; cat {transport}.toml"));
-    let correct = if fault == Fault::Corrupt {
+    let template = env.stdout(&format!("rm -rf run* seeds; cat {transport}.toml"));
+
+    let behavior = if is_broken {
+        bug
+    } else if fault == Fault::Corrupt {
         "eager"
     } else {
         "none"
     };
-    let text = text.replace("BUG", if is_broken { bug } else { correct });
     let options = format!("node_count = {node_count}\nnemesis = ['{fault}']");
-    env.write("s.toml", &text.replace("node_count = 2", &options));
+    let text = template
+        .replace("BUG", behavior)
+        .replace("node_count = 2", &options);
+    env.write("s.toml", &text);
 }
 
+/// Runs `splitbrain`, and returns an error unless it exits with `code` and prints `text`.
 fn expect(env: &TestEnv, args: &str, (code, text): (i32, &str)) -> Result<(), String> {
     let output = env.run_shell(&format!("splitbrain {args} 2>&1"));
-    let is_expected = output.exit_code == Some(code) && output.stdout.contains(text);
-    is_expected
-        .then_some(())
-        .ok_or_else(|| format!("{args}: expected {code} and `{text}`, got {output}"))
+    if output.exit_code == Some(code) && output.stdout.contains(text) {
+        Ok(())
+    } else {
+        Err(format!(
+            "{args}: expected {code} and `{text}`, got {output}"
+        ))
+    }
 }
 
 /// Tests `s.toml`, and leaves the last run in `run`.
@@ -110,20 +119,19 @@ fn record_run(env: &TestEnv, is_broken: bool) -> Result<(), String> {
 #[test]
 fn every_fault_works_with_every_transport() {
     let Some(env) = set_up() else { return };
-    check_cells(
-        product(Fault::ALL, &TRANSPORTS),
-        7,
-        |&(fault, transport)| {
-            write_scenario(&env, transport, fault, false);
-            if fault == Fault::Duplicate && transport != "stdio" {
-                return expect(&env, "test s.toml", (3, "no UDP datagrams"));
-            }
-            record_run(&env, false)?;
-            write_scenario(&env, transport, fault, true);
-            expect(&env, CONTROL, (0, "PASS"))?;
-            record_run(&env, true)
-        },
-    );
+
+    let cells = product(Fault::ALL, &TRANSPORTS);
+    check_cells(cells, 7, |&(fault, transport)| {
+        write_scenario(&env, transport, fault, false);
+        if fault == Fault::Duplicate && transport != "stdio" {
+            return expect(&env, "test s.toml", (3, "no UDP datagrams"));
+        }
+        record_run(&env, false)?;
+
+        write_scenario(&env, transport, fault, true);
+        expect(&env, CONTROL, (0, "PASS"))?;
+        record_run(&env, true)
+    });
 }
 
 #[test]
@@ -138,30 +146,30 @@ fn every_command_works_with_every_transport() {
         "campaign.toml",
         "campaign = { name = 'c', seeds = 5, vary = true }\nrun = [{ workload = 's.toml' }]",
     );
+
     let setups = product(&[Fault::Power, Fault::Partition], &TRANSPORTS);
-    check_cells(
-        product(&COMMANDS, &setups),
-        13,
-        |&(case, (fault, transport))| {
-            for (is_broken, expected) in [(false, case.correct), (true, case.broken)] {
-                write_scenario(&env, transport, fault, is_broken);
-                if case.args.contains(" run") {
-                    record_run(&env, is_broken)?;
-                }
-                expect(&env, case.args, expected)?;
+    let cells = product(&COMMANDS, &setups);
+    check_cells(cells, 13, |&(case, (fault, transport))| {
+        for (is_broken, expected) in [(false, case.correct), (true, case.broken)] {
+            write_scenario(&env, transport, fault, is_broken);
+            if case.args.contains(" run") {
+                record_run(&env, is_broken)?;
             }
-            Ok(())
-        },
-    );
+            expect(&env, case.args, expected)?;
+        }
+        Ok(())
+    });
 }
 
 #[test]
 fn crash_points_work_with_every_transport() {
     let Some(env) = set_up() else { return };
     let args = format!("{CONTROL} --crash-points=3 --rate 60");
+
     check_cells(TRANSPORTS.into_iter().rev(), 3, |transport| {
         write_scenario(&env, transport, Fault::Power, false);
         expect(&env, &args, (0, "crash-points"))?;
+
         write_scenario(&env, transport, Fault::Power, true);
         expect(&env, &args, (1, "lost-element"))
     });

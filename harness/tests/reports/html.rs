@@ -10,18 +10,26 @@ use support::test_env::TestEnv;
 
 /// Returns the targets of the links in a page, without fragments.
 fn links(page: &str) -> impl Iterator<Item = String> {
-    let targets = page
-        .split(" href=\"")
+    page.split(" href=\"")
         .skip(1)
-        .filter_map(|rest| rest.split(['"', '#']).next());
-    let targets = targets.filter(|target| !target.is_empty() && !target.starts_with("data:"));
-    targets.map(|target| target.replace("&amp;", "&"))
+        .filter_map(|rest| rest.split(['"', '#']).next())
+        .filter(|target| !target.is_empty() && !target.starts_with("data:"))
+        .map(|target| target.replace("&amp;", "&"))
+}
+
+/// Returns the directory of a URL's path, including the final slash.
+fn parent_dir(url: &str) -> &str {
+    let path_end = url.find('?').unwrap_or(url.len());
+    let last_slash = url[..path_end].rfind('/').expect("a path");
+    &url[..=last_slash]
 }
 
 /// Follows the links of an HTML file recursively and asserts that every target exists.
 pub(crate) fn assert_links_resolve(page: &Path) {
     let text = std::fs::read_to_string(page).unwrap_or_else(|_| panic!("no {}", page.display()));
-    links(&text).for_each(|link| assert_links_resolve(&page.with_file_name(link)));
+    for link in links(&text) {
+        assert_links_resolve(&page.with_file_name(link));
+    }
 }
 
 /// A running `splitbrain serve`, which is killed when this is dropped.
@@ -32,16 +40,18 @@ struct Server {
 
 impl Server {
     fn start(env: &TestEnv, dir: &str) -> Self {
-        let mut command = env.command(&format!("exec splitbrain serve {dir} --port 0"));
-        let mut process = command
+        let mut process = env
+            .command(&format!("exec splitbrain serve {dir} --port 0"))
             .stdout(Stdio::piped())
             .spawn()
             .expect("failed to spawn");
+
         let mut url = String::new();
         let mut stdout = BufReader::new(process.stdout.take().expect("a pipe"));
         stdout
             .read_line(&mut url)
             .expect("failed to read the server's address");
+
         let server = Self { process, url };
         // Each request waits for the index for a while.
         while server.get("/").contains("Reading the results") {}
@@ -51,13 +61,11 @@ impl Server {
     /// Returns the whole response, including the status line.
     fn request(&self, path: &str, host: &str) -> String {
         let address = self.url.split('/').nth(2).expect("a host");
-        let (mut stream, mut response) = (
-            TcpStream::connect(address).expect("connected"),
-            String::new(),
-        );
-        write!(stream, "GET {path} HTTP/1.0\r\nHost: {host}\r\n\r\n")
-            .and_then(|()| stream.read_to_string(&mut response))
-            .expect("the HTTP request failed");
+        let mut stream = TcpStream::connect(address).expect("connected");
+        write!(stream, "GET {path} HTTP/1.0\r\nHost: {host}\r\n\r\n").expect("the request is sent");
+
+        let mut response = String::new();
+        stream.read_to_string(&mut response).expect("a response");
         response
     }
 
@@ -73,18 +81,17 @@ impl Server {
 
     /// Fetches every page that can be reached from the front page, and asserts that none fails.
     fn crawl(&self) -> BTreeMap<String, String> {
-        let (mut pages, mut pending) = (BTreeMap::new(), vec!["/".to_owned()]);
+        let mut pages = BTreeMap::new();
+        let mut pending = vec!["/".to_owned()];
         while let Some(path) = pending.pop() {
             if pages.contains_key(&path) {
                 continue;
             }
+
             let page = self.get(&path);
             assert!(page.starts_with("HTTP/1.0 200"), "{path}: {page:.100}");
-            let dir = &path[..=path
-                .split('?')
-                .next()
-                .and_then(|it| it.rfind('/'))
-                .expect("a path")];
+
+            let dir = parent_dir(&path);
             // Sorted and filtered lists link to the same results.
             let targets = links(&page).filter(|link| path == "/" || !link.contains("sort="));
             for link in targets {
@@ -102,7 +109,9 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        let _ = self.process.kill().and_then(|()| self.process.wait());
+        if self.process.kill().is_ok() {
+            let _ = self.process.wait();
+        }
     }
 }
 
@@ -115,15 +124,15 @@ fn reports_work_in_browser() {
     for result in ["campaign", "grade", "class"] {
         assert_links_resolve(&env.file_path(result).join("report.html"));
     }
+
     let server = Server::start(&env, ".");
     let pages = server.crawl();
     let submission = &pages["/class/submissions/wrong/a/report.html"];
-    let trail = ["/class/report.html", "/class/submissions/wrong/staff.html"];
-    assert!(
-        trail
-            .iter()
-            .all(|parent| links(submission).any(|link| link == server.with_token(parent)))
-    );
+    for parent in ["/class/report.html", "/class/submissions/wrong/staff.html"] {
+        let target = server.with_token(parent);
+        assert!(links(submission).any(|link| link == target), "{parent}");
+    }
+
     let script = "$FIXTURES/browser/pages.mjs";
     env.assert_succeeds(&format!("timeout 300 node {script} {}", server.url));
 }
@@ -138,14 +147,17 @@ fn server_exposes_only_reports() {
             "test -w echo --time-limit 1 {out} --bin splitbrain -- node echo"
         ));
     }
+
     let server = Server::start(&env, "runs");
     let before = server.get("/latest/report.html");
     assert!(before.contains("checks passed"), "{before:.100}");
+
     let linked = "cd runs/latest; mv nodes ../../../secret; ln -s ../../../secret nodes";
     env.assert_succeeds(linked);
     let without_logs = server.get("/latest/report.html");
     env.write("secret/n0.stderr.log", "a secret\n");
     assert_eq!(server.get("/latest/report.html").len(), without_logs.len());
+
     for path in [
         "/latest/plan.json",
         "/%2e%2e/elsewhere/report.html",
@@ -153,11 +165,10 @@ fn server_exposes_only_reports() {
     ] {
         assert!(server.get(path).contains("404 Not Found"), "{path}");
     }
-    assert!(
-        server
-            .request(&server.with_token("/"), "example.org")
-            .contains("403 Forbidden")
-    );
+
+    let foreign_host = server.request(&server.with_token("/"), "example.org");
+    assert!(foreign_host.contains("403 Forbidden"));
+
     assert!(!server.get("/").contains("data-live"));
     let running = env.file_path("runs/grade-echo/20260101T000000-0x1");
     let _lock = results::run_dir::DirLock::acquire(&running).expect("failed to lock");
@@ -188,24 +199,30 @@ fn merged_and_damaged_campaigns_leave_no_dead_links() {
     let Some(env) = TestEnv::new() else { return };
     env.write("c.toml", &crate::campaigns::counter_campaign("seeds = 2"));
     env.run_shell(
-        "splitbrain campaign c.toml --out shard; splitbrain campaign --merge shard --out store/merged
-        cp -r shard store/pruned; rm -r store/pruned/runs; cp -r shard store/huge
+        "splitbrain campaign c.toml --out shard
+        splitbrain campaign --merge shard --out store/merged
+        cp -r shard store/pruned
+        rm -r store/pruned/runs
+        cp -r shard store/huge
         sed -i 's/\"planned\": 2/\"planned\": 4294967295/' store/huge/manifest.json",
     );
+
     for command in ["report store/huge", "campaign --merge store/huge"] {
-        let output = env.run_shell(&format!("timeout 60 splitbrain {command}"));
-        assert_eq!(output.exit_code, Some(65), "{command}");
+        env.assert_exits(&format!("timeout 60 splitbrain {command}"), 65);
     }
+
     let server = Server::start(&env, "store");
     let pages = server.crawl();
-    let runs = |dir: &'static str| pages.iter().filter(move |(path, _)| path.starts_with(dir));
-    assert_eq!(
-        runs("/merged/runs/")
-            .filter(|(_, page)| page.contains("id=\"checks\""))
-            .count(),
-        4
-    );
-    assert_eq!(runs("/pruned/runs/").count(), 4);
-    assert!(pages["/"].contains("damaged") && pages["/"].contains("2 of 4 runs failed"));
+
+    let merged_runs = pages
+        .iter()
+        .filter(|(path, page)| path.starts_with("/merged/runs/") && page.contains("id=\"checks\""));
+    assert_eq!(merged_runs.count(), 4);
+    let pruned_runs = pages
+        .keys()
+        .filter(|path| path.starts_with("/pruned/runs/"));
+    assert_eq!(pruned_runs.count(), 4);
+    assert!(pages["/"].contains("damaged"));
+    assert!(pages["/"].contains("2 of 4 runs failed"));
     assert!(server.get("/huge/report.html").contains("422"));
 }

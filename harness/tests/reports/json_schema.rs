@@ -13,15 +13,20 @@ fn run_json(args: &[&str], directory: &std::path::Path) -> Value {
 
 /// Runs `command` with a correct and a buggy node, and validates both outputs against the named
 /// schema.
-fn assert_matches_schema(schema: &str, command: &[&str]) {
+fn assert_matches_schema(schema_name: &str, command: &[&str]) {
     let directory = tempfile::tempdir().expect("a directory");
-    let schema = run_json(&["generate", "schema", schema], directory.path());
+    let schema = run_json(&["generate", "schema", schema_name], directory.path());
     let validator = jsonschema::validator_for(&schema).expect("a schema");
+
     for (bug, verdict) in [(None, "valid"), (Some("cuts-text"), "invalid")] {
         let mut args = command.to_vec();
         args.extend(["--bin", binary(), "--format", "json", "--", "node", "echo"]);
-        args.extend(bug.into_iter().flat_map(|bug| ["--bug", bug]));
+        if let Some(bug) = bug {
+            args.extend(["--bug", bug]);
+        }
+
         let document = run_json(&args, directory.path());
+
         let errors: Vec<String> = validator
             .iter_errors(&document)
             .map(|error| error.to_string())

@@ -13,10 +13,13 @@ pub(crate) fn render_page() -> String {
          protocol](protocol.md#protocol-errors-and-warnings).",
     );
     let mut sections = vec![format!("# Anomalies\n\n{GENERATED_NOTICE}\n{intro}")];
-    sections.extend(AnomalyKind::ALL.iter().filter_map(|kind| {
-        let example = code_block("", kind.example()?);
-        let meaning = paragraph(kind.meaning());
-        Some(format!("## {kind}\n\n{meaning}\n{example}"))
-    }));
+
+    for kind in AnomalyKind::ALL {
+        if let Some(example) = kind.example() {
+            let meaning = paragraph(kind.meaning());
+            let block = code_block("", example);
+            sections.push(format!("## {kind}\n\n{meaning}\n{block}"));
+        }
+    }
     sections.join("\n")
 }

@@ -1,26 +1,35 @@
 //! Generates the requirement tables of the built-in cluster suites.
 
+use workloads::Requirement;
 use workloads::suite::BUILT_IN;
 
 use super::markdown::{inline_code, table};
 
 /// Returns a heading and a table for each suite that has requirements.
 pub(crate) fn render_requirements() -> String {
-    let suites = BUILT_IN
-        .iter()
-        .map(|built_in| built_in.parse().expect("a suite"));
-    let suites = suites.filter(|suite| !suite.requirements.is_empty());
-    let sections = suites.map(|suite| {
-        let rows = suite.requirements.iter().map(|requirement| {
-            let bug = requirement.bug.as_ref().map(|bug| inline_code(&bug.name));
-            vec![
-                requirement.text.to_owned(),
-                inline_code(&requirement.check),
-                bug.unwrap_or_default(),
-            ]
-        });
-        let rows = table(&["Requirement", "Item", "Bug that violates it"], rows);
-        format!("### {}\n\n{rows}", suite.name)
-    });
-    sections.collect::<Vec<_>>().join("\n")
+    let mut sections = Vec::new();
+    for built_in in BUILT_IN {
+        let suite = built_in.parse().expect("a suite");
+        if suite.requirements.is_empty() {
+            continue;
+        }
+
+        let rows = suite.requirements.iter().map(requirement_row);
+        let requirements = table(&["Requirement", "Item", "Bug that violates it"], rows);
+        sections.push(format!("### {}\n\n{requirements}", suite.name));
+    }
+    sections.join("\n")
+}
+
+/// Returns the cells for a requirement, its item and its bug.
+fn requirement_row(requirement: &Requirement) -> Vec<String> {
+    let bug = match &requirement.bug {
+        Some(bug) => inline_code(&bug.name),
+        None => String::new(),
+    };
+    vec![
+        requirement.text.clone(),
+        inline_code(&requirement.check),
+        bug,
+    ]
 }

@@ -50,24 +50,33 @@ fn languages_page() -> String {
     measurements.to_markdown()
 }
 
-/// Returns every generated section of a handwritten page as (page path, marker name, contents).
-fn generated_sections() -> Vec<(&'static str, &'static str, String)> {
+/// A generated section of a handwritten page.
+struct Section {
+    /// The path of the page, relative to `docs/`.
+    page: &'static str,
+    /// The name in the comments that enclose the section.
+    marker: &'static str,
+    text: String,
+}
+
+/// Returns every generated section of a handwritten page.
+fn generated_sections() -> Vec<Section> {
     vec![
-        (
-            "how-to/write-a-node.md",
-            "mistakes",
-            protocol::render_common_problems(),
-        ),
-        (
-            "reference/cluster-exercises.md",
-            "requirements",
-            clusters::render_requirements(),
-        ),
-        (
-            "reference/formats.md",
-            "exit-codes",
-            protocol::render_exit_codes(),
-        ),
+        Section {
+            page: "how-to/write-a-node.md",
+            marker: "mistakes",
+            text: protocol::render_common_problems(),
+        },
+        Section {
+            page: "reference/cluster-exercises.md",
+            marker: "requirements",
+            text: clusters::render_requirements(),
+        },
+        Section {
+            page: "reference/formats.md",
+            marker: "exit-codes",
+            text: protocol::render_exit_codes(),
+        },
     ]
 }
 
@@ -77,40 +86,49 @@ fn should_update() -> bool {
 
 /// Compares a page with `expected`. If they differ, rewrites the page in update mode and returns an
 /// error message otherwise.
-fn check_or_update(path: &str, expected: &str) -> Option<String> {
+fn check_or_update(path: &str, expected: &str) -> Result<(), String> {
     let file = docs_dir().join(path);
     if fs::read_to_string(&file).is_ok_and(|text| text == expected) {
-        return None;
+        return Ok(());
     }
-    if should_update() {
-        fs::create_dir_all(file.parent().expect("the page is in docs/")).expect("mkdir failed");
-        fs::write(&file, expected).expect("failed to write the page");
-        return None;
+    if !should_update() {
+        return Err(format!("docs/{path} is not up to date: run `make docs`"));
     }
-    Some(format!("docs/{path} is not up to date: run `make docs`"))
+
+    fs::create_dir_all(file.parent().expect("the page is in docs/")).expect("mkdir failed");
+    fs::write(&file, expected).expect("failed to write the page");
+    Ok(())
 }
 
-/// Returns the page at `path` with the text between the `name` markers replaced by `section`.
-fn replace_section(path: &str, name: &str, section: &str) -> String {
-    let page = fs::read_to_string(docs_dir().join(path)).unwrap_or_else(|e| panic!("{path}: {e}"));
-    let (begin, end) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->\n"));
+/// Returns the page of `section`, with the section's text between its markers.
+fn replace_section(section: &Section) -> String {
+    let page = fs::read_to_string(docs_dir().join(section.page)).expect(section.page);
+    let begin = format!("<!-- {} -->\n", section.marker);
+    let end = format!("<!-- /{} -->\n", section.marker);
+
     let (before, rest) = page
         .split_once(&begin)
         .expect("the start marker is missing");
     let (_, after) = rest.split_once(&end).expect("the end marker is missing");
-    format!("{before}{begin}\n{section}\n{end}{after}")
+    format!("{before}{begin}\n{}\n{end}{after}", section.text)
 }
 
 #[test]
 fn generated_documents_are_up_to_date() {
     let mut failures = Vec::new();
     for (path, text) in generated_pages() {
-        failures.extend(check_or_update(&path, &text));
+        if let Err(failure) = check_or_update(&path, &text) {
+            failures.push(failure);
+        }
     }
-    for (path, name, section) in generated_sections() {
-        let text = replace_section(path, name, &section);
-        failures.extend(check_or_update(path, &text));
+
+    for section in generated_sections() {
+        let text = replace_section(&section);
+        if let Err(failure) = check_or_update(section.page, &text) {
+            failures.push(failure);
+        }
     }
+
     assert!(failures.is_empty(), "\n{}\n", failures.join("\n"));
 }
 
@@ -118,23 +136,19 @@ fn generated_documents_are_up_to_date() {
 #[test]
 #[ignore = "slow"]
 fn zoo_page_is_up_to_date() {
-    assert_eq!(
-        check_or_update("reference/zoo.md", &zoo::render_page()),
-        None
-    );
+    let page = zoo::render_page();
+
+    assert_eq!(check_or_update("reference/zoo.md", &page), Ok(()));
 }
 
 #[test]
 fn no_stale_workload_pages() {
     for entry in fs::read_dir(docs_dir().join("reference/workloads")).expect("a directory") {
-        let name = entry
-            .expect("an entry")
-            .file_name()
-            .into_string()
-            .expect("a name");
-        assert!(
-            workloads::workload_names().any(|workload| name == format!("{workload}.md")),
-            "docs/reference/workloads/{name} is stale"
-        );
+        let file_name = entry.expect("an entry").file_name();
+        let name = file_name.to_str().expect("a name");
+
+        let has_workload =
+            workloads::workload_names().any(|workload| name == format!("{workload}.md"));
+        assert!(has_workload, "docs/reference/workloads/{name} is stale");
     }
 }

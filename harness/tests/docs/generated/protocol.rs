@@ -20,6 +20,14 @@ pub(crate) fn render_page() -> String {
     sections.join("\n")
 }
 
+/// Formats a table with the name and the description of each field.
+fn field_table(fields: &[[&str; 2]]) -> String {
+    let rows = fields
+        .iter()
+        .map(|&[name, description]| vec![name.to_owned(), description.to_owned()]);
+    table(&["Field", "Description"], rows)
+}
+
 fn envelope_section() -> String {
     let intro = paragraph(
         "A node reads messages from stdin and writes messages to stdout, as one UTF-8 JSON object \
@@ -28,48 +36,39 @@ fn envelope_section() -> String {
     );
     let example = code_block(
         "json",
-        "{\"id\":7,\"src\":\"c1\",\"dest\":\"n0\",\"body\":{\"type\":\"echo\",\"msg_id\":1,\"echo\":\"hi\"}}",
+        r#"{"id":7,"src":"c1","dest":"n0","body":{"type":"echo","msg_id":1,"echo":"hi"}}"#,
     );
-    let fields = table(
-        &["Field", "Description"],
+    let fields = field_table(&[
         [
-            [
-                "`src`",
-                "The sender: a node (`n0`, `n1`, ...) or a client (`c0`, `c1`, ...).",
-            ],
-            ["`dest`", "The recipient."],
-            [
-                "`body`",
-                "A JSON object. In messages between nodes, the body can contain arbitrary fields \
-                 and is delivered unchanged.",
-            ],
-            [
-                "`id`",
-                "A message ID that Splitbrain assigns for debugging. Nodes can omit this field.",
-            ],
-        ]
-        .map(|row| row.map(str::to_owned).to_vec()),
-    );
+            "`src`",
+            "The sender: a node (`n0`, `n1`, ...) or a client (`c0`, `c1`, ...).",
+        ],
+        ["`dest`", "The recipient."],
+        [
+            "`body`",
+            "A JSON object. In messages between nodes, the body can contain arbitrary fields \
+             and is delivered unchanged.",
+        ],
+        [
+            "`id`",
+            "A message ID that Splitbrain assigns for debugging. Nodes can omit this field.",
+        ],
+    ]);
     format!("{intro}\n{example}\n{fields}")
 }
 
 fn bodies_section() -> String {
-    let fields = table(
-        &["Field", "Description"],
+    let fields = field_table(&[
         [
-            [
-                "`type`",
-                "The message type. The response to a request of type `x` has type `x_ok` or \
-                 `error`.",
-            ],
-            ["`msg_id`", "The ID of a request, chosen by the sender."],
-            [
-                "`in_reply_to`",
-                "In a response, the `msg_id` of the request.",
-            ],
-        ]
-        .map(|row| row.map(str::to_owned).to_vec()),
-    );
+            "`type`",
+            "The message type. The response to a request of type `x` has type `x_ok` or `error`.",
+        ],
+        ["`msg_id`", "The ID of a request, chosen by the sender."],
+        [
+            "`in_reply_to`",
+            "In a response, the `msg_id` of the request.",
+        ],
+    ]);
     let init = paragraph(
         "After a node starts or restarts, the first message it receives is `init`. Splitbrain \
          delivers no messages from clients or other nodes until every node has responded to \
@@ -91,8 +90,9 @@ fn errors_section() -> String {
     );
     let example = code_block(
         "json",
-        "{\"type\":\"error\",\"in_reply_to\":5,\"code\":20,\"text\":\"key x does not exist\"}",
+        r#"{"type":"error","in_reply_to":5,"code":20,"text":"key x does not exist"}"#,
     );
+
     let rows = ERROR_CODES.iter().map(|error| {
         let definite = if error.definite { "yes" } else { "no" };
         vec![
@@ -102,8 +102,8 @@ fn errors_section() -> String {
             error.doc.to_owned(),
         ]
     });
-    let rows = table(&["Code", "Name", "Definite", "Meaning"], rows);
-    format!("{intro}\n{example}\n{rows}")
+    let codes = table(&["Code", "Name", "Definite", "Meaning"], rows);
+    format!("{intro}\n{example}\n{codes}")
 }
 
 fn problems_section() -> String {
@@ -112,6 +112,7 @@ fn problems_section() -> String {
          Unless noted otherwise, the run continues after a problem. The Check column shows which \
          check fails when the problem occurs. Warnings do not affect the verdict.",
     );
+
     let rows = Problem::ALL.iter().map(|problem| {
         let check = match problem.category() {
             ProblemCategory::Protocol => "protocol",
@@ -131,16 +132,17 @@ fn problems_section() -> String {
 
 /// Renders the table of common protocol problems and their fixes.
 pub(crate) fn render_common_problems() -> String {
-    let with_hint = Problem::ALL
-        .iter()
-        .filter(|problem| !problem.kind().hint().is_empty());
-    let rows = with_hint.map(|problem| {
-        vec![
-            inline_code(problem.kind().as_str()),
-            problem.kind().meaning().to_owned(),
-            problem.kind().hint().to_owned(),
-        ]
-    });
+    let mut rows = Vec::new();
+    for problem in Problem::ALL {
+        let kind = problem.kind();
+        if !kind.hint().is_empty() {
+            rows.push(vec![
+                inline_code(kind.as_str()),
+                kind.meaning().to_owned(),
+                kind.hint().to_owned(),
+            ]);
+        }
+    }
     table(&["Problem", "Symptom", "Fix"], rows)
 }
 

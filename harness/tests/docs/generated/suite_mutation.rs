@@ -22,14 +22,16 @@ struct Row {
 fn load_results() -> Vec<(&'static str, Vec<Row>)> {
     let workloads = workload_names().filter(|name| built_in(name).is_none());
     let suites = BUILT_IN.iter().map(|suite| suite.name).chain(workloads);
-    let read = |suite| {
-        let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/measurements");
-        let text = std::fs::read_to_string(format!("{dir}/suite_mutation/{suite}.jsonl"));
-        let text = text.unwrap_or_default();
-        let rows = text.lines().map(serde_json::from_str);
-        (suite, rows.map(|row| row.expect("a row")).collect())
-    };
-    suites.map(read).collect()
+    suites.map(|suite| (suite, load_rows(suite))).collect()
+}
+
+/// Reads the results file of `suite`, if it has one.
+fn load_rows(suite: &str) -> Vec<Row> {
+    let path = support::fixtures_dir().join(format!("measurements/suite_mutation/{suite}.jsonl"));
+    let text = std::fs::read_to_string(path).unwrap_or_default();
+    text.lines()
+        .map(|line| serde_json::from_str(line).expect("a row"))
+        .collect()
 }
 
 /// Renders `reference/suite-mutation.md`.
@@ -37,17 +39,17 @@ pub(crate) fn render_page() -> String {
     let intro = paragraph(
         "This page shows how well the built-in suites distinguish correct programs from broken \
          ones. [`check-suite`](suites.md#mutation-testing) derives the variants below from each \
-         suite's correct program. `make nightly JOB=suite-mutation` grades the variants with seed 1 and \
-         updates this page. To run only specific suites, pass a list such as `SUITES=\"counter \
-         raft\"`. In the tables, \"n/a\" means that the variant cannot differ from the correct \
-         program, and an empty cell means that the variant was not graded.",
+         suite's correct program. `make nightly JOB=suite-mutation` grades the variants with seed \
+         1 and updates this page. To run only specific suites, pass a list such as \
+         `SUITES=\"counter raft\"`. In the tables, \"n/a\" means that the variant cannot differ \
+         from the correct program, and an empty cell means that the variant was not graded.",
     );
     let results = load_results();
     let broken = paragraph(
-        "A broken variant must lose points. Each cell shows the first item \
-                            that the variant fails.",
+        "A broken variant must lose points. Each cell shows the first item that the variant fails.",
     );
     let correct = paragraph("A correct variant must earn full points.");
+
     format!(
         "# Mutation testing results for suites\n\n{GENERATED_NOTICE}\n{intro}\n\
          ## Broken variants\n\n{broken}\n{}\n## Correct variants\n\n{correct}\n{}\n\
@@ -60,26 +62,33 @@ pub(crate) fn render_page() -> String {
 }
 
 fn render_matrix(results: &[(&str, Vec<Row>)], is_correct: bool) -> String {
-    let variants = || {
-        Variant::ALL
-            .iter()
-            .filter(move |variant| variant.is_correct() == is_correct)
-    };
-    let legend =
-        variants().map(|variant| vec![inline_code(variant.as_str()), variant.doc().to_owned()]);
-    let header: Vec<&str> = ["Suite"]
-        .into_iter()
-        .chain(variants().map(|variant| variant.as_str()))
-        .collect();
-    let rows = results.iter().map(|(suite, rows)| {
-        let find_row = |variant: &Variant| rows.iter().find(|row| row.name == variant.as_str());
-        let cells = variants().map(|variant| find_row(variant).map_or(String::new(), format_cell));
-        [inline_code(suite)].into_iter().chain(cells).collect()
-    });
+    let mut variants = Variant::ALL.to_vec();
+    variants.retain(|variant| variant.is_correct() == is_correct);
+
+    let mut legend = Vec::new();
+    let mut header = vec!["Suite"];
+    for variant in &variants {
+        legend.push(vec![
+            inline_code(variant.as_str()),
+            variant.doc().to_owned(),
+        ]);
+        header.push(variant.as_str());
+    }
+
+    let mut matrix = Vec::new();
+    for (suite, rows) in results {
+        let mut cells = vec![inline_code(suite)];
+        for variant in &variants {
+            let row = rows.iter().find(|row| row.name == variant.as_str());
+            cells.push(row.map(format_cell).unwrap_or_default());
+        }
+        matrix.push(cells);
+    }
+
     format!(
         "{}\n{}",
         table(&["Variant", "Behavior"], legend),
-        table(&header, rows)
+        table(&header, matrix)
     )
 }
 
@@ -94,32 +103,36 @@ fn format_cell(row: &Row) -> String {
 }
 
 fn render_exceptions(results: &[(&str, Vec<Row>)]) -> String {
-    let rows = results.iter().flat_map(|(suite, rows)| {
-        let is_exception = |row: &&Row| matches!(row.outcome.as_str(), "allowed" | "forbidden");
-        let cells = |row: &Row| {
-            vec![
-                inline_code(suite),
-                inline_code(&row.name),
-                row.reason.clone(),
-            ]
-        };
-        rows.iter().filter(is_exception).map(cells)
-    });
-    table(&["Suite", "Variant", "Reason"], rows)
+    let mut exceptions = Vec::new();
+    for (suite, rows) in results {
+        for row in rows {
+            if matches!(row.outcome.as_str(), "allowed" | "forbidden") {
+                exceptions.push(vec![
+                    inline_code(suite),
+                    inline_code(&row.name),
+                    row.reason.clone(),
+                ]);
+            }
+        }
+    }
+    table(&["Suite", "Variant", "Reason"], exceptions)
 }
 
 fn render_delays() -> String {
     let intro = paragraph("These workloads override a [default delay](suites.md#exceptions).");
-    let rows = built_in_workloads().flat_map(|workload| {
-        workload.variants.iter().filter_map(|(name, table)| {
-            let delay = format!("{} ms", table.delay_ms?);
-            Some(vec![inline_code(&workload.name), inline_code(name), delay])
-        })
-    });
-    format!(
-        "{intro}\n{}",
-        table(&["Workload", "Variant", "Delay"], rows)
-    )
+
+    let mut rows = Vec::new();
+    for workload in built_in_workloads() {
+        for (name, variant) in &workload.variants {
+            if let Some(delay_ms) = variant.delay_ms {
+                let delay = format!("{delay_ms} ms");
+                rows.push(vec![inline_code(&workload.name), inline_code(name), delay]);
+            }
+        }
+    }
+
+    let delays = table(&["Workload", "Variant", "Delay"], rows);
+    format!("{intro}\n{delays}")
 }
 
 #[test]
@@ -135,6 +148,7 @@ fn every_suite_has_only_expected_mutation_results() {
             }
         }
     }
+
     assert!(
         problems.is_empty(),
         "run `make nightly JOB=suite-mutation`: {problems:#?}"

@@ -1,9 +1,7 @@
 //! Generates a reference page for each workload, and their index.
 
-use std::collections::BTreeSet;
-
 use workloads::fault::Fault;
-use workloads::suite::{BUILT_IN, BuiltInSuite, ItemKind, Suite};
+use workloads::suite::{BUILT_IN, ItemKind, Suite};
 use workloads::{Workload, built_in_workloads};
 
 use super::markdown::{GENERATED_NOTICE, code_block, inline_code, paragraph, table};
@@ -21,93 +19,111 @@ pub(crate) fn render_index() -> String {
          and the [`availability`](../concepts/availability.md) check. The `limits` check runs if \
          you set a limit on messages or latency.",
     );
-    let faults = Fault::ALL
+
+    let fault_rows = Fault::ALL
         .iter()
-        .map(|f| vec![inline_code(f.as_str()), f.doc().to_owned()]);
-    let faults = table(&["Fault", "Effect"], faults);
+        .map(|fault| vec![inline_code(fault.as_str()), fault.doc().to_owned()]);
+    let faults = table(&["Fault", "Effect"], fault_rows);
     let fault_notes = paragraph(
         "Network faults affect only messages between nodes. Messages to and from clients are \
          never dropped, delayed or duplicated. All faults are healed before the final reads. See \
          [Faults](../concepts/faults.md) for details.",
     );
+
     format!(
-        "# Workloads\n\n{GENERATED_NOTICE}\n{workloads}\n{common_checks}\n## Faults\n\n{}\n{faults}\n{fault_notes}",
-        "Pass a comma-separated list of these faults to `--nemesis`:\n"
+        "# Workloads\n\n{GENERATED_NOTICE}\n{workloads}\n{common_checks}\n\
+         ## Faults\n\n\
+         Pass a comma-separated list of these faults to `--nemesis`:\n\n\
+         {faults}\n{fault_notes}"
     )
 }
 
 /// Renders the reference page of one workload.
-pub(crate) fn render_page(info: &Workload) -> String {
+pub(crate) fn render_page(workload: &Workload) -> String {
     let mut sections = vec![format!(
         "# {}: {}\n\n{GENERATED_NOTICE}\n{}",
-        info.name,
-        lowercase_first(&info.title),
-        paragraph(&info.doc)
+        workload.name,
+        lowercase_first(&workload.title),
+        paragraph(&workload.doc)
     )];
-    sections.extend(requirements_section(info));
-    sections.push(format!("## Requests\n\n{}", requests_section(info)));
-    let checks = info.checks.iter().map(|c| {
-        let messages = c
-            .message_patterns()
-            .into_iter()
-            .map(|message| format!("<br>{}", inline_code(&message)));
-        vec![
-            inline_code(&c.name),
-            c.doc.to_owned() + &messages.collect::<String>(),
-        ]
-    });
-    sections.push(format!(
-        "## Checks\n\n{}",
-        table(&["Check", "Description"], checks)
-    ));
-    sections
-        .extend(suites_for_workload(&info.name).map(|(name, suite)| suite_section(name, &suite)));
-    sections.push(format!("## Try it\n\n{}", try_it_section(info)));
+    if !workload.requirements.is_empty() {
+        sections.push(requirements_section(workload));
+    }
+    sections.push(format!("## Requests\n\n{}", requests_section(workload)));
+    sections.push(format!("## Checks\n\n{}", checks_section(workload)));
+
+    for built_in in BUILT_IN {
+        // The `workloads` crate tests that every suite parses.
+        if let Ok(suite) = built_in.parse()
+            && runs_only(&suite, &workload.name)
+        {
+            sections.push(suite_section(built_in.name, &suite));
+        }
+    }
+
+    sections.push(format!("## Try it\n\n{}", try_it_section(workload)));
     sections.join("\n")
 }
 
-/// Returns the table of requirements, if the workload has any.
-fn requirements_section(info: &Workload) -> Option<String> {
-    let row = |requirement: &workloads::Requirement| {
-        let bug = requirement.bug.as_ref().map(|bug| {
-            let command = inline_code(&format!("{} --bug {}", bug.node, bug.name));
-            format!("{command}: {}", bug.doc)
-        });
-        let text = requirement.text.to_owned();
-        vec![
-            text,
-            inline_code(&requirement.check),
-            bug.unwrap_or_default(),
-        ]
-    };
+/// Renders the table of checks.
+fn checks_section(workload: &Workload) -> String {
+    let mut rows = Vec::new();
+    for check in &workload.checks {
+        let mut description = check.doc.clone();
+        for pattern in check.message_patterns() {
+            description += &format!("<br>{}", inline_code(&pattern));
+        }
+        rows.push(vec![inline_code(&check.name), description]);
+    }
+    table(&["Check", "Description"], rows)
+}
+
+/// Renders the table of requirements, with its heading.
+fn requirements_section(workload: &Workload) -> String {
     let intro = paragraph(
         "These requirements apply under every fault that a run injects. For each requirement, the \
          table lists the check that enforces it and a buggy node that violates it. You can run \
          the buggy nodes with `splitbrain node`. As in every workload, nodes must also [complete \
          nearly all requests](../../concepts/availability.md) while no fault is active.",
     );
-    let rows = info.requirements.iter().map(row);
-    let rows = table(&["Requirement", "Check", "Bug that violates it"], rows);
-    (!info.requirements.is_empty()).then(|| format!("## Requirements\n\n{intro}\n{rows}"))
+
+    let mut rows = Vec::new();
+    for requirement in &workload.requirements {
+        let bug = match &requirement.bug {
+            Some(bug) => format!("`{} --bug {}`: {}", bug.node, bug.name, bug.doc),
+            None => String::new(),
+        };
+        rows.push(vec![
+            requirement.text.clone(),
+            inline_code(&requirement.check),
+            bug,
+        ]);
+    }
+
+    let requirements = table(&["Requirement", "Check", "Bug that violates it"], rows);
+    format!("## Requirements\n\n{intro}\n{requirements}")
 }
 
 fn lowercase_first(text: &str) -> String {
     let mut chars = text.chars();
-    let first = chars.next().map(|c| c.to_lowercase().to_string());
-    first.unwrap_or_default() + chars.as_str()
+    match chars.next() {
+        Some(first) => format!("{}{}", first.to_lowercase(), chars.as_str()),
+        None => String::new(),
+    }
 }
 
-fn requests_section(info: &Workload) -> String {
-    let request = |rpc: &workloads::RpcExample| {
-        let replies = rpc.replies.iter().map(|(_, reply)| format!("\n{reply}"));
-        let example = code_block(
-            "json",
-            &(rpc.request.clone() + &replies.collect::<String>()),
-        );
-        format!("{}\n{example}", paragraph(&rpc.doc))
-    };
-    let requests: Vec<String> = info.rpcs().iter().map(request).collect();
-    let mut required: Vec<String> = info
+fn requests_section(workload: &Workload) -> String {
+    let mut requests = Vec::new();
+    for rpc in workload.rpcs() {
+        let mut messages = rpc.request.clone();
+        for (_, reply) in &rpc.replies {
+            messages += &format!("\n{reply}");
+        }
+        let example = code_block("json", &messages);
+        requests.push(format!("{}\n{example}", paragraph(&rpc.doc)));
+    }
+
+    let mut required: Vec<String> = workload
         .required_functions()
         .iter()
         .map(|op| inline_code(&op.kind))
@@ -120,62 +136,55 @@ fn requests_section(info: &Workload) -> String {
     requests.join("\n") + "\n" + &required_note
 }
 
-/// Returns the built-in suites whose runs all use the workload `name`.
-fn suites_for_workload(name: &str) -> impl Iterator<Item = (&'static str, Suite)> {
-    // Parse errors are ignored here, because the `workloads` crate tests that every suite parses.
-    let read = |b: &'static BuiltInSuite| Some((b.name, b.parse().ok()?));
-    BUILT_IN.iter().filter_map(read).filter(move |(_, suite)| {
-        let workloads = suite.items.iter().filter_map(|item| match &item.kind {
-            ItemKind::Run(run) => Some(run.options.workload.as_str()),
-            _ => None,
-        });
-        workloads.collect::<BTreeSet<_>>() == [name].into()
-    })
+/// Returns whether `suite` has runs, and all of them use `workload`.
+fn runs_only(suite: &Suite, workload: &str) -> bool {
+    let mut workloads = Vec::new();
+    for item in &suite.items {
+        if let ItemKind::Run(run) = &item.kind {
+            workloads.push(run.options.workload.as_str());
+        }
+    }
+    !workloads.is_empty() && workloads.iter().all(|name| *name == workload)
 }
 
 fn suite_section(name: &str, suite: &Suite) -> String {
-    let row = |item: &workloads::suite::Item| {
+    let rows = suite.items.iter().map(|item| {
         vec![
             inline_code(&item.id),
             item.points.to_string(),
             item.title.clone(),
         ]
+    });
+    let items = table(&["Item", "Points", "Description"], rows);
+
+    let notes = match &suite.notes {
+        Some(notes) => format!("\n{}", paragraph(notes)),
+        None => String::new(),
     };
-    let items = table(
-        &["Item", "Points", "Description"],
-        suite.items.iter().map(row),
-    );
-    let notes = suite
-        .notes
-        .as_deref()
-        .map(|notes| format!("\n{}", paragraph(notes)));
-    let notes = notes.unwrap_or_default();
     format!("## Grading suite `{name}`\n\n{items}{notes}")
 }
 
-fn try_it_section(info: &Workload) -> String {
-    let name = info.name.as_str();
-    let bug = info.bugs.first();
-    let mut lines = vec![
-        format!("splitbrain new python {name}"),
-        format!("splitbrain test -w {name} --bin {name}/node.py"),
-        format!("splitbrain test -w {name} --bin splitbrain -- node {name}"),
-    ];
+fn try_it_section(workload: &Workload) -> String {
+    let name = &workload.name;
     // The starters use stdin and stdout.
-    let (skipped, start) = match info.is_http() {
-        true => (2, "Test"),
-        false => (
-            0,
-            "Create a starter node and test it, then compare the result with",
-        ),
+    let has_starter = !workload.is_http();
+    let test_reference = format!("splitbrain test -w {name} --bin splitbrain -- node {name}");
+
+    let mut lines = Vec::new();
+    if has_starter {
+        lines.push(format!("splitbrain new python {name}"));
+        lines.push(format!("splitbrain test -w {name} --bin {name}/node.py"));
+    }
+    lines.push(test_reference.clone());
+    if let Some(bug) = workload.bugs.first() {
+        lines.push(format!("{test_reference} --bug {}", bug.name));
+    }
+
+    let start = if has_starter {
+        "Create a starter node and test it, then compare the result with"
+    } else {
+        "Test"
     };
-    lines.drain(..skipped);
-    lines.extend(bug.map(|bug| {
-        format!(
-            "splitbrain test -w {name} --bin splitbrain -- node {name} --bug {}",
-            bug.name
-        )
-    }));
     let intro = paragraph(&format!(
         "{start} the reference node and a deliberately buggy one:"
     ));

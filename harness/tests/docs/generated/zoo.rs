@@ -21,6 +21,7 @@ pub(crate) fn render_page() -> String {
          different seed.",
     );
     let example = code_block("sh", "splitbrain node g-counter --bug local-only");
+
     let mut sections = vec![format!(
         "# Bug zoo\n\n{GENERATED_NOTICE}\n{intro}\n{example}"
     )];
@@ -44,18 +45,20 @@ pub(crate) fn render_page() -> String {
 fn rare_section() -> String {
     let intro =
         paragraph("It takes a [campaign](../benchmarks.md#finding-raft-bugs) to find these bugs.");
-    let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);
-    let rows = bugs
-        .filter(|bug| bug.rare && bug.node != QUORUM_KV)
-        .map(|bug| {
-            vec![
+
+    let mut rows = Vec::new();
+    for bug in built_in_workloads().flat_map(|workload| &workload.bugs) {
+        if bug.rare && bug.node != QUORUM_KV {
+            rows.push(vec![
                 inline_code(&bug.node),
                 inline_code(&bug.name),
                 bug.doc.clone(),
-            ]
-        });
-    let rows = table(&["Node", "Bug", "Description"], rows);
-    format!("## Rare bugs\n\n{intro}\n{rows}")
+            ]);
+        }
+    }
+
+    let bugs = table(&["Node", "Bug", "Description"], rows);
+    format!("## Rare bugs\n\n{intro}\n{bugs}")
 }
 
 /// Renders the section on bugs in the HTTP quorum store.
@@ -64,19 +67,17 @@ fn quorum_section() -> String {
         "These bugs are in an HTTP key-value store with three replicas, a write quorum of 2 and a \
          read quorum of 2. The `quorum-kv-http` suite detects each of them.",
     );
-    let row = |bug: &Bug| {
+
+    let workload = workloads::workload_by_name(QUORUM_KV).expect("built in");
+    let rows = workload.bugs.iter().map(|bug| {
         vec![
             inline_code(&bug.name),
             bug.doc.clone(),
             format_list(&bug.anomalies),
         ]
-    };
-    let header = ["Bug", "Description", "Anomalies"];
-    let bugs = &workloads::workload_by_name(QUORUM_KV)
-        .expect("built in")
-        .bugs;
-    let rows = bugs.iter().map(row);
-    format!("## {QUORUM_KV}\n\n{intro}\n{}", table(&header, rows))
+    });
+    let bugs = table(&["Bug", "Description", "Anomalies"], rows);
+    format!("## {QUORUM_KV}\n\n{intro}\n{bugs}")
 }
 
 fn format_list(names: &[impl ToString]) -> String {
@@ -91,15 +92,17 @@ fn bug_row(bug: &Bug) -> Vec<String> {
     let caught = (0..SEEDS_PER_BUG)
         .filter(|seed| detects_bug(bug, *seed))
         .count();
+    let faults = if bug.nemesis.is_empty() {
+        "none".to_owned()
+    } else {
+        format_list(&bug.nemesis)
+    };
+
     vec![
         inline_code(&bug.name),
         bug.doc.clone(),
         bug.node_count.to_string(),
-        if bug.nemesis.is_empty() {
-            "none".to_owned()
-        } else {
-            format_list(&bug.nemesis)
-        },
+        faults,
         format_list(&bug.anomalies),
         format!("{caught} of {SEEDS_PER_BUG}"),
     ]
@@ -108,21 +111,23 @@ fn bug_row(bug: &Bug) -> Vec<String> {
 /// Renders the section on bugs in the exercises' Python nodes.
 fn exercises_section() -> String {
     let intro = paragraph(
-        "Each of these bugs is detected by running its exercise with the default \
-                           options.",
+        "Each of these bugs is detected by running its exercise with the default options.",
     );
-    let bugs = built_in_workloads().flat_map(|workload| &workload.bugs);
-    let row = |bug: &Bug| {
-        Some(vec![
-            inline_code(&bug.node),
-            inline_code(&bug.name),
-            bug.doc.clone(),
-            inline_code(bug.fails.as_ref()?),
-        ])
-    };
-    let rows = table(
-        &["Exercise", "Bug", "Description", "Check"],
-        bugs.filter(|bug| bug.node != QUORUM_KV).filter_map(row),
-    );
-    format!("## Exercises\n\n{intro}\n{rows}")
+
+    let mut rows = Vec::new();
+    for bug in built_in_workloads().flat_map(|workload| &workload.bugs) {
+        if bug.node != QUORUM_KV
+            && let Some(check) = &bug.fails
+        {
+            rows.push(vec![
+                inline_code(&bug.node),
+                inline_code(&bug.name),
+                bug.doc.clone(),
+                inline_code(check),
+            ]);
+        }
+    }
+
+    let bugs = table(&["Exercise", "Bug", "Description", "Check"], rows);
+    format!("## Exercises\n\n{intro}\n{bugs}")
 }

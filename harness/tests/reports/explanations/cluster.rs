@@ -13,8 +13,22 @@ use workloads::{Event, resolve_scenario};
 
 const TIMER_INTERVAL_NS: u64 = 250_000_000;
 
-/// An update, as (message ID of the client's request, delta or element).
-pub(super) type Update = (u64, i64);
+/// An add that a client requested.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Update {
+    /// The message ID of the client's request.
+    pub(super) request: u64,
+    /// The delta or the element.
+    pub(super) value: i64,
+}
+
+/// A line that a node has written, and that the engine has yet to read.
+struct PendingLine {
+    sender: usize,
+    text: String,
+    /// The updates that the line carries.
+    updates: Vec<Update>,
+}
 
 /// A replication strategy. None of them fully tolerates message loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,8 +77,7 @@ pub(super) struct SimulatedCluster<'a> {
     plan: &'a Plan,
     behavior: NodeBehavior,
     nodes: Vec<Node>,
-    /// Pending output, as (sending node, line, updates that the line carries).
-    lines: VecDeque<(usize, String, Vec<Update>)>,
+    lines: VecDeque<PendingLine>,
     /// The updates that each message between nodes carries, by message ID.
     pub(super) updates_by_message: BTreeMap<u64, Vec<Update>>,
     next_msg_id: u64,
@@ -86,9 +99,21 @@ impl<'a> SimulatedCluster<'a> {
     /// Returns how many times `node` has applied the update of the client request whose message ID
     /// is `request`.
     pub(super) fn apply_count(&self, node: &str, request: u64) -> usize {
-        let node = self.plan.layout.ids.iter().position(|id| id == node);
-        let applied = self.nodes[node.expect("a node")].applied.iter();
-        applied.filter(|update| update.0 == request).count()
+        let index = self.node_index(node).expect("a node");
+        self.nodes[index]
+            .applied
+            .iter()
+            .filter(|update| update.request == request)
+            .count()
+    }
+
+    /// Returns the index of the node with this ID, or `None` for a client.
+    fn node_index(&self, id: &str) -> Option<usize> {
+        self.plan
+            .layout
+            .ids
+            .iter()
+            .position(|node_id| node_id == id)
     }
 
     /// Runs the plan to completion, passes each event to `sink`, and returns the report.
@@ -100,11 +125,16 @@ impl<'a> SimulatedCluster<'a> {
         };
         let workload = resolve_scenario(&self.plan.options).expect("a workload");
         let mut engine = Engine::new(self.plan, workload, limits);
-        let (mut out, mut starting, mut carried) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut now_ns, mut timer_ns) = (0, TIMER_INTERVAL_NS);
-        engine.start(&mut out);
+        let mut outputs = Vec::new();
+        let mut starting_nodes = Vec::new();
+        // The updates of the line that the engine read last.
+        let mut carried_updates = Vec::new();
+        let mut now_ns = 0;
+        let mut timer_ns = TIMER_INTERVAL_NS;
+
+        engine.start(&mut outputs);
         loop {
-            for output in std::mem::take(&mut out) {
+            for output in std::mem::take(&mut outputs) {
                 match output {
                     Output::Event(event) => {
                         if let Event::Message(message) = &event
@@ -112,29 +142,36 @@ impl<'a> SimulatedCluster<'a> {
                             && message.kind == MessageEventKind::Send
                         {
                             self.updates_by_message
-                                .insert(message.id, std::mem::take(&mut carried));
+                                .insert(message.id, std::mem::take(&mut carried_updates));
                         }
                         sink(&event);
                     }
-                    Output::Start(node) => starting.push(node),
+                    Output::Start(node) => starting_nodes.push(node),
                     Output::Send(node, line) => self.receive(node, &line),
                     Output::Kill(node) => self.nodes[node] = Node::default(),
                     Output::Done => return engine.finish().report,
                     _ => {}
                 }
             }
+
             now_ns += 1000;
-            if let Some(node) = starting.pop() {
-                engine.step(now_ns, Input::Started(node), &mut out);
-            } else if let Some((node, line, updates)) = self.lines.pop_front() {
-                carried = updates;
-                engine.step(now_ns, Input::Line(node, line.as_bytes()), &mut out);
-            } else if let Some(due_ns) = engine.next_deadline_ns().filter(|due| *due < timer_ns) {
+            if let Some(node) = starting_nodes.pop() {
+                engine.step(now_ns, Input::Started(node), &mut outputs);
+            } else if let Some(line) = self.lines.pop_front() {
+                carried_updates = line.updates;
+                let input = Input::Line(line.sender, line.text.as_bytes());
+                engine.step(now_ns, input, &mut outputs);
+            } else if let Some(due_ns) = engine.next_deadline_ns()
+                && due_ns < timer_ns
+            {
                 now_ns = now_ns.max(due_ns);
-                engine.step(now_ns, Input::Tick, &mut out);
+                engine.step(now_ns, Input::Tick, &mut outputs);
             } else {
-                (now_ns, timer_ns) = (now_ns.max(timer_ns), timer_ns + TIMER_INTERVAL_NS);
-                (0..self.nodes.len()).for_each(|node| self.on_timer(node));
+                now_ns = now_ns.max(timer_ns);
+                timer_ns += TIMER_INTERVAL_NS;
+                for node in 0..self.nodes.len() {
+                    self.on_timer(node);
+                }
             }
         }
     }
@@ -145,22 +182,28 @@ impl<'a> SimulatedCluster<'a> {
 
     fn write(&mut self, node: usize, dest: &Value, body: &Value, updates: &[Update]) {
         let line = json!({"src": self.plan.layout.ids[node], "dest": dest, "body": body});
-        self.lines
-            .push_back((node, line.to_string(), updates.to_vec()));
+        self.lines.push_back(PendingLine {
+            sender: node,
+            text: line.to_string(),
+            updates: updates.to_vec(),
+        });
     }
 
     fn send(&mut self, node: usize, peer: usize, updates: &[Update]) {
-        let values: Vec<i64> = updates.iter().map(|update| update.1).collect();
-        let payload = match self.behavior.is_opaque {
-            true => json!(format!("{values:x?}")),
-            false if self.is_counter() => json!(values.iter().sum::<i64>()),
-            false => json!(values),
+        let values: Vec<i64> = updates.iter().map(|update| update.value).collect();
+        let payload = if self.behavior.is_opaque {
+            json!(format!("{values:x?}"))
+        } else if self.is_counter() {
+            json!(values.iter().sum::<i64>())
+        } else {
+            json!(values)
         };
+
         self.next_msg_id += 1;
         let mut body =
             json!({"type": "news", "data": payload, "hops": 0, "msg_id": self.next_msg_id});
         if self.behavior.replication == Replication::RetryOnce {
-            body["update"] = json!(updates[0].0);
+            body["update"] = json!(updates[0].request);
         }
         self.write(node, &json!(self.plan.layout.ids[peer]), &body, updates);
     }
@@ -175,23 +218,21 @@ impl<'a> SimulatedCluster<'a> {
 
     fn receive(&mut self, node: usize, line: &[u8]) {
         let message: Value = serde_json::from_slice(line).expect("JSON");
-        let (body, id) = (&message["body"], message["id"].as_u64().expect("an id"));
+        let id = message["id"].as_u64().expect("an id");
+        let body = &message["body"];
         let kind = body["type"].as_str().expect("a type");
-        let from = self
-            .plan
-            .layout
-            .ids
-            .iter()
-            .position(|id| message["src"] == *id);
+        let from = self.node_index(message["src"].as_str().expect("a sender"));
+
         let mut response = json!({"type": format!("{kind}_ok"), "in_reply_to": body["msg_id"]});
-        let values = self.nodes[node].applied.iter().map(|update| update.1);
+        let values = self.nodes[node].applied.iter().map(|update| update.value);
         match (kind, from) {
             ("init", _) => self.nodes[node].is_up = true,
             ("add" | "broadcast", _) => {
                 let value = ["delta", "element", "message"]
                     .iter()
-                    .find_map(|key| body[key].as_i64());
-                self.add(node, (id, value.expect("an integer")));
+                    .find_map(|key| body[key].as_i64())
+                    .expect("an integer");
+                self.add(node, Update { request: id, value });
             }
             ("read", _) if self.is_counter() => response["value"] = json!(values.sum::<i64>()),
             ("read", _) => {
@@ -206,9 +247,11 @@ impl<'a> SimulatedCluster<'a> {
                 }
             }
             (_, Some(from)) => {
-                let is_other =
-                    |sent: &(usize, Update)| sent.0 != from || body["update"] != sent.1.0;
-                return self.nodes[node].unacknowledged.retain(is_other);
+                // An acknowledgment or a heartbeat, which needs no response.
+                self.nodes[node]
+                    .unacknowledged
+                    .retain(|(peer, update)| *peer != from || body["update"] != update.request);
+                return;
             }
             _ => {}
         }
@@ -219,8 +262,12 @@ impl<'a> SimulatedCluster<'a> {
         let state = &mut self.nodes[node];
         state.applied.push(update);
         state.own.push(update);
+
         let payload = match self.behavior.replication {
-            Replication::Batch => return state.unsent.push(update),
+            Replication::Batch => {
+                state.unsent.push(update);
+                return;
+            }
             Replication::OwnState => state.own.clone(),
             Replication::FullState => state.applied.clone(),
             _ => vec![update],
@@ -239,6 +286,7 @@ impl<'a> SimulatedCluster<'a> {
         if replication == Replication::Careless && self.nodes[node].received.is_multiple_of(5) {
             return;
         }
+
         let applies_duplicates = matches!(
             replication,
             Replication::Once | Replication::Batch | Replication::Careless
@@ -268,6 +316,7 @@ impl<'a> SimulatedCluster<'a> {
                 self.send(node, peer, &unsent);
             }
         }
+
         for (peer, update) in std::mem::take(&mut self.nodes[node].unacknowledged) {
             self.send(node, peer, &[update]);
         }

@@ -23,20 +23,21 @@ const WORKLOADS: [&str; 4] = ["g-counter", "pn-counter", "broadcast", "g-set"];
 const MAX_CITED: usize = 10;
 
 fn seeds(default: u64) -> std::ops::Range<u64> {
-    0..std::env::var("EXPLANATION_RUNS").map_or(default, |runs| runs.parse().expect("a number"))
+    match std::env::var("EXPLANATION_RUNS") {
+        Ok(runs) => 0..runs.parse().expect("a number"),
+        Err(_) => 0..default,
+    }
 }
 
 fn run_options(workload: &str, node_count: usize, rate: f64, nemesis: &[Fault]) -> RunOptions {
+    let defaults = &workload_by_name(workload).expect("built in").options;
     RunOptions {
         node_count,
         rate,
         time_limit: 5.0,
         nemesis: nemesis.to_vec(),
         nemesis_interval: 1.0,
-        ..workload_by_name(workload)
-            .expect("built in")
-            .options
-            .clone()
+        ..defaults.clone()
     }
 }
 
@@ -53,11 +54,14 @@ struct RunLog {
 impl RunLog {
     fn push(&mut self, event: &Event) {
         match event {
-            Event::Complete(op) => _ = self.ops.insert(op.invocation.index, (**op).clone()),
+            Event::Complete(op) => {
+                self.ops.insert(op.invocation.index, Operation::clone(op));
+            }
             Event::Message(message) if message.is_internal => {
                 self.messages.insert(message.id, message.clone());
-                self.delivered
-                    .extend((message.kind == MessageEventKind::Deliver).then_some(message.id));
+                if message.kind == MessageEventKind::Deliver {
+                    self.delivered.insert(message.id);
+                }
             }
             Event::Node(node) if matches!(node.kind, NodeEventKind::Killed) => {
                 self.kills.push((node.node.to_string(), node.time_ns));
@@ -68,8 +72,46 @@ impl RunLog {
 
     /// Returns the adds and the reads that an anomaly cites.
     fn cited_ops(&self, anomaly: &Anomaly) -> (Vec<&Operation>, Vec<&Operation>) {
-        let ops = anomaly.ops.iter().map(|op| &self.ops[op]);
-        ops.partition(|op| op.invocation.f != "read")
+        anomaly
+            .ops
+            .iter()
+            .map(|index| &self.ops[index])
+            .partition(|op| op.invocation.f != "read")
+    }
+
+    /// Returns the messages between nodes that an anomaly cites.
+    fn cited_messages(&self, anomaly: &Anomaly) -> Vec<&MessageEvent> {
+        anomaly
+            .messages
+            .iter()
+            .filter_map(|id| self.messages.get(id))
+            .collect()
+    }
+
+    /// Returns the messages that other nodes sent to `node`.
+    fn messages_to(&self, node: &str) -> Vec<&MessageEvent> {
+        self.messages
+            .values()
+            .filter(|message| *message.dest == *node)
+            .collect()
+    }
+
+    /// Returns whether `anomaly` cites all `messages`, or has no room for more.
+    fn cites_all(&self, anomaly: &Anomaly, messages: &[&MessageEvent]) -> bool {
+        self.cited_messages(anomaly).len() >= MAX_CITED
+            || messages
+                .iter()
+                .all(|message| anomaly.messages.contains(&message.id))
+    }
+
+    /// Asserts that every message that `anomaly` cites satisfies `is_relevant`.
+    fn assert_cites_only(&self, anomaly: &Anomaly, is_relevant: impl Fn(&MessageEvent) -> bool) {
+        for message in self.cited_messages(anomaly) {
+            assert!(
+                is_relevant(message),
+                "cites an unrelated message: {anomaly:?}"
+            );
+        }
     }
 
     /// Asserts that every message that `anomaly` cites satisfies `is_relevant`. Then finds the
@@ -81,40 +123,34 @@ impl RunLog {
         reads: &[&Operation],
         is_relevant: impl Fn(&MessageEvent) -> bool,
     ) -> Option<bool> {
-        let cited = anomaly
-            .messages
-            .iter()
-            .filter_map(|id| self.messages.get(id));
-        assert!(
-            cited.clone().all(&is_relevant),
-            "cites an unrelated message: {anomaly:?}"
-        );
-        let messages_to = |node: &str| {
-            self.messages
-                .values()
-                .filter(|m| *m.dest == *node)
-                .collect::<Vec<_>>()
-        };
-        let carriers = reads
-            .iter()
-            .map(|read| messages_to(&read.invocation.node))
-            .map(|mut all| {
-                all.retain(|message| is_relevant(message));
-                all
-            });
-        let never_delivered =
-            |all: &Vec<&MessageEvent>| all.iter().all(|m| !self.delivered.contains(&m.id));
-        let dropped: Vec<_> = carriers.filter(never_delivered).flatten().collect();
-        let is_cited = |message: &&MessageEvent| anomaly.messages.contains(&message.id);
-        (!dropped.is_empty()).then(|| cited.count() >= MAX_CITED || dropped.iter().all(is_cited))
+        self.assert_cites_only(anomaly, &is_relevant);
+
+        let mut dropped = Vec::new();
+        for read in reads {
+            let mut carriers = self.messages_to(&read.invocation.node);
+            carriers.retain(|message| is_relevant(message));
+            let has_arrived = carriers
+                .iter()
+                .any(|message| self.delivered.contains(&message.id));
+            if !has_arrived {
+                dropped.extend(carriers);
+            }
+        }
+
+        if dropped.is_empty() {
+            return None;
+        }
+        Some(self.cites_all(anomaly, &dropped))
     }
 }
 
 fn update_anomalies(report: &RunReport) -> impl Iterator<Item = &Anomaly> {
-    let all = report.checks.iter().flat_map(|check| &check.anomalies);
-    all.filter(|anomaly| {
-        ["lost-add", "phantom-add", "lost-element"].contains(&anomaly.kind.as_str())
-    })
+    const KINDS: [&str; 3] = ["lost-add", "phantom-add", "lost-element"];
+    report
+        .checks
+        .iter()
+        .flat_map(|check| &check.anomalies)
+        .filter(|anomaly| KINDS.contains(&anomaly.kind.as_str()))
 }
 
 /// Asserts that an anomaly cites no unrelated add or message. Returns whether it cites all affected
@@ -129,9 +165,10 @@ fn check_explanation(
     if anomaly.kind == AnomalyKind::LostElement {
         let element = &adds.first()?.invocation.value;
         let is_relevant =
-            |message: &MessageEvent| updates(message).any(|update| *element == update.1);
+            |message: &MessageEvent| updates(message).any(|update| *element == update.value);
         return log.check_messages(anomaly, &reads, is_relevant);
     }
+
     let node = &reads.first()?.invocation.node;
     let is_miscounted = |op: &&Operation| {
         let request = op.invocation.message.expect("a request");
@@ -141,63 +178,66 @@ fn check_explanation(
         adds.iter().all(is_miscounted),
         "cites an unrelated add: {anomaly:?}"
     );
-    let acknowledged = log
+
+    let miscounted: Vec<_> = log
         .ops
         .values()
-        .filter(|op| op.is_ok() && op.invocation.f == "add");
-    let miscounted: Vec<_> = acknowledged.filter(is_miscounted).collect();
+        .filter(|op| op.is_ok() && op.invocation.f == "add")
+        .filter(is_miscounted)
+        .collect();
     let requests: BTreeSet<u64> = miscounted
         .iter()
         .filter_map(|op| op.invocation.message)
         .collect();
-    let is_relevant =
-        |message: &MessageEvent| updates(message).any(|update| requests.contains(&update.0));
-    log.check_messages(anomaly, &[], is_relevant);
-    let is_lost =
-        |request: &u64| cluster.apply_count(node, *request) == 0 && requests.contains(request);
-    let arrived = log
-        .messages
-        .values()
-        .filter(|m| *m.dest == **node && log.delivered.contains(&m.id));
-    let arrived: BTreeSet<u64> = arrived.flat_map(updates).map(|update| update.0).collect();
-    let mut dropped = log
-        .messages
-        .values()
-        .filter(|message| {
-            let is_cause =
-                updates(message).any(|update| is_lost(&update.0) && !arrived.contains(&update.0));
-            *message.dest == **node && is_cause
-        })
-        .peekable();
+    log.assert_cites_only(anomaly, |message| {
+        updates(message).any(|update| requests.contains(&update.request))
+    });
+
+    // A drop explains only an update that the node neither applied nor received.
+    let mut lost_requests = requests;
+    lost_requests.retain(|request| cluster.apply_count(node, *request) == 0);
+    for message in log.messages_to(node) {
+        if log.delivered.contains(&message.id) {
+            for update in updates(message) {
+                lost_requests.remove(&update.request);
+            }
+        }
+    }
+    let mut dropped = log.messages_to(node);
     dropped
-        .peek()
-        .filter(|_| reads.iter().all(|read| read.invocation.is_final))?;
-    let cited = anomaly
-        .messages
-        .iter()
-        .filter(|id| log.messages.contains_key(id));
-    let has_drops = cited.count() >= MAX_CITED || dropped.all(|m| anomaly.messages.contains(&m.id));
-    Some(has_drops && adds.len() == miscounted.len().min(MAX_CITED))
+        .retain(|message| updates(message).any(|update| lost_requests.contains(&update.request)));
+
+    let are_reads_final = reads.iter().all(|read| read.invocation.is_final);
+    if dropped.is_empty() || !are_reads_final {
+        return None;
+    }
+    let cites_all_adds = adds.len() == miscounted.len().min(MAX_CITED);
+    Some(cites_all_adds && log.cites_all(anomaly, &dropped))
 }
 
-/// Asserts that at least 95% of the explanations are complete. Each result is
-/// `(is complete, description of the run)`.
+/// The quality of the first explanation in a run that involves dropped messages.
+struct RunResult {
+    is_complete: bool,
+    description: String,
+}
+
+/// Asserts that at least 95% of the explanations are complete.
 #[expect(
     clippy::print_stdout,
     reason = "the statistics are shown with --nocapture"
 )]
-fn assert_mostly_complete(results: &[(bool, String)]) {
+fn assert_mostly_complete(results: &[RunResult]) {
     let incomplete: Vec<_> = results
         .iter()
-        .filter(|run| !run.0)
-        .map(|run| &run.1)
+        .filter(|result| !result.is_complete)
+        .map(|result| &result.description)
         .collect();
-    let (complete, total) = (results.len() - incomplete.len(), results.len());
+    let total = results.len();
+    let complete = total - incomplete.len();
+
     println!("{complete} of {total} runs with dropped messages name the right ones");
-    assert!(
-        total >= 5 && complete * 100 >= total * 95,
-        "{incomplete:#?}"
-    );
+    assert!(total >= 5, "only {total} runs dropped relevant messages");
+    assert!(complete * 100 >= total * 95, "{incomplete:#?}");
 }
 
 #[test]
@@ -212,43 +252,56 @@ fn explanations_are_accurate_for_unknown_message_formats() {
         &[Partition, Duplicate],
         &[Loss, Kill],
     ];
+
     let mut results = Vec::new();
     for run in seeds(140) {
-        let (at, mut random) = (run as usize, Seed(run).stream("program"));
+        let index = run as usize;
+        let mut random = Seed(run).stream("program");
         let behavior = NodeBehavior {
-            replication: strategies[at % 7],
+            replication: strategies[index % strategies.len()],
             is_opaque: random.random_bool(0.5),
             is_chatty: random.random_bool(0.5),
         };
-        let (node_count, rate) = (2 + random.below(4) as usize, 5.0 + random.below(20) as f64);
-        let options = run_options(WORKLOADS[at % 4], node_count, rate, faults[at % 5]);
+        let node_count = 2 + random.below(4) as usize;
+        let rate = 5.0 + random.below(20) as f64;
+        let workload = WORKLOADS[index % WORKLOADS.len()];
+        let options = run_options(workload, node_count, rate, faults[index % faults.len()]);
         let plan = Plan::generate(vec!["node".to_owned()], Seed(run), options).expect("a plan");
-        let (mut cluster, mut log) = (SimulatedCluster::new(&plan, behavior), RunLog::default());
+
+        let mut cluster = SimulatedCluster::new(&plan, behavior);
+        let mut log = RunLog::default();
         let report = cluster.run(&mut |event| log.push(event));
-        let checked = |anomaly| {
-            Some((
-                check_explanation(anomaly, &log, &cluster)?,
-                &anomaly.summary,
-            ))
-        };
-        let checked: Vec<_> = update_anomalies(&report).filter_map(checked).collect();
-        if let Some((is_complete, summary)) =
-            checked.first().filter(|_| behavior.replication != Careless)
+
+        let mut first_result = None;
+        for anomaly in update_anomalies(&report) {
+            if let Some(is_complete) = check_explanation(anomaly, &log, &cluster) {
+                first_result.get_or_insert(RunResult {
+                    is_complete,
+                    description: format!("run {run}, {behavior:?}: {}", anomaly.summary),
+                });
+            }
+        }
+        if let Some(result) = first_result
+            && behavior.replication != Careless
         {
-            results.push((*is_complete, format!("run {run}, {behavior:?}: {summary}")));
+            results.push(result);
         }
     }
+
     assert_mostly_complete(&results);
 }
 
 #[test]
 fn explanations_are_accurate_for_zoo_bugs() {
-    let bugs = WORKLOADS.map(|name| &workload_by_name(name).expect("built in").bugs);
-    let bugs: Vec<_> = bugs.into_iter().flatten().collect();
+    let bugs: Vec<_> = WORKLOADS
+        .iter()
+        .flat_map(|name| &workload_by_name(name).expect("built in").bugs)
+        .collect();
     let no_retry = bugs
         .iter()
         .find(|bug| bug.name == "no-retry")
         .expect("in the zoo");
+
     let mut results = Vec::new();
     for run in seeds(60) {
         let bug = if run % 4 == 0 {
@@ -256,6 +309,7 @@ fn explanations_are_accurate_for_zoo_bugs() {
         } else {
             bugs[(run - run / 4) as usize % bugs.len()]
         };
+
         // Always add partitions. Most of the messages that they drop are unrelated to the bug, and
         // the explanation must not cite those.
         let mut nemesis = vec![Fault::Partition];
@@ -265,18 +319,25 @@ fn explanations_are_accurate_for_zoo_bugs() {
                 .filter(|fault| **fault != Fault::Partition),
         );
         let options = run_options(&bug.node, 2 + run as usize % 3, 15.0, &nemesis);
+
         let mut log = RunLog::default();
         let mut sink = |event: &Event| log.push(event);
         let report = simulate(&bug.node, Some(&bug.name), Seed(run), options, &mut sink);
-        let mut checked = Vec::new();
+
+        let mut first_result = None;
         for anomaly in update_anomalies(&report.expect("a run")) {
-            let is_complete = check_zoo_explanation(anomaly, &log, &bug.name);
-            checked.extend(
-                is_complete.map(|complete| (complete, format!("run {run}: {}", anomaly.summary))),
-            );
+            if let Some(is_complete) = check_zoo_explanation(anomaly, &log, &bug.name) {
+                first_result.get_or_insert(RunResult {
+                    is_complete,
+                    description: format!("run {run}: {}", anomaly.summary),
+                });
+            }
         }
-        results.extend(checked.into_iter().next());
+        if let Some(result) = first_result {
+            results.push(result);
+        }
     }
+
     assert_mostly_complete(&results);
 }
 
@@ -290,9 +351,10 @@ fn check_zoo_explanation(anomaly: &Anomaly, log: &RunLog, bug: &str) -> Option<b
             let body: Value = serde_json::from_str(message.body.get()).expect("JSON");
             body["messages"]
                 .as_array()
-                .is_some_and(|all| all.contains(element))
+                .is_some_and(|elements| elements.contains(element))
         });
     }
+
     let reader = &reads.first()?.invocation.node;
     for add in adds.iter().map(|add| &add.invocation) {
         let is_erased = |(node, time_ns): &(String, u64)| {

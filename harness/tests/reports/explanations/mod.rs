@@ -5,6 +5,7 @@ mod ground_truth;
 
 use serde_json::Value;
 use support::test_env::{NODES_DIR, TestEnv};
+use workloads::Bug;
 
 const ECHO_ARGS: &str = "test -w echo --node-count 1 --time-limit 2 --seed 1";
 
@@ -22,13 +23,20 @@ fn run(env: &TestEnv, args: &str) -> Value {
 /// Returns the evidence that the first anomaly cites. `key` is `ops` or `messages`, and `id` is the
 /// field that identifies an entry.
 fn cited_evidence<'a>(run: &'a Value, key: &str, id: &str) -> Vec<&'a Value> {
-    let mut checks = run["checks"].as_array().expect("checks").iter();
-    let failed = checks
+    let checks = run["checks"].as_array().expect("checks");
+    let failed_check = checks
+        .iter()
         .find(|check| check["verdict"] == "invalid")
         .expect("a failure");
-    let cited_ids = failed["anomalies"][0][key].as_array().expect("a list");
-    let all = run["evidence"][key].as_array().expect("evidence").iter();
-    all.filter(|item| cited_ids.contains(&item[id])).collect()
+    let cited_ids = failed_check["anomalies"][0][key]
+        .as_array()
+        .expect("a list");
+
+    let evidence = run["evidence"][key].as_array().expect("evidence");
+    evidence
+        .iter()
+        .filter(|entry| cited_ids.contains(&entry[id]))
+        .collect()
 }
 
 fn cited_drops(run: &Value) -> Vec<&Value> {
@@ -47,9 +55,13 @@ fn cited_adds(run: &Value) -> Vec<&Value> {
 fn lost_adds_match_dropped_messages() {
     let Some(env) = TestEnv::new() else { return };
     let args = "-w g-counter --time-limit 5 --node-count 3 --nemesis partition --seed 1";
+
     let run = run(&env, &format!("{args} --bin {NODES_DIR}/once.py"));
-    let (adds, dropped) = (cited_adds(&run), cited_drops(&run));
-    assert!(!adds.is_empty() && adds.len() == dropped.len(), "{run:#}");
+
+    let adds = cited_adds(&run);
+    let dropped = cited_drops(&run);
+    assert!(!adds.is_empty(), "{run:#}");
+    assert_eq!(adds.len(), dropped.len(), "{run:#}");
     for (add, message) in adds.iter().zip(dropped) {
         assert_eq!(message["src"], add["node"]);
         let times = [
@@ -59,6 +71,7 @@ fn lost_adds_match_dropped_messages() {
         ];
         assert!(times.map(Value::as_u64).is_sorted(), "{add} {message}");
     }
+
     let expected = "were dropped during ... resent. ... DROPPED";
     env.assert_prints("splitbrain check runs/latest", 1, expected);
 }
@@ -69,12 +82,15 @@ fn value_sent_once_is_explained_by_partition() {
         return;
     };
     let args = "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
+
     let run = run(
         &env,
         &format!("{args} --seed 0x11a6fde3 --bin {NODES_DIR}/send_once.py"),
     );
+
     let ops = cited_evidence(&run, "ops", "index");
-    let (add, dropped) = (ops[0], cited_drops(&run));
+    let add = ops[0];
+    let dropped = cited_drops(&run);
     assert_eq!(
         dropped.len(),
         ops.len() - 1,
@@ -85,11 +101,10 @@ fn value_sent_once_is_explained_by_partition() {
             serde_json::from_str(message["body"].as_str().expect("text")).expect("JSON");
         assert_eq!(body["message"].to_string(), add["value"]);
     }
+
     let report = env.assert_exits("splitbrain check runs/latest", 1).stdout;
-    assert!(
-        report.contains("partition") && !report.to_lowercase().contains("stderr"),
-        "{report}"
-    );
+    assert!(report.contains("partition"), "{report}");
+    assert!(!report.to_lowercase().contains("stderr"), "{report}");
     assert!(report.lines().count() <= 35, "{report}");
 }
 
@@ -97,7 +112,9 @@ fn value_sent_once_is_explained_by_partition() {
 fn stale_reads_explain_gap_without_citing_adds() {
     let Some(env) = TestEnv::new() else { return };
     let args = "-w g-counter --node-count 3 --time-limit 5 --rate 20 --seed 2";
+
     let run = run(&env, &format!("{args} --bin {NODES_DIR}/stale_counter.py"));
+
     assert!(cited_adds(&run).is_empty());
     let expected = "received stale data from seq-kv: ... This accounts for the entire difference";
     env.assert_prints("splitbrain check runs/latest", 1, expected);
@@ -109,9 +126,11 @@ fn failed_write_is_not_blamed_for_earlier_read() {
         return;
     };
     let check = format!("check {NODES_DIR}/blames-a-later-write.edn --model register");
+
     let violation = &env.run_json(&check)["violations"][0];
     assert_eq!(violation["type"], "thin-air-read");
     assert_eq!(violation["ops"].as_array().map(Vec::len), Some(1));
+
     env.assert_prints(&format!("splitbrain {check}"), 1, "`--initial 0`.");
     env.assert_prints(
         &format!("splitbrain {check} --initial 0"),
@@ -124,6 +143,7 @@ fn failed_write_is_not_blamed_for_earlier_read() {
 fn reports_missing_newline() {
     let Some(env) = TestEnv::new() else { return };
     let expected = "n0 wrote a message without a newline:";
+
     for flags in ["", "--time real --init-timeout 1500"] {
         let command = format!("splitbrain {ECHO_ARGS} {flags} --bin {NODES_DIR}/no-newline.py");
         env.assert_prints(&command, 1, &format!("FAIL: {expected}"));
@@ -135,16 +155,12 @@ fn color_codes_are_stripped_from_stderr() {
     let Some(env) = TestEnv::with_any_clock() else {
         return;
     };
-    let report = env
-        .assert_exits(
-            &format!("splitbrain {ECHO_ARGS} --bin {NODES_DIR}/coloured_error.py"),
-            1,
-        )
-        .stdout;
-    assert!(
-        report.contains("error: helper.ts") && !report.contains("[0m"),
-        "{report}"
-    );
+    let command = format!("splitbrain {ECHO_ARGS} --bin {NODES_DIR}/coloured_error.py");
+
+    let report = env.assert_exits(&command, 1).stdout;
+
+    assert!(report.contains("error: helper.ts"), "{report}");
+    assert!(!report.contains("[0m"), "{report}");
 }
 
 #[test]
@@ -162,11 +178,32 @@ for number, line in enumerate(sys.stdin):
 "#;
     let Some(env) = TestEnv::new() else { return };
     env.write("node.py", NODE);
+
     let run = env.run_json(&format!("{ECHO_ARGS} --bin ./node.py"));
+
     assert_eq!(
         run["evidence"]["stderr"]["lines"],
         serde_json::json!(["request 3"])
     );
+}
+
+/// Runs a reference node with `bug`, and returns the printed report.
+fn report_for_bug(env: &TestEnv, bug: &Bug) -> String {
+    let faults: Vec<_> = bug.nemesis.iter().map(|fault| fault.as_str()).collect();
+    let fault_flags = match faults[..] {
+        [] => String::new(),
+        ["isolate"] => "--nemesis isolate".to_owned(),
+        _ => format!("--nemesis-interval 1 --nemesis {}", faults.join(",")),
+    };
+
+    let command = format!(
+        "splitbrain test -w {node} --node-count {count} --time-limit 4 --rate 30 --seed 1 \
+         {fault_flags} --bin splitbrain -- node {node} --bug {name}",
+        node = bug.node,
+        count = bug.node_count,
+        name = bug.name,
+    );
+    env.run_shell(&command).stdout
 }
 
 /// Samples every eighth bug in the zoo, or all of them if `EXPLANATION_RUNS` is set.
@@ -175,36 +212,27 @@ fn median_failure_report_is_short() {
     let Some(env) = TestEnv::with_exact_replay() else {
         return;
     };
-    let step = std::env::var_os("EXPLANATION_RUNS").map_or(8, |_| 1);
-    let workloads = nodes::NODES
+    let is_exhaustive = std::env::var_os("EXPLANATION_RUNS").is_some();
+    let step = if is_exhaustive { 1 } else { 8 };
+    let bugs = nodes::NODES
         .iter()
-        .filter_map(|node| workloads::workload_by_name(node.name).ok());
+        .filter_map(|node| workloads::workload_by_name(node.name).ok())
+        .flat_map(|workload| &workload.bugs)
+        .filter(|bug| !bug.rare);
+
     let mut lengths = Vec::new();
-    let bugs = workloads.flat_map(|workload| &workload.bugs);
-    for bug in bugs.filter(|bug| !bug.rare).step_by(step) {
-        let node = &bug.node;
-        let name = &bug.name;
-        let count = bug.node_count;
-        let faults: Vec<_> = bug.nemesis.iter().map(|fault| fault.as_str()).collect();
-        let faults = match faults.is_empty() {
-            true => String::new(),
-            false if faults == ["isolate"] => "--nemesis isolate".to_owned(),
-            false => format!("--nemesis-interval 1 --nemesis {}", faults.join(",")),
-        };
-        let report = env
-            .run_shell(&format!(
-                "splitbrain test -w {node} --node-count {count} --time-limit 4 --rate 30 --seed 1 \
-             {faults} --bin splitbrain -- node {node} --bug {name}"
-            ))
-            .stdout;
-        lengths.extend(report.starts_with("FAIL").then(|| report.lines().count()));
+    for bug in bugs.step_by(step) {
+        let report = report_for_bug(&env, bug);
+        if report.starts_with("FAIL") {
+            lengths.push(report.lines().count());
+        }
     }
+
     lengths.sort_unstable();
     println!("lines of the failure reports: {lengths:?}");
-    assert!(
-        lengths.len() >= 8 && lengths[lengths.len() / 2] <= MAX_MEDIAN_LINES,
-        "{lengths:?}"
-    );
+    assert!(lengths.len() >= 8, "{lengths:?}");
+    let median = lengths[lengths.len() / 2];
+    assert!(median <= MAX_MEDIAN_LINES, "{lengths:?}");
 }
 
 #[test]
@@ -212,10 +240,12 @@ fn exception_is_quoted_verbatim_even_if_it_resembles_a_fault() {
     let Some(env) = TestEnv::new() else { return };
     let code = "raise ValueError(\"quorum: one: n1\")";
     let flags = ECHO_ARGS.trim_start_matches("test ");
+
     let run = run(
         &env,
         &format!("{flags} --bin {NODES_DIR}/echo_after.py -- '{code}'"),
     );
+
     let summary = run["summary"].as_str().expect("a summary");
     assert!(
         summary.contains("ValueError: quorum: one: n1 in"),
