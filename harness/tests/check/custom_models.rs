@@ -3,6 +3,8 @@
 use serde_json::Value;
 use support::test_env::TestEnv;
 
+use super::histories::history;
+
 const STREAM: &str = "$FIXTURES/histories/own-model-stream.jsonl";
 
 /// Returns a model whose `step` function has the given body.
@@ -72,7 +74,7 @@ fn starter_model_checks_a_counter() {
     let path = env.stdout("find . -name model.py");
 
     for (total, verdict) in [("2", "valid"), ("3", "invalid")] {
-        env.write("h.jsonl", &super::history(&[("add", "2"), ("read", total)]));
+        env.write("h.jsonl", &history(&[("add", "2"), ("read", total)]));
 
         let document = env.run_json(&format!("check h.jsonl --model {}", path.trim()));
 

@@ -4,7 +4,8 @@
 use support::test_env::TestEnv;
 use support::{CommandExt, Output, splitbrain};
 
-use super::{check_exits, history, strip_timing, unwrap_lines};
+use super::histories::history;
+use super::{check_exits, strip_timing, unwrap_lines};
 
 const HISTORIES_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/histories");
 
