@@ -1,13 +1,14 @@
 //! A campaign runs a matrix of programs, options and seeds. It expands to the same plan on every
 //! machine.
 //!
-//! - `parse` reads the campaign file.
+//! - `parse` reads the campaign file, and `matrix` expands its `[[run]]` tables.
 //! - `controls` adds the known-good and known-bad programs that serve as a self-check.
 //! - `plan` defines the runs.
 //! - `schedule` decides their order, which does not affect their results.
 
 mod calibration;
 mod controls;
+mod matrix;
 mod parse;
 mod plan;
 mod schedule;
