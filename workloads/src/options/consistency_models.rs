@@ -26,16 +26,27 @@ impl ConsistencyModels {
     /// Returns the levels that any of `lists` requires, or `None` if there are no lists.
     #[must_use]
     pub fn union(lists: &[Self]) -> Option<Self> {
-        let levels = Vec::from_iter(lists.iter().flat_map(Self::levels).copied());
-        (!levels.is_empty()).then(|| Self::strongest(&levels))
+        let mut levels = Vec::new();
+        for list in lists {
+            levels.extend_from_slice(list.levels());
+        }
+        if levels.is_empty() {
+            return None;
+        }
+        Some(Self::strongest(&levels))
     }
 
     fn strongest(requested: &[Level]) -> Self {
-        let is_strongest = |level: &Level| {
-            let mut stronger = requested.iter().filter(|other| other.implies(*level));
-            requested.contains(level) && stronger.all(|other| other == level)
-        };
-        Self(known_levels().filter(is_strongest).collect())
+        let mut strongest = Vec::new();
+        for level in known_levels() {
+            let is_implied = requested
+                .iter()
+                .any(|&other| other != level && other.implies(level));
+            if requested.contains(&level) && !is_implied {
+                strongest.push(level);
+            }
+        }
+        Self(strongest)
     }
 }
 
@@ -54,14 +65,16 @@ impl FromStr for ConsistencyModels {
 
     /// Parses a comma-separated list, dropping levels that another listed level implies.
     fn from_str(text: &str) -> Result<Self, UnknownNameError> {
-        let level = |name: &str| {
-            let known = known_levels().map(Level::as_str);
-            Level::from_name(name)
-                .filter(|level| known_levels().any(|other| other == *level))
-                .ok_or_else(|| UnknownNameError::new("consistency model", name, known))
-        };
-        let requested = text.split(',').map(str::trim).map(level);
-        let requested = requested.collect::<Result<Vec<_>, _>>()?;
+        let mut requested = Vec::new();
+        for name in text.split(',').map(str::trim) {
+            match Level::from_name(name) {
+                Some(level) if known_levels().any(|known| known == level) => requested.push(level),
+                _ => {
+                    let known = known_levels().map(Level::as_str);
+                    return Err(UnknownNameError::new("consistency model", name, known));
+                }
+            }
+        }
         Ok(Self::strongest(&requested))
     }
 }
@@ -70,16 +83,18 @@ impl TryFrom<Value> for ConsistencyModels {
     type Error = UnknownNameError;
 
     fn try_from(raw: Value) -> Result<Self, UnknownNameError> {
-        let to_text = |one: &Value| one.as_str().map_or_else(|| one.to_string(), str::to_owned);
-        match &raw {
-            Value::Array(all) => all
-                .iter()
-                .map(to_text)
-                .collect::<Vec<_>>()
-                .join(",")
-                .parse(),
-            one => to_text(one).parse(),
-        }
+        let items = match raw {
+            Value::Array(items) => items,
+            single => vec![single],
+        };
+        let names: Vec<String> = items
+            .into_iter()
+            .map(|item| match item {
+                Value::String(name) => name,
+                other => other.to_string(),
+            })
+            .collect();
+        names.join(",").parse()
     }
 }
 
@@ -98,7 +113,8 @@ impl JsonSchema for ConsistencyModels {
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         let names: Vec<&str> = known_levels().map(Level::as_str).collect();
         json_schema!({
-            "description": "Consistency or isolation levels, as a list or a comma-separated string.",
+            "description":
+                "Consistency or isolation levels, as a list or a comma-separated string.",
             "anyOf": [
                 {"type": "string", "examples": names},
                 {"type": "array", "items": {"type": "string"}, "minItems": 1},

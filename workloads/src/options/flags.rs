@@ -49,17 +49,14 @@ impl RunOptions {
             .split_once('=')
             .ok_or(AssignError::MissingValue)?;
         let schemas = option_schemas();
-        let schema = schemas.get(key).ok_or_else(|| {
-            UnknownNameError::new("option", key, schemas.keys().map(String::as_str))
-        })?;
-        let value = serde_json::from_str(text).unwrap_or_else(|_| match text {
-            _ if schema["type"] == "array" => text.split(',').filter(|it| !it.is_empty()).collect(),
-            "" => Value::Null,
-            _ => text.into(),
-        });
+        let Some(schema) = schemas.get(key) else {
+            let known = schemas.keys().map(String::as_str);
+            return Err(UnknownNameError::new("option", key, known).into());
+        };
+
         let mut fields = self.to_fields();
-        fields.insert(key.to_owned(), value);
-        let options = serde_json::from_value(fields.into())?;
+        fields.insert(key.to_owned(), parse_value(text, schema));
+        let options = Self::from_fields(fields)?;
         *self = Self {
             workload_text: self.workload_text.take(),
             ..options
@@ -71,26 +68,45 @@ impl RunOptions {
     /// from the workload. They are not shell-quoted.
     #[must_use]
     pub fn to_arguments(&self, defaults: &Self) -> Vec<String> {
-        let (fields, defaults) = (self.to_fields(), defaults.to_fields());
-        let keys: BTreeSet<&String> = fields.keys().chain(defaults.keys()).collect();
+        let fields = self.to_fields();
+        let default_fields = defaults.to_fields();
+        let keys: BTreeSet<&str> = fields
+            .keys()
+            .chain(default_fields.keys())
+            .map(String::as_str)
+            .collect();
+
         let mut arguments = Vec::new();
         for key in keys {
-            let [value, default] = [&fields, &defaults].map(|all| all.get(key));
-            if key == "workload" || value == default {
+            let value = fields.get(key);
+            if key == "workload" || value == default_fields.get(key) {
                 continue;
             }
-            let text = value.map_or_else(String::new, format_value);
+
             // A flag cannot turn an option off, and `--without` adds to the workload's list.
-            let is_additive = key == "without" && default.is_some_and(|it| it.get(0).is_some());
-            match (flag_name(key), text.as_str()) {
-                (Some(flag), "true") => arguments.push(flag),
-                (Some(flag), word) if !["", "false"].contains(&word) && !is_additive => {
-                    arguments.extend([flag, text]);
-                }
+            let text = value.map(format_value).unwrap_or_default();
+            let turns_off = text.is_empty() || text == "false";
+            let is_additive = key == "without" && !defaults.without.is_empty();
+            match flag_name(key) {
+                Some(flag) if text == "true" => arguments.push(flag),
+                Some(flag) if !turns_off && !is_additive => arguments.extend([flag, text]),
                 _ => arguments.extend(["--option".to_owned(), format!("{key}={text}")]),
             }
         }
         arguments
+    }
+}
+
+/// Parses the value of an option that has this `schema`.
+fn parse_value(text: &str, schema: &Value) -> Value {
+    if let Ok(json) = serde_json::from_str(text) {
+        json
+    } else if schema["type"] == "array" {
+        text.split(',').filter(|word| !word.is_empty()).collect()
+    } else if text.is_empty() {
+        Value::Null
+    } else {
+        text.into()
     }
 }
 
@@ -100,7 +116,8 @@ fn format_value(value: &Value) -> String {
         Value::Null => String::new(),
         Value::String(text) => text.clone(),
         Value::Array(items) if items.iter().all(Value::is_string) => {
-            Vec::from_iter(items.iter().map(format_value)).join(",")
+            let words: Vec<String> = items.iter().map(format_value).collect();
+            words.join(",")
         }
         other => other.to_string().trim_end_matches(".0").to_owned(),
     }

@@ -181,15 +181,25 @@ impl RunOptions {
         fields
     }
 
+    /// Deserializes options from their keys and values. This is the inverse of
+    /// [`Self::to_fields`].
+    pub(crate) fn from_fields(fields: Map<String, Value>) -> serde_json::Result<Self> {
+        Self::deserialize(fields)
+    }
+
     /// Merges two sets of options. Keeps the options for which `is_set` returns true, and takes the
     /// rest from `defaults`.
-    pub(crate) fn with_defaults(self, defaults: &Self, is_set: impl Fn(&str) -> bool) -> Self {
-        let given = self.to_fields().into_iter().filter(|(key, _)| is_set(key));
+    pub(crate) fn with_defaults(self, defaults: &Self, is_set: &dyn Fn(&str) -> bool) -> Self {
         let mut merged = defaults.to_fields();
-        merged.extend(given);
+        for (key, value) in self.to_fields() {
+            if is_set(&key) {
+                merged.insert(key, value);
+            }
+        }
+
         // JSON cannot represent infinity. In that case, return the options unmerged so that
         // `validate` rejects them.
-        serde_json::from_value(merged.into()).unwrap_or(self)
+        Self::from_fields(merged).unwrap_or(self)
     }
 
     /// Returns whether the options ask for any fault to be injected.
@@ -200,19 +210,20 @@ impl RunOptions {
 
     /// Like [`Self::with_defaults`], but keeps the workload file, and also keeps an option that is
     /// set to its default.
-    pub(crate) fn overriding(self, defaults: &Self, is_set: impl Fn(&str) -> bool) -> Self {
-        let workload_text = self.workload_text.clone();
-        let unset = defaults.clone().with_defaults(&self, |key| !is_set(key));
+    pub(crate) fn overriding(self, defaults: &Self, is_set: &dyn Fn(&str) -> bool) -> Self {
+        let merged = defaults.clone().with_defaults(&self, &|key| !is_set(key));
         Self {
-            workload_text,
-            ..unset
+            workload_text: self.workload_text,
+            ..merged
         }
     }
 
     /// Returns the node IDs: `n0`, `n1`, and so on.
     #[must_use]
     pub fn node_ids(&self) -> Vec<String> {
-        (0..self.node_count).map(|i| format!("n{i}")).collect()
+        (0..self.node_count)
+            .map(|index| format!("n{index}"))
+            .collect()
     }
 
     /// Returns whether the check called `name` is enabled, meaning that it is not listed in
@@ -226,8 +237,8 @@ impl RunOptions {
     #[must_use]
     pub fn client_count(&self) -> usize {
         match self.concurrency {
-            Concurrency::Total(n) => n,
-            Concurrency::PerNode(n) => n.saturating_mul(self.node_count),
+            Concurrency::Total(count) => count,
+            Concurrency::PerNode(count) => count.saturating_mul(self.node_count),
         }
     }
 }
@@ -245,8 +256,8 @@ pub enum Concurrency {
 impl fmt::Display for Concurrency {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Total(n) => write!(f, "{n}"),
-            Self::PerNode(n) => write!(f, "{n}n"),
+            Self::Total(count) => write!(f, "{count}"),
+            Self::PerNode(count) => write!(f, "{count}n"),
         }
     }
 }
@@ -255,14 +266,11 @@ impl FromStr for Concurrency {
     type Err = ParseOptionError;
 
     fn from_str(text: &str) -> Result<Self, ParseOptionError> {
-        let (digits, per_node) = match text.strip_suffix('n') {
-            Some(rest) => (rest, true),
-            None => (text, false),
-        };
+        let digits = text.strip_suffix('n').unwrap_or(text);
         match digits.parse() {
             Ok(0) | Err(_) => Err(ParseOptionError::Concurrency(text.to_owned())),
-            Ok(n) if per_node => Ok(Self::PerNode(n)),
-            Ok(n) => Ok(Self::Total(n)),
+            Ok(count) if text.ends_with('n') => Ok(Self::PerNode(count)),
+            Ok(count) => Ok(Self::Total(count)),
         }
     }
 }
@@ -304,13 +312,11 @@ impl FromStr for Availability {
     type Err = ParseOptionError;
 
     fn from_str(text: &str) -> Result<Self, ParseOptionError> {
-        let share = if text == "total" {
-            Some(1.0)
-        } else {
-            text.parse().ok()
-        };
-        match share {
-            Some(share) if (0.0..=1.0).contains(&share) => Ok(Self(share)),
+        if text == "total" {
+            return Ok(Self(1.0));
+        }
+        match text.parse() {
+            Ok(share) if (0.0..=1.0).contains(&share) => Ok(Self(share)),
             _ => Err(ParseOptionError::Availability(text.to_owned())),
         }
     }
@@ -361,36 +367,41 @@ pub fn unknown_name_message<'a>(
     text: &str,
     known: impl Iterator<Item = &'a str>,
 ) -> String {
-    let known: Vec<&str> = known.collect();
-    let near = similar_names(text, &known);
-    if near.is_empty() {
-        format!(
-            "unknown {noun} `{text}`: expected one of {}",
-            known.join(", ")
-        )
-    } else {
-        format!(
-            "unknown {noun} `{text}`: did you mean {}?",
-            near.join(" or ")
-        )
+    let mut names = Vec::new();
+    for name in known {
+        names.push(name);
     }
+    format_unknown_name(noun, text, &names)
+}
+
+/// The part of [`unknown_name_message`] that is not compiled again for each type of iterator.
+fn format_unknown_name(noun: &str, text: &str, known: &[&str]) -> String {
+    let similar = similar_names(text, known);
+    let hint = if similar.is_empty() {
+        format!("expected one of {}", known.join(", "))
+    } else {
+        format!("did you mean {}?", similar.join(" or "))
+    };
+    format!("unknown {noun} `{text}`: {hint}")
 }
 
 /// Returns up to three names from `known` that resemble `text`, ordered by decreasing Jaro-Winkler
 /// similarity.
 #[must_use]
 pub fn similar_names<'a>(text: &str, known: &[&'a str]) -> Vec<&'a str> {
-    let mut scored: Vec<(f64, &str)> = known
-        .iter()
-        .map(|name| (strsim::jaro_winkler(text, name), *name))
-        .collect();
-    scored.sort_by(|a, b| b.0.total_cmp(&a.0));
-    scored
-        .into_iter()
-        .filter(|(score, _)| *score > 0.75)
-        .take(3)
-        .map(|(_, name)| name)
-        .collect()
+    const MIN_SIMILARITY: f64 = 0.75;
+    const MAX_NAMES: usize = 3;
+
+    let mut ranking: Vec<(f64, &str)> = Vec::new();
+    for &name in known {
+        let similarity = strsim::jaro_winkler(text, name);
+        if similarity > MIN_SIMILARITY {
+            let rank = ranking.partition_point(|&(other, _)| other >= similarity);
+            ranking.insert(rank, (similarity, name));
+            ranking.truncate(MAX_NAMES);
+        }
+    }
+    ranking.iter().map(|&(_, name)| name).collect()
 }
 
 #[cfg(test)]

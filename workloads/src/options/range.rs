@@ -1,8 +1,10 @@
 //! Valid ranges of numeric options in flags, suites, scenarios and recorded plans. Values outside
 //! these ranges would exhaust memory or overflow clocks.
 
-use super::RunOptions;
+use std::ops::RangeInclusive;
+
 use super::flags::argument_name;
+use super::{Availability, RunOptions};
 
 /// The maximum duration of a run, wait or fault, in seconds (about four months).
 pub const MAX_DURATION_S: f64 = 1e7;
@@ -41,21 +43,16 @@ impl OutOfRangeError {
     }
 }
 
-/// Checks `(key, value, minimum, maximum)` tuples, and reports the first value out of range.
-fn check_ranges(
-    ranges: impl IntoIterator<Item = (&'static str, f64, f64, f64)>,
-) -> Result<(), OutOfRangeError> {
-    let invalid = ranges
-        .into_iter()
-        // NaN fails every range check.
-        .find(|(_, got, low, high)| !(*low..=*high).contains(got));
-    invalid.map_or(Ok(()), |(key, got, low, high)| {
-        Err(OutOfRangeError {
-            key,
-            low,
-            high,
-            got,
-        })
+/// Checks that the value of the option `key` is within `range`. NaN fails every range check.
+fn check(key: &'static str, got: f64, range: RangeInclusive<f64>) -> Result<(), OutOfRangeError> {
+    if range.contains(&got) {
+        return Ok(());
+    }
+    Err(OutOfRangeError {
+        key,
+        low: *range.start(),
+        high: *range.end(),
+        got,
     })
 }
 
@@ -67,74 +64,65 @@ impl RunOptions {
     /// Returns the first option that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRangeError> {
         const MIN_DURATION_S: f64 = 1e-3;
-        let max_ms = MAX_DURATION_MS as f64;
-        let min_period = match self.nemesis.is_empty() {
-            true => MIN_DURATION_S,
-            false => (self.time_limit / MAX_FAULTS).max(MIN_DURATION_S),
+        const DURATIONS_S: RangeInclusive<f64> = MIN_DURATION_S..=MAX_DURATION_S;
+        const MAX_MS: f64 = MAX_DURATION_MS as f64;
+
+        check("node_count", self.node_count as f64, 1.0..=1000.0)?;
+        check("concurrency", self.client_count() as f64, 1.0..=10_000.0)?;
+        check("rate", self.rate, 0.0..=1e6)?;
+        check("time_limit", self.time_limit, DURATIONS_S)?;
+        if let Some(latency) = self.latency {
+            check("latency", latency, 0.0..=MAX_MS)?;
+        }
+
+        let min_interval_s = if self.nemesis.is_empty() {
+            MIN_DURATION_S
+        } else {
+            (self.time_limit / MAX_FAULTS).max(MIN_DURATION_S)
         };
-        let or = |value: Option<f64>, default| value.unwrap_or(default);
-        let max_writes = f64::from(self.max_writes_per_key);
-        let fault_s = or(self.nemesis_duration, 1.0);
-        let ranges = [
-            ("node_count", self.node_count as f64, 1.0, 1000.0),
-            ("concurrency", self.client_count() as f64, 1.0, 10_000.0),
-            ("rate", self.rate, 0.0, 1e6),
-            (
-                "time_limit",
-                self.time_limit,
-                MIN_DURATION_S,
-                MAX_DURATION_S,
-            ),
-            ("latency", or(self.latency, 0.0), 0.0, max_ms),
-            (
-                "nemesis_interval",
-                self.nemesis_interval,
-                min_period,
-                MAX_DURATION_S,
-            ),
-            ("nemesis_duration", fault_s, MIN_DURATION_S, MAX_DURATION_S),
-            ("nemesis_delay", or(self.nemesis_delay, 1.0), 1.0, max_ms),
-            ("key_count", self.key_count.unwrap_or(1) as f64, 1.0, 1e6),
-            ("max_writes_per_key", max_writes, 1.0, 1e6),
-            ("max_txn_length", f64::from(self.max_txn_length), 1.0, 1e3),
-            ("loss", self.loss, 0.0, 1.0),
-            ("duplicate", self.duplicate, 0.0, 1.0),
-            ("service_failure", self.service_failure, 0.0, 1.0),
-            ("timeout", self.timeout as f64, 1.0, max_ms),
-            ("init_timeout", self.init_timeout as f64, 1.0, max_ms),
-            ("recovery", self.recovery, 0.0, MAX_DURATION_S),
-            (
-                "max_msgs_per_op",
-                or(self.max_msgs_per_op, 0.0),
-                0.0,
-                MAX_RATE,
-            ),
-            (
-                "max_latency_median",
-                or(self.max_latency_median, 0.0),
-                0.0,
-                max_ms,
-            ),
-            (
-                "max_latency_max",
-                or(self.max_latency_max, 0.0),
-                0.0,
-                max_ms,
-            ),
-            (
-                "explore",
-                f64::from(self.explore.unwrap_or(8)),
-                1.0,
-                MAX_RATE,
-            ),
-            (
-                "availability",
-                self.availability.map_or(1.0, |share| share.0),
-                0.0,
-                1.0,
-            ),
-        ];
-        check_ranges(ranges)
+        let intervals_s = min_interval_s..=MAX_DURATION_S;
+        check("nemesis_interval", self.nemesis_interval, intervals_s)?;
+        if let Some(duration) = self.nemesis_duration {
+            check("nemesis_duration", duration, DURATIONS_S)?;
+        }
+        if let Some(delay) = self.nemesis_delay {
+            check("nemesis_delay", delay, 1.0..=MAX_MS)?;
+        }
+
+        if let Some(count) = self.key_count {
+            check("key_count", count as f64, 1.0..=1e6)?;
+        }
+        check(
+            "max_writes_per_key",
+            self.max_writes_per_key.into(),
+            1.0..=1e6,
+        )?;
+        check("max_txn_length", self.max_txn_length.into(), 1.0..=1e3)?;
+
+        check("loss", self.loss, 0.0..=1.0)?;
+        check("duplicate", self.duplicate, 0.0..=1.0)?;
+        check("service_failure", self.service_failure, 0.0..=1.0)?;
+
+        check("timeout", self.timeout as f64, 1.0..=MAX_MS)?;
+        check("init_timeout", self.init_timeout as f64, 1.0..=MAX_MS)?;
+        check("recovery", self.recovery, 0.0..=MAX_DURATION_S)?;
+
+        if let Some(limit) = self.max_msgs_per_op {
+            check("max_msgs_per_op", limit, 0.0..=MAX_RATE)?;
+        }
+        if let Some(limit) = self.max_latency_median {
+            check("max_latency_median", limit, 0.0..=MAX_MS)?;
+        }
+        if let Some(limit) = self.max_latency_max {
+            check("max_latency_max", limit, 0.0..=MAX_MS)?;
+        }
+        if let Some(period) = self.explore {
+            check("explore", period.into(), 1.0..=MAX_RATE)?;
+        }
+        if let Some(Availability(share)) = self.availability {
+            check("availability", share, 0.0..=1.0)?;
+        }
+        Ok(())
     }
 }
 

@@ -3,40 +3,48 @@
 use crate::options::Topology;
 
 impl Topology {
-    /// Returns the adjacency lists of `n` nodes, each in ascending order. The relation is
-    /// symmetric. Takes O(n²) time.
+    /// Returns the adjacency list of each node, in ascending order. The relation is symmetric.
+    /// Takes time quadratic in `node_count`.
     #[must_use]
-    pub fn neighbours(self, n: usize) -> Vec<Vec<usize>> {
-        let are_linked: Box<dyn Fn(usize, usize) -> bool> = match self {
-            Self::Total => Box::new(|_, _| true),
-            Self::Line => Box::new(|a, b| a + 1 == b),
-            Self::Grid => {
-                let side = grid_side(n);
-                Box::new(move |a, b| a + side == b || (a + 1 == b && b % side != 0))
+    pub fn neighbours(self, node_count: usize) -> Vec<Vec<usize>> {
+        let side = grid_side(node_count);
+        let mut neighbours = vec![Vec::new(); node_count];
+        for low in 0..node_count {
+            for high in low + 1..node_count {
+                if self.are_linked(low, high, side) {
+                    neighbours[low].push(high);
+                    neighbours[high].push(low);
+                }
             }
-            Self::Tree | Self::Tree2 => parent_predicate(2),
-            Self::Tree3 => parent_predicate(3),
-            Self::Tree4 => parent_predicate(4),
-        };
-        let neighbours_of = |node: usize| {
-            (0..n)
-                .filter(|other| *other != node)
-                .filter(|other| are_linked(node.min(*other), node.max(*other)))
-                .collect()
-        };
-        (0..n).map(neighbours_of).collect()
+        }
+        neighbours
+    }
+
+    /// Returns whether the node `low` is a neighbour of the later node `high`.
+    fn are_linked(self, low: usize, high: usize, grid_side: usize) -> bool {
+        match self {
+            Self::Total => true,
+            Self::Line => low + 1 == high,
+            Self::Grid => {
+                let is_above = low + grid_side == high;
+                let is_to_the_left = low + 1 == high && !high.is_multiple_of(grid_side);
+                is_above || is_to_the_left
+            }
+            Self::Tree | Self::Tree2 => low == parent(high, 2),
+            Self::Tree3 => low == parent(high, 3),
+            Self::Tree4 => low == parent(high, 4),
+        }
     }
 }
 
-/// Returns the side length of the smallest square grid that holds `n` nodes.
-fn grid_side(n: usize) -> usize {
-    (1..).find(|side| side * side >= n).unwrap_or(1)
+/// Returns the side length of the smallest square grid that holds `node_count` nodes.
+fn grid_side(node_count: usize) -> usize {
+    (1..).find(|side| side * side >= node_count).unwrap_or(1)
 }
 
-/// Returns a predicate for whether node `a` is the parent of node `b` in a complete tree with this
-/// many children per node.
-fn parent_predicate(children: usize) -> Box<dyn Fn(usize, usize) -> bool> {
-    Box::new(move |a, b| (b - 1) / children == a)
+/// Returns the parent of `node` in a complete tree with this many `children` per node.
+fn parent(node: usize, children: usize) -> usize {
+    (node - 1) / children
 }
 
 #[cfg(test)]
@@ -63,19 +71,24 @@ mod tests {
     #[test]
     fn every_topology_is_connected_and_symmetric() {
         for topology in <Topology as strum::VariantArray>::VARIANTS {
-            for n in 1..30 {
-                let neighbours = topology.neighbours(n);
-                let mut reached = vec![false; n];
-                let mut todo = vec![0];
-                while let Some(node) = todo.pop() {
-                    if !std::mem::replace(&mut reached[node], true) {
-                        todo.extend(&neighbours[node]);
+            for node_count in 1..30 {
+                let neighbours = topology.neighbours(node_count);
+
+                let mut reached = vec![false; node_count];
+                let mut pending = vec![0];
+                while let Some(node) = pending.pop() {
+                    if !reached[node] {
+                        reached[node] = true;
+                        pending.extend(&neighbours[node]);
                     }
                 }
-                assert!(reached.iter().all(|r| *r), "{topology} {n}");
-                let is_symmetric =
-                    |a: usize| neighbours[a].iter().all(|b| neighbours[*b].contains(&a));
-                assert!((0..n).all(is_symmetric), "{topology} {n}");
+                assert!(!reached.contains(&false), "{topology} {node_count}");
+
+                for (node, peers) in neighbours.iter().enumerate() {
+                    for &peer in peers {
+                        assert!(neighbours[peer].contains(&node), "{topology} {node_count}");
+                    }
+                }
             }
         }
     }

@@ -21,19 +21,17 @@ pub(crate) type OwnedBindings = Bindings<'static>;
 impl<'a> Bindings<'a> {
     /// Creates bindings that borrow `values`, with spare capacity for variables captured later.
     pub(crate) fn from_borrowed(values: impl IntoIterator<Item = (&'a str, &'a Value)>) -> Self {
-        let mut all = Vec::with_capacity(8);
-        all.extend(
-            values
-                .into_iter()
-                .map(|(name, value)| (name.into(), Cow::Borrowed(value))),
-        );
-        Self(all)
+        let mut stack = Vec::with_capacity(8);
+        for (name, value) in values {
+            stack.push((name.into(), Cow::Borrowed(value)));
+        }
+        Self(stack)
     }
 
     /// Returns the value of a variable, or `None` if it is unbound.
     pub(crate) fn get(&self, name: &str) -> Option<&Value> {
-        let found = self.0.iter().find(|(other, _)| *other == name);
-        found.map(|(_, value)| &**value)
+        let (_, value) = self.0.iter().find(|(other, _)| *other == name)?;
+        Some(value)
     }
 
     /// Returns the value of a variable, or null if it is unbound.
@@ -74,29 +72,35 @@ impl<'a> Bindings<'a> {
 
     /// Converts the named variables back to integers if they were captured from inside a string.
     pub(crate) fn restore_numbers(&mut self, names: &BTreeSet<VarName>) {
-        fn restore(value: &mut Value) {
-            if let Value::Array(items) = value {
-                items.iter_mut().for_each(restore);
-            } else if let Some(text) = value.as_str()
-                && let Some(number) = text.parse::<i64>().ok().filter(|n| n.to_string() == text)
-            {
-                *value = number.into();
+        for (name, value) in &mut self.0 {
+            if names.contains(name) {
+                restore_number(value.to_mut());
             }
         }
-        for (_, value) in self.0.iter_mut().filter(|(name, _)| names.contains(name)) {
-            restore(value.to_mut());
+    }
+}
+
+/// Converts a string that is the canonical spelling of an integer, or each such string in a list.
+fn restore_number(value: &mut Value) {
+    if let Value::Array(items) = value {
+        for item in items {
+            restore_number(item);
         }
+    } else if let Some(text) = value.as_str()
+        && let Ok(number) = text.parse::<i64>()
+        && number.to_string() == text
+    {
+        *value = number.into();
     }
 }
 
 impl<'n> FromIterator<(&'n str, Value)> for OwnedBindings {
     fn from_iter<T: IntoIterator<Item = (&'n str, Value)>>(values: T) -> Self {
-        let values = values.into_iter();
-        Self(
-            values
-                .map(|(name, value)| (name.into(), Cow::Owned(value)))
-                .collect(),
-        )
+        let stack = values
+            .into_iter()
+            .map(|(name, value)| (name.into(), Cow::Owned(value)))
+            .collect();
+        Self(stack)
     }
 }
 
@@ -111,15 +115,19 @@ pub(crate) fn to_plain_string(value: &Value) -> String {
 
 /// Compares numbers numerically, and strings and arrays lexicographically. Other values are either
 /// equal or unordered (`None`).
-pub(crate) fn compare_values(a: &Value, b: &Value) -> Option<Ordering> {
-    match (a, b) {
-        (Value::Number(a), Value::Number(b)) => Some(number::compare(a, b)),
-        (Value::String(a), Value::String(b)) => Some(a.cmp(b)),
-        (Value::Array(a), Value::Array(b)) => {
-            let mut orders = a.iter().zip(b).map(|(a, b)| compare_values(a, b));
-            let first = orders.find(|order| *order != Some(Ordering::Equal));
-            first.unwrap_or(Some(a.len().cmp(&b.len())))
+pub(crate) fn compare_values(left: &Value, right: &Value) -> Option<Ordering> {
+    match (left, right) {
+        (Value::Number(left), Value::Number(right)) => Some(number::compare(left, right)),
+        (Value::String(left), Value::String(right)) => Some(left.cmp(right)),
+        (Value::Array(left), Value::Array(right)) => {
+            for (left_item, right_item) in left.iter().zip(right) {
+                let order = compare_values(left_item, right_item)?;
+                if order != Ordering::Equal {
+                    return Some(order);
+                }
+            }
+            Some(left.len().cmp(&right.len()))
         }
-        _ => number::json_eq(a, b).then_some(Ordering::Equal),
+        _ => number::json_eq(left, right).then_some(Ordering::Equal),
     }
 }

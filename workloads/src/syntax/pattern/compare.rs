@@ -1,6 +1,6 @@
 //! Matches responses against patterns and reports the fields that differ.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::bindings::{Bindings, OwnedBindings};
 use super::syntax::Pattern;
@@ -21,10 +21,23 @@ pub(crate) struct FieldComparison {
 impl FieldComparison {
     /// Describes the pattern with the values of its variables.
     pub(crate) fn expected(&self) -> String {
-        let values = self.bound.iter();
-        let values = values.map(|(name, value)| format!(" ({name} is {value})"));
-        self.pattern.clone() + &values.collect::<String>()
+        let mut text = self.pattern.clone();
+        for (name, value) in &self.bound {
+            text.push_str(&format!(" ({name} is {value})"));
+        }
+        text
     }
+}
+
+/// A measure of how specific a pattern is. If several patterns match a response, the greatest wins.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Specificity {
+    /// The number of literals and bound variables.
+    fixed_values: usize,
+    /// The number of unbound variables with conditions.
+    conditions: usize,
+    /// The number of all parts.
+    parts: usize,
 }
 
 impl Pattern {
@@ -42,31 +55,32 @@ impl Pattern {
         bindings: &mut OwnedBindings,
         results: &mut Vec<FieldComparison>,
     ) {
-        if let (Self::Map(all), Some(Value::Object(values))) = (self, value)
-            && all.len() == self.fields().count()
+        // An object with variables in its keys is compared as a whole.
+        if let Self::Map(fields) = self
+            && let Some(Value::Object(values)) = value
+            && fields.iter().all(|(name, _)| name.as_str().is_some())
         {
+            let dot = if path.is_empty() { "" } else { "." };
             for (name, field) in self.fields() {
-                let dot = if path.is_empty() { "" } else { "." };
-                field.compare_at(
-                    &format!("{path}{dot}{name}"),
-                    values.get(name),
-                    bindings,
-                    results,
-                );
+                let field_path = format!("{path}{dot}{name}");
+                field.compare_at(&field_path, values.get(name), bindings, results);
             }
             return;
         }
-        let (mut pattern, mut bound) = (self.to_example(bindings).to_string(), Vec::new());
+
+        let pattern = match self {
+            Self::Variable(variable) => variable.source.to_string(),
+            _ => self.to_example(bindings).to_string(),
+        };
+        let mut bound = Vec::new();
         if let Self::Variable(variable) = self {
-            let names = [variable.name.as_str()]
-                .into_iter()
-                .chain(variable.operands());
-            let with_value = |name: &str| Some((name.to_owned(), bindings.get(name)?.to_string()));
-            (pattern, bound) = (
-                variable.source.to_string(),
-                names.filter_map(with_value).collect(),
-            );
+            for name in std::iter::once(variable.name.as_str()).chain(variable.operands()) {
+                if let Some(bound_value) = bindings.get(name) {
+                    bound.push((name.to_owned(), bound_value.to_string()));
+                }
+            }
         }
+
         let matched = value.and_then(|value| self.first_match(value, bindings));
         results.push(FieldComparison {
             path: path.to_owned(),
@@ -89,60 +103,87 @@ impl Pattern {
         value: &Value,
         bindings: &OwnedBindings,
     ) -> Option<OwnedBindings> {
-        let matched = self.first_match(value, bindings);
-        matched.or_else(|| {
-            self.relax_missing_elements(value, bindings)
-                .first_match(value, bindings)
-        })
+        if let Some(matched) = self.first_match(value, bindings) {
+            return Some(matched);
+        }
+        self.relax_missing_elements(value, bindings)
+            .first_match(value, bindings)
     }
 
+    /// Returns a copy of the pattern that does not require the elements that `value` lacks.
     fn relax_missing_elements(&self, value: &Value, bindings: &OwnedBindings) -> Self {
-        let has_unbound =
-            |part: &Self| part.variables().iter().any(|name| !bindings.contains(name));
+        if !self.has_unbound_variable(bindings) || self.is_match(value, bindings) {
+            return self.clone();
+        }
+
         match (self, value) {
-            _ if !has_unbound(self) || self.is_match(value, bindings) => self.clone(),
-            (Self::Element(item), Value::Array(values)) if item.list_variables().is_empty() => {
-                match values
+            (Self::Element(item), Value::Array(elements)) if item.list_variables().is_empty() => {
+                let has_right_shape = elements
                     .iter()
-                    .all(|value| item.is_match(value, &Bindings::default()))
-                {
-                    true => Self::Literal(value.clone()),
-                    false => self.clone(),
+                    .all(|element| item.is_match(element, &Bindings::default()));
+                if has_right_shape {
+                    Self::Literal(value.clone())
+                } else {
+                    self.clone()
                 }
             }
             (Self::Map(fields), Value::Object(values)) => {
-                let fields = fields.iter().filter_map(|(name, field)| {
-                    let field = match values.get(name.fill(bindings).as_str()?) {
-                        Some(value) => field.relax_missing_elements(value, bindings),
-                        None if name.as_str().is_none()
-                            && (!has_unbound(name) || values.is_empty()) =>
-                        {
-                            return None;
-                        }
-                        None => field.clone(),
-                    };
-                    Some((name.clone(), field))
-                });
-                Self::Map(fields.collect())
+                Self::relax_fields(fields, values, bindings)
             }
             _ => self.clone(),
         }
     }
 
-    /// Returns how specific the pattern is, as the counts `[fixed values, variables with
-    /// conditions, all parts]`. If several patterns match a response, the one with the
-    /// lexicographically greatest counts wins.
-    pub(crate) fn specificity(&self, bindings: &OwnedBindings) -> [usize; 3] {
-        let [mut fixed, mut names, mut conditions, mut parts] = [0; 4];
+    /// Relaxes each field of an object, and drops the missing fields whose keys have variables.
+    fn relax_fields(
+        fields: &[(Self, Self)],
+        values: &Map<String, Value>,
+        bindings: &OwnedBindings,
+    ) -> Self {
+        let mut relaxed = Vec::new();
+        for (name, field) in fields {
+            let Value::String(key) = name.fill(bindings) else {
+                continue;
+            };
+            if let Some(value) = values.get(&key) {
+                relaxed.push((name.clone(), field.relax_missing_elements(value, bindings)));
+                continue;
+            }
+
+            // A key with an unbound variable may still match one of the other entries.
+            let is_literal = name.as_str().is_some();
+            if is_literal || (name.has_unbound_variable(bindings) && !values.is_empty()) {
+                relaxed.push((name.clone(), field.clone()));
+            }
+        }
+        Self::Map(relaxed)
+    }
+
+    fn has_unbound_variable(&self, bindings: &OwnedBindings) -> bool {
+        self.variables().iter().any(|name| !bindings.contains(name))
+    }
+
+    /// Returns how specific the pattern is, given the variables that are already bound.
+    pub(crate) fn specificity(&self, bindings: &OwnedBindings) -> Specificity {
+        let mut fixed = 0;
+        let mut literal_keys = 0;
+        let mut conditions = 0;
+        let mut parts = 0;
         self.visit(&mut |part| {
             parts += 1;
             match part {
                 Self::Literal(_) => fixed += 1,
                 Self::Variable(variable) if bindings.contains(&variable.name) => fixed += 1,
                 Self::Variable(variable) if variable.has_conditions() => conditions += 1,
-                _ => names += part.fields().count(),
+                _ => literal_keys += part.fields().count(),
             }
         });
-        [fixed - names, conditions, parts]
+
+        Specificity {
+            // The keys of objects are also visited as literals.
+            fixed_values: fixed - literal_keys,
+            conditions,
+            parts,
+        }
     }
 }

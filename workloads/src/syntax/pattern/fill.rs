@@ -1,6 +1,6 @@
 //! Renders patterns as JSON values by substituting their variables.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::bindings::{Bindings, to_plain_string};
 use super::syntax::{ANY_ORDER_MARKER, Pattern, REST_MARKER};
@@ -20,15 +20,20 @@ impl Pattern {
     /// first.
     pub(crate) fn to_display_string(&self, bindings: &Bindings<'_>) -> String {
         let example = self.to_example(bindings);
-        let Value::Object(fields) = example else {
+        let Value::Object(mut fields) = example else {
             return example.to_string();
         };
-        let mut fields: Vec<(String, Value)> = fields.into_iter().collect();
-        let first = ["type", "msg_id", "in_reply_to", "method", "path", "status"];
-        fields.sort_by_key(|(name, _)| first.iter().take_while(|other| *other != name).count());
-        let fields = fields.into_iter();
-        let fields = fields.map(|(name, value)| format!("{}:{value}", Value::from(name)));
-        format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
+
+        let mut entries = Vec::new();
+        for name in ["type", "msg_id", "in_reply_to", "method", "path", "status"] {
+            if let Some(value) = fields.remove(name) {
+                entries.push(format!("\"{name}\":{value}"));
+            }
+        }
+        for (name, value) in fields {
+            entries.push(format!("{}:{value}", Value::from(name)));
+        }
+        format!("{{{}}}", entries.join(","))
     }
 
     fn render(&self, bindings: &Bindings<'_>, unbound: &dyn Fn(&str) -> Value) -> Value {
@@ -39,47 +44,64 @@ impl Pattern {
                 Some(value) => variable.encode(value),
                 None => unbound(&variable.source),
             },
-            Self::Interpolated(first, pieces) => {
-                let pieces = pieces.iter().map(|(name, after)| match bindings.get(name) {
-                    Some(value) => to_plain_string(value) + after,
-                    None => to_plain_string(&unbound(&format!("{{{name}}}"))) + after,
-                });
-                (first.clone() + &pieces.collect::<String>()).into()
+            Self::Interpolated(prefix, pieces) => {
+                let mut text = prefix.clone();
+                for (name, literal) in pieces {
+                    let substitute = match bindings.get(name) {
+                        Some(value) => to_plain_string(value),
+                        None => to_plain_string(&unbound(&format!("{{{name}}}"))),
+                    };
+                    text.push_str(&substitute);
+                    text.push_str(literal);
+                }
+                Value::String(text)
             }
-            Self::Element(item) => {
-                let lists = item.list_variables().into_iter();
-                let lists = lists.filter_map(|name| Some((name, bindings.get(name)?.as_array()?)));
-                let lists: Vec<(&str, &Vec<Value>)> = lists.collect();
-                let count = lists.iter().map(|(_, list)| list.len()).min().unwrap_or(1);
-                let element = |at: usize| {
-                    let own = lists.iter().map(|(name, list)| (*name, &list[at]));
-                    let outer = bindings
-                        .0
-                        .iter()
-                        .map(|(name, value)| (name.as_str(), &**value));
-                    item.render(&Bindings::from_borrowed(own.chain(outer)), unbound)
-                };
-                (0..count).map(element).collect()
-            }
+            Self::Element(item) => item.render_elements(bindings, unbound),
             Self::List {
                 items,
                 has_more,
                 is_ordered,
             } => {
-                let marks = has_more.then_some(REST_MARKER).into_iter();
-                let marks = marks.chain((!is_ordered).then_some(ANY_ORDER_MARKER));
-                items
-                    .iter()
-                    .map(render)
-                    .chain(marks.map(Value::from))
-                    .collect()
+                let mut elements: Vec<Value> = items.iter().map(render).collect();
+                if *has_more {
+                    elements.push(REST_MARKER.into());
+                }
+                if !is_ordered {
+                    elements.push(ANY_ORDER_MARKER.into());
+                }
+                Value::Array(elements)
             }
             Self::Map(fields) => {
-                let fields = fields.iter();
-                fields
-                    .map(|(name, value)| (to_plain_string(&render(name)), render(value)))
-                    .collect()
+                let mut object = Map::new();
+                for (name, value) in fields {
+                    object.insert(to_plain_string(&render(name)), render(value));
+                }
+                Value::Object(object)
             }
         }
+    }
+
+    /// Renders a list with one element for each value of the pattern's `{name*}` variables, or
+    /// with a single element if none is bound.
+    fn render_elements(&self, bindings: &Bindings<'_>, unbound: &dyn Fn(&str) -> Value) -> Value {
+        let mut lists = Vec::new();
+        for name in self.list_variables() {
+            if let Some(Value::Array(list)) = bindings.get(name) {
+                lists.push((name, list));
+            }
+        }
+        let count = lists.iter().map(|(_, list)| list.len()).min().unwrap_or(1);
+
+        let mut elements = Vec::with_capacity(count);
+        for index in 0..count {
+            // The values for this element come first, so that they shadow the whole lists.
+            let inner = lists.iter().map(|(name, list)| (*name, &list[index]));
+            let outer = bindings
+                .0
+                .iter()
+                .map(|(name, value)| (name.as_str(), &**value));
+            elements.push(self.render(&Bindings::from_borrowed(inner.chain(outer)), unbound));
+        }
+        Value::Array(elements)
     }
 }

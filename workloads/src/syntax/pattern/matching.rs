@@ -70,11 +70,14 @@ impl Pattern {
         match (self, value) {
             (Self::Literal(expected), _) => number::json_eq(expected, value) && on_match(bindings),
             (Self::Variable(variable), _) if variable.accepts(value, bindings) => {
-                let value = match variable.is_plain() {
-                    true => Some(Cow::Borrowed(value)),
-                    false => variable.decode(value).map(Cow::Owned),
+                let captured = if variable.is_plain() {
+                    Cow::Borrowed(value)
+                } else if let Some(decoded) = variable.decode(value) {
+                    Cow::Owned(decoded)
+                } else {
+                    return false;
                 };
-                value.is_some_and(|value| bind(&variable.name, value, bindings, on_match))
+                bind(&variable.name, captured, bindings, on_match)
             }
             (Self::Interpolated(..), Value::String(text)) => {
                 self.match_string(text, bindings, on_match)
@@ -94,12 +97,10 @@ impl Pattern {
                     return false;
                 }
                 if !has_more && *is_ordered {
-                    return match_all(
-                        items.iter().zip(values.iter().map(Some)),
-                        bindings,
-                        on_match,
-                    );
+                    let pairs = items.iter().zip(values.iter().map(Some));
+                    return match_all(pairs, bindings, on_match);
                 }
+
                 let matcher = ListMatcher {
                     values,
                     is_ordered: *is_ordered,
@@ -129,27 +130,29 @@ impl Pattern {
                 .iter()
                 .any(|value| self.search(value, bindings, on_match));
         }
+
         let mut lists: Vec<(&str, Vec<Value>)> =
             names.iter().map(|name| (*name, Vec::new())).collect();
         let mut outer = bindings.clone();
         outer.retain(|name, _| !names.contains(name));
-        let mut collect = |found: &mut Bindings<'a>| {
-            for (name, list) in &mut lists {
-                list.extend(found.get(name).cloned());
+        for value in values {
+            let is_match = self.search(value, &mut outer, &mut |found| {
+                for (name, list) in &mut lists {
+                    if let Some(captured) = found.get(name) {
+                        list.push(captured.clone());
+                    }
+                }
+                true
+            });
+            if !is_match {
+                return false;
             }
-            true
-        };
-        if !values
-            .iter()
-            .all(|value| self.search(value, &mut outer, &mut collect))
-        {
-            return false;
         }
+
         for (name, list) in lists.into_iter().filter(|(name, _)| *name != ANONYMOUS) {
             let list = Value::Array(list);
-            if bindings
-                .get(name)
-                .is_some_and(|bound| !number::json_eq(bound, &list))
+            if let Some(bound) = bindings.get(name)
+                && !number::json_eq(bound, &list)
             {
                 return false;
             }
@@ -168,27 +171,39 @@ impl Pattern {
         bindings: &Bindings<'a>,
         on_match: OnMatch<'_, 'a>,
     ) -> bool {
-        let Self::Interpolated(first, pieces) = self else {
-            return false;
-        };
-        let mut found = bindings.clone();
-        let mut rest = text.strip_prefix(first.as_str());
-        for (number, (name, after)) in (1..).zip(pieces) {
-            rest = rest.and_then(|rest| {
-                if let Some(value) = found.get(name) {
-                    return rest.strip_prefix(&(to_plain_string(value) + after));
-                }
-                let (value, rest) = match number == pieces.len() {
-                    true => (rest.strip_suffix(after.as_str())?, ""),
-                    false => rest.split_once(after.as_str())?,
-                };
-                if *name != ANONYMOUS {
-                    found.set(name, value.into());
-                }
-                Some(rest)
-            });
+        match self.capture_from_string(text, bindings) {
+            Some(mut found) => on_match(&mut found),
+            None => false,
         }
-        rest == Some("") && on_match(&mut found)
+    }
+
+    /// Returns `bindings` with the variables in `text`, or `None` if it does not match.
+    fn capture_from_string<'a>(&self, text: &str, bindings: &Bindings<'a>) -> Option<Bindings<'a>> {
+        let Self::Interpolated(prefix, pieces) = self else {
+            return None;
+        };
+        let mut rest = text.strip_prefix(prefix.as_str())?;
+
+        let mut found = bindings.clone();
+        for (index, (name, literal)) in pieces.iter().enumerate() {
+            if let Some(value) = found.get(name) {
+                let expected = to_plain_string(value) + literal;
+                rest = rest.strip_prefix(&expected)?;
+                continue;
+            }
+
+            let is_last = index + 1 == pieces.len();
+            let (value, after) = if is_last {
+                (rest.strip_suffix(literal.as_str())?, "")
+            } else {
+                rest.split_once(literal.as_str())?
+            };
+            if *name != ANONYMOUS {
+                found.set(name, value.into());
+            }
+            rest = after;
+        }
+        rest.is_empty().then_some(found)
     }
 }
 
@@ -211,10 +226,10 @@ fn match_fields<'a>(
     bindings: &mut Bindings<'a>,
     on_match: OnMatch<'_, 'a>,
 ) -> bool {
-    let Some(((name, pattern), fields)) = fields.split_first() else {
+    let Some(((name, pattern), others)) = fields.split_first() else {
         return on_match(bindings);
     };
-    let rest = &mut |bindings: &mut Bindings<'a>| match_fields(fields, values, bindings, on_match);
+    let rest = &mut |bindings: &mut Bindings<'a>| match_fields(others, values, bindings, on_match);
     match name.as_str() {
         Some(name) => values
             .get(name)
@@ -261,22 +276,30 @@ impl<'a> ListMatcher<'a> {
         bindings: &mut Bindings<'a>,
         on_match: OnMatch<'_, 'a>,
     ) -> bool {
-        let Some((item, items)) = items.split_first() else {
+        let Some((item, rest)) = items.split_first() else {
             return on_match(bindings);
         };
-        for at in (from..self.values.len()).filter(|at| !self.taken[*at].get()) {
-            if self.tries.replace(self.tries.get() + 1) >= MAX_TRIES {
+
+        for index in from..self.values.len() {
+            if self.taken[index].get() {
+                continue;
+            }
+            if self.tries.get() >= MAX_TRIES {
                 break;
             }
-            let (next, mut matched) = (if self.is_ordered { at + 1 } else { 0 }, false);
-            self.taken[at].set(true);
-            let stop = item.search(&self.values[at], bindings, &mut |bindings| {
-                matched = true;
-                self.assign(items, next, bindings, on_match)
+            self.tries.set(self.tries.get() + 1);
+
+            let next = if self.is_ordered { index + 1 } else { 0 };
+            let mut is_match = false;
+            self.taken[index].set(true);
+            let stop = item.search(&self.values[index], bindings, &mut |bindings| {
+                is_match = true;
+                self.assign(rest, next, bindings, on_match)
             });
-            self.taken[at].set(false);
+            self.taken[index].set(false);
+
             // A literal only matches equal elements, so trying another one cannot help.
-            if stop || matched && matches!(item, Pattern::Literal(_)) {
+            if stop || (is_match && matches!(item, Pattern::Literal(_))) {
                 return stop;
             }
         }

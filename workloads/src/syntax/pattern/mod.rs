@@ -22,5 +22,6 @@ mod variable;
 
 pub(crate) use bindings::{Bindings, OwnedBindings, VarName, compare_values, to_plain_string};
 pub(crate) use compare::FieldComparison;
+pub(crate) use error::PatternError;
 pub(crate) use matching::match_all;
 pub(crate) use syntax::Pattern;

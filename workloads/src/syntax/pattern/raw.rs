@@ -11,14 +11,14 @@ use crate::syntax::toml_file::TableCursor;
 /// Returns the elements of an array, or any other value as a one-element slice.
 pub(crate) fn one_or_many(value: &Value) -> &[Value] {
     match value {
-        Value::Array(all) => all,
-        one => std::slice::from_ref(one),
+        Value::Array(items) => items,
+        single => std::slice::from_ref(single),
     }
 }
 
 /// Parses a message written as a TOML table or as a JSON string.
 pub(crate) fn parse_message(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     key: &str,
     value: &Value,
 ) -> Map<String, Value> {
@@ -31,29 +31,32 @@ pub(crate) fn parse_message(
             "expected a message, such as {key} = {{ type = \"read\" }}"
         )),
     };
-    parsed
-        .map_err(|error| at.error(key, error))
-        .unwrap_or_default()
+    cursor.ok_or_report(key, parsed).unwrap_or_default()
 }
 
 /// Parses a message as a pattern. On failure, reports the error and returns an empty pattern.
 pub(crate) fn parse_pattern(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     key: &str,
     message: Map<String, Value>,
 ) -> Pattern {
-    let pattern = Pattern::parse(&message.into()).map_err(|error| at.error(key, error.to_string()));
-    pattern.unwrap_or(Pattern::Map(Vec::new()))
+    cursor
+        .ok_or_report(key, Pattern::parse(&message.into()))
+        .unwrap_or(Pattern::Map(Vec::new()))
 }
 
 /// Parses the template of an outgoing message, which must not contain wildcards or conditions.
-pub(crate) fn parse_template(at: &mut TableCursor<'_, '_>, key: &str, value: &Value) -> Pattern {
-    let message = parse_message(at, key, value);
-    let template = parse_pattern(at, key, message);
+pub(crate) fn parse_template(
+    cursor: &mut TableCursor<'_, '_>,
+    key: &str,
+    value: &Value,
+) -> Pattern {
+    let message = parse_message(cursor, key, value);
+    let template = parse_pattern(cursor, key, message);
     if template.has_wildcards() {
         let error = "an outgoing message cannot contain conditions or \"{_}\": use a variable \
                      such as \"{n}\" and add draw.n = \"1..9\"";
-        at.error(key, error);
+        cursor.error(key, error);
     }
     template
 }
@@ -61,7 +64,7 @@ pub(crate) fn parse_template(at: &mut TableCursor<'_, '_>, key: &str, value: &Va
 /// Reports an error if `pattern` compares against a variable that is not yet bound. Adds the
 /// pattern's variables to `bound`.
 pub(crate) fn validate_operands(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     key: &str,
     pattern: &Pattern,
     bound: &mut BTreeSet<VarName>,
@@ -72,6 +75,6 @@ pub(crate) fn validate_operands(
              same message or its request. To compare values across messages, write a custom model \
              (see `splitbrain new python model`)"
         );
-        at.error(key, error);
+        cursor.error(key, error);
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use regex::Regex;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::bindings::VarName;
 use super::error::PatternError;
@@ -73,52 +73,82 @@ impl Pattern {
         value: &Value,
         is_literal: &dyn Fn(&Value) -> bool,
     ) -> Result<Self, PatternError> {
-        let parse = |value: &Value| Self::parse_with_literals(value, is_literal);
-        Ok(match value {
-            _ if is_literal(value) => Self::Literal(value.clone()),
+        if is_literal(value) {
+            return Ok(Self::Literal(value.clone()));
+        }
+
+        match value {
             Value::String(text) if Self::is_list_marker(text) => {
-                return Err(PatternError::MarkerOutsideList(text.clone()));
+                Err(PatternError::MarkerOutsideList(text.clone()))
             }
-            Value::String(text) => {
-                Variable::parse(text)?.map_or_else(|| Self::parse_string(text), Self::Variable)
+            Value::String(text) => match Variable::parse(text)? {
+                Some(variable) => Ok(Self::Variable(variable)),
+                None => Ok(Self::parse_string(text)),
+            },
+            Value::Array(elements) => Self::parse_list(elements, is_literal),
+            Value::Object(object) => Self::parse_object(object, is_literal),
+            other => Ok(Self::Literal(other.clone())),
+        }
+    }
+
+    fn parse_list(
+        elements: &[Value],
+        is_literal: &dyn Fn(&Value) -> bool,
+    ) -> Result<Self, PatternError> {
+        let mut items = Vec::new();
+        let mut has_more = false;
+        let mut is_ordered = true;
+        for element in elements {
+            match element.as_str() {
+                Some(REST_MARKER) => has_more = true,
+                Some(ANY_ORDER_MARKER) => is_ordered = false,
+                _ => items.push(Self::parse_with_literals(element, is_literal)?),
             }
-            Value::Array(all) => {
-                let has = |mark: &str| all.iter().any(|item| item == mark);
-                let items = all
-                    .iter()
-                    .filter(|item| *item != REST_MARKER && *item != ANY_ORDER_MARKER);
-                let mut items = items.map(parse).collect::<Result<Vec<_>, _>>()?;
-                if has(ANY_ORDER_MARKER) {
-                    // Match literals first. They need no backtracking, which keeps the search
-                    // small.
-                    items.sort_by_key(|item| !matches!(item, Self::Literal(_)));
-                }
-                match (all.len(), items.len()) {
-                    (1, 1) => Self::Element(Box::new(items.remove(0))),
-                    _ => Self::List {
-                        items,
-                        has_more: has(REST_MARKER),
-                        is_ordered: !has(ANY_ORDER_MARKER),
-                    },
-                }
-            }
-            Value::Object(all) => {
-                let mut fields = Vec::new();
-                for (name, value) in all {
-                    let name = match is_literal(&name.as_str().into()) {
-                        true => Self::Literal(name.as_str().into()),
-                        false => Self::parse_string(name),
-                    };
-                    fields.push((name, parse(value)?));
-                }
-                // Comparisons come after the fields that bind their operands.
-                fields.sort_by_key(|(_, field)| {
-                    field.first_unbound_operand(&mut BTreeSet::new()).is_some()
-                });
-                Self::Map(fields)
-            }
-            other => Self::Literal(other.clone()),
+        }
+
+        if items.len() == 1 && !has_more && is_ordered {
+            return Ok(Self::Element(Box::new(items.remove(0))));
+        }
+        if !is_ordered {
+            // Match literals first. They need no backtracking, which keeps the search small.
+            let (literals, others) = items
+                .into_iter()
+                .partition(|item| matches!(item, Self::Literal(_)));
+            items = literals;
+            items.extend(others);
+        }
+        Ok(Self::List {
+            items,
+            has_more,
+            is_ordered,
         })
+    }
+
+    fn parse_object(
+        object: &Map<String, Value>,
+        is_literal: &dyn Fn(&Value) -> bool,
+    ) -> Result<Self, PatternError> {
+        let mut fields = Vec::new();
+        let mut comparisons = Vec::new();
+        for (key, value) in object {
+            let literal_key = Value::from(key.as_str());
+            let name = if is_literal(&literal_key) {
+                Self::Literal(literal_key)
+            } else {
+                Self::parse_string(key)
+            };
+
+            let field = Self::parse_with_literals(value, is_literal)?;
+            if field.first_unbound_operand(&mut BTreeSet::new()).is_some() {
+                comparisons.push((name, field));
+            } else {
+                fields.push((name, field));
+            }
+        }
+
+        // Comparisons come after the fields that bind their operands.
+        fields.extend(comparisons);
+        Ok(Self::Map(fields))
     }
 
     /// Returns whether `text` is one of the list markers `{...}` and `{any order}`.
@@ -130,10 +160,13 @@ impl Pattern {
         if !text.contains('{') || !EMBEDDED_VARIABLE_REGEX.is_match(text) {
             return Self::Literal(text.into());
         }
-        let mut plain = EMBEDDED_VARIABLE_REGEX.split(text).map(str::to_owned);
-        let names = EMBEDDED_VARIABLE_REGEX.find_iter(text);
-        let names = names.map(|name| VarName::from(name.as_str().trim_matches(['{', '}'])));
-        Self::Interpolated(plain.next().unwrap_or_default(), names.zip(plain).collect())
+
+        let mut literals = EMBEDDED_VARIABLE_REGEX.split(text).map(str::to_owned);
+        let prefix = literals.next().unwrap_or_default();
+        let names = EMBEDDED_VARIABLE_REGEX
+            .find_iter(text)
+            .map(|variable| VarName::from(variable.as_str().trim_matches(['{', '}'])));
+        Self::Interpolated(prefix, names.zip(literals).collect())
     }
 
     /// Visits the pattern and all of its parts, in matching order.
@@ -142,7 +175,11 @@ impl Pattern {
         match self {
             Self::Literal(_) | Self::Variable(_) | Self::Interpolated(..) => {}
             Self::Element(item) => item.visit(visitor),
-            Self::List { items, .. } => items.iter().for_each(|item| item.visit(visitor)),
+            Self::List { items, .. } => {
+                for item in items {
+                    item.visit(visitor);
+                }
+            }
             Self::Map(fields) => {
                 for (name, value) in fields {
                     name.visit(visitor);
@@ -156,9 +193,10 @@ impl Pattern {
     fn variables_where(&self, predicate: impl Fn(&Self) -> bool) -> BTreeSet<&str> {
         let mut names = BTreeSet::new();
         self.visit(&mut |part| match part {
-            _ if !predicate(part) => {}
-            Self::Variable(variable) => _ = names.insert(variable.name.as_str()),
-            Self::Interpolated(_, pieces) => {
+            Self::Variable(variable) if predicate(part) => {
+                names.insert(variable.name.as_str());
+            }
+            Self::Interpolated(_, pieces) if predicate(part) => {
                 names.extend(pieces.iter().map(|(name, _)| name.as_str()));
             }
             _ => {}
@@ -204,16 +242,18 @@ impl Pattern {
     /// Returns the first variable that is used in a comparison before it is bound. Adds the
     /// pattern's variables to `bound`.
     pub(crate) fn first_unbound_operand(&self, bound: &mut BTreeSet<VarName>) -> Option<&str> {
-        let mut free = None;
+        let mut unbound = None;
         self.visit(&mut |part| {
-            if let Self::Variable(variable) = part {
-                free = free.or(variable.operands().find(|name| !bound.contains(*name)));
+            if unbound.is_none()
+                && let Self::Variable(variable) = part
+            {
+                unbound = variable.operands().find(|name| !bound.contains(*name));
             }
             if let Self::Variable(_) | Self::Interpolated(..) = part {
                 bound.extend(part.variables().into_iter().map(VarName::from));
             }
         });
-        free
+        unbound
     }
 
     /// Returns the fields that have literal keys. Yields nothing if the pattern is not an object.
@@ -229,7 +269,8 @@ impl Pattern {
 
     /// Returns the pattern of the field called `name`.
     pub(crate) fn field(&self, name: &str) -> Option<&Self> {
-        Some(self.fields().find(|(other, _)| *other == name)?.1)
+        let (_, field) = self.fields().find(|(other, _)| *other == name)?;
+        Some(field)
     }
 
     /// Returns whether the pattern is the variable `name`, or has it as a field at any depth.

@@ -18,23 +18,31 @@ fn documented_examples_are_correct() {
         .filter(|line| line.starts_with("| `"))
         .collect();
     assert!(rows.len() > 15);
+
     let bindings = OwnedBindings::from_iter([("n", json!(3))]);
     for row in rows {
         let cells: Vec<&str> = row.split(" | ").collect();
-        let values = |cell: usize| {
-            let quoted = cells[cell].split('`').skip(1).step_by(2);
-            quoted.map(|text| serde_json::from_str::<Value>(text).expect(row))
+        let [pattern_cell, _, matches, mismatches, ..] = cells[..] else {
+            panic!("too few cells: {row}");
         };
-        let pattern = parse(&values(0).next().expect("a pattern"));
-        assert!(
-            values(2).all(|value| pattern.is_match(&value, &bindings)),
-            "{row}"
-        );
-        assert!(
-            !values(3).any(|value| pattern.is_match(&value, &bindings)),
-            "{row}"
-        );
+
+        let pattern = parse(&quoted_values(pattern_cell)[0]);
+        for value in quoted_values(matches) {
+            assert!(pattern.is_match(&value, &bindings), "{row}");
+        }
+        for value in quoted_values(mismatches) {
+            assert!(!pattern.is_match(&value, &bindings), "{row}");
+        }
     }
+}
+
+/// Parses the JSON values between the backticks in a cell of a Markdown table.
+fn quoted_values(cell: &str) -> Vec<Value> {
+    cell.split('`')
+        .skip(1)
+        .step_by(2)
+        .map(|text| serde_json::from_str(text).expect(cell))
+        .collect()
 }
 
 #[test]
@@ -93,29 +101,34 @@ fn stricter_patterns_have_higher_specificity() {
         json!({"a": "{_: int}"}),
         json!({"a": "{client}"}),
     ];
-    assert!(
-        ascending
-            .map(|pattern| parse(&pattern).specificity(&bindings))
-            .is_sorted_by(|a, b| a < b)
-    );
+    let specificities = ascending.map(|pattern| parse(&pattern).specificity(&bindings));
+    assert!(specificities.is_sorted_by(|left, right| left < right));
 }
 
 #[test]
 fn exponential_list_search_terminates() {
     let mut items = vec![json!("{_: int}"); 30];
     items.extend([json!("{_: text}"), json!("{any order}")]);
-    assert!(!parse(&items.into()).is_match(&(0..31).collect(), &OwnedBindings::default()));
+    let pattern = parse(&items.into());
+    let numbers: Value = (0..31).collect();
+    assert!(!pattern.is_match(&numbers, &OwnedBindings::default()));
 }
 
 /// Returns all sequences of `count` distinct indices below `len`.
 fn permutations(count: usize, len: usize) -> Vec<Vec<usize>> {
-    (0..count).fold(vec![Vec::new()], |all, _| {
-        let longer = all.iter().flat_map(|start| {
-            let free = (0..len).filter(|at| !start.contains(at));
-            free.map(|at| [&start[..], &[at]].concat())
-        });
-        longer.collect()
-    })
+    if count == 0 {
+        return vec![Vec::new()];
+    }
+
+    let mut sequences = Vec::new();
+    for prefix in permutations(count - 1, len) {
+        for index in (0..len).filter(|index| !prefix.contains(index)) {
+            let mut sequence = prefix.clone();
+            sequence.push(index);
+            sequences.push(sequence);
+        }
+    }
+    sequences
 }
 
 proptest! {
@@ -124,13 +137,18 @@ proptest! {
     fn decimal_parsers_agree(
         texts in [r"-?(0|[1-9][01]{0,19})(\.[01]{1,3})?([eE][+-]?[0-3])?"; 2],
     ) {
-        let [a, b] = texts.map(|text| serde_json::from_str::<Value>(&text).unwrap());
-        let canonical = checker::canonical_json(&a);
-        prop_assert!(protocol::number::json_eq(&a, &serde_json::from_str(&canonical).unwrap()));
-        let is_equal = canonical == checker::canonical_json(&b);
-        prop_assert_eq!(protocol::number::json_eq(&a, &b), is_equal);
-        let integer = checker::json_integer(&a).and_then(|n| u64::try_from(n).ok());
-        prop_assert_eq!(protocol::number::to_u64(&a), integer);
+        let left: Value = serde_json::from_str(&texts[0]).unwrap();
+        let right: Value = serde_json::from_str(&texts[1]).unwrap();
+
+        let canonical = checker::canonical_json(&left);
+        let reparsed = serde_json::from_str(&canonical).unwrap();
+        prop_assert!(protocol::number::json_eq(&left, &reparsed));
+
+        let is_equal = canonical == checker::canonical_json(&right);
+        prop_assert_eq!(protocol::number::json_eq(&left, &right), is_equal);
+
+        let integer = checker::json_integer(&left).and_then(|number| u64::try_from(number).ok());
+        prop_assert_eq!(protocol::number::to_u64(&left), integer);
     }
 
     #[test]
@@ -144,14 +162,21 @@ proptest! {
         let mut list: Vec<Value> = items.iter().map(|item| forms[*item].clone()).collect();
         let tuple = parse(&json!(list));
         let expected = permutations(items.len(), values.len()).iter().any(|chosen| {
-            let is_allowed = (has_more || chosen.len() == values.len())
-                && (!is_ordered || chosen.is_sorted());
-            let list = chosen.iter().map(|at| values[*at]).collect();
-            is_allowed && tuple.is_match(&list, &OwnedBindings::default())
+            let has_allowed_length = has_more || chosen.len() == values.len();
+            let has_allowed_order = !is_ordered || chosen.is_sorted();
+            let chosen_values = chosen.iter().map(|&index| values[index]).collect();
+            has_allowed_length
+                && has_allowed_order
+                && tuple.is_match(&chosen_values, &OwnedBindings::default())
         });
-        list.extend(has_more.then(|| json!("{...}")));
-        list.extend((!is_ordered).then(|| json!("{any order}")));
-        prop_assert_eq!(parse(&json!(list)).is_match(&json!(values),
-            &OwnedBindings::default()), expected);
+
+        if has_more {
+            list.push(json!("{...}"));
+        }
+        if !is_ordered {
+            list.push(json!("{any order}"));
+        }
+        let is_match = parse(&json!(list)).is_match(&json!(values), &OwnedBindings::default());
+        prop_assert_eq!(is_match, expected);
     }
 }

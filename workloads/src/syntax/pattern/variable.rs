@@ -72,28 +72,31 @@ impl Variable {
     ///
     /// Fails if a condition is invalid.
     pub(super) fn parse(text: &str) -> Result<Option<Self>, PatternError> {
-        let Some(parts) = text
-            .starts_with('{')
-            .then(|| VARIABLE_REGEX.captures(text))
-            .flatten()
-        else {
+        if !text.starts_with('{') {
+            return Ok(None);
+        }
+        let Some(captures) = VARIABLE_REGEX.captures(text) else {
             return Ok(None);
         };
 
-        let part = |n| parts.get(n).map_or("", |part| part.as_str().trim());
+        let group = |index| captures.get(index).map_or("", |part| part.as_str().trim());
+        let sign = group(1);
+        let name = group(2);
+        let suffix = group(3);
+        let conditions = group(4);
         Ok(Some(Self {
             source: text.into(),
-            name: part(2).into(),
-            is_repeated: part(3) == "*",
-            sign: if part(1) == "-" { -1 } else { 1 },
-            offset: part(3).parse().unwrap_or(0),
-            conditions: parse_conditions(text, part(4))?,
+            name: name.into(),
+            is_repeated: suffix == "*",
+            sign: if sign == "-" { -1 } else { 1 },
+            offset: suffix.parse().unwrap_or(0),
+            conditions: parse_conditions(text, conditions)?,
         }))
     }
 
     /// Returns whether the variable has no sign or offset.
     pub(super) fn is_plain(&self) -> bool {
-        (self.sign, self.offset) == (1, 0)
+        self.sign == 1 && self.offset == 0
     }
 
     /// Returns whether the variable restricts the values that it matches.
@@ -107,9 +110,10 @@ impl Variable {
         if self.is_plain() {
             return value.clone();
         }
-        let encoded =
-            json_integer(value).and_then(|n| n.checked_mul(self.sign)?.checked_add(self.offset));
-        encoded.map_or(Value::Null, Value::from)
+        json_integer(value)
+            .and_then(|number| number.checked_mul(self.sign))
+            .and_then(|number| number.checked_add(self.offset))
+            .map_or(Value::Null, Value::from)
     }
 
     /// Reverses the sign and offset of an integer in a message.
@@ -146,17 +150,17 @@ impl Variable {
 
     /// Returns a value that satisfies the conditions, if one can be derived from them.
     pub(crate) fn example_value(&self) -> Option<Value> {
-        let mut candidates =
-            self.conditions
-                .iter()
-                .filter_map(|condition| match condition {
-                    Condition::Type(_, value)
-                    | Condition::Comparison(_, Operand::Number(value)) => Some(value),
-                    _ => None,
-                });
-        candidates
-            .find(|value| self.accepts(value, &Bindings::default()))
-            .cloned()
+        for condition in &self.conditions {
+            let candidate = match condition {
+                Condition::Type(_, example) => example,
+                Condition::Comparison(_, Operand::Number(limit)) => limit,
+                _ => continue,
+            };
+            if self.accepts(candidate, &Bindings::default()) {
+                return Some(candidate.clone());
+            }
+        }
+        None
     }
 }
 
@@ -192,32 +196,43 @@ fn parse_conditions(variable: &str, text: &str) -> Result<Vec<Condition>, Patter
 
 /// Parses one condition. A range becomes two comparisons.
 fn parse_condition(text: &str) -> Option<Vec<Condition>> {
-    let parse_comparison = |orders, text: &str| {
-        let text = text.trim();
-        let is_name =
-            !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-        let operand = match text.parse() {
-            Ok(number) => Operand::Number(Value::Number(number)),
-            Err(_) => is_name.then_some(Operand::Variable(text.into()))?,
-        };
-        Some(Condition::Comparison(orders, operand))
-    };
     if let Some((low, high)) = text.split_once("..") {
-        return Some(vec![
-            parse_comparison(AT_LEAST, low)?,
-            parse_comparison(AT_MOST, high)?,
-        ]);
+        let at_least = Condition::Comparison(AT_LEAST, parse_operand(low)?);
+        let at_most = Condition::Comparison(AT_MOST, parse_operand(high)?);
+        return Some(vec![at_least, at_most]);
     }
-    Some(vec![match text {
+
+    let condition = match text {
         "any" => Condition::Type(|_| true, 3.into()),
         "int" => Condition::Type(|value| json_integer(value).is_some(), 3.into()),
         "number" => Condition::Type(Value::is_number, 3.into()),
         "text" => Condition::Type(Value::is_string, "a".into()),
         "bool" => Condition::Type(Value::is_boolean, true.into()),
         "list" => Condition::Type(Value::is_array, Value::Array(Vec::new())),
-        _ => {
-            let mut all = COMPARISONS.iter();
-            all.find_map(|(sign, orders)| parse_comparison(orders, text.strip_prefix(sign)?))?
+        _ => parse_comparison(text)?,
+    };
+    Some(vec![condition])
+}
+
+/// Parses an operator with its operand, such as `>= n`.
+fn parse_comparison(text: &str) -> Option<Condition> {
+    for (operator, orders) in COMPARISONS {
+        if let Some(rest) = text.strip_prefix(operator)
+            && let Some(operand) = parse_operand(rest)
+        {
+            return Some(Condition::Comparison(orders, operand));
         }
-    }])
+    }
+    None
+}
+
+/// Parses a number or the name of a variable.
+fn parse_operand(text: &str) -> Option<Operand> {
+    let text = text.trim();
+    if let Ok(number) = text.parse() {
+        return Some(Operand::Number(Value::Number(number)));
+    }
+
+    let is_name = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    is_name.then(|| Operand::Variable(text.into()))
 }

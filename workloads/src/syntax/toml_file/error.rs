@@ -12,8 +12,8 @@ pub struct FileErrors {
 
 impl fmt::Display for FileErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (i, error) in self.errors.iter().enumerate() {
-            if i > 0 {
+        for (index, error) in self.errors.iter().enumerate() {
+            if index > 0 {
                 f.write_str("\n\n")?;
             }
             write!(f, "{error}")?;
@@ -39,9 +39,9 @@ impl FileError {
     /// Creates an error for invalid TOML syntax. Adds a hint if the line has typographic quotes or
     /// looks like JSON or Python.
     pub(super) fn syntax(text: &str, span: &Range<usize>, message: &str) -> Self {
-        let mut error = Self::new(text, span, message);
+        let mut error = Self::new(text, span, message.to_owned());
         let has = |parts: &[&str]| parts.iter().any(|part| error.source_line.contains(part));
-        error.message += if has(&["“", "”", "„", "‘", "’"]) {
+        let hint = if has(&["“", "”", "„", "‘", "’"]) {
             ". Replace the typographic quotes with plain quotes (\")"
         } else if has(&["\":"]) {
             ". Use TOML syntax, { type = \"read\" }, or put the JSON in single quotes: \
@@ -54,19 +54,20 @@ impl FileError {
         } else {
             ""
         };
+        error.message.push_str(hint);
         error
     }
 
     /// Creates an error at the start of the byte range `span` of `text`.
-    pub(super) fn new(text: &str, span: &Range<usize>, message: impl Into<String>) -> Self {
+    pub(super) fn new(text: &str, span: &Range<usize>, message: String) -> Self {
         let start = text.floor_char_boundary(span.start.min(text.len()));
-        let line_start = text[..start].rfind('\n').map_or(0, |i| i + 1);
+        let line_start = text[..start].rfind('\n').map_or(0, |newline| newline + 1);
         let source_line = text[line_start..].lines().next().unwrap_or_default();
         Self {
             line: text[..start].matches('\n').count() + 1,
             column: text[line_start..start].chars().count() + 1,
             source_line: source_line.to_owned(),
-            message: message.into(),
+            message,
         }
     }
 }

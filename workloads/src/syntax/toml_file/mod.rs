@@ -4,20 +4,24 @@
 //! allowed values. The same types generate the JSON Schema for editors. Parsing continues after an
 //! error, so that all errors are reported together, each with its source line.
 
+mod deserialize;
 mod error;
 mod recover;
 mod schema;
 mod validate;
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::ops::Range;
 
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, ValueDeserializer};
 
-use crate::options::{RunOptions, unknown_name_message};
+use crate::options::{OutOfRangeError, RunOptions, unknown_name_message};
+use deserialize::ValidValue;
 pub use error::{FileError, FileErrors};
 pub(crate) use schema::strict_schema;
 
@@ -34,6 +38,12 @@ pub(crate) fn single_line(text: &str) -> String {
 /// Returns whether `path` is relative and has no `..`.
 pub(crate) fn is_relative_path(path: &str) -> bool {
     !path.starts_with('/') && path.split('/').all(|part| part != "..")
+}
+
+/// Returns whether `name` consists of one or more letters, digits, `-` and `_`.
+pub(crate) fn is_valid_name(name: &str) -> bool {
+    let is_name_char = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
+    !name.is_empty() && name.chars().all(is_name_char)
 }
 
 /// A TOML value with its byte range in the file.
@@ -58,13 +68,33 @@ impl<'a> TomlFile<'a> {
         text: &'a str,
         check: impl FnOnce(&mut Self, T) -> U,
     ) -> Result<U, FileErrors> {
+        // This function is compiled once for each type of file, so it leaves the work to others.
+        let mut file = Self::read(text, &strict_schema::<T>())?;
+        let raw = match T::deserialize(ValidValue(&file.root)) {
+            Ok(raw) => raw,
+            Err(error) => {
+                file.error(error.span.unwrap_or(0..0), error.message);
+                return Err(file.into_errors());
+            }
+        };
+
+        let checked = check(&mut file, raw);
+        if file.has_errors() {
+            return Err(file.into_errors());
+        }
+        Ok(checked)
+    }
+
+    /// Returns the part of `text` that matches `schema`, with errors for the rest. Fails if
+    /// validation cannot continue, as after a syntax error.
+    fn read(text: &'a str, schema: &Value) -> Result<Self, FileErrors> {
         let (root, syntax_errors) = DeTable::parse_recoverable(text);
-        let span = root.span();
         let mut file = Self {
             text,
-            root: Spanned::new(span, DeValue::Table(root.into_inner())),
+            root: Spanned::new(root.span(), DeValue::Table(root.into_inner())),
             errors: Vec::new(),
         };
+
         for error in &syntax_errors {
             let error = FileError::syntax(text, &error.span().unwrap_or(0..0), error.message());
             // A syntax error causes follow-up errors on the same line, so keep only the first.
@@ -72,31 +102,29 @@ impl<'a> TomlFile<'a> {
                 file.errors.push(error);
             }
         }
-        let value = syntax_errors
-            .is_empty()
-            .then(|| file.deserialize::<T>())
-            .flatten();
-        let checked = value.map(|value| check(&mut file, value));
-        let mut errors = file.errors;
-        errors.sort_by_key(|e| (e.line, e.column));
-        errors.dedup();
-        match checked {
-            Some(checked) if errors.is_empty() => Ok(checked),
-            _ => Err(FileErrors { errors }),
+        if file.has_errors() {
+            return Err(file.into_errors());
         }
+
+        let Some(valid) = file.recover("", schema, file.root.clone()) else {
+            return Err(file.into_errors());
+        };
+        file.root = valid;
+        Ok(file)
     }
 
-    /// Deserializes the valid part of the file, and reports errors for the rest.
-    fn deserialize<T: DeserializeOwned + JsonSchema>(&mut self) -> Option<T> {
-        self.root = self.recover("", &strict_schema::<T>(), self.root.clone())?;
-        let value = T::deserialize(ValueDeserializer::from(self.root.clone()));
-        let value = value.map_err(|e| self.error(e.span().unwrap_or(0..0), e.message()));
-        value.ok()
+    /// Returns the errors, sorted by position and without repetitions.
+    fn into_errors(self) -> FileErrors {
+        let mut errors = self.errors;
+        errors.sort_by_key(|error| (error.line, error.column));
+        errors.dedup();
+        FileErrors { errors }
     }
 
     /// Reports an error at the byte range `span`.
     pub(crate) fn error(&mut self, span: Range<usize>, message: impl Into<String>) {
-        self.errors.push(FileError::new(self.text, &span, message));
+        self.errors
+            .push(FileError::new(self.text, &span, message.into()));
     }
 
     /// Returns whether any error has been reported.
@@ -110,30 +138,31 @@ impl<'a> TomlFile<'a> {
         key: &str,
         tables: &'t BTreeMap<String, T>,
     ) -> Vec<(&'t str, &'t T)> {
-        let mut at = self.cursor(key);
-        let mut all: Vec<_> = tables
-            .iter()
-            .map(|(name, table)| (name.as_str(), table))
-            .collect();
-        all.sort_by_key(|(name, _)| {
-            at.table
-                .get_ref()
-                .get(*name)
-                .map(|table| table.span().start)
-        });
-        for (name, _) in &all {
-            if name.is_empty()
-                || !name
-                    .chars()
-                    .all(|c| c.is_alphanumeric() || "-_".contains(c))
-            {
-                at.error(
-                    name,
-                    format!("invalid name `{name}`: use only letters, digits, - and _"),
-                );
+        let mut names = Vec::new();
+        for name in tables.keys() {
+            names.push(name.as_str());
+        }
+        self.sort_and_validate_names(key, &mut names);
+
+        let mut ordered = Vec::new();
+        for name in names {
+            ordered.push((name, &tables[name]));
+        }
+        ordered
+    }
+
+    /// Sorts the names of the `[key.NAME]` tables into file order, and reports the invalid ones.
+    fn sort_and_validate_names(&mut self, key: &str, names: &mut [&str]) {
+        let mut cursor = self.cursor(key);
+        let parent = cursor.table.get_ref();
+        names.sort_by_key(|name| parent.get(*name).map(|table| table.span().start));
+
+        for name in names {
+            if !is_valid_name(name) {
+                let message = format!("invalid name `{name}`: use only letters, digits, - and _");
+                cursor.error(name, message);
             }
         }
-        all
     }
 
     /// Returns a cursor for the table at a dotted path such as `item.0`. Path segments that do not
@@ -142,7 +171,10 @@ impl<'a> TomlFile<'a> {
         let mut table = &self.root;
         for segment in path.split('.') {
             let next = match table.get_ref() {
-                DeValue::Array(list) => segment.parse().ok().and_then(|i: usize| list.get(i)),
+                DeValue::Array(list) => match segment.parse::<usize>() {
+                    Ok(index) => list.get(index),
+                    Err(_) => None,
+                },
                 other => other.get(segment),
             };
             table = next.unwrap_or(table);
@@ -171,14 +203,31 @@ impl TableCursor<'_, '_> {
         name: &str,
         choices: &[(&str, T)],
     ) -> Option<T> {
-        let found = choices.iter().find(|(other, _)| *other == name);
-        if found.is_none() {
-            self.error(
-                key,
-                unknown_name_message(key, name, choices.iter().map(|(name, _)| *name)),
-            );
+        let mut known = Vec::new();
+        for &(other, value) in choices {
+            if other == name {
+                return Some(value);
+            }
+            known.push(other);
         }
-        Some(found?.1)
+
+        self.error(key, unknown_name_message(key, name, known.into_iter()));
+        None
+    }
+
+    /// Returns the value of `result`, or reports its error at `key`.
+    pub(crate) fn ok_or_report<T, E: Display>(
+        &mut self,
+        key: &str,
+        result: Result<T, E>,
+    ) -> Option<T> {
+        match result {
+            Ok(value) => Some(value),
+            Err(error) => {
+                self.error(key, error.to_string());
+                None
+            }
+        }
     }
 
     /// Returns the valid keys of the table with their values.
@@ -212,7 +261,7 @@ impl TableCursor<'_, '_> {
     /// Reports an error at the value of `key`, or at the whole table if the key is absent.
     /// Suppresses follow-up errors about a value that was already rejected.
     pub(crate) fn error(&mut self, key: &str, message: impl Into<String>) {
-        self.error_at_substring(key, "", message);
+        self.report(key, "", message.into());
     }
 
     /// Reports an error at the whole table, unless the file has an earlier error that may have
@@ -225,6 +274,11 @@ impl TableCursor<'_, '_> {
 
     /// Like `error`, but points at the first occurrence of `part` within the value.
     pub(crate) fn error_at_substring(&mut self, key: &str, part: &str, message: impl Into<String>) {
+        self.report(key, part, message.into());
+    }
+
+    /// Reports an error at `part` of the value of `key`. An empty span marks a rejected value.
+    fn report(&mut self, key: &str, part: &str, message: String) {
         let span = self.table.get_ref().get(key).unwrap_or(&self.table).span();
         if !span.is_empty() {
             let offset = self.file.text[span.clone()].find(part).unwrap_or(0);
@@ -238,12 +292,19 @@ impl TableCursor<'_, '_> {
 impl RunOptions {
     /// Takes the options that the table omits from `defaults`, and reports an error if the result
     /// is invalid.
-    pub(crate) fn resolve(self, at: &mut TableCursor<'_, '_>, defaults: &Self) -> Self {
-        let mut options = self.with_defaults(defaults, |key| at.contains_key(key));
+    pub(crate) fn resolve(self, cursor: &mut TableCursor<'_, '_>, defaults: &Self) -> Self {
+        let mut options = self.with_defaults(defaults, &|key| cursor.contains_key(key));
         options.workload_text.clone_from(&defaults.workload_text);
-        if let Err(error) = options.validate() {
-            let key = format!("`{}`:", error.key);
-            at.error(error.key, error.to_string().replace(&error.flag(), &key));
+
+        if let Err(OutOfRangeError {
+            key,
+            low,
+            high,
+            got,
+        }) = options.validate()
+        {
+            let message = format!("`{key}`: must be from {low} to {high}, not {got}");
+            cursor.error(key, message);
         }
         options
     }

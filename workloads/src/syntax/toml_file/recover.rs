@@ -7,7 +7,7 @@ use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeArray, DeInteger, DeTable, DeValue};
 
-use super::validate::{describe_mismatch, matches_schema, table_variants};
+use super::validate::{describe_mismatch, list_of, matches_schema, table_variants};
 use super::{SpannedValue, TomlFile};
 use crate::options::{similar_names, unknown_name_message};
 
@@ -29,11 +29,11 @@ impl<'a> TomlFile<'a> {
             DeValue::Table(table) if schema["additionalProperties"].is_object() => {
                 let mut valid = DeTable::new();
                 for (key, value) in table {
-                    let path = format!("{path}.{}", key.get_ref());
-                    let value = self.recover(&path, &schema["additionalProperties"], value);
-                    value
-                        .into_iter()
-                        .for_each(|value| _ = valid.insert(key.clone(), value));
+                    let entry_path = format!("{path}.{}", key.get_ref());
+                    let entry_schema = &schema["additionalProperties"];
+                    if let Some(value) = self.recover(&entry_path, entry_schema, value) {
+                        valid.insert(key, value);
+                    }
                 }
                 DeValue::Table(valid)
             }
@@ -47,9 +47,10 @@ impl<'a> TomlFile<'a> {
             }
             DeValue::Array(items) => {
                 let mut valid = DeArray::new();
-                for item in items.iter().cloned() {
-                    let item = self.recover(path, &schema["items"], item);
-                    item.into_iter().for_each(|item| valid.push(item));
+                for item in items {
+                    if let Some(item) = self.recover(path, &schema["items"], item) {
+                        valid.push(item);
+                    }
                 }
                 DeValue::Array(valid)
             }
@@ -70,23 +71,27 @@ impl<'a> TomlFile<'a> {
         let errors_before = self.errors.len();
         let schema = self.select_variant(path, variants, &table, &span)?;
         let known = &schema["properties"];
+
         let mut valid = placeholder_table(schema);
         for key in valid.keys().map(Spanned::get_ref) {
             if !table.contains_key(key.as_ref()) {
                 self.error(span.clone(), missing_key_message(key, &known[key.as_ref()]));
             }
         }
+
         for (key, value) in table {
             let name = key.get_ref().as_ref();
-            let Some(schema) = known.get(name) else {
+            let Some(entry_schema) = known.get(name) else {
                 self.error(key.span(), unknown_key_message(name, path, known));
                 continue;
             };
-            let path = format!("{path}.{name}");
-            if let Some(value) = self.recover(path.trim_start_matches('.'), schema, value) {
+            let entry_path = format!("{path}.{name}");
+            let recovered = self.recover(entry_path.trim_start_matches('.'), entry_schema, value);
+            if let Some(value) = recovered {
                 valid.insert(key, value);
             }
         }
+
         // An empty span suppresses later errors about the whole table, which may only be
         // consequences of the ones above.
         let span = if self.errors.len() > errors_before {
@@ -109,38 +114,43 @@ impl<'a> TomlFile<'a> {
         if let [only] = variants {
             return Some(only);
         }
-        let tag = |kind: &&'s Value| kind["properties"]["kind"]["const"].as_str();
-        let given = table.get("kind");
-        let text = given
-            .and_then(|kind| kind.get_ref().as_str())
-            .unwrap_or_default();
-        let found = variants.iter().find(|kind| tag(kind) == Some(text));
-        if found.is_none() {
-            let tags = variants.iter().filter_map(tag);
-            let message = match given {
-                Some(_) => unknown_name_message(&format!("{path} kind"), text, tags),
-                None => format!(
-                    "missing key `kind`: expected {}",
-                    tags.collect::<Vec<_>>().join(" or ")
-                ),
-            };
-            self.error(given.map_or(span.clone(), Spanned::span), message);
+
+        let known = variants.iter().copied().filter_map(kind_of);
+        let Some(given) = table.get("kind") else {
+            let expected = known.collect::<Vec<_>>().join(" or ");
+            let message = format!("missing key `kind`: expected {expected}");
+            self.error(span.clone(), message);
+            return None;
+        };
+
+        let kind = given.get_ref().as_str().unwrap_or_default();
+        for variant in variants {
+            if kind_of(variant) == Some(kind) {
+                return Some(variant);
+            }
         }
-        found.copied()
+        let message = unknown_name_message(&format!("{path} kind"), kind, known);
+        self.error(given.span(), message);
+        None
     }
+}
+
+/// Returns the value of the `kind` key that selects this variant of a table.
+fn kind_of(variant: &Value) -> Option<&str> {
+    variant["properties"]["kind"]["const"].as_str()
 }
 
 /// Returns a table with a placeholder value for each required key.
 fn placeholder_table(schema: &Value) -> DeTable<'static> {
-    let required = schema["required"].as_array().into_iter().flatten();
-    let entries = required.filter_map(Value::as_str).map(|key| {
+    let mut table = DeTable::new();
+    for key in list_of(schema, "required").iter().filter_map(Value::as_str) {
         let value = placeholder(&schema["properties"][key]);
-        (
+        table.insert(
             Spanned::new(0..0, key.to_owned().into()),
             Spanned::new(0..0, value),
-        )
-    });
-    entries.collect()
+        );
+    }
+    table
 }
 
 fn placeholder(schema: &Value) -> DeValue<'static> {
@@ -156,25 +166,30 @@ fn placeholder(schema: &Value) -> DeValue<'static> {
 }
 
 fn missing_key_message(key: &str, schema: &Value) -> String {
-    match &schema["examples"][0] {
-        _ if !table_variants(schema).is_empty() => format!("missing table [{key}]"),
-        _ if !table_variants(&schema["items"]).is_empty() => format!("missing table [[{key}]]"),
-        Value::Null => format!(
-            "missing key `{key}`: {}",
-            schema["description"].as_str().unwrap_or_default()
-        ),
-        example => format!("missing key `{key}`: for example, {key} = {example}"),
+    let example = &schema["examples"][0];
+    if !table_variants(schema).is_empty() {
+        format!("missing table [{key}]")
+    } else if !table_variants(&schema["items"]).is_empty() {
+        format!("missing table [[{key}]]")
+    } else if example.is_null() {
+        let description = schema["description"].as_str().unwrap_or_default();
+        format!("missing key `{key}`: {description}")
+    } else {
+        format!("missing key `{key}`: for example, {key} = {example}")
     }
 }
 
-fn unknown_key_message(name: &str, path: &str, known: &Value) -> String {
-    let location = match known["kind"]["const"].as_str() {
+fn unknown_key_message(name: &str, path: &str, properties: &Value) -> String {
+    let location = match properties["kind"]["const"].as_str() {
         Some(kind) => format!("in [[{path}]] of kind \"{kind}\""),
         None if path.is_empty() => "at the top level".to_owned(),
         None => format!("in [{path}]"),
     };
-    let known = known.as_object().into_iter().flat_map(|known| known.keys());
-    let known: Vec<&str> = known.map(String::as_str).collect();
+
+    let known: Vec<&str> = match properties {
+        Value::Object(schemas) => schemas.keys().map(String::as_str).collect(),
+        _ => Vec::new(),
+    };
     let hint = match similar_names(&name.replace('-', "_"), &known).first() {
         Some(near) => format!("did you mean `{near}`?"),
         None => format!("expected one of {}", known.join(", ")),

@@ -8,26 +8,32 @@ use serde_json::{Value, json};
 /// Returns the JSON Schema of `T`, with subschemas inlined and unknown keys forbidden in every
 /// table.
 pub(crate) fn strict_schema<T: JsonSchema>() -> Value {
-    let settings = SchemaSettings::draft2020_12().with(|s| s.inline_subschemas = true);
+    let mut settings = SchemaSettings::draft2020_12();
+    settings.inline_subschemas = true;
     let mut schema = settings.into_generator().into_root_schema_for::<T>();
     deny_unknown_keys(&mut schema);
     schema.into()
 }
 
 fn deny_unknown_keys(schema: &mut Schema) {
+    remove_empty_default(schema);
     remove_null(schema);
-    if schema.get("properties").is_some() && schema.get("type").is_some() {
-        match schema.remove("oneOf").or_else(|| schema.remove("anyOf")) {
-            Some(variants) => distribute_to_variants(schema, variants),
-            None => drop(schema.insert("additionalProperties".to_owned(), json!(false))),
+
+    let is_table = schema.get("properties").is_some() && schema.get("type").is_some();
+    if is_table {
+        let variants = schema.remove("oneOf").or_else(|| schema.remove("anyOf"));
+        if let Some(Value::Array(variants)) = variants {
+            distribute_to_variants(schema, variants);
+        } else {
+            schema.insert("additionalProperties".to_owned(), json!(false));
         }
     }
+
     transform_subschemas(&mut deny_unknown_keys, schema);
 }
 
-/// Removes `null` from the allowed types, because TOML has no null and omits optional keys instead.
-/// Also removes defaults that are zero, false or empty.
-fn remove_null(schema: &mut Schema) {
+/// Removes a default that is null, zero, false or empty.
+fn remove_empty_default(schema: &mut Schema) {
     let empty = [
         json!(null),
         json!(0),
@@ -36,33 +42,38 @@ fn remove_null(schema: &mut Schema) {
         json!(""),
         json!([]),
     ];
-    if schema
-        .get("default")
-        .is_some_and(|default| empty.contains(default))
+    if let Some(default) = schema.get("default")
+        && empty.contains(default)
     {
         schema.remove("default");
     }
+}
+
+/// Removes `null` from the allowed types, because TOML has no null and omits optional keys instead.
+fn remove_null(schema: &mut Schema) {
     if let Some(Value::Array(types)) = schema.get_mut("type") {
         types.retain(|name| name != "null");
         let only = types.remove(0);
         schema.insert("type".to_owned(), only);
     }
-    if let Some(Value::Array(any)) = schema.get_mut("anyOf") {
-        any.retain(|one| one["type"] != "null");
-        if let [Value::Object(only)] = &mut any[..] {
-            let only = std::mem::take(only);
+
+    if let Some(Value::Array(alternatives)) = schema.get_mut("anyOf") {
+        alternatives.retain(|alternative| alternative["type"] != "null");
+        if let [Value::Object(only)] = &mut alternatives[..] {
+            // Inline the only alternative. The keywords of the outer schema take precedence.
+            let mut merged = std::mem::take(only);
             schema.remove("anyOf");
-            let mut own = std::mem::replace(schema, only.into());
-            schema.ensure_object().append(own.ensure_object());
+            merged.append(schema.ensure_object());
+            *schema = merged.into();
         }
     }
 }
 
 /// Copies shared properties into each `oneOf` variant, so that `additionalProperties: false` works.
-fn distribute_to_variants(schema: &mut Schema, mut variants: Value) {
+fn distribute_to_variants(schema: &mut Schema, mut variants: Vec<Value>) {
     for key in ["properties", "required"] {
         let common = schema.remove(key).unwrap_or_default();
-        for variant in variants.as_array_mut().into_iter().flatten() {
+        for variant in &mut variants {
             match (&mut variant[key], common.clone()) {
                 (Value::Object(own), Value::Object(common)) => own.extend(common),
                 (Value::Array(own), Value::Array(common)) => own.extend(common),
@@ -70,8 +81,9 @@ fn distribute_to_variants(schema: &mut Schema, mut variants: Value) {
             }
         }
     }
+
     *schema = Schema::default();
-    schema.insert("oneOf".to_owned(), variants);
+    schema.insert("oneOf".to_owned(), Value::Array(variants));
 }
 
 #[cfg(test)]

@@ -12,37 +12,32 @@ use crate::options::unknown_name_message;
 pub(super) fn table_variants(schema: &Value) -> Vec<&Value> {
     match schema["oneOf"].as_array() {
         Some(variants) => variants.iter().flat_map(table_variants).collect(),
-        None => schema
-            .get("properties")
-            .map(|_| schema)
-            .into_iter()
-            .collect(),
+        None if schema.get("properties").is_some() => vec![schema],
+        None => Vec::new(),
     }
 }
 
 /// Returns whether `value` satisfies `schema`. Does not descend into arrays or tables.
 pub(super) fn matches_schema(schema: &Value, value: &DeValue<'_>) -> bool {
-    if let Some(any) = schema["anyOf"].as_array().or(schema["oneOf"].as_array()) {
-        return any.iter().any(|schema| matches_schema(schema, value));
+    if let Some(alternatives) = schema["anyOf"].as_array().or(schema["oneOf"].as_array()) {
+        return alternatives
+            .iter()
+            .any(|alternative| matches_schema(alternative, value));
     }
+
     let allows_type = |name: &str| schema["type"].as_str().is_none_or(|known| known == name);
-    let is_in_range = |number: Option<f64>| {
-        let (low, high) = bounds(schema);
-        number.is_some_and(|n| (low.unwrap_or(f64::MIN)..=high.unwrap_or(f64::MAX)).contains(&n))
-    };
+    let min = schema["minimum"].as_f64().unwrap_or(f64::MIN);
+    let max = schema["maximum"].as_f64().unwrap_or(f64::MAX);
+    let is_in_range = |number: f64| (min..=max).contains(&number);
     match value {
-        DeValue::String(text) => {
-            let allowed = enum_values(schema);
-            let pattern = schema["pattern"].as_str().map(Regex::new);
-            let is_match = pattern.is_none_or(|p| p.is_ok_and(|p| p.is_match(text)));
-            allows_type("string")
-                && is_match
-                && (allowed.is_empty() || allowed.contains(&text.as_ref()))
+        DeValue::String(text) => allows_type("string") && allows_string(schema, text),
+        DeValue::Integer(integer) => {
+            let allows_integer = allows_type("integer") || allows_type("number");
+            allows_integer && integer_to_f64(integer).is_some_and(is_in_range)
         }
-        DeValue::Integer(n) => {
-            (allows_type("integer") || allows_type("number")) && is_in_range(integer_to_f64(n))
+        DeValue::Float(float) => {
+            allows_type("number") && float.as_str().parse().is_ok_and(is_in_range)
         }
-        DeValue::Float(n) => allows_type("number") && is_in_range(n.as_str().parse().ok()),
         DeValue::Boolean(_) => allows_type("boolean"),
         DeValue::Array(items) => {
             allows_type("array") && !(items.is_empty() && schema["minItems"] == 1)
@@ -52,31 +47,48 @@ pub(super) fn matches_schema(schema: &Value, value: &DeValue<'_>) -> bool {
     }
 }
 
-fn bounds(schema: &Value) -> (Option<f64>, Option<f64>) {
-    (schema["minimum"].as_f64(), schema["maximum"].as_f64())
+/// Returns whether `text` satisfies the `pattern`, `enum` and `const` keywords of `schema`.
+fn allows_string(schema: &Value, text: &str) -> bool {
+    let matches_pattern = match schema["pattern"].as_str() {
+        Some(pattern) => Regex::new(pattern).is_ok_and(|regex| regex.is_match(text)),
+        None => true,
+    };
+    let allowed = enum_values(schema);
+    matches_pattern && (allowed.is_empty() || allowed.contains(&text))
 }
 
-fn integer_to_f64(number: &DeInteger<'_>) -> Option<f64> {
-    let number = i128::from_str_radix(number.as_str(), number.radix());
-    number.ok().map(|number| number as f64)
+/// Returns the list under a `keyword` of `schema`. It is empty if the keyword is absent.
+pub(super) fn list_of<'a>(schema: &'a Value, keyword: &str) -> &'a [Value] {
+    match &schema[keyword] {
+        Value::Array(items) => items,
+        _ => &[],
+    }
+}
+
+fn integer_to_f64(integer: &DeInteger<'_>) -> Option<f64> {
+    let number = i128::from_str_radix(integer.as_str(), integer.radix()).ok()?;
+    Some(number as f64)
 }
 
 /// Returns the strings that a schema allows through `enum` or `const`.
 fn enum_values(schema: &Value) -> Vec<&str> {
-    let list = |key: &str| schema[key].as_array().into_iter().flatten();
-    let consts = list("oneOf").chain([schema]).map(|one| &one["const"]);
-    list("enum")
-        .chain(consts)
-        .filter_map(Value::as_str)
-        .collect()
+    let mut values: Vec<&Value> = list_of(schema, "enum").iter().collect();
+    for variant in list_of(schema, "oneOf") {
+        values.push(&variant["const"]);
+    }
+    values.push(&schema["const"]);
+    values.into_iter().filter_map(Value::as_str).collect()
 }
 
 /// Returns the error message for a value that does not satisfy `schema`.
 pub(super) fn describe_mismatch(schema: &Value, value: &DeValue<'_>) -> String {
     let allowed = enum_values(schema);
-    if let (Some(text), false) = (value.as_str(), allowed.is_empty()) {
+    if let Some(text) = value.as_str()
+        && !allowed.is_empty()
+    {
         return unknown_name_message("value", text, allowed.into_iter());
     }
+
     let expected_type = match schema["type"].as_str() {
         Some("integer") => "an integer",
         Some("number") => "a number",
@@ -94,11 +106,13 @@ pub(super) fn describe_mismatch(schema: &Value, value: &DeValue<'_>) -> String {
             return format!("invalid value. {description}");
         }
     };
-    let detail = match (bounds(schema), &schema["examples"][0]) {
-        ((Some(low), Some(high)), _) => format!(" from {low} to {high}"),
-        ((Some(low), None), _) => format!(" of at least {low}"),
-        (_, Value::Null) => String::new(),
-        (_, example) => format!(" such as {example}"),
+
+    let example = &schema["examples"][0];
+    let detail = match (schema["minimum"].as_f64(), schema["maximum"].as_f64()) {
+        (Some(min), Some(max)) => format!(" from {min} to {max}"),
+        (Some(min), None) => format!(" of at least {min}"),
+        (None, _) if example.is_null() => String::new(),
+        (None, _) => format!(" such as {example}"),
     };
     format!("expected {expected_type}{detail}")
 }
