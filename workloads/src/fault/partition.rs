@@ -88,10 +88,15 @@ fn split_at(shape: PartitionShape, order: &[usize], size: usize) -> Sampled {
     let mut right = order[size..].to_vec();
     left.sort_unstable();
     right.sort_unstable();
-    let cut = left
-        .iter()
-        .flat_map(|&a| right.iter().flat_map(move |&b| [(a, b), (b, a)]))
-        .collect();
+
+    let mut cut = Vec::new();
+    for &left_node in &left {
+        for &right_node in &right {
+            cut.push((left_node, right_node));
+            cut.push((right_node, left_node));
+        }
+    }
+
     let groups = vec![left, right];
     (Partition { shape, groups }, cut)
 }
@@ -102,16 +107,19 @@ fn split_at(shape: PartitionShape, order: &[usize], size: usize) -> Sampled {
 /// If the size of the majority is odd, a node receives from equally many nodes on each side, and
 /// the partition is symmetric. Otherwise it receives from one more node on its left.
 fn majorities_ring(order: Vec<usize>) -> Sampled {
-    let n = order.len();
-    let majority = n / 2 + 1;
-    let left = majority / 2;
-    let right = majority - 1 - left;
+    let node_count = order.len();
+    let majority = node_count / 2 + 1;
+    let left_senders = majority / 2;
+    let right_senders = majority - 1 - left_senders;
+
     let mut cut = Vec::new();
-    for position in 0..n {
-        for distance in right + 1..n - left {
-            cut.push((order[(position + distance) % n], order[position]));
+    for (position, &to) in order.iter().enumerate() {
+        for distance in right_senders + 1..node_count - left_senders {
+            let from = order[(position + distance) % node_count];
+            cut.push((from, to));
         }
     }
+
     let partition = Partition {
         shape: PartitionShape::MajoritiesRing,
         groups: vec![order],
@@ -131,7 +139,10 @@ mod tests {
                 let mut random = Seed(seed).stream("test");
                 let (partition, cut) = sample(nodes, &mut random);
                 assert!(!cut.is_empty(), "{nodes} nodes: {partition:?}");
-                assert!(cut.iter().all(|(a, b)| a != b && *a < nodes && *b < nodes));
+                for (from, to) in cut {
+                    assert_ne!(from, to);
+                    assert!(from < nodes && to < nodes);
+                }
             }
         }
     }
@@ -139,23 +150,17 @@ mod tests {
     #[test]
     fn ring_gives_each_node_a_distinct_majority() {
         for nodes in 3..=9 {
-            let order: Vec<usize> = (0..nodes).collect();
-            let (_, cut) = majorities_ring(order);
-            let senders: Vec<Vec<usize>> = (0..nodes)
-                .map(|to| {
-                    (0..nodes)
-                        .filter(|from| !cut.contains(&(*from, to)))
-                        .collect()
-                })
-                .collect();
-            assert!(
-                senders.iter().all(|h| h.len() == nodes / 2 + 1),
-                "{nodes}: {senders:?}"
-            );
-            assert!(
-                (0..nodes).all(|i| (0..i).all(|j| senders[i] != senders[j])),
-                "{nodes}: {senders:?}"
-            );
+            let (_, cut) = majorities_ring((0..nodes).collect());
+
+            let mut majorities = Vec::new();
+            for to in 0..nodes {
+                let senders: Vec<usize> = (0..nodes)
+                    .filter(|&from| !cut.contains(&(from, to)))
+                    .collect();
+                assert_eq!(senders.len(), nodes / 2 + 1, "{nodes}: {senders:?}");
+                assert!(!majorities.contains(&senders), "{nodes}: {senders:?}");
+                majorities.push(senders);
+            }
         }
     }
 }

@@ -193,15 +193,20 @@ impl FaultSpec {
     }
 
     fn describe_partition(&self, Partition { shape, groups }: &Partition<String>) -> String {
-        let sides = Vec::from_iter(groups.iter().map(|group| group.join(" "))).join(" | ");
+        let side_names: Vec<String> = groups.iter().map(|group| group.join(" ")).collect();
+        let sides = side_names.join(" | ");
         let nodes = groups.concat();
+
         match shape {
             PartitionShape::Halves => format!("halves: {sides}"),
             PartitionShape::SingleNode => format!("single node: {sides}"),
             PartitionShape::Minority => format!("minority: {sides}"),
             PartitionShape::MajoritiesRing => {
-                let cycle = nodes.iter().chain(nodes.first()).map(String::as_str);
-                format!("majorities ring: {}", Vec::from_iter(cycle).join(" - "))
+                let mut cycle = nodes;
+                if let Some(first) = cycle.first() {
+                    cycle.push(first.clone());
+                }
+                format!("majorities ring: {}", cycle.join(" - "))
             }
             PartitionShape::Targets => self.describe_targets(&nodes),
         }
@@ -211,7 +216,10 @@ impl FaultSpec {
         match effect {
             FaultEffect::Partition(partition) => self.describe_partition(partition),
             FaultEffect::Cut { links } => {
-                let links = Vec::from_iter(links.iter().map(|(from, to)| format!("{from}>{to}")));
+                let links: Vec<String> = links
+                    .iter()
+                    .map(|(from, to)| format!("{from}>{to}"))
+                    .collect();
                 format!("all messages dropped on {}", links.join(" "))
             }
             FaultEffect::Loss { percent } => format!("{percent}% of messages lost"),

@@ -33,7 +33,7 @@ impl RawAvailability {
     /// Returns `base`, overridden by the keys that the file sets.
     pub(super) fn apply(
         &self,
-        at: &mut TableCursor<'_, '_>,
+        cursor: &mut TableCursor<'_, '_>,
         base: &AvailabilityRule,
     ) -> AvailabilityRule {
         let mut rule = base.clone();
@@ -42,6 +42,7 @@ impl RawAvailability {
         }
         rule.under_faults = self.under_faults.unwrap_or(rule.under_faults);
         rule.threshold = self.threshold.unwrap_or(rule.threshold);
+
         let Some(given) = &self.refusals else {
             return rule;
         };
@@ -51,7 +52,7 @@ impl RawAvailability {
         for kind in given.keys() {
             if !rule.refusals.contains_key(kind.as_str()) {
                 let known = rule.refusals.keys().map(String::as_str);
-                at.error("refusals", unknown_name_message("operation", kind, known));
+                cursor.error("refusals", unknown_name_message("operation", kind, known));
             }
         }
         rule
@@ -60,27 +61,38 @@ impl RawAvailability {
 
 /// Returns the rule of a file without an `[availability]` table.
 pub(super) fn default_rule(operations: &Operations) -> AvailabilityRule {
-    let ops = operations.ops.iter();
+    let mut refusals = BTreeMap::new();
+    for op in &operations.ops {
+        refusals.insert(op.f.to_string(), default_refusals(op));
+    }
+
     AvailabilityRule {
         threshold: DEFAULT_THRESHOLD,
         under_faults: false,
         during_scheduled_faults: Vec::new(),
-        refusals: ops
-            .map(|op| (op.f.to_string(), default_refusals(op)))
-            .collect(),
+        refusals,
     }
 }
 
-/// Returns the error codes with which a correct node may refuse an operation. Maelstrom's code 20
-/// is `key-does-not-exist`, 21 is `key-already-exists` and 22 is `precondition-failed`.
+/// Returns the error codes with which a correct node may refuse an operation.
 fn default_refusals(op: &OpDef) -> Vec<i64> {
+    // Maelstrom's error codes.
+    const KEY_DOES_NOT_EXIST: i64 = 20;
+    const KEY_ALREADY_EXISTS: i64 = 21;
+    const PRECONDITION_FAILED: i64 = 22;
+
     match op.function.map(|function| function.f) {
         // Unconditional updates cannot be refused.
         Some("add" | "write" | "put" | "append" | "enqueue" | "push" | "insert") => Vec::new(),
         Some("read" | "get") if !op.has_key() => Vec::new(),
-        Some("read" | "get" | "poll") => vec![20],
-        Some("cas") => vec![20, 22],
+        Some("read" | "get" | "poll") => vec![KEY_DOES_NOT_EXIST],
+        Some("cas") => vec![KEY_DOES_NOT_EXIST, PRECONDITION_FAILED],
         Some("txn") => vec![TXN_CONFLICT],
-        _ => vec![20, 21, 22, TXN_CONFLICT],
+        _ => vec![
+            KEY_DOES_NOT_EXIST,
+            KEY_ALREADY_EXISTS,
+            PRECONDITION_FAILED,
+            TXN_CONFLICT,
+        ],
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use checker::{Guarantee, Level, ModelKind};
 
-use super::raw::WorkloadFile;
+use super::raw::{RawHeader, WorkloadFile};
 use crate::builtin::{MONITORS, raft};
 use crate::client::operations::Operations;
 use crate::options::unknown_name_message;
@@ -19,60 +19,92 @@ pub(super) fn build_checks(
     raw: &WorkloadFile,
     operations: &Operations,
 ) -> Vec<CheckDef> {
-    let (header, mut checks) = (&raw.workload, Vec::new());
+    let header = &raw.workload;
+    validate_model_keys(file, header, operations);
+
+    let mut checks = Vec::new();
     if let Some(path) = &operations.custom_model {
-        if header
-            .level
-            .as_ref()
-            .is_some_and(|level| level != Level::Linearizable.as_str())
-        {
-            let error = "a custom model is always checked for linearizability: remove `level`";
-            file.cursor("workload").error("level", error);
-        }
-        let ops = operations.ops.iter().filter(|op| op.is_custom);
-        checks.push(CheckDef {
-            name: "model".to_owned(),
-            doc: "The history is linearizable with respect to the workload's model.".to_owned(),
-            kind: CheckKind::CustomModel(CustomModelSpec {
-                path: path.clone(),
-                functions: ops.map(|op| (op.f.to_string(), op.f.to_string())).collect(),
-            }),
-        });
-    } else if header.level.is_some() && operations.models().is_empty() && !file.has_errors() {
-        let error = "`level` requires a model, such as model = \"kv\"";
-        file.cursor("workload").error("level", error);
-    }
-    let lacks = |has: fn(ModelKind) -> bool| !operations.models().into_iter().any(has);
-    if !header.initial.is_null() && lacks(ModelKind::has_initial_value) && !file.has_errors() {
-        let error = "`initial` applies only to registers and banks: remove it";
-        file.cursor("workload").error("initial", error);
-    }
-    if header.permits.is_some() && lacks(ModelKind::has_permits) && !file.has_errors() {
-        let error = "`permits` applies only to semaphores: for other limits, use a rule with \
-                     `at_most`";
-        file.cursor("workload").error("permits", error);
+        checks.push(custom_model_check(path, operations));
     }
     for model in operations.models() {
         let level = parse_level(&mut file.cursor("workload"), header.level.as_deref(), model);
-        let ops = operations.ops.iter().filter(|op| op.model == Some(model));
-        checks.push(CheckDef {
-            name: model.as_str().to_owned(),
-            doc: format!("The {} is {}.", model.as_str(), level.adjective()),
-            kind: CheckKind::Guarantee(GuaranteeSpec {
-                guarantee: Guarantee { model, level },
-                functions: ops
-                    .filter_map(|op| {
-                        let checker_name = op.function?.checker_name(&op.f);
-                        Some((op.f.to_string(), checker_name.to_owned()))
-                    })
-                    .collect(),
-                initial: header.initial.clone(),
-                permits: header.permits.unwrap_or(1),
-            }),
-        });
+        let guarantee = Guarantee { model, level };
+        checks.push(guarantee_check(guarantee, header, operations));
     }
+
     apply_check_tables(file, raw, &mut checks);
     checks
+}
+
+/// Reports the keys of `[workload]` that apply to none of the models.
+fn validate_model_keys(file: &mut TomlFile<'_>, header: &RawHeader, operations: &Operations) {
+    let models = operations.models();
+    if let Some(level) = &header.level {
+        if operations.custom_model.is_some() {
+            if level != Level::Linearizable.as_str() {
+                let error = "a custom model is always checked for linearizability: remove `level`";
+                file.cursor("workload").error("level", error);
+            }
+        } else if models.is_empty() && !file.has_errors() {
+            let error = "`level` requires a model, such as model = \"kv\"";
+            file.cursor("workload").error("level", error);
+        }
+    }
+
+    let uses_initial = models.iter().any(|model| model.has_initial_value());
+    if !header.initial.is_null() && !uses_initial && !file.has_errors() {
+        let error = "`initial` applies only to registers and banks: remove it";
+        file.cursor("workload").error("initial", error);
+    }
+
+    let uses_permits = models.iter().any(|model| model.has_permits());
+    if header.permits.is_some() && !uses_permits && !file.has_errors() {
+        let error =
+            "`permits` applies only to semaphores: for other limits, use a rule with `at_most`";
+        file.cursor("workload").error("permits", error);
+    }
+}
+
+/// Returns the check against the model that the program at `path` implements.
+fn custom_model_check(path: &str, operations: &Operations) -> CheckDef {
+    let functions = operations
+        .ops
+        .iter()
+        .filter(|op| op.is_custom)
+        .map(|op| (op.f.to_string(), op.f.to_string()))
+        .collect();
+    CheckDef {
+        name: "model".to_owned(),
+        doc: "The history is linearizable with respect to the workload's model.".to_owned(),
+        kind: CheckKind::CustomModel(CustomModelSpec {
+            path: path.to_owned(),
+            functions,
+        }),
+    }
+}
+
+/// Returns the check of `guarantee` on the operations of its model.
+fn guarantee_check(guarantee: Guarantee, header: &RawHeader, operations: &Operations) -> CheckDef {
+    let Guarantee { model, level } = guarantee;
+    let mut functions = Vec::new();
+    for op in &operations.ops {
+        if op.model == Some(model)
+            && let Some(function) = op.function
+        {
+            functions.push((op.f.to_string(), function.checker_name(&op.f).to_owned()));
+        }
+    }
+
+    CheckDef {
+        name: model.as_str().to_owned(),
+        doc: format!("The {} is {}.", model.as_str(), level.adjective()),
+        kind: CheckKind::Guarantee(GuaranteeSpec {
+            guarantee,
+            functions,
+            initial: header.initial.clone(),
+            permits: header.permits.unwrap_or(1),
+        }),
+    }
 }
 
 /// Applies the `[check.NAME]` tables, each of which adds a monitor or renames the check of a model.
@@ -85,23 +117,23 @@ pub(super) fn apply_check_tables(
     let models: Vec<(&str, usize)> = original_names.iter().map(String::as_str).zip(0..).collect();
 
     for (name, check) in file.tables_in_order("check", &raw.check) {
-        let at = &mut file.cursor(&format!("check.{name}"));
+        let cursor = &mut file.cursor(&format!("check.{name}"));
         let name = single_line(name);
         let doc = single_line(&check.doc);
         match (&check.model, &check.monitor) {
             (Some(model), None) => {
-                if let Some(index) = at.lookup("model", model, &models) {
+                if let Some(index) = cursor.lookup("model", model, &models) {
                     checks[index].name = name;
                     checks[index].doc = doc;
                 }
             }
             (None, Some(monitor)) => {
-                let kind = at
-                    .lookup("monitor", monitor, &MONITORS.concat())
-                    .map(CheckKind::Monitor);
-                checks.extend(kind.map(|kind| CheckDef { name, doc, kind }));
+                if let Some(factory) = cursor.lookup("monitor", monitor, &MONITORS.concat()) {
+                    let kind = CheckKind::Monitor(factory);
+                    checks.push(CheckDef { name, doc, kind });
+                }
             }
-            _ => at.error(
+            _ => cursor.error(
                 "",
                 "a check needs either `model` or `monitor`: to check messages, use [rule.NAME]",
             ),
@@ -117,15 +149,17 @@ pub(super) fn apply_raft_table(
     workload: &mut Workload,
 ) {
     let Some(table) = &raw.raft else { return };
-    let at = &mut file.cursor("raft");
-    let table = Arc::new(table.parse(at));
+    let cursor = &mut file.cursor("raft");
+    let table = Arc::new(table.parse(cursor));
     let checks = &mut workload.checks;
     match checks.iter_mut().find(|check| check.name == raft::NAME) {
         Some(check) => check.kind = CheckKind::ConfiguredMonitor(table),
         None => {
-            at.error_if_first("[raft] has no effect here: set extends = \"raft\" in [workload]");
+            cursor
+                .error_if_first("[raft] has no effect here: set extends = \"raft\" in [workload]");
         }
     }
+
     checks.retain(|check| check.name != "leader");
     for requirement in &mut workload.requirements {
         if requirement.check == "leader" {
@@ -136,31 +170,29 @@ pub(super) fn apply_raft_table(
 
 /// Parses the consistency level for `model`. Reports an error and returns the default level if it
 /// is missing or unsupported.
-fn parse_level(at: &mut TableCursor<'_, '_>, name: Option<&str>, model: ModelKind) -> Level {
+fn parse_level(cursor: &mut TableCursor<'_, '_>, name: Option<&str>, model: ModelKind) -> Level {
     let known = match model {
         // Nodes choose the version of each write, but a linearizability check would need to know it
         // at the invocation.
         ModelKind::LwwRegister | ModelKind::MvRegister => &[Level::Eventual][..],
         _ => Guarantee::supported_levels(model),
     };
-    let (names, model) = (known.iter().map(|level| level.as_str()), model.as_str());
-    match (
-        name,
-        known.iter().find(|level| Some(level.as_str()) == name),
-    ) {
-        (_, Some(level)) => return *level,
-        (Some(name), _) => at.error(
-            "level",
-            unknown_name_message(&format!("{model} consistency level"), name, names),
-        ),
-        (None, _) => {
-            let error = format!(
-                "missing key `level`: set it to the weakest consistency level that a correct \
-                 {model} must provide ({})",
-                names.collect::<Vec<_>>().join(", ")
-            );
-            at.error("model", error);
-        }
+    if let Some(level) = known.iter().find(|level| Some(level.as_str()) == name) {
+        return *level;
+    }
+
+    let model_name = model.as_str();
+    let known_names = known.iter().map(|level| level.as_str());
+    if let Some(name) = name {
+        let noun = format!("{model_name} consistency level");
+        cursor.error("level", unknown_name_message(&noun, name, known_names));
+    } else {
+        let error = format!(
+            "missing key `level`: set it to the weakest consistency level that a correct \
+             {model_name} must provide ({})",
+            known_names.collect::<Vec<_>>().join(", ")
+        );
+        cursor.error("model", error);
     }
     Level::default()
 }

@@ -26,7 +26,7 @@ use crate::client::operations::{Operations, is_model_path};
 use crate::options::{Concurrency, RunOptions};
 use crate::syntax::toml_file::{FileErrors, TomlFile, single_line, strict_schema};
 use crate::workload::variant::VariantTables;
-use crate::workload::{Bug, Workload, variant};
+use crate::workload::{Bug, COMMON_CHECKS, Workload, variant};
 use raw::WorkloadFile;
 
 pub use crate::workload::WorkloadResolver;
@@ -46,7 +46,8 @@ const CUSTOM_GENERATORS: [(&str, GeneratorFactory); 4] = [
 pub fn is_workload_file(text: &str) -> bool {
     let (sections, _) = toml::de::DeTable::parse_recoverable(text);
     let has = |name: &str| sections.get_ref().contains_key(name);
-    (has("workload") || has("op")) && !["suite", "scenario", "process"].into_iter().any(has)
+    let is_other_format = has("suite") || has("scenario") || has("process");
+    (has("workload") || has("op")) && !is_other_format
 }
 
 /// Returns the path of the custom model that a workload file names, with the byte range of its TOML
@@ -76,14 +77,15 @@ pub fn schema() -> Value {
 pub(crate) fn parse(name: &str, text: &str) -> Result<Workload, FileErrors> {
     TomlFile::parse(text, |file, raw: WorkloadFile| {
         let header = &raw.workload;
-        let base = header
-            .extends
-            .as_ref()
-            .and_then(|base| resolve_base(file, base));
+        let base = match &header.extends {
+            Some(base_name) => resolve_base(file, base_name),
+            None => None,
+        };
         let mut workload = match base {
             Some(base) => extend_base(file, base, &raw),
             None => build_standalone(file, name, &raw),
         };
+
         workload.name = single_line(name);
         workload.text = text.to_owned();
         if let Some(title) = &header.title {
@@ -92,56 +94,70 @@ pub(crate) fn parse(name: &str, text: &str) -> Result<Workload, FileErrors> {
         if let Some(doc) = &header.doc {
             workload.doc = single_line(doc);
         }
+        apply_tables(file, &raw, &mut workload);
 
-        checks::apply_raft_table(file, &raw, &mut workload);
-        checks::add_rules(file, &raw, &mut workload.checks);
-        workload.availability = raw
-            .availability
-            .apply(&mut file.cursor("availability"), &workload.availability);
-        workload.options = raw
-            .options
-            .clone()
-            .resolve(&mut file.cursor("options"), &workload.options);
-        for (name, bug) in file.tables_in_order("bug", &raw.bug) {
-            let fails = bug
-                .fails
-                .clone()
-                .filter(|check| !crate::workload::COMMON_CHECKS.contains(&check.as_str()));
-            if let Err(error) = workload.validate_check_names(fails.as_slice()) {
-                file.cursor(&format!("bug.{name}"))
-                    .error("fails", error.to_string());
-            }
-            workload.bugs.push(Bug {
-                node: workload.name.clone(),
-                name: single_line(name),
-                doc: single_line(&bug.doc),
-                ..bug.clone()
-            });
-        }
-        requirements::add_requirements(file, &raw, &mut workload);
-        let bugs: Vec<&str> = workload.bugs.iter().map(|bug| bug.name.as_str()).collect();
-        workload.variants = variant::resolve(file, raw.variant.clone(), &bugs, &[]);
         if workload.is_http() {
             validate_http(file, &workload);
         }
         if !file.has_errors() {
-            let at = &mut file.cursor("options");
+            let cursor = &mut file.cursor("options");
             if !raw.options.workload.is_empty() {
-                at.reject_keys(&["workload"], "[options]");
+                cursor.reject_keys(&["workload"], "[options]");
             }
-            workload.reject_ignored_options(at);
+            workload.reject_ignored_options(cursor);
         }
         workload
     })
 }
 
+/// Applies the tables that have the same meaning with and without `extends`.
+fn apply_tables(file: &mut TomlFile<'_>, raw: &WorkloadFile, workload: &mut Workload) {
+    checks::apply_raft_table(file, raw, workload);
+    checks::add_rules(file, raw, &mut workload.checks);
+
+    workload.availability = raw
+        .availability
+        .apply(&mut file.cursor("availability"), &workload.availability);
+    workload.options = raw
+        .options
+        .clone()
+        .resolve(&mut file.cursor("options"), &workload.options);
+
+    add_bugs(file, raw, workload);
+    requirements::add_requirements(file, raw, workload);
+
+    let bugs: Vec<&str> = workload.bugs.iter().map(|bug| bug.name.as_str()).collect();
+    workload.variants = variant::resolve(file, raw.variant.clone(), &bugs, &[]);
+}
+
+/// Adds the `[bug.NAME]` tables to a workload whose checks are complete.
+fn add_bugs(file: &mut TomlFile<'_>, raw: &WorkloadFile, workload: &mut Workload) {
+    for (name, bug) in file.tables_in_order("bug", &raw.bug) {
+        if let Some(check) = &bug.fails
+            && !COMMON_CHECKS.contains(&check.as_str())
+            && let Err(error) = workload.validate_check_names(std::slice::from_ref(check))
+        {
+            file.cursor(&format!("bug.{name}"))
+                .error("fails", error.to_string());
+        }
+
+        workload.bugs.push(Bug {
+            node: workload.name.clone(),
+            name: single_line(name),
+            doc: single_line(&bug.doc),
+            ..bug.clone()
+        });
+    }
+}
+
 /// Returns the workload that the file extends. Reports an error for each key that an extension
 /// cannot override.
 fn resolve_base(file: &mut TomlFile<'_>, base: &str) -> Option<&'static Arc<Workload>> {
-    let fixed = [
+    let fixed_tables: &[&str] = &["op", "draw"];
+    let fixed_header_keys: &[&str] = &[
         "model", "level", "initial", "permits", "init", "setup", "clients",
     ];
-    for (table, keys) in [("", &["op", "draw"][..]), ("workload", &fixed)] {
+    for (table, keys) in [("", fixed_tables), ("workload", fixed_header_keys)] {
         for key in keys {
             if file.cursor(table).contains_key(key) {
                 let error = format!(
@@ -153,9 +169,9 @@ fn resolve_base(file: &mut TomlFile<'_>, base: &str) -> Option<&'static Arc<Work
             }
         }
     }
-    registry::workload_by_name(base)
-        .map_err(|error| file.cursor("workload").error("extends", error.to_string()))
-        .ok()
+
+    file.cursor("workload")
+        .ok_or_report("extends", registry::workload_by_name(base))
 }
 
 /// Returns a copy of `base` with the monitors of the extending file. These come first, because they
@@ -166,7 +182,10 @@ fn extend_base(file: &mut TomlFile<'_>, base: &Workload, raw: &WorkloadFile) -> 
     let mut monitors = Vec::new();
     checks::apply_check_tables(file, raw, &mut monitors);
     workload.checks.splice(..0, monitors);
-    workload.bugs.retain(|_| raw.bug.is_empty());
+
+    if !raw.bug.is_empty() {
+        workload.bugs.clear();
+    }
     workload
 }
 
@@ -174,23 +193,25 @@ fn extend_base(file: &mut TomlFile<'_>, base: &Workload, raw: &WorkloadFile) -> 
 fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> Workload {
     let header = &raw.workload;
     let operations = Arc::new(Operations::parse(file, &header.common, &raw.op, &raw.draw));
-    let clients = header.clients.as_ref();
-    let clients = clients.and_then(|name| {
-        file.cursor("workload")
-            .lookup("clients", name, &CUSTOM_GENERATORS)
-    });
-    let transactions = operations.models().into_iter().find_map(txn::generator_for);
-    let is_changed =
-        ["invoke", "ok", "fail", "info"].map(|key| file.cursor("op.txn").contains_key(key));
-    if transactions.is_some()
-        && (raw.op.keys().any(|name| name != "txn") || is_changed.contains(&true))
-    {
+
+    let named_generator = match &header.clients {
+        Some(clients) => file
+            .cursor("workload")
+            .lookup("clients", clients, &CUSTOM_GENERATORS),
+        None => None,
+    };
+    let txn_generator = operations.models().into_iter().find_map(txn::generator_for);
+    if txn_generator.is_some() && changes_txn_messages(file, raw) {
         let error = "transaction models support only Maelstrom's `txn` messages: remove the \
                      [op.NAME] tables";
         file.cursor("workload").error("model", error);
     }
+
     let mut checks = checks::build_checks(file, raw, &operations);
-    checks.extend(versions::check_for(&operations));
+    if let Some(check) = versions::check_for(&operations) {
+        checks.push(check);
+    }
+
     Workload {
         name: String::new(),
         text: String::new(),
@@ -213,14 +234,28 @@ fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> 
         availability: availability::default_rule(&operations),
         base: None,
         operations,
-        custom_generator: clients.or(transactions),
+        custom_generator: named_generator.or(txn_generator),
     }
+}
+
+/// Returns whether the file has operations other than `txn`, or its own messages for `txn`.
+fn changes_txn_messages(file: &mut TomlFile<'_>, raw: &WorkloadFile) -> bool {
+    if raw.op.keys().any(|name| name != "txn") {
+        return true;
+    }
+
+    let cursor = file.cursor("op.txn");
+    ["invoke", "ok", "fail", "info"]
+        .iter()
+        .any(|key| cursor.contains_key(key))
 }
 
 /// Validates an HTTP workload, whose operations must all use HTTP.
 fn validate_http(file: &mut TomlFile<'_>, workload: &Workload) {
-    let sent = workload.operations.ops.iter().filter(|op| op.is_sent());
-    for op in sent.filter(|op| !op.exchange.is_http()) {
+    for op in &workload.operations.ops {
+        if !op.is_sent() || op.exchange.is_http() {
+            continue;
+        }
         let error = format!(
             "this workload uses HTTP, so `{}` needs an `invoke` with a `method` and a `path`",
             op.name

@@ -67,9 +67,12 @@ pub fn built_in_workloads() -> impl Iterator<Item = &'static Arc<Workload>> {
 /// Reference nodes call this, so it does not load the workload. That would make system calls that
 /// depend on the machine, and each of them advances virtual time.
 pub fn built_in_bug_names(name: &str) -> impl Iterator<Item = &'static str> + Clone {
-    let file = FILES.iter().filter(move |(other, _)| *other == name);
-    let lines = file.flat_map(|(_, text)| text.lines());
-    lines.filter_map(|line| line.strip_prefix("[bug.")?.strip_suffix(']'))
+    let text = FILES
+        .iter()
+        .find(|(other, _)| *other == name)
+        .map_or("", |(_, text)| *text);
+    text.lines()
+        .filter_map(|line| line.strip_prefix("[bug.")?.strip_suffix(']'))
 }
 
 /// Resolves an alias of a built-in workload. Returns any other name unchanged.

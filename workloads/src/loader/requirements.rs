@@ -3,8 +3,7 @@
 
 use super::raw::WorkloadFile;
 use crate::syntax::toml_file::{TomlFile, single_line};
-use crate::workload::COMMON_CHECKS;
-use crate::workload::{Requirement, Workload};
+use crate::workload::{COMMON_CHECKS, Requirement, Workload};
 
 /// Adds the `[requirement.NAME]` tables to a workload whose checks and bugs are complete. A
 /// requirement replaces an inherited one of the same name.
@@ -13,28 +12,35 @@ pub(super) fn add_requirements(
     raw: &WorkloadFile,
     workload: &mut Workload,
 ) {
-    let checks = workload
+    let checks: Vec<_> = workload
         .checks
         .iter()
         .map(|check| check.name.as_str())
-        .chain(COMMON_CHECKS);
-    let checks: Vec<_> = checks.map(|name| (name, name)).collect();
+        .chain(COMMON_CHECKS)
+        .map(|name| (name, name))
+        .collect();
     let bugs: Vec<_> = workload
         .bugs
         .iter()
         .map(|bug| (bug.name.as_str(), bug))
         .collect();
+
     for (name, requirement) in file.tables_in_order("requirement", &raw.requirement) {
-        let at = &mut file.cursor(&format!("requirement.{name}"));
-        let check = at.lookup("check", &requirement.check, &checks);
-        let bug = requirement.bug.as_ref();
-        let bug = bug.and_then(|bug| at.lookup("bug", bug, &bugs));
+        let cursor = &mut file.cursor(&format!("requirement.{name}"));
+        let check = cursor.lookup("check", &requirement.check, &checks);
+        let bug = match &requirement.bug {
+            Some(bug_name) => cursor.lookup("bug", bug_name, &bugs),
+            None => None,
+        };
+
         workload.requirements.retain(|other| other.name != name);
-        workload.requirements.extend(check.map(|check| Requirement {
-            name: single_line(name),
-            text: single_line(&requirement.text),
-            check: check.to_owned(),
-            bug: bug.cloned(),
-        }));
+        if let Some(check) = check {
+            workload.requirements.push(Requirement {
+                name: single_line(name),
+                text: single_line(&requirement.text),
+                check: check.to_owned(),
+                bug: bug.cloned(),
+            });
+        }
     }
 }

@@ -161,26 +161,38 @@ fn set_workload(root: &mut Table, workload: &Workload) {
 
 /// Returns a document with only the key `table.key`.
 pub(crate) fn nested(table: &str, key: &str, value: Value) -> Table {
-    let inner = Table::from_iter([(key.to_owned(), value)]);
-    Table::from_iter([(table.to_owned(), inner.into())])
+    table_with(table, table_with(key, value).into())
+}
+
+/// Returns a table with a single key.
+fn table_with(key: &str, value: Value) -> Table {
+    let mut table = Table::new();
+    table.insert(key.to_owned(), value);
+    table
 }
 
 fn merge(base: &mut Table, additions: Table) {
     for (key, value) in additions {
         match (base.get_mut(&key), value) {
-            (Some(Value::Table(own)), Value::Table(more)) => merge(own, more),
-            (Some(Value::Array(own)), Value::Array(more)) if own.iter().any(Value::is_table) => {
-                own.extend(more);
+            (Some(Value::Table(table)), Value::Table(added)) => merge(table, added),
+            (Some(Value::Array(items)), Value::Array(added))
+                if items.iter().any(Value::is_table) =>
+            {
+                items.extend(added);
             }
-            (_, value) => drop(base.insert(key, value)),
+            (_, value) => {
+                base.insert(key, value);
+            }
         }
     }
 }
 
 /// Returns the `[embedded]` table for `workload`, which is empty if the workload is built in.
 pub(super) fn embed(workload: &Workload) -> Table {
-    let text = workload.options.workload_text.as_deref();
-    Table::from_iter(text.map(|text| ("workload".to_owned(), text.into())))
+    match workload.options.workload_text.as_deref() {
+        Some(text) => table_with("workload", text.into()),
+        None => Table::new(),
+    }
 }
 
 /// Appends an `[embedded]` table unless it is empty. The comments and lines of `text` are kept.
@@ -188,17 +200,14 @@ pub(super) fn with_embedded(text: &str, embedded: Table) -> String {
     if embedded.is_empty() {
         return text.to_owned();
     }
-    let addition = Table::from_iter([("embedded".to_owned(), embedded.into())]);
+    let addition = table_with("embedded", embedded.into());
     format!("{text}\n{addition}")
 }
 
 /// Returns the text of the workload file that a scenario embeds, if any.
 pub(super) fn embedded_workload(text: &str) -> Option<String> {
     let (sections, _) = toml::de::DeTable::parse_recoverable(text);
-    let value = sections
-        .get_ref()
-        .get("embedded")?
-        .get_ref()
-        .get("workload")?;
-    value.get_ref().as_str().map(str::to_owned)
+    let embedded = sections.get_ref().get("embedded")?;
+    let workload = embedded.get_ref().get("workload")?;
+    workload.get_ref().as_str().map(str::to_owned)
 }

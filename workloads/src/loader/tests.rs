@@ -9,13 +9,22 @@ use crate::workload::CheckKind;
 
 /// Returns the error messages for a file, without the quoted source lines.
 fn errors(text: &str) -> Vec<String> {
-    let errors = load_workload("my.toml", text)
-        .err()
-        .map_or_else(Vec::new, |errors| errors.errors);
+    let Err(FileErrors { errors }) = load_workload("my.toml", text) else {
+        return Vec::new();
+    };
     errors.into_iter().map(|error| error.message).collect()
 }
 
+/// Asserts that one of the errors in the file `text` contains `expected`.
+#[track_caller]
+fn assert_error(text: &str, expected: &str) {
+    let errors = errors(text);
+    let is_reported = errors.iter().any(|error| error.contains(expected));
+    assert!(is_reported, "{expected}: {errors:#?}\n{text}");
+}
+
 const KV: &str = "[workload]\nmodel = 'kv'\nlevel = 'linearizable'\n";
+const MUTEX: &str = "[workload]\nmodel = 'mutex'\nlevel = 'linearizable'\n";
 const COUNTER: &str = "[workload]\nmodel = 'counter'\nlevel = 'eventual'\n";
 
 #[test]
@@ -45,14 +54,16 @@ fn minimal_file_uses_maelstrom_messages() {
 
 #[test]
 fn minimal_file_works_for_every_supported_model() {
-    for model in ModelKind::ALL.iter().copied().filter(|model| {
-        ![
-            ModelKind::Deque,
-            ModelKind::Kafka,
-            ModelKind::ReentrantMutex,
-        ]
-        .contains(model)
-    }) {
+    let unsupported = [
+        ModelKind::Deque,
+        ModelKind::Kafka,
+        ModelKind::ReentrantMutex,
+    ];
+    for &model in ModelKind::ALL {
+        if unsupported.contains(&model) {
+            continue;
+        }
+
         let level = Guarantee::supported_levels(model)
             .last()
             .expect("every model has a level")
@@ -66,138 +77,172 @@ fn minimal_file_works_for_every_supported_model() {
 }
 
 #[test]
-fn reports_errors_with_hints() {
-    let cases = [
-        (format!("{KV}[op.read]\ninvok = {{ type = 'get' }}\n"), "did you mean `invoke`?"),
-        (KV.replace("'kv'", "'key-value'"), "unknown model `key-value`"),
-        (COUNTER.replace("level = 'eventual'\n", ""), "weakest consistency level that a correct counter"),
-        (KV.replace("'kv'", "'fifo-queue'").replace("linearizable", "eventual"), "unknown fifo-queue consistency level"),
-        (KV.replace("'kv'", "'lww-register'"), "unknown lww-register consistency level"),
-        (format!("{KV}[op.get]\n[op.write]\n"), "or set model = \"none\""),
-        (format!("{COUNTER}[op.add]\n"), "has no read operation"),
-        (format!("{KV}[op.read]\nok = {{ type = 'read_ok' }}\n"), "the response does not capture the value"),
+fn reports_model_errors_with_hints() {
+    assert_error(
+        &KV.replace("'kv'", "'key-value'"),
+        "unknown model `key-value`",
+    );
+    assert_error(
+        &COUNTER.replace("level = 'eventual'\n", ""),
+        "weakest consistency level that a correct counter",
+    );
+    assert_error(
+        &KV.replace("'kv'", "'fifo-queue'")
+            .replace("linearizable", "eventual"),
+        "unknown fifo-queue consistency level",
+    );
+    assert_error(
+        &KV.replace("'kv'", "'lww-register'"),
+        "unknown lww-register consistency level",
+    );
+    assert_error("", "has no operations: set `model`");
+}
+
+#[test]
+fn reports_operation_errors_with_hints() {
+    for (header, tables, expected) in [
         (
-            format!("{KV}[op.read]\n[op.write]\ninvoke = {{ type = 'put', key = 'key', value = '{{value}}' }}\n"),
+            KV,
+            "[op.read]\ninvok = { type = 'get' }\n",
+            "did you mean `invoke`?",
+        ),
+        (KV, "[op.get]\n[op.write]\n", "or set model = \"none\""),
+        (COUNTER, "[op.add]\n", "has no read operation"),
+        (
+            KV,
+            "[op.read]\nok = { type = 'read_ok' }\n",
+            "the response does not capture the value",
+        ),
+        (
+            KV,
+            "[op.read]\n[op.write]\ninvoke = { type = 'put', key = 'key', value = '{value}' }\n",
             "`key` is the literal string \"key\"",
         ),
         (
-            format!("{KV}[op.read]\ninvoke = {{ type = 'read', key = '{{key}}', session = '{{session}}' }}\n"),
+            KV,
+            "[op.read]\ninvoke = { type = 'read', key = '{key}', session = '{session}' }\n",
             "{session} is undefined",
         ),
         (
-            format!("{COUNTER}[op.read]\n[op.increment]\nf = 'add'\ninvoke = {{ type = 'increment' }}\n"),
+            COUNTER,
+            "[op.read]\n[op.increment]\nf = 'add'\ninvoke = { type = 'increment' }\n",
             "or set draw.value = 1 if it is constant",
         ),
-        (format!("{KV}[op.read]\ninvoke = '{{\"type\":\"read\",\"msg_id\":1}}'\n"), "Splitbrain sets `msg_id`"),
         (
-            "[workload]\nmodel = 'mutex'\nlevel = 'linearizable'\n[op.acquire]\nok = {}\nfail = { type = 'acquire_ok' }\n[op.release]\n".to_owned(),
+            KV,
+            "[op.read]\ninvoke = '{\"type\":\"read\",\"msg_id\":1}'\n",
+            "Splitbrain sets `msg_id`",
+        ),
+        (
+            MUTEX,
+            "[op.acquire]\nok = {}\nfail = { type = 'acquire_ok' }\n[op.release]\n",
             "add a field that distinguishes them",
         ),
-        (format!("{KV}[op.read]\n[op.write]\ndraw.value = 'hello'\n"), "such as [\"hello\"]"),
-        (format!("{KV}[op.read]\n[op.cas]\nafter = 'reed'\n"), "unknown operation `reed`: did you mean read?"),
-        (format!("{COUNTER}[op.read]\nshare = 0.9\n[op.add]\nshare = 0.9\n"), "add up to 1.8, which is more than 1"),
-        ("[op.echo]\n[rule.leader]\nwhen = { type = 'lead', term = '{term}' }\nper = '{term}'\n".to_owned(), "(found none)"),
         (
-            "[op.echo]\n[rule.leader]\nwhen = { type = 'lead', term = '{term}' }\none = '{leader}'\nper = '{term}'\n".to_owned(),
+            KV,
+            "[op.read]\n[op.write]\ndraw.value = 'hello'\n",
+            "such as [\"hello\"]",
+        ),
+        (
+            KV,
+            "[op.read]\n[op.cas]\nafter = 'reed'\n",
+            "unknown operation `reed`: did you mean read?",
+        ),
+        (
+            COUNTER,
+            "[op.read]\nshare = 0.9\n[op.add]\nshare = 0.9\n",
+            "add up to 1.8, which is more than 1",
+        ),
+    ] {
+        assert_error(&format!("{header}{tables}"), expected);
+    }
+}
+
+#[test]
+fn reports_rule_errors_with_hints() {
+    for (keys, expected) in [
+        (
+            "when = { type = 'lead', term = '{term}' }\nper = '{term}'",
+            "(found none)",
+        ),
+        (
+            "when = { type = 'lead', term = '{term}' }\none = '{leader}'\nper = '{term}'",
             "`when` does not capture {leader}",
         ),
-        ("[op.echo]\n[rule.leader]\nwhen = { type = 'lead' }\none = 'src'\n".to_owned(), "use \"{src}\" to refer to"),
-        ("[op.echo]\n[rule.x]\nwhen = { type = 'a' }\nneeds = { type = 'b' }\nby = 'most'\n".to_owned(), "expected \"majority\", \"all\""),
-        (String::new(), "has no operations: set `model`"),
-    ];
-    assert_errors(&cases);
+        (
+            "when = { type = 'lead' }\none = 'src'",
+            "use \"{src}\" to refer to",
+        ),
+        (
+            "when = { type = 'a' }\nneeds = { type = 'b' }\nby = 'most'",
+            "expected \"majority\", \"all\"",
+        ),
+    ] {
+        assert_error(&format!("[op.echo]\n[rule.leader]\n{keys}\n"), expected);
+    }
 }
 
 #[test]
 fn rejects_files_that_would_fail_silently() {
     let rule = "[op.a]\n[rule.r]\nwhen = { type = 'a', x = '{x}' }\n";
-    assert_errors(&[
-        (
-            "[op.get]\ninvoke = { method = 'GET', path = '/x' }\n[op.put]".to_owned(),
-            "this workload uses HTTP, so `put` needs",
-        ),
-        (
-            "[op.a]\ninvoke = { \"type\": \"a\" }".to_owned(),
-            "put the JSON in single quotes",
-        ),
-        (
-            "[op.a]\ninvoke = { type = “a” }".to_owned(),
-            "typographic quotes",
-        ),
-        ("[op.a]\nok = { done = True }".to_owned(), "true and false"),
-        (
-            "[op.a]\nok = { value = null }".to_owned(),
-            "TOML has no null",
-        ),
-        ("[op.a]\nresend = 30".to_owned(), "from 0 to 1"),
-        (
-            "[op.a]\nafter = 'b'\n[op.b]\nafter = 'a'".to_owned(),
-            "form a cycle",
-        ),
-        ("[op.a]\ninvoke = { type = 7 }".to_owned(), "needs a `type`"),
-        (
-            "[op.a]\ninvoke = { type = 'a', n = '{n: 1..9}' }".to_owned(),
-            "an outgoing message cannot contain",
-        ),
-        (
-            "[op.a]\nok = { n = '{n: > m}' }".to_owned(),
-            "`m` is compared before it is bound",
-        ),
-        ("[op.a]\nok = { in_reply_to = 1 }".to_owned(), "remove them"),
-        (
-            "[op.a]\ndraw.n = 'int'".to_owned(),
-            "the request does not use \"{n}\"",
-        ),
-        (
-            KV.replace("'kv'", "'mutex'") + "[op.acquire]",
-            "needs exactly one [op.release]",
-        ),
-        (
-            format!("{KV}[op.write]\n[op.read]\ninvoke = {{ type = 'get' }}"),
-            "different objects",
-        ),
-        (
-            format!("{rule}one = '{{x}}'\nwithin_s = 1"),
-            "`within_s` has no effect with `one`",
-        ),
-        (
-            format!("{rule}at_most = 1\nper = '{{x}}'\nminus = {{ type = 'b' }}"),
-            "`minus` does not capture {x}",
-        ),
-        (
-            "[workload]\nextends = 'echo'\n[op.a]".to_owned(),
-            "cannot override `op` of echo",
-        ),
-        (
-            "[workload]\nextends = 'ecko'".to_owned(),
-            "did you mean echo",
-        ),
-        (
-            "[op.a]\n[bug.b]\nfails = 'c'".to_owned(),
-            "unknown check `c`",
-        ),
-    ]);
+    assert_error(
+        "[op.get]\ninvoke = { method = 'GET', path = '/x' }\n[op.put]",
+        "this workload uses HTTP, so `put` needs",
+    );
+    assert_error(
+        "[op.a]\ninvoke = { \"type\": \"a\" }",
+        "put the JSON in single quotes",
+    );
+    assert_error("[op.a]\ninvoke = { type = “a” }", "typographic quotes");
+    assert_error("[op.a]\nok = { done = True }", "true and false");
+    assert_error("[op.a]\nok = { value = null }", "TOML has no null");
+    assert_error("[op.a]\nresend = 30", "from 0 to 1");
+    assert_error("[op.a]\nafter = 'b'\n[op.b]\nafter = 'a'", "form a cycle");
+    assert_error("[op.a]\ninvoke = { type = 7 }", "needs a `type`");
+    assert_error(
+        "[op.a]\ninvoke = { type = 'a', n = '{n: 1..9}' }",
+        "an outgoing message cannot contain",
+    );
+    assert_error(
+        "[op.a]\nok = { n = '{n: > m}' }",
+        "`m` is compared before it is bound",
+    );
+    assert_error("[op.a]\nok = { in_reply_to = 1 }", "remove them");
+    assert_error("[op.a]\ndraw.n = 'int'", "the request does not use \"{n}\"");
+    assert_error(
+        &format!("{MUTEX}[op.acquire]"),
+        "needs exactly one [op.release]",
+    );
+    assert_error(
+        &format!("{KV}[op.write]\n[op.read]\ninvoke = {{ type = 'get' }}"),
+        "different objects",
+    );
+    assert_error(
+        &format!("{rule}one = '{{x}}'\nwithin_s = 1"),
+        "`within_s` has no effect with `one`",
+    );
+    assert_error(
+        &format!("{rule}at_most = 1\nper = '{{x}}'\nminus = {{ type = 'b' }}"),
+        "`minus` does not capture {x}",
+    );
+    assert_error(
+        "[workload]\nextends = 'echo'\n[op.a]",
+        "cannot override `op` of echo",
+    );
+    assert_error("[workload]\nextends = 'ecko'", "did you mean echo");
+    assert_error("[op.a]\n[bug.b]\nfails = 'c'", "unknown check `c`");
 }
 
 #[test]
 fn inline_table_may_span_lines() {
-    assert_eq!(errors("[op.a]\ninvoke = {\n  type = 'a',\n}"), [""; 0]);
-}
-
-fn assert_errors(cases: &[(String, &str)]) {
-    let unreported = cases.iter().filter_map(|(text, expected)| {
-        let errors = errors(text);
-        let is_reported = errors.iter().any(|error| error.contains(expected));
-        (!is_reported).then(|| format!("{expected}: {errors:#?}\n{text}"))
-    });
-    let unreported: Vec<String> = unreported.collect();
-    assert!(unreported.is_empty(), "{}", unreported.join("\n"));
+    let errors = errors("[op.a]\ninvoke = {\n  type = 'a',\n}");
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 #[test]
 fn omitted_fields_are_inferred_from_operation() {
-    let text = "[op.vote]\ninvoke = { type = 'vote', term = '{term}' }\nok = { granted = '{granted}' }\n\
-                draw.term = 'count'\n";
+    let text = "[op.vote]\ninvoke = { type = 'vote', term = '{term}' }\n\
+                ok = { granted = '{granted}' }\ndraw.term = 'count'\n";
     let workload = load_workload("vote.toml", text).expect("the workload is valid");
     let rpc = &workload.rpcs()[0];
     assert_eq!(rpc.request, r#"{"type":"vote","msg_id":1,"term":1}"#);
@@ -218,7 +263,7 @@ fn built_in_workloads_match_schema() {
         let file: Value = toml::from_str(text).expect("the text is valid TOML");
         let errors: Vec<String> = validator
             .iter_errors(&file)
-            .map(|e| e.to_string())
+            .map(|error| error.to_string())
             .collect();
         assert!(errors.is_empty(), "{name}: {errors:?}");
     }
@@ -229,7 +274,7 @@ fn built_in_workloads_match_schema() {
 #[test]
 fn rejects_permits_for_queue() {
     let file = "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\npermits = 3";
-    assert_errors(&[(file.to_owned(), "applies only to semaphores")]);
+    assert_error(file, "applies only to semaphores");
 }
 
 #[test]
@@ -253,34 +298,32 @@ fn requirement_needs_existing_check_and_bug() {
 
 #[test]
 fn extension_inherits_and_overrides_requirements() {
-    let base = &workload_by_name("echo")
-        .expect("the workload is built in")
-        .requirements;
+    let base = workload_by_name("echo").expect("the workload is built in");
     let text = format!(
         "[workload]\nextends = 'echo'\n[requirement.{}]\ntext = 'Mine.'\ncheck = 'echo'\n",
-        base[0].name
+        base.requirements[0].name
     );
-    let own = &load_workload("my.toml", &text)
-        .expect("the workload is valid")
-        .requirements;
-    let texts: Vec<_> = own
+    let extension = load_workload("my.toml", &text).expect("the workload is valid");
+
+    let mut expected = requirement_texts(base);
+    expected.remove(0);
+    expected.push("Mine.");
+    assert_eq!(requirement_texts(&extension), expected);
+}
+
+fn requirement_texts(workload: &Workload) -> Vec<&str> {
+    workload
+        .requirements
         .iter()
         .map(|requirement| requirement.text.as_str())
-        .collect();
-    let inherited = base[1..]
-        .iter()
-        .map(|requirement| requirement.text.as_str());
-    assert_eq!(texts, inherited.chain(["Mine."]).collect::<Vec<_>>());
+        .collect()
 }
 
 #[test]
 fn bug_names_agree_with_loaded_workloads() {
     for workload in crate::built_in_workloads() {
-        let loaded = workload.bugs.iter().map(|bug| bug.name.as_str());
-        assert!(
-            loaded.eq(crate::built_in_bug_names(&workload.name)),
-            "{}",
-            workload.name
-        );
+        let loaded: Vec<&str> = workload.bugs.iter().map(|bug| bug.name.as_str()).collect();
+        let scanned: Vec<&str> = crate::built_in_bug_names(&workload.name).collect();
+        assert_eq!(loaded, scanned, "{}", workload.name);
     }
 }

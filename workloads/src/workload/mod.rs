@@ -116,11 +116,13 @@ impl Workload {
 
     /// Returns whether the contents of the requests depend on the option `key`.
     pub(crate) fn generator_reads(&self, key: &str) -> bool {
-        match (self.custom_generator, key) {
-            (Some(factory), _) => factory.options.contains(&key),
-            (None, "key_count") => self.operations.draws_keys(),
-            (None, "topology") => self.operations.sends_topology(),
-            (None, _) => false,
+        if let Some(factory) = self.custom_generator {
+            return factory.options.contains(&key);
+        }
+        match key {
+            "key_count" => self.operations.draws_keys(),
+            "topology" => self.operations.sends_topology(),
+            _ => false,
         }
     }
 
@@ -174,8 +176,10 @@ impl Workload {
     /// Returns whether the operations are transactions.
     #[must_use]
     pub fn is_transactional(&self) -> bool {
-        let mut models = self.operations.models().into_iter();
-        models.any(checker::ModelKind::is_transactional)
+        self.operations
+            .models()
+            .into_iter()
+            .any(checker::ModelKind::is_transactional)
     }
 
     /// Returns the first guarantee whose level is linearizable.
@@ -228,8 +232,11 @@ impl Workload {
 
     /// Returns the names of the checks that `--without` can skip.
     pub fn optional_checks(&self) -> impl Iterator<Item = &str> + Clone {
-        let own = self.checks.iter().map(|check| check.name.as_str());
-        own.chain(["progress", "availability", "side-channel"])
+        self.checks.iter().map(|check| check.name.as_str()).chain([
+            "progress",
+            "availability",
+            "side-channel",
+        ])
     }
 
     /// Validates that `--without` can skip each of the named checks.
@@ -286,15 +293,17 @@ impl AvailabilityRule {
         let Some(error) = &op.completion.error else {
             return true;
         };
-        let codes = self.refusals.get(op.invocation.f.as_str());
-        match error.name.as_str() {
-            // `refused` is a match of a `fail` pattern in the workload file, `rejected` is a stale
-            // `vector-kv` put, and `expired` is a lease that was granted too late.
-            "refused" | "rejected" | "expired" => op.is_fail(),
-            _ => codes
-                .zip(error.code)
-                .is_some_and(|(codes, code)| codes.contains(&code)),
+
+        // `refused` is a match of a `fail` pattern in the workload file, `rejected` is a stale
+        // `vector-kv` put, and `expired` is a lease that was granted too late.
+        if matches!(error.name.as_str(), "refused" | "rejected" | "expired") {
+            return op.is_fail();
         }
+
+        let Some(codes) = self.refusals.get(op.invocation.f.as_str()) else {
+            return false;
+        };
+        error.code.is_some_and(|code| codes.contains(&code))
     }
 }
 
@@ -324,12 +333,14 @@ impl CheckDef {
         checks: &mut Vec<Self>,
     ) {
         for (name, rule) in file.tables_in_order("rule", rules) {
-            let at = &mut file.cursor(&format!("rule.{name}"));
+            let cursor = &mut file.cursor(&format!("rule.{name}"));
             if COMMON_CHECKS.contains(&name) || checks.iter().any(|check| check.name == name) {
                 let error = format!("a check named `{name}` already exists: rename this rule");
-                at.error("", error);
+                cursor.error("", error);
             }
-            checks.extend(rule.parse(at, name).map(|rule| Self::from_rule(name, rule)));
+            if let Some(rule) = rule.parse(cursor, name) {
+                checks.push(Self::from_rule(name, rule));
+            }
         }
     }
 

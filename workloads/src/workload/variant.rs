@@ -8,7 +8,7 @@ use serde::Deserialize;
 use strum::{EnumMessage, EnumString, IntoStaticStr, VariantArray};
 
 use crate::options::unknown_name_message;
-use crate::syntax::toml_file::{TomlFile, single_line};
+use crate::syntax::toml_file::{TableCursor, TomlFile, single_line};
 
 /// A change to the behavior of a correct program, made at the protocol level.
 #[derive(
@@ -69,6 +69,11 @@ impl Variant {
         self.into()
     }
 
+    /// Returns the names of all variants.
+    fn names() -> Vec<&'static str> {
+        Self::ALL.iter().map(|variant| variant.as_str()).collect()
+    }
+
     /// Returns a one-sentence description.
     #[must_use]
     pub fn doc(self) -> &'static str {
@@ -101,7 +106,7 @@ impl Variant {
 
 /// The error for a name that is not the name of a `Variant`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{}", unknown_name_message("variant", .0, Variant::ALL.iter().map(|variant| variant.as_str())))]
+#[error("{}", unknown_name_message("variant", .0, Variant::names().into_iter()))]
 pub struct UnknownVariantError(String);
 
 impl UnknownVariantError {
@@ -140,6 +145,22 @@ impl VariantTable {
     pub fn applies_to(&self, item: &str) -> bool {
         self.items.is_empty() || self.items.iter().any(|id| id == item)
     }
+
+    /// Checks that an exception uses the right key for the variant `name`, and gives a reason.
+    fn validate_exception(&self, cursor: &mut TableCursor<'_, '_>, name: &str, is_correct: bool) {
+        let key = if is_correct { "forbidden" } else { "allowed" };
+        let wrong_key = if is_correct { "allowed" } else { "forbidden" };
+        if cursor.contains_key(wrong_key) {
+            let kind = if is_correct { "correct" } else { "broken" };
+            let error = format!("{name} is a {kind} variant: expected `{key}`, got `{wrong_key}`");
+            cursor.error(wrong_key, error);
+        }
+
+        if self.exception().is_some_and(|text| text.trim().is_empty()) {
+            let error = "the reason is empty: explain why this task is an exception";
+            cursor.error(key, error);
+        }
+    }
 }
 
 /// Validates the tables of a file against the names of its bugs and items, and normalizes the
@@ -151,40 +172,23 @@ pub(crate) fn resolve(
     items: &[&str],
 ) -> VariantTables {
     for (name, table) in &mut tables {
-        let mut at = file.cursor(&format!("variant.{name}"));
+        let mut cursor = file.cursor(&format!("variant.{name}"));
         let variant = name.parse::<Variant>().ok();
         if variant.is_none() && !bugs.contains(&name.as_str()) {
-            let variants = Variant::ALL.iter().map(|variant| variant.as_str());
-            let known = variants.chain(bugs.iter().copied());
-            at.error("", unknown_name_message("variant", name, known));
+            let known = Variant::names().into_iter().chain(bugs.iter().copied());
+            cursor.error("", unknown_name_message("variant", name, known));
         }
-        let (kind, key, wrong_key) = match variant.is_some_and(Variant::is_correct) {
-            true => ("correct", "forbidden", "allowed"),
-            false => ("broken", "allowed", "forbidden"),
-        };
-        if at.contains_key(wrong_key) {
-            let error = format!("{name} is a {kind} variant: expected `{key}`, got `{wrong_key}`");
-            at.error(wrong_key, error);
+
+        table.validate_exception(&mut cursor, name, variant.is_some_and(Variant::is_correct));
+        for id in &table.items {
+            if !items.contains(&id.as_str()) {
+                let message = unknown_name_message("item", id, items.iter().copied());
+                cursor.error("items", message);
+            }
         }
-        if table.exception().is_some_and(|text| text.trim().is_empty()) {
-            at.error(
-                key,
-                "the reason is empty: explain why this task is an exception",
-            );
-        }
-        for id in table
-            .items
-            .iter()
-            .filter(|id| !items.contains(&id.as_str()))
-        {
-            at.error(
-                "items",
-                unknown_name_message("item", id, items.iter().copied()),
-            );
-        }
-        for reason in table.allowed.iter_mut().chain(&mut table.forbidden) {
-            *reason = single_line(reason);
-        }
+
+        table.allowed = table.allowed.as_deref().map(single_line);
+        table.forbidden = table.forbidden.as_deref().map(single_line);
     }
     tables
 }

@@ -72,8 +72,8 @@ mod tests {
     #[test]
     fn built_in_scenarios_parse_with_matching_names() {
         for built_in in BUILT_IN {
-            let scenario = crate::scenario_by_name(built_in.name);
-            let scenario = scenario.unwrap_or_else(|errors| panic!("{}: {errors}", built_in.name));
+            let scenario = crate::scenario_by_name(built_in.name)
+                .unwrap_or_else(|errors| panic!("{}: {errors}", built_in.name));
             assert_eq!(scenario.name, built_in.name);
         }
     }

@@ -4,13 +4,13 @@ use regex::RegexBuilder;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::Process;
 use super::expected::ExpectedText;
 use super::layout::{Layout, Role, Target};
 use super::tables::NodeFile;
 use super::target_error::TargetError;
 use super::template::{Variables, variable_names};
 use super::traffic::{RawTraffic, TrafficCondition};
-use super::{Process, TaskPhase};
 use crate::options::{MAX_DURATION_S, MAX_POINTS, unknown_name_message};
 use crate::syntax::toml_file::{TableCursor, number};
 
@@ -69,23 +69,24 @@ pub enum CheckTarget {
 impl Check {
     /// Returns the check that a test or a final task succeeds.
     pub(super) fn for_task(process: &Process) -> Option<Self> {
-        process
-            .phase
-            .filter(|it| *it != TaskPhase::Setup)
-            .map(|_| Self {
-                name: process.name.clone(),
-                points: 1,
-                target: CheckTarget::Exit(0),
-                on: Target {
-                    node: process.on.0.first().cloned(),
-                    process: Some(process.name.clone()),
-                },
-                within_s: 0.0,
-                is_negated: false,
-                may_be_missing: false,
-                is_required: false,
-                explanation: None,
-            })
+        if !process.is_judge() {
+            return None;
+        }
+
+        Some(Self {
+            name: process.name.clone(),
+            points: 1,
+            target: CheckTarget::Exit(0),
+            on: Target {
+                node: process.on.names().first().cloned(),
+                process: Some(process.name.clone()),
+            },
+            within_s: 0.0,
+            is_negated: false,
+            may_be_missing: false,
+            is_required: false,
+            explanation: None,
+        })
     }
 
     /// Returns the process that the check is about, which is the first one for a traffic check.
@@ -94,25 +95,28 @@ impl Check {
     ///
     /// Fails if `layout` has no such process or link, or if the check is ambiguous.
     pub fn subject(&self, layout: &Layout) -> Result<usize, TargetError> {
-        let process = match &self.target {
-            CheckTarget::File { path, .. } => return layout.find_file_owner(&self.on, path),
-            CheckTarget::Traffic(all) => {
-                return all
-                    .iter()
-                    .try_for_each(|it| it.validate(layout))
-                    .map(|()| 0);
+        match &self.target {
+            CheckTarget::File { path, .. } => layout.find_file_owner(&self.on, path),
+            CheckTarget::Exit(_) => {
+                let process = layout.find_process(&self.on)?;
+                if layout.processes[process].role != Role::Task {
+                    return Err(TargetError::NoExitCode(layout.ids[process].clone()));
+                }
+                Ok(process)
             }
-            CheckTarget::Exit(_) | CheckTarget::Http { .. } => layout.find_process(&self.on)?,
-        };
-        let (id, spec) = (&layout.ids[process], &layout.processes[process]);
-        match self.target {
-            CheckTarget::Exit(_) if spec.role != Role::Task => {
-                Err(TargetError::NoExitCode(id.clone()))
+            CheckTarget::Http { .. } => {
+                let process = layout.find_process(&self.on)?;
+                if layout.processes[process].ports.is_empty() {
+                    return Err(TargetError::NoPort(layout.ids[process].clone()));
+                }
+                Ok(process)
             }
-            CheckTarget::Http { .. } if spec.ports.is_empty() => {
-                Err(TargetError::NoPort(id.clone()))
+            CheckTarget::Traffic(conditions) => {
+                for condition in conditions {
+                    condition.validate(layout)?;
+                }
+                Ok(0)
             }
-            _ => Ok(process),
         }
     }
 }
@@ -181,51 +185,44 @@ pub(crate) struct RawCheck {
 }
 
 impl RawCheck {
-    /// Converts the table to a check. Reports errors through `at`.
-    pub(super) fn resolve(self, at: &mut TableCursor<'_, '_>, files: &[NodeFile]) -> Option<Check> {
-        let has_text = |it: &&str| at.contains_key(it);
-        let text_key = TEXT_KEYS.into_iter().find(has_text);
-        let expected = self.expected_text(at, files);
-        self.validate_negation(at, text_key.is_some());
-        let (target, unused) = match (self.file, self.exit, self.get, self.traffic) {
+    /// Converts the table to a check. Reports errors through `cursor`.
+    pub(super) fn resolve(
+        self,
+        cursor: &mut TableCursor<'_, '_>,
+        files: &[NodeFile],
+    ) -> Option<Check> {
+        let text_key = TEXT_KEYS.into_iter().find(|key| cursor.contains_key(key));
+        let expected = self.expected_text(cursor, files);
+        self.validate_negation(cursor, text_key.is_some());
+
+        let target = match (self.file, self.exit, self.get, self.traffic) {
             (Some(path), None, None, None) => {
-                at.validate_relative_path("file", &path);
+                cursor.validate_relative_path("file", &path);
                 let Some(expected) = expected else {
                     let message = format!("a file check needs one of {}", TEXT_KEYS.join(", "));
-                    at.error("file", message);
+                    cursor.error("file", message);
                     return None;
                 };
-                (CheckTarget::File { path, expected }, vec!["status"])
+                CheckTarget::File { path, expected }
             }
-            (None, Some(code), None, None) => {
-                let unused = text_key.into_iter().chain(["status"]);
-                (CheckTarget::Exit(code), unused.collect())
-            }
-            (None, None, Some(path), None) => {
-                let status = self.status;
-                (
-                    CheckTarget::Http {
-                        path,
-                        status,
-                        expected,
-                    },
-                    Vec::new(),
-                )
-            }
-            (None, None, None, Some(all)) => {
-                let all = all.into_iter().map(|raw| raw.resolve(at)).collect();
-                let unused = text_key.into_iter().chain(["status", "node", "process"]);
-                (CheckTarget::Traffic(all), unused.collect())
+            (None, Some(code), None, None) => CheckTarget::Exit(code),
+            (None, None, Some(path), None) => CheckTarget::Http {
+                path,
+                status: self.status,
+                expected,
+            },
+            (None, None, None, Some(tables)) => {
+                let conditions = tables.into_iter().map(|raw| raw.resolve(cursor)).collect();
+                CheckTarget::Traffic(conditions)
             }
             _ => {
-                at.error(
-                    "",
-                    "a check needs exactly one of `file`, `exit`, `get` and `traffic`",
-                );
+                let message = "a check needs exactly one of `file`, `exit`, `get` and `traffic`";
+                cursor.error("", message);
                 return None;
             }
         };
-        at.reject_keys(&unused, "this kind of check");
+        reject_unused_keys(cursor, &target, text_key);
+
         Some(Check {
             name: self.name,
             points: self.points,
@@ -243,19 +240,19 @@ impl RawCheck {
     }
 
     /// Reports the mistakes that make a condition false, and would thus make its negation pass.
-    fn validate_negation(&self, at: &mut TableCursor<'_, '_>, has_text: bool) {
+    fn validate_negation(&self, cursor: &mut TableCursor<'_, '_>, has_text: bool) {
         if !self.not || self.file.is_none() {
-            at.reject_keys(&["may_be_missing"], "a check without `not` and `file`");
+            cursor.reject_keys(&["may_be_missing"], "a check without `not` and `file`");
         }
-        if self.not && self.get.is_some() && has_text && !at.contains_key("status") {
-            at.error(
+        if self.not && self.get.is_some() && has_text && !cursor.contains_key("status") {
+            cursor.error(
                 "not",
                 "add `status`: the text is forbidden only in a response with that status",
             );
         }
         let has_slashes = |text: &String| text.starts_with('/') && text.ends_with('/');
         if self.not && self.matches.as_ref().is_some_and(has_slashes) {
-            at.error(
+            cursor.error(
                 "matches",
                 "remove the slashes around the expression, or write [/] to match one",
             );
@@ -264,7 +261,7 @@ impl RawCheck {
 
     fn expected_text(
         &self,
-        at: &mut TableCursor<'_, '_>,
+        cursor: &mut TableCursor<'_, '_>,
         files: &[NodeFile],
     ) -> Option<ExpectedText> {
         let texts = [
@@ -274,13 +271,16 @@ impl RawCheck {
             &self.lines_sorted,
             &self.same_as,
         ];
-        let all = TEXT_KEYS.into_iter().zip(texts);
-        let mut given = all.filter_map(|(key, text)| Some((key, text.as_ref()?)));
+        let mut given = TEXT_KEYS
+            .into_iter()
+            .zip(texts)
+            .filter_map(|(key, text)| text.as_ref().map(|text| (key, text)));
         let (key, text) = given.next()?;
         if let Some((second, _)) = given.next() {
             let message = format!("`{key}` and `{second}` cannot be used together");
-            at.error(second, message);
+            cursor.error(second, message);
         }
+
         let expected = match key {
             "equals" => Ok(ExpectedText::equals(text)),
             "contains" => Ok(ExpectedText::contains(text)),
@@ -293,23 +293,50 @@ impl RawCheck {
                 .map_err(|error| format!("invalid regular expression `{text}`: {error}")),
             _ => expect_file(text, files),
         };
-        Some(expected.unwrap_or_else(|message| {
-            at.error(key, message);
-            ExpectedText::equals("")
-        }))
+        match expected {
+            Ok(expected) => Some(expected),
+            Err(message) => {
+                cursor.error(key, message);
+                // The placeholder prevents a follow-up error about a missing text.
+                Some(ExpectedText::equals(""))
+            }
+        }
+    }
+}
+
+/// Reports the keys that do not apply to `target`. `text_key` is the key of the expected text.
+fn reject_unused_keys(
+    cursor: &mut TableCursor<'_, '_>,
+    target: &CheckTarget,
+    text_key: Option<&str>,
+) {
+    let mut reject = |keys: &[&str]| cursor.reject_keys(keys, "this kind of check");
+    match target {
+        CheckTarget::File { .. } => reject(&["status"]),
+        CheckTarget::Exit(_) => {
+            reject(text_key.as_slice());
+            reject(&["status"]);
+        }
+        CheckTarget::Http { .. } => {}
+        CheckTarget::Traffic(_) => {
+            reject(text_key.as_slice());
+            reject(&["status", "node", "process"]);
+        }
     }
 }
 
 /// Returns an expectation that matches the `[[file]]` at `path` byte for byte.
 fn expect_file(path: &str, files: &[NodeFile]) -> Result<ExpectedText, String> {
-    let file = files.iter().find(|file| file.path == path);
-    let known = files.iter().map(|file| file.path.as_str());
-    let file = file.ok_or_else(|| unknown_name_message("[[file]] path", path, known))?;
+    let Some(file) = files.iter().find(|file| file.path == path) else {
+        let known = files.iter().map(|file| file.path.as_str());
+        return Err(unknown_name_message("[[file]] path", path, known));
+    };
     if let Some(name) = variable_names(&file.text).next() {
         return Err(format!(
             "cannot compare with {path}, because it contains the variable {{{name}}}"
         ));
     }
+
     Ok(ExpectedText::SameAsFile {
         path: path.to_owned(),
         text: Variables::default().expand(&file.text).repeat(file.times),

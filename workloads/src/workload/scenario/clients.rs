@@ -1,7 +1,9 @@
 //! Assigns the clients of a workload to the nodes that serve them.
 
+use std::collections::BTreeSet;
+
 use super::layout::{ClientSpec, Layout, ProcessSpec, Role};
-use super::tables::{Client, ExitPolicy};
+use super::tables::ExitPolicy;
 use super::transport::Transport;
 use super::{Scenario, ScenarioError};
 use crate::options::{RunOptions, unknown_name_message};
@@ -20,26 +22,25 @@ impl Scenario {
             return Ok(());
         };
         self.validate_client_count(options.client_count())?;
-        let servers = (0..layout.node_count).filter(|it| can_serve(layout, *it));
-        let servers = Vec::from_iter(servers);
+
+        let servers: Vec<usize> = (0..layout.node_count)
+            .filter(|&node| can_serve(layout, node))
+            .collect();
         if servers.is_empty() {
             let message = format!("no node can serve the clients: {}", requirement(transport));
             return Err(ScenarioError::new("scenario", "workload", message));
         }
-        let resolve = |(index, table): (usize, &Client)| {
-            let nodes = table.to.iter().map(|name| self.find_servers(layout, name));
-            let nodes = nodes.collect::<Result<Vec<_>, _>>();
-            let error = |it| ScenarioError::new(format!("client.{index}"), "to", it);
-            nodes.map(|nodes| nodes.concat()).map_err(error)
+
+        let targets = self.client_targets(layout)?;
+        layout.clients = (0..options.client_count())
+            .map(|slot| self.client(slot, &servers, &targets))
+            .collect();
+        layout.workload_nodes = if transport == Transport::Stdio || targets.is_empty() {
+            servers
+        } else {
+            served_nodes(layout)?
         };
-        let targets = self.clients.iter().enumerate().map(resolve);
-        let targets = targets.collect::<Result<Vec<_>, _>>()?;
-        let client = |slot| self.client(slot, &servers, &targets);
-        layout.clients = (0..options.client_count()).map(client).collect();
-        layout.workload_nodes = match transport == Transport::Stdio || targets.is_empty() {
-            true => servers,
-            false => served_nodes(layout)?,
-        };
+
         if transport == Transport::Adapter {
             add_adapters(layout, options);
         }
@@ -63,66 +64,90 @@ impl Scenario {
 
     /// Returns the client in `slot`. `targets` has the nodes of each `[[client]]` table.
     fn client(&self, slot: usize, servers: &[usize], targets: &[Vec<usize>]) -> ClientSpec {
-        let own_name = self.workload.simulated_nodes().get(slot).cloned();
-        let default_name = own_name.unwrap_or_else(|| format!("c{}", slot + 1));
-        let Some(index) = slot.checked_rem(self.clients.len()) else {
+        let default_name = match self.workload.simulated_nodes().get(slot) {
+            Some(name) => name.clone(),
+            None => format!("c{}", slot + 1),
+        };
+        if self.clients.is_empty() {
             return ClientSpec {
                 name: default_name,
                 nodes: vec![servers[slot % servers.len()]],
                 reads: None,
             };
-        };
-        let (table, round) = (&self.clients[index], slot / self.clients.len());
+        }
+
+        // The tables repeat, and each round starts with the next node.
+        let index = slot % self.clients.len();
+        let round = slot / self.clients.len();
         let mut nodes = targets[index].clone();
         nodes.rotate_left(round % targets[index].len());
         if self.adapter.is_some() {
             nodes.truncate(1);
         }
+
+        let table = &self.clients[index];
+        let name = match &table.name {
+            None => default_name,
+            Some(name) if round == 0 => name.clone(),
+            Some(name) => format!("{name}-{}", round + 1),
+        };
         ClientSpec {
-            name: match (&table.name, round) {
-                (None, _) => default_name,
-                (Some(name), 0) => name.clone(),
-                (Some(name), _) => format!("{name}-{}", round + 1),
-            },
+            name,
             nodes,
             reads: table.reads,
         }
     }
 
+    /// Returns the nodes of each `[[client]]` table.
+    fn client_targets(&self, layout: &Layout) -> Result<Vec<Vec<usize>>, ScenarioError> {
+        let mut targets = Vec::new();
+        for (index, table) in self.clients.iter().enumerate() {
+            let to_error = |message| ScenarioError::new(format!("client.{index}"), "to", message);
+            let mut nodes = Vec::new();
+            for name in &table.to {
+                let servers = self.find_servers(layout, name).map_err(to_error)?;
+                nodes.extend(servers);
+            }
+            targets.push(nodes);
+        }
+        Ok(targets)
+    }
+
     /// Returns the node with this name, or else the nodes that run the process with this name.
     fn find_servers(&self, layout: &Layout, name: &str) -> Result<Vec<usize>, String> {
-        let named = || {
-            self.processes
-                .iter()
-                .filter(|it| it.is_background && it.name == name)
+        let runs_process = |&node: &usize| {
+            self.background_processes()
+                .any(|process| process.name == name && process.on.contains(&layout.ids[node]))
         };
-        let runs_it = |node: &usize| named().any(|it| it.on.contains(&layout.ids[*node]));
         let nodes = match layout.ids.iter().position(|id| id == name) {
             Some(node) => vec![node],
-            None => Vec::from_iter((0..layout.node_count).filter(runs_it)),
+            None => (0..layout.node_count).filter(runs_process).collect(),
         };
+        if nodes.is_empty() {
+            let mut known: BTreeSet<&str> = layout.ids.iter().map(String::as_str).collect();
+            for process in self.background_processes() {
+                known.insert(&process.name);
+            }
+            let noun = "node or background process";
+            return Err(unknown_name_message(noun, name, known.into_iter()));
+        }
+
         for &node in &nodes {
-            let (id, first) = (&layout.ids[node], layout.processes[node].name());
-            if let Some(first) = first.filter(|first| id != name && *first != name) {
+            let id = &layout.ids[node];
+            if id != name
+                && let Some(first) = layout.processes[node].name()
+                && first != name
+            {
                 return Err(format!(
                     "clients can use only one process on {id}, but they also use `{first}`"
                 ));
-            } else if let Some(transport) = self.transport.filter(|_| !can_serve(layout, node)) {
-                return Err(format!(
-                    "{id} cannot serve clients: {}",
-                    requirement(transport)
-                ));
             }
-        }
-        if nodes.is_empty() {
-            let processes = self.processes.iter().filter(|it| it.is_background);
-            let known = layout.ids.iter().chain(processes.map(|it| &it.name));
-            let known = std::collections::BTreeSet::from_iter(known.map(String::as_str));
-            return Err(unknown_name_message(
-                "node or background process",
-                name,
-                known.into_iter(),
-            ));
+            if let Some(transport) = self.transport
+                && !can_serve(layout, node)
+            {
+                let requirement = requirement(transport);
+                return Err(format!("{id} cannot serve clients: {requirement}"));
+            }
         }
         Ok(nodes)
     }
@@ -151,19 +176,21 @@ fn requirement(transport: Transport) -> &'static str {
 
 /// Returns the nodes that the clients use, starting with the first node of each client.
 fn served_nodes(layout: &Layout) -> Result<Vec<usize>, ScenarioError> {
-    let firsts = || layout.clients.iter().map(|client| client.nodes[0]);
-    let others = layout
+    let first_nodes: Vec<usize> = layout
         .clients
         .iter()
-        .flat_map(|client| client.nodes.clone());
+        .map(|client| client.nodes[0])
+        .collect();
+    let all_nodes = layout.clients.iter().flat_map(|client| &client.nodes);
     let mut nodes = Vec::new();
-    for node in firsts().chain(others) {
+    for &node in first_nodes.iter().chain(all_nodes) {
         if !nodes.contains(&node) {
             nodes.push(node);
         }
     }
+
     // An adapter cannot change its node for the final reads.
-    if layout.has_adapters() && !firsts().take(nodes.len()).eq(nodes.clone()) {
+    if layout.has_adapters() && !first_nodes.starts_with(&nodes) {
         let message = "the first clients do the final reads, so list a [[client]] for each node \
                        before the second one for any node";
         return Err(ScenarioError::new("client.0", "to", message));

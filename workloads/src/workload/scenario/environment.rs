@@ -20,17 +20,22 @@ impl Layout {
         address_of: impl Fn(usize) -> SocketAddr,
     ) -> Vec<(String, String)> {
         // `NAME` replaces a value inherited from the shell, but the scenario can override it.
-        let name = &self.ids[self.processes[process].host];
-        let mut env = vec![("NAME".to_owned(), name.clone())];
+        let host_name = &self.ids[self.processes[process].host];
+        let mut env = vec![("NAME".to_owned(), host_name.clone())];
         env.extend(own);
+
         if let Some(port) = ports.first() {
-            let all: Vec<String> = ports.iter().map(ToString::to_string).collect();
+            let all_ports: Vec<String> = ports.iter().map(ToString::to_string).collect();
             env.push(("PORT".to_owned(), port.to_string()));
-            env.push(("PORTS".to_owned(), all.join(",")));
+            env.push(("PORTS".to_owned(), all_ports.join(",")));
         }
-        let peers = self.peers(process).into_iter();
-        for (name, peer) in peers.filter(|(_, peer)| self.ports_on(*peer).next().is_some()) {
-            let (name, address) = (to_env_name(name), address_of(peer));
+
+        for (peer_name, peer) in self.peers(process) {
+            if self.ports_on(peer).next().is_none() {
+                continue;
+            }
+            let name = to_env_name(peer_name);
+            let address = address_of(peer);
             env.push((format!("PEER_{name}_HOST"), address.ip().to_string()));
             env.push((format!("PEER_{name}_PORT"), address.port().to_string()));
         }
@@ -40,9 +45,6 @@ impl Layout {
 
 /// Converts a node's name to its form in an environment variable name, such as `b-1` to `B_1`.
 fn to_env_name(name: &str) -> String {
-    let convert = |c: char| match c {
-        c if c.is_ascii_alphanumeric() => c.to_ascii_uppercase(),
-        _ => '_',
-    };
-    name.chars().map(convert).collect()
+    name.replace(|c: char| !c.is_ascii_alphanumeric(), "_")
+        .to_ascii_uppercase()
 }

@@ -68,50 +68,50 @@ impl ExpectedText {
         if let Self::SameAsFile { text: expected, .. } = self {
             return compare_bytes(text, expected);
         }
+
         let text = trim_line_ends(text);
-        let (holds, line) = match self {
-            Self::Equals(expected) => (text == *expected, first_difference(&text, expected)),
-            Self::Contains(part) => (text.contains(part.as_str()), None),
-            Self::Matches(pattern) => (pattern.is_match(&text), None),
-            Self::Lines(lines) => {
-                let found = sorted_lines(&text);
-                let difference = lines.iter().find(|line| !found.contains(line));
-                let missing = difference.map(|line| LineDifference::Missing {
-                    number: None,
-                    expected: shorten(line),
-                });
-                (found == *lines, missing)
-            }
-            Self::SameAsFile { .. } => return Ok(()),
+        let line = match self {
+            Self::Equals(expected) if text != *expected => first_difference(&text, expected),
+            Self::Contains(part) if !text.contains(part.as_str()) => None,
+            Self::Matches(pattern) if !pattern.is_match(&text) => None,
+            Self::Lines(lines) if sorted_lines(&text) != *lines => first_missing_line(&text, lines),
+            _ => return Ok(()),
         };
-        if holds {
-            return Ok(());
-        }
-        let actual = shorten(&text);
-        Err(Mismatch::Text { actual, line })
+        Err(Mismatch::Text {
+            actual: shorten(&text),
+            line,
+        })
     }
 
     /// Describes a mismatch that [`Self::check`] has returned.
     #[must_use]
     pub fn describe_mismatch(&self, mismatch: &Mismatch) -> String {
-        let (actual, difference) = match mismatch {
-            Mismatch::Text { actual, line } => (quote(actual), line.as_ref().map(describe_line)),
+        let expected = self.describe();
+        match mismatch {
+            Mismatch::Text { actual, line } => {
+                let summary = format!("found {}, expected {expected}", quote(actual));
+                match line {
+                    Some(line) => format!("{summary}: {}", describe_line(line)),
+                    None => summary,
+                }
+            }
             Mismatch::Bytes {
                 length,
                 common_length,
             } => {
-                let difference = match self {
-                    _ if common_length == length => "truncated",
-                    Self::SameAsFile { text, .. } if *common_length == text.len() => "extra data",
-                    _ => "first difference",
+                let difference = if common_length == length {
+                    "truncated"
+                } else if let Self::SameAsFile { text, .. } = self
+                    && *common_length == text.len()
+                {
+                    "extra data"
+                } else {
+                    "first difference"
                 };
-                let difference = format!("{difference} at offset {common_length}");
-                (format!("{length} bytes"), Some(difference))
+                let summary = format!("found {length} bytes, expected {expected}");
+                format!("{summary}: {difference} at offset {common_length}")
             }
-        };
-        let mut text = format!("found {actual}, expected {}", self.describe());
-        text.extend(difference.map(|difference| format!(": {difference}")));
-        text
+        }
     }
 
     /// Describes the expected text, for messages.
@@ -134,10 +134,15 @@ fn compare_bytes(text: &str, expected: &str) -> Result<(), Mismatch> {
     if text == expected {
         return Ok(());
     }
-    let pairs = text.bytes().zip(expected.bytes());
+
+    let common_length = text
+        .bytes()
+        .zip(expected.bytes())
+        .take_while(|(byte, expected_byte)| byte == expected_byte)
+        .count();
     Err(Mismatch::Bytes {
         length: text.len(),
-        common_length: pairs.take_while(|(one, other)| one == other).count(),
+        common_length,
     })
 }
 
@@ -158,24 +163,41 @@ fn first_difference(actual: &str, expected: &str) -> Option<LineDifference> {
     if actual.is_empty() || expected.lines().count() < 2 {
         return None;
     }
-    let (mut actual, mut expected) = (actual.lines(), expected.lines());
-    (1..).find_map(|number| match (actual.next(), expected.next()) {
-        (None, None) => Some(None),
-        (one, other) if one == other => None,
-        (Some(one), Some(other)) => Some(Some(LineDifference::Changed {
+
+    let common_lines = actual
+        .lines()
+        .zip(expected.lines())
+        .take_while(|(line, expected_line)| line == expected_line)
+        .count();
+    let number = common_lines + 1;
+    let actual_line = actual.lines().nth(common_lines).map(shorten);
+    let expected_line = expected.lines().nth(common_lines).map(shorten);
+
+    match (actual_line, expected_line) {
+        (Some(actual), Some(expected)) => Some(LineDifference::Changed {
             number,
-            actual: shorten(one),
-            expected: shorten(other),
-        })),
-        (None, Some(other)) => Some(Some(LineDifference::Missing {
+            actual,
+            expected,
+        }),
+        (None, Some(expected)) => Some(LineDifference::Missing {
             number: Some(number),
-            expected: shorten(other),
-        })),
-        (Some(one), None) => Some(Some(LineDifference::Unexpected {
-            number,
-            actual: shorten(one),
-        })),
-    })?
+            expected,
+        }),
+        (Some(actual), None) => Some(LineDifference::Unexpected { number, actual }),
+        (None, None) => None,
+    }
+}
+
+/// Finds the first of the `expected` lines that is nowhere in `actual`.
+fn first_missing_line(actual: &str, expected: &[String]) -> Option<LineDifference> {
+    let actual_lines: Vec<&str> = actual.lines().collect();
+    let missing = expected
+        .iter()
+        .find(|line| !actual_lines.contains(&line.as_str()))?;
+    Some(LineDifference::Missing {
+        number: None,
+        expected: shorten(missing),
+    })
 }
 
 fn describe_line(difference: &LineDifference) -> String {
@@ -206,12 +228,13 @@ fn shorten(text: &str) -> String {
 
 /// Quotes `text` for a message, truncating it if it is long.
 fn quote(text: &str) -> String {
-    let prefix: String = text.chars().take(MAX_CHARS).collect();
-    let rest = if prefix.len() < text.len() { "..." } else { "" };
-    match prefix.is_empty() {
-        true => "nothing".to_owned(),
-        false => format!("{prefix:?}{rest}"),
+    if text.is_empty() {
+        return "nothing".to_owned();
     }
+
+    let prefix: String = text.chars().take(MAX_CHARS).collect();
+    let ellipsis = if prefix.len() < text.len() { "..." } else { "" };
+    format!("{prefix:?}{ellipsis}")
 }
 
 #[cfg(test)]
@@ -219,10 +242,10 @@ mod tests {
     use super::*;
 
     fn check_message(expected: &ExpectedText, text: &str) -> String {
-        expected.check(text).map_or_else(
-            |mismatch| expected.describe_mismatch(&mismatch),
-            |()| "right".to_owned(),
-        )
+        match expected.check(text) {
+            Ok(()) => "right".to_owned(),
+            Err(mismatch) => expected.describe_mismatch(&mismatch),
+        }
     }
 
     #[test]
@@ -287,12 +310,14 @@ mod tests {
             check_message(&ExpectedText::contains("gamma"), "x"),
             @r#"found "x", expected text containing "gamma""#
         );
+
         let pattern = ExpectedText::Matches(Regex::new("^k[12]=").expect("the pattern is valid"));
         assert_eq!(check_message(&pattern, "k2=3"), "right");
         insta::assert_snapshot!(
             check_message(&pattern, "k3=3"),
             @r#"found "k3=3", expected text matching /^k[12]=/"#
         );
+
         let lines = ExpectedText::lines("b\na");
         assert_eq!(check_message(&lines, "a\nb\n"), "right");
         assert!(check_message(&lines, "a\nc").ends_with(r#": "b" is missing"#));

@@ -83,7 +83,7 @@ impl ResponseCount {
     /// Compiles `request`. Returns `None` if it is absent or invalid.
     #[must_use]
     pub fn request_pattern(&self) -> Option<ExpectedText> {
-        let pattern = regex::Regex::new(self.request.as_deref()?);
-        pattern.ok().map(ExpectedText::Matches)
+        let pattern = self.request.as_deref()?;
+        regex::Regex::new(pattern).ok().map(ExpectedText::Matches)
     }
 }

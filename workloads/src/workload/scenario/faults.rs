@@ -101,80 +101,76 @@ impl From<Names> for Vec<String> {
 }
 
 fn kind_names() -> Vec<&'static str> {
-    let random = Fault::ALL.iter().map(|fault| fault.as_str());
-    random.chain(["cut", "slow"]).collect()
+    let mut names: Vec<&str> = Fault::ALL.iter().map(|fault| fault.as_str()).collect();
+    names.extend(["cut", "slow"]);
+    names
 }
 
-/// Returns those of the [`OPTIONAL_KEYS`] that `fault` takes without `from` and `to`.
-fn allowed_keys(fault: Fault) -> Vec<&'static str> {
-    let mut keys = fault.definition().parameter_keys.to_vec();
-    if fault.has_target() {
-        keys.push("node");
+/// Returns those of the [`OPTIONAL_KEYS`] that `request` takes.
+fn allowed_keys(request: &FaultRequest) -> Vec<&'static str> {
+    match request {
+        FaultRequest::Links { fault, .. } => match fault {
+            LinkFault::Cut { .. } => vec!["how"],
+            LinkFault::Delay { .. } => vec!["latency_ms"],
+            LinkFault::Slow { .. } => vec!["bytes_per_s"],
+            LinkFault::Loss { .. } => vec!["probability", "how", "after_bytes", "count"],
+        },
+        FaultRequest::Nemesis(fault, _) => {
+            let mut keys = fault.definition().parameter_keys.to_vec();
+            if fault.has_target() {
+                keys.push("node");
+            }
+            if fault.can_target_process() {
+                keys.push("process");
+            }
+            debug_assert!(keys.iter().all(|key| OPTIONAL_KEYS.contains(key)));
+            keys
+        }
     }
-    if fault.can_target_process() {
-        keys.push("process");
+}
+
+/// Returns the `value` of a required key. Reports an error with an `example` if it is missing.
+fn require(
+    cursor: &mut TableCursor<'_, '_>,
+    key: &str,
+    value: Option<f64>,
+    example: f64,
+) -> Option<f64> {
+    if value.is_none() {
+        let message = format!("missing key `{key}`: for example, {key} = {example}");
+        cursor.error("", message);
     }
-    debug_assert!(keys.iter().all(|key| OPTIONAL_KEYS.contains(key)));
-    keys
+    value
 }
 
 impl RawFault {
-    /// Converts the table to a scheduled fault. Reports errors through `at`.
-    pub(super) fn resolve(self, at: &mut TableCursor<'_, '_>) -> Option<ScheduledFault> {
-        let effect = self.effect(at)?;
-        for (first, second) in [
-            ("at_s", "after_responses"),
-            ("for_s", "until_responses"),
-            ("every_s", "after_responses"),
-        ] {
-            if at.contains_key(first) && at.contains_key(second) {
-                at.error(
-                    second,
-                    format!("`{first}` and `{second}` cannot be used together"),
-                );
-            }
+    /// Converts the table to a scheduled fault. Reports errors through `cursor`.
+    pub(super) fn resolve(self, cursor: &mut TableCursor<'_, '_>) -> Option<ScheduledFault> {
+        let effect = self.effect(cursor)?;
+        self.reject_unused_keys(cursor, &effect);
+        self.validate_timing(cursor);
+        if let Some(kind) = self.mode.map(Fault::from_disk_mode)
+            && kind.as_str() != self.kind
+        {
+            cursor.error("mode", format!("this mode needs kind = \"{kind}\""));
         }
-        if self.during.is_some() {
-            let times = [
-                "at_s",
-                "for_s",
-                "every_s",
-                "after_responses",
-                "until_responses",
-            ];
-            at.reject_keys(&times, "a fault with `during`");
-        }
-        let overlaps = |every_s| self.for_s.is_none_or(|for_s| for_s >= every_s);
-        if self.every_s.is_some_and(overlaps) {
-            at.error("every_s", "`every_s` needs a shorter `for_s`");
-        }
-        for (key, responses) in [
-            ("after_responses", &self.after_responses),
-            ("until_responses", &self.until_responses),
-        ] {
-            compile_request_pattern(
-                at,
-                key,
-                responses.as_ref().and_then(|it| it.request.as_deref()),
-            );
-        }
+
         // A process cannot be killed or paused before it has started.
         let is_on_links = matches!(effect, FaultRequest::Links { .. });
-        let start = match (self.after_responses, self.at_s) {
-            (Some(responses), _) => FaultStart::Responses(responses),
-            (None, None) if is_on_links && self.every_s.is_none() => FaultStart::Boot,
-            (None, at_s) => FaultStart::Seconds(at_s.unwrap_or(0.0)),
+        let start = if let Some(task) = self.during {
+            FaultStart::Task(task)
+        } else if let Some(responses) = self.after_responses {
+            FaultStart::Responses(responses)
+        } else if is_on_links && self.at_s.is_none() && self.every_s.is_none() {
+            FaultStart::Boot
+        } else {
+            FaultStart::Seconds(self.at_s.unwrap_or(0.0))
         };
         let end = match (self.until_responses, self.for_s) {
             (Some(responses), _) => FaultEnd::Responses(responses),
             (None, Some(for_s)) => FaultEnd::Seconds(for_s),
             (None, None) => FaultEnd::Open,
         };
-        if let Some(kind) = self.mode.map(Fault::from_disk_mode)
-            && kind.as_str() != self.kind
-        {
-            at.error("mode", format!("this mode needs kind = \"{kind}\""));
-        }
 
         let slow_mode = self.latency_ms.map(|ms| DiskMode::Slow(ms.ceil() as u64));
         Some(ScheduledFault {
@@ -183,86 +179,117 @@ impl RawFault {
                 file: self.file,
             },
             effect,
-            start: self.during.map_or(start, FaultStart::Task),
+            start,
             end,
             every_s: self.every_s,
         })
     }
 
-    fn effect(&self, at: &mut TableCursor<'_, '_>) -> Option<FaultRequest> {
-        let kind = &self.kind;
-        let (effect, keys) = match (self.from.clone(), self.to.clone(), kind.parse::<Fault>()) {
-            // The schema has already rejected the kind.
-            _ if !kind_names().contains(&kind.as_str()) => return None,
-            (Some(from), Some(to), _) => {
-                let (fault, keys) = self.link_fault(at)?;
-                let (from, to) = (from.into(), to.into());
-                (FaultRequest::Links { from, to, fault }, keys.to_vec())
+    /// Reports the mistakes in the keys that start, end and repeat the fault.
+    fn validate_timing(&self, cursor: &mut TableCursor<'_, '_>) {
+        for (first, second) in [
+            ("at_s", "after_responses"),
+            ("for_s", "until_responses"),
+            ("every_s", "after_responses"),
+        ] {
+            if cursor.contains_key(first) && cursor.contains_key(second) {
+                let message = format!("`{first}` and `{second}` cannot be used together");
+                cursor.error(second, message);
             }
+        }
+
+        if self.during.is_some() {
+            let times = [
+                "at_s",
+                "for_s",
+                "every_s",
+                "after_responses",
+                "until_responses",
+            ];
+            cursor.reject_keys(&times, "a fault with `during`");
+        }
+        if let Some(every_s) = self.every_s
+            && self.for_s.is_none_or(|for_s| for_s >= every_s)
+        {
+            cursor.error("every_s", "`every_s` needs a shorter `for_s`");
+        }
+
+        if let Some(responses) = &self.after_responses {
+            compile_request_pattern(cursor, "after_responses", responses.request.as_deref());
+        }
+        if let Some(responses) = &self.until_responses {
+            compile_request_pattern(cursor, "until_responses", responses.request.as_deref());
+        }
+    }
+
+    fn effect(&self, cursor: &mut TableCursor<'_, '_>) -> Option<FaultRequest> {
+        if !kind_names().contains(&self.kind.as_str()) {
+            // The schema has already rejected the kind.
+            return None;
+        }
+
+        match (&self.from, &self.to, self.kind.parse::<Fault>()) {
+            (Some(from), Some(to), _) => Some(FaultRequest::Links {
+                from: from.clone().into(),
+                to: to.clone().into(),
+                fault: self.link_fault(cursor)?,
+            }),
             (None, None, Ok(fault)) => {
                 let target = Target {
                     node: self.node.clone(),
                     process: self.process.clone(),
                 };
-                (FaultRequest::Nemesis(fault, target), allowed_keys(fault))
+                Some(FaultRequest::Nemesis(fault, target))
             }
             _ => {
-                at.error("kind", "a fault on a link needs both `from` and `to`");
-                return None;
+                cursor.error("kind", "a fault on a link needs both `from` and `to`");
+                None
             }
-        };
-        let unused = Vec::from_iter(OPTIONAL_KEYS.into_iter().filter(|it| !keys.contains(it)));
-        let is_sampled = ["delay", "loss"].contains(&kind.as_str()) && self.from.is_none();
-        let qualifier = if is_sampled {
-            " without `from` and `to`"
-        } else {
-            ""
-        };
-        at.reject_keys(&unused, &format!("`{kind}`{qualifier}"));
-        Some(effect)
+        }
     }
 
-    /// Returns the fault on a link, and the keys that apply to it.
-    fn link_fault(
-        &self,
-        at: &mut TableCursor<'_, '_>,
-    ) -> Option<(LinkFault, &'static [&'static str])> {
-        let mut require = |key: &str, value: Option<f64>, example: f64| {
-            if value.is_none() {
-                at.error(
-                    "",
-                    format!("missing key `{key}`: for example, {key} = {example}"),
-                );
-            }
-            value
+    /// Reports those of the [`OPTIONAL_KEYS`] that do not apply to `effect`.
+    fn reject_unused_keys(&self, cursor: &mut TableCursor<'_, '_>, effect: &FaultRequest) {
+        let allowed = allowed_keys(effect);
+        let mut unused = OPTIONAL_KEYS.to_vec();
+        unused.retain(|key| !allowed.contains(key));
+
+        let kind = self.kind.as_str();
+        let subject = if matches!(kind, "delay" | "loss") && self.from.is_none() {
+            format!("`{kind}` without `from` and `to`")
+        } else {
+            format!("`{kind}`")
         };
-        Some(match self.kind.as_str() {
-            "cut" => (LinkFault::Cut { how: self.how }, &["how"]),
+        cursor.reject_keys(&unused, &subject);
+    }
+
+    /// Returns the effect of a fault that has `from` and `to`.
+    fn link_fault(&self, cursor: &mut TableCursor<'_, '_>) -> Option<LinkFault> {
+        match self.kind.as_str() {
+            "cut" => Some(LinkFault::Cut { how: self.how }),
             "delay" => {
-                let latency_ms = require("latency_ms", self.latency_ms, 100.0)?;
-                (LinkFault::Delay { latency_ms }, &["latency_ms"])
+                let latency_ms = require(cursor, "latency_ms", self.latency_ms, 100.0)?;
+                Some(LinkFault::Delay { latency_ms })
             }
             "slow" => {
-                let bytes_per_s = require("bytes_per_s", self.bytes_per_s, 1000.0)?;
-                (LinkFault::Slow { bytes_per_s }, &["bytes_per_s"])
+                let bytes_per_s = require(cursor, "bytes_per_s", self.bytes_per_s, 1000.0)?;
+                Some(LinkFault::Slow { bytes_per_s })
             }
-            "loss" => {
-                let fault = LinkFault::Loss {
-                    probability: require("probability", self.probability, 0.2)?,
-                    how: self.how,
-                    after_bytes: self.after_bytes,
-                    count: self.count,
-                };
-                (fault, &["probability", "how", "after_bytes", "count"])
-            }
+            "loss" => Some(LinkFault::Loss {
+                probability: require(cursor, "probability", self.probability, 0.2)?,
+                how: self.how,
+                after_bytes: self.after_bytes,
+                count: self.count,
+            }),
             kind => {
                 let message = format!(
-                    "`{kind}` does not apply to a link: use `node`, or one of cut, delay, loss and slow"
+                    "`{kind}` does not apply to a link: use `node`, or one of cut, delay, loss \
+                     and slow"
                 );
-                at.error("from", message);
-                return None;
+                cursor.error("from", message);
+                None
             }
-        })
+        }
     }
 }
 
@@ -295,48 +322,56 @@ impl Layout {
         if !fault.targets_nodes() && self.node_count < 2 {
             return Err(TargetError::TooFewNodes(fault));
         }
-        let keyword = target
-            .node
-            .as_deref()
-            .filter(|it| self.find_endpoint(it).is_err());
-        let is_special = matches!(keyword, Some("leader" | "all" | "client"));
-        let node = target.node.clone().filter(|_| !is_special);
-        let found = self.find_processes(&Target {
-            node,
-            process: target.process.clone(),
-        });
-        let is_unknown_node = keyword.is_some() && !is_special;
-        let found = found.map_err(|error| match error {
-            TargetError::UnknownName(name) if is_unknown_node => TargetError::UnknownVictim(name),
-            other => other,
-        })?;
 
-        let mut hosts = Vec::from_iter(found.iter().map(|it| self.processes[*it].host));
-        match keyword {
-            Some("all") => return Ok(Victim::All),
-            Some("leader") if matches!(self.transport, Some(Transport::Http) | None) => {
-                return Err(TargetError::LeaderUnknown);
+        // The name of an endpoint takes precedence over a keyword.
+        let mut filter = target.clone();
+        let mut keyword = None;
+        if let Some(name) = target.node.as_deref()
+            && let Err(unknown) = self.find_endpoint(name)
+        {
+            if !matches!(name, "leader" | "all" | "client") {
+                return Err(TargetError::UnknownVictim(unknown));
             }
-            Some("leader") => return Ok(Victim::Leader),
-            Some(_) => hosts.retain(|it| self.client_of(*it).is_some()),
-            None if *target == Target::default() => return Ok(Victim::Random),
-            None => {}
+            keyword = Some(name);
+            filter.node = None;
         }
+        let mut hosts: Vec<usize> = self
+            .find_processes(&filter)?
+            .iter()
+            .map(|&process| self.processes[process].host)
+            .collect();
+
+        match keyword {
+            Some("all") => Ok(Victim::All),
+            Some("leader") => match self.transport {
+                Some(Transport::Stdio | Transport::Adapter) => Ok(Victim::Leader),
+                Some(Transport::Http) | None => Err(TargetError::LeaderUnknown),
+            },
+            Some("client") => {
+                hosts.retain(|&host| self.is_adapter(host));
+                self.victim_among(fault, hosts)
+            }
+            _ if *target == Target::default() => Ok(Victim::Random),
+            _ => self.victim_among(fault, hosts),
+        }
+    }
+
+    /// Returns a victim that is drawn from `hosts`, if `fault` can be aimed at them.
+    fn victim_among(&self, fault: Fault, mut hosts: Vec<usize>) -> Result<Victim, TargetError> {
         hosts.sort_unstable();
         hosts.dedup();
-        match hosts.first() {
-            None => Err(TargetError::NoAdapter),
-            Some(host) if self.client_of(*host).is_some() && !fault.can_target_client() => {
-                Err(TargetError::NotForClients)
-            }
-            Some(host) if *host >= self.node_count && !fault.targets_nodes() => {
-                Err(TargetError::NotANode {
-                    fault,
-                    host: self.ids[*host].clone(),
-                })
-            }
-            Some(_) => Ok(Victim::OneOf(hosts)),
+
+        let Some(&first) = hosts.first() else {
+            return Err(TargetError::NoAdapter);
+        };
+        if self.is_adapter(first) && !fault.can_target_client() {
+            return Err(TargetError::NotForClients);
         }
+        if first >= self.node_count && !fault.targets_nodes() {
+            let host = self.ids[first].clone();
+            return Err(TargetError::NotANode { fault, host });
+        }
+        Ok(Victim::OneOf(hosts))
     }
 
     /// Returns the links from each endpoint in `from` to each other one in `to`.

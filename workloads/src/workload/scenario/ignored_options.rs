@@ -36,11 +36,12 @@ pub struct IgnoredOption {
 impl IgnoredOption {
     /// Returns the options that all runs ignore, given those of each run.
     pub fn common_to(runs: impl IntoIterator<Item = Vec<Self>>) -> Vec<Self> {
-        let intersect = |mut common: Vec<Self>, next: Vec<Self>| {
-            common.retain(|own| next.iter().any(|it| it.key == own.key));
-            common
-        };
-        runs.into_iter().reduce(intersect).unwrap_or_default()
+        let mut runs = runs.into_iter();
+        let mut common = runs.next().unwrap_or_default();
+        for ignored in runs {
+            common.retain(|option| ignored.iter().any(|other| other.key == option.key));
+        }
+        common
     }
 }
 
@@ -57,56 +58,61 @@ impl Scenario {
         options: &RunOptions,
         is_given: impl Fn(&str) -> bool,
     ) -> Vec<IgnoredOption> {
-        let ignored = requested_keys(options, is_given)
-            .into_iter()
-            .filter_map(|key| {
-                let reasons = [
-                    (
-                        Scope::Scenario,
-                        self.workload.reason_to_ignore(&key, options),
-                    ),
-                    (
-                        Scope::Scenario,
-                        self.scenario_reason(&key).map(str::to_owned),
-                    ),
-                    (
-                        Scope::Run,
-                        self.run_reason(&key, options).map(str::to_owned),
-                    ),
-                    (Scope::Run, self.fault_reason(&key, options)),
-                ];
-                let (scope, reason) = reasons
-                    .into_iter()
-                    .find_map(|(scope, it)| Some((scope, it?)))?;
-                Some(IgnoredOption { key, reason, scope })
-            });
-        ignored.collect()
+        let mut ignored = Vec::new();
+        for key in requested_keys(options, &is_given) {
+            if let Some((scope, reason)) = self.reason_to_ignore(&key, options) {
+                ignored.push(IgnoredOption { key, reason, scope });
+            }
+        }
+        ignored
+    }
+
+    /// Returns the reason why the option `key` has no effect, with the scope of that reason.
+    fn reason_to_ignore(&self, key: &str, options: &RunOptions) -> Option<(Scope, String)> {
+        if let Some(reason) = self.workload.reason_to_ignore(key, options) {
+            return Some((Scope::Scenario, reason));
+        }
+        if let Some(reason) = self.scenario_reason(key) {
+            return Some((Scope::Scenario, reason.to_owned()));
+        }
+        if let Some(reason) = self.run_reason(key, options) {
+            return Some((Scope::Run, reason.to_owned()));
+        }
+        let reason = self.fault_reason(key, options)?;
+        Some((Scope::Run, reason))
     }
 
     /// Returns options that give the same run, and that no command refuses.
     #[must_use]
     pub fn without_ignored_options(&self, options: &RunOptions) -> RunOptions {
         let mut kept = options.clone();
-        kept.nemesis_target.retain(|it| can_aim(options, *it));
+        kept.nemesis_target
+            .retain(|&target| can_aim(options, target));
+
         let ignored = self.ignored_options(&kept, |_| true);
-        kept.overriding(&self.options, |key| ignored.iter().all(|it| it.key != key))
+        let has_effect = |key: &str| ignored.iter().all(|option| option.key != key);
+        kept.overriding(&self.options, &has_effect)
     }
 
     /// Reports the keys of a table that have no effect for a reason within `scope`.
     pub(crate) fn reject_ignored_options(
         &self,
-        at: &mut TableCursor<'_, '_>,
+        cursor: &mut TableCursor<'_, '_>,
         options: &RunOptions,
         scope: Scope,
     ) {
-        let all = self.ignored_options(options, |key| at.contains_key(key));
-        for ignored in all.iter().filter(|it| it.scope <= scope) {
-            at.error(&ignored.key, ignored.to_string());
+        for ignored in self.ignored_options(options, |key| cursor.contains_key(key)) {
+            if ignored.scope <= scope {
+                cursor.error(&ignored.key, ignored.to_string());
+            }
         }
     }
 
     fn scenario_reason(&self, key: &str) -> Option<&'static str> {
         let has_workload = self.transport.is_some();
+        let awaits_recovery =
+            has_workload || self.has_phase(TaskPhase::Final) || !self.workload.checks.is_empty();
+
         match key {
             "availability" | "concurrency" | "max_latency_max" | "max_latency_median"
             | "max_msgs_per_op" | "rate" | "timeout"
@@ -117,11 +123,7 @@ impl Scenario {
             "rate" | "key_count" if self.is_scripted() => {
                 Some("the [[request]] tables decide what is sent")
             }
-            "recovery"
-                if !has_workload
-                    && !self.has_phase(TaskPhase::Final)
-                    && self.workload.checks.is_empty() =>
-            {
+            "recovery" if !awaits_recovery => {
                 Some("the scenario has no workload (a [[check]] waits for `within_s`)")
             }
             "lenient" if matches!(self.transport, None | Some(Transport::Http)) => {
@@ -135,17 +137,19 @@ impl Scenario {
     }
 
     fn run_reason(&self, key: &str, options: &RunOptions) -> Option<&'static str> {
-        let has_links = options.node_count > 1 || self.processes.iter().any(|it| !it.is_background);
+        let has_tasks = self.processes.iter().any(|process| !process.is_background);
+        let has_links = options.node_count > 1 || has_tasks;
         // Services and adapters are also behind the latency.
         let has_latency =
             has_links || matches!(self.transport, Some(Transport::Stdio | Transport::Adapter));
         let is_timed = self.transport.is_some()
             || options.has_faults()
-            || self.faults.iter().any(|it| it.every_s.is_some());
-        Some(match key {
+            || self.faults.iter().any(|fault| fault.every_s.is_some());
+
+        let reason = match key {
             "loss" | "duplicate" if !has_links => "the run has only one node",
             "latency" if !has_latency => "the run has only one node",
-            "latency_dist" if options.latency <= Some(0.0) => "no `latency` is set",
+            "latency_dist" if options.latency.unwrap_or(0.0) <= 0.0 => "no `latency` is set",
             "service_failure" if !options.services => "the services are turned off",
             "availability" if !options.is_check_enabled(key) => "its check is skipped",
             "time_limit" if !is_timed => {
@@ -155,7 +159,8 @@ impl Scenario {
                 "the verdict of a lenient run is only known at its end"
             }
             _ => return None,
-        })
+        };
+        Some(reason)
     }
 
     fn fault_reason(&self, key: &str, options: &RunOptions) -> Option<String> {
@@ -185,7 +190,7 @@ impl Scenario {
                 let target = options
                     .nemesis_target
                     .iter()
-                    .find(|it| !can_aim(options, **it))?;
+                    .find(|&&target| !can_aim(options, target))?;
                 &format!("no fault in `nemesis` can be aimed at `{target}`")
             }
             "nemesis_delay" if !has_delays && !awaits_messages => {
@@ -214,15 +219,16 @@ impl Scenario {
 
 impl Workload {
     /// Reports the keys of `[options]` that have no effect in any run of the workload.
-    pub(crate) fn reject_ignored_options(&self, at: &mut TableCursor<'_, '_>) {
-        for key in requested_keys(&self.options, |key| at.contains_key(key)) {
+    pub(crate) fn reject_ignored_options(&self, cursor: &mut TableCursor<'_, '_>) {
+        let keys = requested_keys(&self.options, &|key| cursor.contains_key(key));
+        for key in keys {
             if let Some(reason) = self.reason_to_ignore(&key, &self.options) {
                 let ignored = IgnoredOption {
                     key,
                     reason,
                     scope: Scope::Scenario,
                 };
-                at.error(&ignored.key, ignored.to_string());
+                cursor.error(&ignored.key, ignored.to_string());
             }
         }
     }
@@ -231,7 +237,7 @@ impl Workload {
         let lack = match key {
             "consistency_models" => {
                 let levels = options.consistency_models.as_ref()?.levels();
-                let level = levels.iter().find(|it| !self.supports_level(**it))?;
+                let level = levels.iter().find(|&&level| !self.supports_level(level))?;
                 &format!("cannot be checked against the level {}", level.as_str())
             }
             "key_count" if !self.generator_reads(key) => "has no adjustable number of keys",
@@ -245,9 +251,10 @@ impl Workload {
 }
 
 /// Returns the keys of the given options. A value that turns an option off requests nothing.
-fn requested_keys(options: &RunOptions, is_given: impl Fn(&str) -> bool) -> Vec<String> {
-    let fields = options.to_fields().into_iter();
-    fields
+fn requested_keys(options: &RunOptions, is_given: &dyn Fn(&str) -> bool) -> Vec<String> {
+    options
+        .to_fields()
+        .into_iter()
         .filter(|(key, value)| is_given(key) && !is_off(value))
         .map(|(key, _)| key)
         .collect()
@@ -256,8 +263,10 @@ fn requested_keys(options: &RunOptions, is_given: impl Fn(&str) -> bool) -> Vec<
 /// Returns the keys in the `[options]` table of a valid file.
 pub(super) fn option_keys(text: &str) -> Vec<String> {
     let file: toml::Table = text.parse().expect("the file has been loaded");
-    let options = file.get("options").and_then(toml::Value::as_table);
-    Vec::from_iter(options.into_iter().flat_map(|it| it.keys().cloned()))
+    match file.get("options") {
+        Some(toml::Value::Table(options)) => options.keys().cloned().collect(),
+        _ => Vec::new(),
+    }
 }
 
 fn can_aim(options: &RunOptions, target: NemesisTarget) -> bool {

@@ -146,7 +146,8 @@ impl Layout {
     /// Returns the adapter process of the client in `slot`, if it has one.
     #[must_use]
     pub fn adapter(&self, slot: usize) -> Option<usize> {
-        (self.has_adapters() && slot < self.clients.len()).then_some(self.node_count + slot)
+        let has_adapter = self.has_adapters() && slot < self.clients.len();
+        has_adapter.then_some(self.node_count + slot)
     }
 
     /// Returns the slot of the client whose adapter is `process`, if it is an adapter.
@@ -158,19 +159,27 @@ impl Layout {
         }
     }
 
+    /// Returns whether `process` is the adapter of a client.
+    pub(super) fn is_adapter(&self, process: usize) -> bool {
+        self.client_of(process).is_some()
+    }
+
     /// Returns the host that an endpoint belongs to. For an adapter, this is the node that it
     /// calls.
     #[must_use]
     pub fn node_of(&self, endpoint: usize) -> usize {
         match self.client_of(endpoint) {
             Some(slot) => self.clients[slot].nodes[0],
-            None => self.processes.get(endpoint).map_or(endpoint, |it| it.host),
+            None => self
+                .processes
+                .get(endpoint)
+                .map_or(endpoint, |process| process.host),
         }
     }
 
     /// Iterates over the hosts.
     pub fn hosts(&self) -> impl Iterator<Item = usize> + Clone {
-        (0..self.processes.len()).take_while(|it| self.processes[*it].host == *it)
+        (0..self.processes.len()).take_while(|&process| self.processes[process].host == process)
     }
 
     /// Returns whether an endpoint is a task that acts as a client.
@@ -178,54 +187,58 @@ impl Layout {
     pub fn is_test(&self, endpoint: usize) -> bool {
         self.processes
             .get(endpoint)
-            .is_some_and(|it| it.phase == Some(TaskPhase::Test))
+            .is_some_and(|process| process.phase == Some(TaskPhase::Test))
     }
 
     /// Returns whether the only clients are tests, whose duration is not known in advance.
     #[must_use]
     pub fn is_driven_by_tests(&self) -> bool {
-        self.clients.is_empty() && self.hosts().any(|it| self.is_test(it))
+        self.clients.is_empty() && self.hosts().any(|host| self.is_test(host))
     }
 
     /// Iterates over the copies of a task that has a phase. Any other process is its only copy.
     pub fn copies_of(&self, process: usize) -> impl Iterator<Item = usize> + Clone {
         let spec = &self.processes[process];
-        (0..self.processes.len()).filter(move |it| {
-            *it == process || spec.phase.is_some() && self.processes[*it].table == spec.table
+        (0..self.processes.len()).filter(move |&other| {
+            other == process || (spec.phase.is_some() && self.processes[other].table == spec.table)
         })
     }
 
     /// Iterates over the processes that run on `host`.
     pub fn processes_on(&self, host: usize) -> impl Iterator<Item = usize> + Clone {
-        (0..self.processes.len()).filter(move |it| self.processes[*it].host == host)
+        (0..self.processes.len()).filter(move |&process| self.processes[process].host == host)
     }
 
     /// Iterates over the ports of all processes on `host`.
     pub fn ports_on(&self, host: usize) -> impl Iterator<Item = u16> {
-        (self.processes_on(host)).flat_map(|it| self.processes[it].ports.iter().copied())
+        self.processes_on(host)
+            .flat_map(|process| self.processes[process].ports.iter().copied())
     }
 
     /// Returns whether `host` works in the copy of the project, rather than in its own directory.
     #[must_use]
     pub fn is_in_project(&self, host: usize) -> bool {
-        (self.processes_on(host)).any(|it| self.processes[it].dir.is_some())
+        self.processes_on(host)
+            .any(|process| self.processes[process].dir.is_some())
     }
 
     /// Returns the IDs of [`Self::workload_nodes`].
     #[must_use]
     pub fn workload_node_ids(&self) -> Vec<String> {
-        let nodes = self.workload_nodes.iter();
-        nodes.map(|node| self.ids[*node].clone()).collect()
+        self.workload_nodes
+            .iter()
+            .map(|node| self.ids[*node].clone())
+            .collect()
     }
 
     /// Returns the position of `node` in [`Self::workload_nodes`], if it is there. Takes constant
     /// time if all nodes serve clients.
     #[must_use]
     pub fn workload_position(&self, node: usize) -> Option<usize> {
-        match self.workload_nodes.get(node) {
-            Some(same) if *same == node => Some(node),
-            _ => self.workload_nodes.iter().position(|it| *it == node),
+        if self.workload_nodes.get(node) == Some(&node) {
+            return Some(node);
         }
+        self.workload_nodes.iter().position(|&other| other == node)
     }
 
     /// Returns the names of the endpoints: the processes, followed by the HTTP clients.
@@ -245,8 +258,11 @@ impl Layout {
     /// Returns the host that has the address `ip`.
     #[must_use]
     pub fn host_at(&self, ip: IpAddr) -> Option<usize> {
-        let mut hosts = self.hosts().filter(|_| self.has_network);
-        hosts.find(|host| ip == ipv4_address(*host) || ip == ipv6_address(*host))
+        if !self.has_network {
+            return None;
+        }
+        self.hosts()
+            .find(|host| ip == ipv4_address(*host) || ip == ipv6_address(*host))
     }
 
     /// Returns the hosts that `process` can connect to, under the names that it uses for them.
@@ -254,9 +270,13 @@ impl Layout {
     pub fn peers(&self, process: usize) -> Vec<(&str, usize)> {
         let spec = &self.processes[process];
         match &spec.peers {
-            Some(peers) => peers.iter().map(|(name, it)| (&**name, *it)).collect(),
-            None => (self.hosts())
-                .filter(|it| *it != spec.host && self.client_of(*it).is_none())
+            Some(peers) => peers
+                .iter()
+                .map(|(name, host)| (name.as_str(), *host))
+                .collect(),
+            None => self
+                .hosts()
+                .filter(|&host| host != spec.host && !self.is_adapter(host))
                 .map(|host| (self.ids[host].as_str(), host))
                 .collect(),
         }
@@ -268,15 +288,22 @@ impl Layout {
         if let Some(slot) = from.checked_sub(self.processes.len()) {
             return self.clients[slot].nodes.contains(&to);
         }
-        let needs = |it| self.peers(it).iter().any(|(_, peer)| *peer == to);
-        from != to && (self.is_message_link(from, to) || self.processes_on(from).any(needs))
+        if from == to {
+            return false;
+        }
+
+        let can_connect = |process| self.peers(process).iter().any(|&(_, peer)| peer == to);
+        self.is_message_link(from, to) || self.processes_on(from).any(can_connect)
     }
 
     /// Returns whether two endpoints exchange messages over stdin and stdout.
     #[must_use]
     pub fn is_message_link(&self, from: usize, to: usize) -> bool {
-        let is_node =
-            |it| (self.processes.get(it)).is_some_and(|it: &ProcessSpec| it.role == Role::Node);
+        let is_node = |endpoint: usize| {
+            self.processes
+                .get(endpoint)
+                .is_some_and(|process| process.role == Role::Node)
+        };
         is_node(from) && is_node(to)
     }
 
@@ -284,9 +311,15 @@ impl Layout {
     #[must_use]
     pub fn links(&self) -> Vec<(usize, usize)> {
         let clients = (0..self.http_clients().len()).map(|slot| self.processes.len() + slot);
-        let sources = self.hosts().chain(clients);
-        let pairs = sources.flat_map(|from| (0..self.node_count).map(move |to| (from, to)));
-        pairs.filter(|(a, b)| self.has_link(*a, *b)).collect()
+        let mut links = Vec::new();
+        for from in self.hosts().chain(clients) {
+            for to in 0..self.node_count {
+                if self.has_link(from, to) {
+                    links.push((from, to));
+                }
+            }
+        }
+        links
     }
 
     /// Returns the index of the host or HTTP client with this name.
@@ -364,15 +397,24 @@ impl Layout {
     ///
     /// Fails if several nodes have a directory in which the file could be.
     pub fn find_file_owner(&self, target: &Target, path: &str) -> Result<usize, TargetError> {
-        let dirs = (0..).zip(&self.processes);
-        let mut dirs = dirs.filter_map(|(index, it)| Some((index, it.dir.as_ref()?)));
-        let first = dirs.clone().next();
-        match dirs
-            .find(|(_, dir)| Path::new(path).starts_with(dir))
-            .or(first)
-        {
-            _ if *target != Target::default() => self.find_process(target),
-            Some((owner, _)) => Ok(owner),
+        if *target != Target::default() {
+            return self.find_process(target);
+        }
+
+        for (index, process) in self.processes.iter().enumerate() {
+            if let Some(dir) = &process.dir
+                && Path::new(path).starts_with(dir)
+            {
+                return Ok(index);
+            }
+        }
+
+        let first_in_project = self
+            .processes
+            .iter()
+            .position(|process| process.dir.is_some());
+        match first_in_project {
+            Some(owner) => Ok(owner),
             None if self.node_count == 1 => Ok(0),
             None => self.find_process(target),
         }

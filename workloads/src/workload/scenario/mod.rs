@@ -184,14 +184,23 @@ impl Scenario {
     /// Returns whether a task runs in `phase`.
     #[must_use]
     pub fn has_phase(&self, phase: TaskPhase) -> bool {
-        self.processes.iter().any(|it| it.phase == Some(phase))
+        self.processes
+            .iter()
+            .any(|process| process.phase == Some(phase))
     }
 
     /// Returns whether a run with `node_count` nodes has a link for random network faults.
     #[must_use]
     pub fn has_faulty_links(&self, node_count: usize) -> bool {
-        node_count > 1
-            || self.has_phase(TaskPhase::Test) && self.processes.iter().any(|it| it.is_background)
+        let has_server = self.background_processes().next().is_some();
+        node_count > 1 || (has_server && self.has_phase(TaskPhase::Test))
+    }
+
+    /// Iterates over the processes that run until the end of the run.
+    fn background_processes(&self) -> impl Iterator<Item = &Process> {
+        self.processes
+            .iter()
+            .filter(|process| process.is_background)
     }
 
     /// Returns whether the scenario has no `[[process]]`, and therefore needs `--bin`.
@@ -204,20 +213,29 @@ impl Scenario {
     /// program.
     #[must_use]
     pub fn accepts_bin(&self) -> bool {
-        let mut all = self.processes.iter().filter(|it| it.is_background);
-        let first = all.next();
-        first.is_some_and(|first| all.all(|other| other.command == first.command))
+        let Some(first) = self.background_processes().next() else {
+            return false;
+        };
+        self.background_processes()
+            .all(|process| process.command == first.command)
     }
 
     /// Iterates over the commands of the processes, the `[[prepare]]` steps and the adapter. With
     /// `has_bin`, the background processes are left out, because `--bin` replaces them.
     pub fn commands(&self, has_bin: bool) -> impl Iterator<Item = &[String]> {
-        let processes = self.processes.iter();
-        let processes = processes.filter(move |it| !(has_bin && it.is_background));
-        let all = (processes.map(|it| &it.command))
-            .chain(self.prepare.iter().map(|it| &it.command))
-            .chain(self.adapter.iter().map(|it| &it.command));
-        all.map(Vec::as_slice).filter(|words| !words.is_empty())
+        let of_processes = self
+            .processes
+            .iter()
+            .filter(move |process| !(has_bin && process.is_background))
+            .map(|process| &process.command);
+        let of_steps = self.prepare.iter().map(|step| &step.command);
+        let of_adapter = self.adapter.iter().map(|adapter| &adapter.command);
+
+        of_processes
+            .chain(of_steps)
+            .chain(of_adapter)
+            .map(Vec::as_slice)
+            .filter(|words| !words.is_empty())
     }
 
     /// Returns whether a run reads programs from the project directory (`--dir`). A built-in

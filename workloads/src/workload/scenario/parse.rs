@@ -17,7 +17,7 @@ use super::transport::Transport;
 use super::{Check, Scenario, Scope, TaskPhase};
 use crate::options::{RunOptions, unknown_name_message};
 use crate::rules::RawRule;
-use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile};
+use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, single_line};
 use crate::workload::{CheckDef, Workload, WorkloadResolver};
 
 /// Maximum size of a `[[file]]` after its text has been repeated.
@@ -147,30 +147,34 @@ pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
             original_workload: found.unwrap_or_else(|| Arc::new(Workload::without_operations())),
             ..Scenario::from_workload(Arc::new(workload))
         };
+
         if scenario.processes.is_empty() {
-            scenario
-                .processes
-                .push(Process::from_bin(transport.unwrap_or(Transport::Stdio)));
+            let process = Process::from_bin(transport.unwrap_or(Transport::Stdio));
+            scenario.processes.push(process);
         }
         scenario.apply_defaults(file, raw.options.run, raw.options.nodes);
         validate_tables(file, &mut scenario);
         scenario.validate_shipped_files(file);
-        for (i, request) in raw.request.into_iter().enumerate() {
-            let at = &mut file.cursor(&format!("request.{i}"));
-            scenario.requests.push(request.resolve(at));
+
+        for (index, request) in raw.request.into_iter().enumerate() {
+            let cursor = &mut file.cursor(&format!("request.{index}"));
+            scenario.requests.push(request.resolve(cursor));
         }
-        for (i, fault) in raw.fault.into_iter().enumerate() {
-            scenario
-                .faults
-                .extend(fault.resolve(&mut file.cursor(&format!("fault.{i}"))));
+        for (index, fault) in raw.fault.into_iter().enumerate() {
+            let cursor = &mut file.cursor(&format!("fault.{index}"));
+            if let Some(fault) = fault.resolve(cursor) {
+                scenario.faults.push(fault);
+            }
         }
-        for (i, check) in raw.check.into_iter().enumerate() {
-            let at = &mut file.cursor(&format!("check.{i}"));
-            scenario.checks.extend(check.resolve(at, &scenario.files));
+        for (index, check) in raw.check.into_iter().enumerate() {
+            let cursor = &mut file.cursor(&format!("check.{index}"));
+            if let Some(check) = check.resolve(cursor, &scenario.files) {
+                scenario.checks.push(check);
+            }
         }
-        scenario
-            .checks
-            .extend(scenario.processes.iter().filter_map(Check::for_task));
+        let task_checks = scenario.processes.iter().filter_map(Check::for_task);
+        scenario.checks.extend(task_checks);
+
         report_conflicts(file, &scenario);
         scenario
     })
@@ -183,13 +187,7 @@ fn find_workload(
     find: WorkloadResolver<'_>,
 ) -> Option<Arc<Workload>> {
     let name = header.workload.as_deref()?;
-    match find(name) {
-        Ok(workload) => Some(workload),
-        Err(error) => {
-            file.cursor("scenario").error("workload", error.to_string());
-            None
-        }
-    }
+    file.cursor("scenario").ok_or_report("workload", find(name))
 }
 
 /// Returns the workload with the scenario's additions, and the transport of its clients.
@@ -205,126 +203,118 @@ fn extend_workload(
         validate_without_workload(file, raw);
         return (workload, None);
     }
-    let at = &mut file.cursor("scenario");
-    let transport = match (header.transport, &raw.adapter) {
-        (None | Some(Transport::Adapter), Some(_)) => Transport::Adapter,
-        (None, None) => Transport::of_workload(&workload),
-        (Some(transport @ (Transport::Stdio | Transport::Http)), None) => transport,
-        (Some(transport), _) => {
-            at.error(
-                "transport",
-                "the transport is \"adapter\" exactly if there is an [adapter]",
-            );
-            transport
-        }
+
+    let cursor = &mut file.cursor("scenario");
+    let transport = match header.transport {
+        Some(transport) => transport,
+        None if raw.adapter.is_some() => Transport::Adapter,
+        None => Transport::of_workload(&workload),
     };
-    if !workload.simulated_nodes().is_empty()
-        && (transport != Transport::Stdio || !raw.client.is_empty())
-    {
-        let message = format!(
-            "the clients of {} act as nodes, so they need stdin and stdout, and no [[client]]",
-            workload.name
-        );
-        at.error("workload", message);
-    } else if transport == Transport::Http && workload.needs_initialization() {
-        let message = format!(
-            "{} sends `init` fields or setup requests, which HTTP clients do not: use an [adapter]",
-            workload.name
-        );
-        at.error("workload", message);
-    }
+    validate_transport(cursor, raw, &workload, transport);
+
     let rule = &mut workload.availability;
     rule.during_scheduled_faults.clone_from(&header.available);
     if header.available.is_empty() && transport == Transport::Adapter {
         // Servers refuse requests during elections and recovery, also after a fault has ended.
         rule.threshold = 0.0;
     } else if !header.available.is_empty() && found.is_some() && rule.threshold == 0.0 {
-        at.error("available", "the workload turns the availability check off");
+        cursor.error("available", "the workload turns the availability check off");
     }
+
     if transport != Transport::Stdio {
         // Maelstrom's rules and the workload's reference node do not apply.
-        (workload.base, workload.bugs, workload.requirements) = (None, Vec::new(), Vec::new());
+        workload.base = None;
+        workload.bugs.clear();
+        workload.requirements.clear();
     }
     (workload, Some(transport))
 }
 
+/// Checks that `transport` suits the tables of the file and the clients of the workload.
+fn validate_transport(
+    cursor: &mut TableCursor<'_, '_>,
+    raw: &ScenarioFile,
+    workload: &Workload,
+    transport: Transport,
+) {
+    let needs_adapter = transport == Transport::Adapter;
+    if needs_adapter != raw.adapter.is_some() {
+        let message = "the transport is \"adapter\" exactly if there is an [adapter]";
+        cursor.error("transport", message);
+    }
+
+    let clients_act_as_nodes = !workload.simulated_nodes().is_empty();
+    if clients_act_as_nodes && (transport != Transport::Stdio || !raw.client.is_empty()) {
+        let message = format!(
+            "the clients of {} act as nodes, so they need stdin and stdout, and no [[client]]",
+            workload.name
+        );
+        cursor.error("workload", message);
+    } else if transport == Transport::Http && workload.needs_initialization() {
+        let message = format!(
+            "{} sends `init` fields or setup requests, which HTTP clients do not: use an [adapter]",
+            workload.name
+        );
+        cursor.error("workload", message);
+    }
+}
+
 fn validate_without_workload(file: &mut TomlFile<'_>, raw: &ScenarioFile) {
-    file.cursor("").reject_keys(
-        &["adapter", "client", "request"],
-        "a scenario without a `workload`",
-    );
-    let at = &mut file.cursor("scenario");
-    at.reject_keys(
-        &["transport", "available"],
-        "a scenario without a `workload`",
-    );
+    let subject = "a scenario without a `workload`";
+    file.cursor("")
+        .reject_keys(&["adapter", "client", "request"], subject);
+    let cursor = &mut file.cursor("scenario");
+    cursor.reject_keys(&["transport", "available"], subject);
+
     if raw.process.is_empty() {
-        at.error_if_first("nothing to run: add a [[process]] or a `workload`");
-    } else if raw.check.is_empty() && raw.process.iter().all(|it| Check::for_task(it).is_none()) {
-        at.error_if_first(
+        cursor.error_if_first("nothing to run: add a [[process]] or a `workload`");
+    } else if raw.check.is_empty() && !raw.process.iter().any(Process::is_judge) {
+        cursor.error_if_first(
             "nothing to check: add a [[check]], a `workload`, or a process with phase = \"test\"",
         );
     }
 }
 
 fn parse_explanations(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     texts: BTreeMap<String, String>,
 ) -> Vec<(AnomalyKind, String)> {
-    let parse = |(name, text): (String, String)| {
-        let kind = AnomalyKind::ALL.iter().find(|kind| kind.as_str() == name);
-        if kind.is_none() {
+    let mut explanations = Vec::new();
+    for (name, text) in texts {
+        if let Some(&kind) = AnomalyKind::ALL.iter().find(|kind| kind.as_str() == name) {
+            explanations.push((kind, single_line(&text)));
+        } else {
             let known = AnomalyKind::ALL.iter().map(|kind| kind.as_str());
-            at.error(&name, unknown_name_message("anomaly", &name, known));
+            cursor.error(&name, unknown_name_message("anomaly", &name, known));
         }
-        Some((
-            *kind?,
-            text.split_whitespace().collect::<Vec<_>>().join(" "),
-        ))
-    };
-    texts.into_iter().filter_map(parse).collect()
+    }
+    explanations
 }
 
 /// Reports the mistakes within single tables. Shortens a file that is too large.
 fn validate_tables(file: &mut TomlFile<'_>, scenario: &mut Scenario) {
-    for (i, process) in scenario.processes.iter().enumerate() {
-        validate_process(&mut file.cursor(&format!("process.{i}")), process);
+    for (index, process) in scenario.processes.iter().enumerate() {
+        validate_process(&mut file.cursor(&format!("process.{index}")), process);
     }
-    for (i, step) in scenario.prepare.iter().enumerate() {
-        validate_command(&mut file.cursor(&format!("prepare.{i}")), &step.command);
+    for (index, step) in scenario.prepare.iter().enumerate() {
+        validate_command(&mut file.cursor(&format!("prepare.{index}")), &step.command);
     }
     if let Some(adapter) = &scenario.adapter {
         validate_command(&mut file.cursor("adapter"), &adapter.command);
     }
-    for (i, input) in scenario.files.iter_mut().enumerate() {
+
+    for (index, input) in scenario.files.iter_mut().enumerate() {
         let bytes = input.text.len().saturating_mul(input.times);
         if bytes > MAX_FILE_BYTES {
             let message = format!("file too large: {bytes} bytes (the limit is {MAX_FILE_BYTES})");
-            file.cursor(&format!("file.{i}")).error("times", message);
+            file.cursor(&format!("file.{index}"))
+                .error("times", message);
             input.times = 1;
         }
     }
-    let is_numbered = |name: &str| {
-        name.strip_prefix('c')
-            .is_some_and(|it| it.parse::<u64>().is_ok())
-    };
-    for (i, client) in scenario.clients.iter().enumerate() {
-        if client.name.as_deref().is_some_and(is_numbered) {
-            let message = "names such as c1 are reserved: choose another, or remove `name`";
-            file.cursor(&format!("client.{i}")).error("name", message);
-        }
-        if file.cursor("").contains_key("request") {
-            file.cursor(&format!("client.{i}"))
-                .reject_keys(&["reads"], "a scenario with [[request]] tables");
-        }
-        if client.reads.is_some() && !scenario.workload.has_adjustable_reads() && !file.has_errors()
-        {
-            let message = format!(
-                "the clients of {} cannot choose freely between reads and updates: remove `reads`",
-                scenario.workload.name
-            );
-            file.cursor(&format!("client.{i}")).error("reads", message);
-        }
+
+    for (index, client) in scenario.clients.iter().enumerate() {
+        validate_client(file, &format!("client.{index}"), client, &scenario.workload);
     }
     for name in scenario.embedded_files.keys() {
         file.cursor("embedded.files")
@@ -332,36 +322,63 @@ fn validate_tables(file: &mut TomlFile<'_>, scenario: &mut Scenario) {
     }
 }
 
-fn validate_process(at: &mut TableCursor<'_, '_>, process: &Process) {
-    validate_command(at, &process.command);
+/// Reports the mistakes in the `[[client]]` table at `path`.
+fn validate_client(file: &mut TomlFile<'_>, path: &str, client: &Client, workload: &Workload) {
+    if let Some(name) = &client.name
+        && let Some(number) = name.strip_prefix('c')
+        && number.parse::<u64>().is_ok()
+    {
+        let message = "names such as c1 are reserved: choose another, or remove `name`";
+        file.cursor(path).error("name", message);
+    }
+
+    if file.cursor("").contains_key("request") {
+        file.cursor(path)
+            .reject_keys(&["reads"], "a scenario with [[request]] tables");
+    }
+    if client.reads.is_some() && !workload.has_adjustable_reads() && !file.has_errors() {
+        let message = format!(
+            "the clients of {} cannot choose freely between reads and updates: remove `reads`",
+            workload.name
+        );
+        file.cursor(path).error("reads", message);
+    }
+}
+
+fn validate_process(cursor: &mut TableCursor<'_, '_>, process: &Process) {
+    validate_command(cursor, &process.command);
     match &process.dir {
-        Some(dir) => at.validate_relative_path("dir", dir),
-        None => at.reject_keys(&["copy"], "a process without `dir`"),
+        Some(dir) => cursor.validate_relative_path("dir", dir),
+        None => cursor.reject_keys(&["copy"], "a process without `dir`"),
     }
-    if at.contains_key("on") {
-        at.reject_keys(&["randomize"], "a process that shares the host of a node");
+    if cursor.contains_key("on") {
+        cursor.reject_keys(&["randomize"], "a process that shares the host of a node");
     }
-    match process.is_background {
-        true => at.reject_keys(
-            &["timeout_s", "may_time_out", "randomize", "phase"],
-            "a background process",
-        ),
-        false => at.reject_keys(&["on_exit"], "a foreground process"),
+
+    if process.is_background {
+        let task_keys = ["timeout_s", "may_time_out", "randomize", "phase"];
+        cursor.reject_keys(&task_keys, "a background process");
+    } else {
+        cursor.reject_keys(&["on_exit"], "a foreground process");
     }
+
     if process.phase.is_some() {
-        at.reject_keys(&["may_time_out", "randomize"], "a process with a `phase`");
+        cursor.reject_keys(&["may_time_out", "randomize"], "a process with a `phase`");
     }
     match process.phase {
-        Some(TaskPhase::Test) => at.reject_keys(&["on"], "a test, which has a host of its own"),
-        _ => at.reject_keys(&["copies"], "a process without phase = \"test\""),
+        Some(TaskPhase::Test) => cursor.reject_keys(&["on"], "a test, which has a host of its own"),
+        _ => cursor.reject_keys(&["copies"], "a process without phase = \"test\""),
     }
 }
 
 /// Reports a whole command line in one string, which no shell would split.
-fn validate_command(at: &mut TableCursor<'_, '_>, command: &[String]) {
-    if matches!(command, [only] if only.contains(' ') && !only.starts_with(['/', '.'])) {
+fn validate_command(cursor: &mut TableCursor<'_, '_>, command: &[String]) {
+    if let [word] = command
+        && word.contains(' ')
+        && !word.starts_with(['/', '.'])
+    {
         let error = "write each word as a string of its own, or use [\"sh\", \"-c\", \"...\"]";
-        at.error("command", error);
+        cursor.error("command", error);
     }
 }
 
@@ -370,9 +387,11 @@ fn report_conflicts(file: &mut TomlFile<'_>, scenario: &Scenario) {
     if file.has_errors() {
         return;
     }
-    let at = &mut file.cursor("options");
-    at.reject_keys(&["workload"], "[options]");
-    scenario.reject_ignored_options(at, &scenario.options, Scope::Scenario);
+
+    let cursor = &mut file.cursor("options");
+    cursor.reject_keys(&["workload"], "[options]");
+    scenario.reject_ignored_options(cursor, &scenario.options, Scope::Scenario);
+
     let conflicts = match scenario.layout(&scenario.options) {
         Ok(layout) => scenario.find_conflicts(&layout, &scenario.options),
         Err(error) => vec![error],

@@ -1,7 +1,9 @@
 //! Assigns the processes of a scenario to hosts, and gives them ports and peers.
 
+use std::collections::BTreeSet;
+
 use super::layout::{Layout, PROBE_NAME, ProcessSpec, Role};
-use super::tables::{ExitPolicy, NodeFilter, Process};
+use super::tables::{ExitPolicy, NodeFilter, Process, Redirect};
 use super::transport::Transport;
 use super::{Scenario, ScenarioError, TaskPhase, Variables};
 use crate::options::{RunOptions, unknown_name_message};
@@ -22,6 +24,7 @@ impl Scenario {
     /// Fails if a table refers to a node that the run does not have, or a node has no process.
     pub fn layout(&self, options: &RunOptions) -> Result<Layout, ScenarioError> {
         let nodes = self.nodes(options)?;
+        self.validate_filters(&nodes)?;
         let mut layout = Layout {
             transport: self.transport,
             has_network: self.has_network(),
@@ -31,76 +34,88 @@ impl Scenario {
             clients: Vec::new(),
             workload_nodes: Vec::new(),
         };
+
+        // The order of the processes is described in the `layout` module.
         let mut others = Vec::new();
         for (host, node) in nodes.iter().enumerate() {
             let tables = self.tables_on(node)?;
             self.place(&mut layout, tables[0], None, node.clone(), options);
             others.extend(tables[1..].iter().map(|table| (*table, host)));
         }
+
         self.add_clients(&mut layout, options)?;
+
         for (table, process) in self.processes.iter().enumerate() {
-            if !process.is_background && process.on.0.is_empty() {
+            if process.has_own_host() {
                 for name in process.host_names() {
                     self.place(&mut layout, table, None, name, options);
                 }
             }
         }
+
         for (table, host) in others {
             let id = format!("{}.{}", nodes[host], self.processes[table].name);
             self.place(&mut layout, table, Some(host), id, options);
         }
+
         if layout.has_network || !self.clients.is_empty() {
             validate_ids(&layout)?;
         }
-        self.add_links(&mut layout)?;
+        self.apply_needs(&mut layout)?;
+        for (index, call) in self.redirects.iter().enumerate() {
+            apply_call(&mut layout, index, call)?;
+        }
         Ok(layout)
     }
 
-    /// Returns the names of the nodes, and validates the `on` keys against them.
+    /// Returns the names of the nodes.
     fn nodes(&self, options: &RunOptions) -> Result<Vec<String>, ScenarioError> {
-        let nodes = match &self.node_names {
-            None => options.node_ids(),
-            Some(names) if options.node_count == names.len().max(1) => names.clone(),
-            Some(names) => {
-                let message = format!(
-                    "the nodes of {} have names ({}), so the node count cannot be {}. To vary it, \
-                     set `node_count` in [options].",
-                    self.name,
-                    names.join(", "),
-                    options.node_count
-                );
-                return Err(ScenarioError::new("options", "node_count", message));
-            }
+        let Some(names) = &self.node_names else {
+            return Ok(options.node_ids());
         };
-        let filters: [(&str, Vec<&NodeFilter>); 3] = [
-            ("process", self.processes.iter().map(|it| &it.on).collect()),
-            ("file", self.files.iter().map(|it| &it.on).collect()),
-            ("prepare", self.prepare.iter().map(|it| &it.on).collect()),
-        ];
-        for (table, filters) in filters {
-            for (index, filter) in filters.iter().enumerate() {
-                if let Some(name) = filter.0.iter().find(|name| !nodes.contains(name)) {
-                    let message = describe_unknown_node(name, &nodes);
-                    return Err(ScenarioError::new(
-                        format!("{table}.{index}"),
-                        "on",
-                        message,
-                    ));
-                }
-            }
+
+        if options.node_count != names.len().max(1) {
+            let message = format!(
+                "the nodes of {} have names ({}), so the node count cannot be {}. To vary it, \
+                 set `node_count` in [options].",
+                self.name,
+                names.join(", "),
+                options.node_count
+            );
+            return Err(ScenarioError::new("options", "node_count", message));
         }
-        Ok(nodes)
+        Ok(names.clone())
+    }
+
+    /// Checks that all `on` keys name only these `nodes`.
+    fn validate_filters(&self, nodes: &[String]) -> Result<(), ScenarioError> {
+        for (index, process) in self.processes.iter().enumerate() {
+            validate_filter(&format!("process.{index}"), &process.on, nodes)?;
+        }
+        for (index, file) in self.files.iter().enumerate() {
+            validate_filter(&format!("file.{index}"), &file.on, nodes)?;
+        }
+        for (index, step) in self.prepare.iter().enumerate() {
+            validate_filter(&format!("prepare.{index}"), &step.on, nodes)?;
+        }
+        Ok(())
     }
 
     /// Returns the `[[process]]` tables of a node. The one that serves the clients comes first.
     fn tables_on(&self, node: &str) -> Result<Vec<usize>, ScenarioError> {
-        let is_on =
-            |it: &Process| it.on.contains(node) && (it.is_background || !it.on.0.is_empty());
-        let mut tables =
-            Vec::from_iter((0..self.processes.len()).filter(|it| is_on(&self.processes[*it])));
+        let mut tables = Vec::new();
+        for (table, process) in self.processes.iter().enumerate() {
+            if process.on.contains(node) && !process.has_own_host() {
+                tables.push(table);
+            }
+        }
+
         tables.sort_by_key(|table| {
             let process = &self.processes[*table];
-            let is_named = self.clients.iter().any(|it| it.to.contains(&process.name));
+            let is_named = self
+                .clients
+                .iter()
+                .any(|client| client.to.contains(&process.name));
             let fits_transport = match self.transport {
                 Some(Transport::Http) | None => process.ports > 0,
                 Some(Transport::Stdio) => process.ports == 0,
@@ -108,6 +123,7 @@ impl Scenario {
             };
             (!process.is_background, !is_named, !fits_transport)
         });
+
         match tables.first() {
             Some(first) if self.processes[*first].is_background => Ok(tables),
             _ => {
@@ -131,32 +147,33 @@ impl Scenario {
     ) {
         let process = &self.processes[table];
         let uses_stdio = self.transport == Some(Transport::Stdio) && process.ports == 0;
-        let role = match process.is_background {
-            true if uses_stdio && host.is_none() => Role::Node,
-            true => Role::Server,
-            false => Role::Task,
+        let role = if !process.is_background {
+            Role::Task
+        } else if uses_stdio && host.is_none() {
+            Role::Node
+        } else {
+            Role::Server
         };
+
         let host = host.unwrap_or(layout.processes.len());
         layout.ids.push(id);
-        let dir = process.dir.as_ref().map(|dir| {
-            let copy = process.copy.iter().map(|copy| format!("{copy}/"));
-            String::from_iter(copy) + &Variables::of_host(&layout.ids[host], host).expand(dir)
-        });
-        let ports = match process.listen.is_empty() {
-            true if process.ports > 0 => {
-                let assigned = layout.processes.iter().filter(|it| !it.has_fixed_ports);
-                let free = (FIRST_PORT..u16::MAX).skip(assigned.map(|it| it.ports.len()).sum());
-                free.take(process.ports).collect()
-            }
-            _ => process.listen.clone(),
+        let dir = working_dir(process, &layout.ids[host], host);
+        let ports = choose_ports(process, layout);
+
+        let timeout_ms = if process.is_background {
+            options.init_timeout
+        } else {
+            to_ms(process.timeout_s)
         };
-        // The timeout of a final task fails only that attempt.
-        let may_time_out = process.may_time_out || process.phase == Some(TaskPhase::Final);
-        let (timeout_ms, on_exit) = match (role, may_time_out) {
-            (Role::Task, true) => (to_ms(process.timeout_s), ExitPolicy::Ignore),
-            (Role::Task, false) => (to_ms(process.timeout_s), ExitPolicy::Fail),
-            _ => (options.init_timeout, process.on_exit),
+        let on_exit = if process.is_background {
+            process.on_exit
+        } else if process.may_time_out || process.phase == Some(TaskPhase::Final) {
+            // The timeout of a final task fails only that attempt.
+            ExitPolicy::Ignore
+        } else {
+            ExitPolicy::Fail
         };
+
         layout.processes.push(ProcessSpec {
             role,
             phase: process.phase,
@@ -171,55 +188,108 @@ impl Scenario {
         });
     }
 
-    /// Restricts each process to its `needs`, if any process has them, and applies the `[[call]]`
-    /// tables.
-    fn add_links(&self, layout: &mut Layout) -> Result<(), ScenarioError> {
-        let find_host = |layout: &Layout, name: &str| {
-            let hosts = layout.hosts().filter(|it| layout.client_of(*it).is_none());
-            let names = hosts.clone().map(|host| layout.ids[host].as_str());
-            let found = hosts.clone().find(|host| layout.ids[*host] == name);
-            found.ok_or_else(|| unknown_name_message("node", name, names))
-        };
-        let is_restricted = self.processes.iter().any(|it| !it.needs.is_empty());
-        for index in (0..layout.processes.len()).filter(|_| is_restricted) {
-            let (Some((table, _)), own) = (&layout.processes[index].table, layout.node_of(index))
-            else {
+    /// Restricts each process to its `needs`, if any process has them.
+    fn apply_needs(&self, layout: &mut Layout) -> Result<(), ScenarioError> {
+        let is_restricted = self
+            .processes
+            .iter()
+            .any(|process| !process.needs.is_empty());
+        if !is_restricted {
+            return Ok(());
+        }
+
+        for index in 0..layout.processes.len() {
+            let Some((table, _)) = layout.processes[index].table else {
                 continue;
             };
+            let to_error =
+                |message| ScenarioError::new(format!("process.{table}"), "needs", message);
+
             let mut peers = Vec::new();
-            for name in &self.processes[*table].needs {
-                let host = find_host(layout, name)
-                    .map_err(|it| ScenarioError::new(format!("process.{table}"), "needs", it))?;
-                peers.extend((host != own).then(|| (name.clone(), host)));
+            for name in &self.processes[table].needs {
+                let host = find_host(layout, name).map_err(to_error)?;
+                if host != layout.node_of(index) {
+                    peers.push((name.clone(), host));
+                }
             }
             layout.processes[index].peers = Some(peers);
         }
-        for (index, call) in self.redirects.iter().enumerate() {
-            let error = |key| move |it| ScenarioError::new(format!("call.{index}"), key, it);
-            let from = find_host(layout, &call.from).map_err(error("from"))?;
-            let to = find_host(layout, &call.to).map_err(error("to"))?;
-            if from == to {
-                return Err(error("to")(format!("`{}` cannot call itself", call.to)));
-            }
-            if !redirect(layout, from, &call.name, to) {
-                let message = format!("`{}` has no peer named `{}`", call.from, call.name);
-                return Err(error("name")(message));
-            }
-        }
         Ok(())
     }
+}
+
+/// Returns the working directory of `process` in the copy of the project, if it runs there.
+fn working_dir(process: &Process, host_name: &str, host: usize) -> Option<String> {
+    let template = process.dir.as_ref()?;
+    let dir = Variables::of_host(host_name, host).expand(template);
+    match &process.copy {
+        Some(copy) => Some(format!("{copy}/{dir}")),
+        None => Some(dir),
+    }
+}
+
+/// Returns the ports that `process` lists, or else the next ones that `layout` has not assigned.
+fn choose_ports(process: &Process, layout: &Layout) -> Vec<u16> {
+    if !process.listen.is_empty() || process.ports == 0 {
+        return process.listen.clone();
+    }
+
+    let assigned_count = layout
+        .processes
+        .iter()
+        .filter(|other| !other.has_fixed_ports)
+        .map(|other| other.ports.len())
+        .sum();
+    (FIRST_PORT..u16::MAX)
+        .skip(assigned_count)
+        .take(process.ports)
+        .collect()
+}
+
+/// Returns the host with this name, which must not be an adapter.
+fn find_host(layout: &Layout, name: &str) -> Result<usize, String> {
+    let mut known = Vec::new();
+    for host in layout.hosts().filter(|&host| !layout.is_adapter(host)) {
+        if layout.ids[host] == name {
+            return Ok(host);
+        }
+        known.push(layout.ids[host].as_str());
+    }
+    Err(unknown_name_message("node", name, known.into_iter()))
+}
+
+/// Applies the `[[call]]` table with this `index`.
+fn apply_call(layout: &mut Layout, index: usize, call: &Redirect) -> Result<(), ScenarioError> {
+    let error = |key, message| ScenarioError::new(format!("call.{index}"), key, message);
+    let from = find_host(layout, &call.from).map_err(|message| error("from", message))?;
+    let to = find_host(layout, &call.to).map_err(|message| error("to", message))?;
+    if from == to {
+        return Err(error("to", format!("`{}` cannot call itself", call.to)));
+    }
+
+    let has_peer = redirect(layout, from, &call.name, to);
+    if !has_peer {
+        let message = format!("`{}` has no peer named `{}`", call.from, call.name);
+        return Err(error("name", message));
+    }
+    Ok(())
 }
 
 /// Makes `name` refer to the host `to` for the processes on `from`. Returns whether any of them has
 /// a peer of that name.
 fn redirect(layout: &mut Layout, from: usize, name: &str, to: usize) -> bool {
     let mut is_found = false;
-    for process in Vec::from_iter(layout.processes_on(from)) {
-        let peers = layout.peers(process).into_iter().map(|(peer, host)| {
-            is_found |= peer == name;
-            (peer.to_owned(), if peer == name { to } else { host })
-        });
-        layout.processes[process].peers = Some(peers.collect());
+    let processes: Vec<usize> = layout.processes_on(from).collect();
+    for process in processes {
+        let mut peers = Vec::new();
+        for (peer, mut host) in layout.peers(process) {
+            if peer == name {
+                is_found = true;
+                host = to;
+            }
+            peers.push((peer.to_owned(), host));
+        }
+        layout.processes[process].peers = Some(peers);
     }
     is_found
 }
@@ -230,28 +300,42 @@ fn to_ms(seconds: f64) -> u64 {
 
 /// Checks that all processes and clients have different names, none of which is reserved.
 fn validate_ids(layout: &Layout) -> Result<(), ScenarioError> {
-    let mut taken = std::collections::BTreeSet::from(RESERVED_NAMES);
+    let mut taken = BTreeSet::from(RESERVED_NAMES);
     for (id, process) in layout.ids.iter().zip(&layout.processes) {
-        if !taken.insert(id) {
-            let table = process.table.as_ref().map(|it| format!("process.{}", it.0));
-            let message = format!("the name `{id}` is already in use: choose another");
-            return Err(ScenarioError::new(
-                table.unwrap_or("client".into()),
-                "name",
-                message,
-            ));
+        let is_unique = taken.insert(id);
+        if !is_unique {
+            let table = match &process.table {
+                Some((index, _)) => format!("process.{index}"),
+                None => "client".to_owned(),
+            };
+            return Err(name_in_use(&table, id));
         }
     }
-    let mut clients = layout.clients.iter().filter(|_| !layout.has_adapters());
-    clients
-        .find(|it| !taken.insert(&it.name))
-        .map_or(Ok(()), |client| {
-            let message = format!(
-                "the name `{}` is already in use: choose another",
-                client.name
-            );
-            Err(ScenarioError::new("client.0", "name", message))
-        })
+
+    // An adapter has the name of its client, which has then been checked above.
+    if !layout.has_adapters() {
+        for client in &layout.clients {
+            let is_unique = taken.insert(&client.name);
+            if !is_unique {
+                return Err(name_in_use("client.0", &client.name));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn name_in_use(table: &str, name: &str) -> ScenarioError {
+    let message = format!("the name `{name}` is already in use: choose another");
+    ScenarioError::new(table, "name", message)
+}
+
+/// Checks that the `on` key of `table` names only these `nodes`.
+fn validate_filter(table: &str, on: &NodeFilter, nodes: &[String]) -> Result<(), ScenarioError> {
+    if let Some(name) = on.names().iter().find(|name| !nodes.contains(name)) {
+        let message = describe_unknown_node(name, nodes);
+        return Err(ScenarioError::new(table, "on", message));
+    }
+    Ok(())
 }
 
 fn describe_unknown_node(name: &str, nodes: &[String]) -> String {

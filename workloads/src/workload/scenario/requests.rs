@@ -13,7 +13,7 @@ use super::{Scenario, ScenarioError};
 use crate::client::generator::{ClientContext, RunSetup, ScriptError};
 use crate::client::operations::RequiredOp;
 use crate::options::{MAX_DURATION_S, RunOptions, unknown_name_message};
-use crate::random::Seed;
+use crate::random::{RandomStream, Seed};
 use crate::syntax::pattern::raw::parse_template;
 use crate::syntax::pattern::{OwnedBindings, Pattern};
 use crate::syntax::toml_file::TableCursor;
@@ -67,66 +67,72 @@ pub struct ScriptedRequest {
     table: usize,
 }
 
+/// A node that receives a request, with the slot of the first client that uses it.
+struct Receiver {
+    node: usize,
+    slot: usize,
+}
+
 impl RawRequest {
-    /// Validates the table. Reports errors through `at`.
-    pub(super) fn resolve(self, at: &mut TableCursor<'_, '_>) -> RequestTable {
-        let body = parse_template(at, "body", &self.body);
-        for name in body
-            .variables()
-            .into_iter()
-            .filter(|it| !VARIABLES.contains(it))
-        {
-            at.error(
-                "body",
-                unknown_name_message("variable", name, VARIABLES.into_iter()),
-            );
+    /// Validates the table. Reports errors through `cursor`.
+    pub(super) fn resolve(self, cursor: &mut TableCursor<'_, '_>) -> RequestTable {
+        let body = parse_template(cursor, "body", &self.body);
+        for name in body.variables() {
+            if !VARIABLES.contains(&name) {
+                let message = unknown_name_message("variable", name, VARIABLES.into_iter());
+                cursor.error("body", message);
+            }
         }
-        if self.every_s.is_none() {
-            at.reject_keys(&["count"], "a request without `every_s`");
-        }
+
+        let count = if self.every_s.is_some() {
+            self.count.unwrap_or(usize::MAX)
+        } else {
+            cursor.reject_keys(&["count"], "a request without `every_s`");
+            1
+        };
         RequestTable {
             to: self.to.map(Vec::from),
             body,
             at_s: self.at_s,
             every_s: self.every_s.unwrap_or_default(),
-            count: self.every_s.map_or(1, |_| self.count.unwrap_or(usize::MAX)),
+            count,
         }
     }
 }
 
 impl RequestTable {
-    /// Returns each receiver, with the slot of the first client that uses it.
-    fn receivers(&self, layout: &Layout) -> Result<Vec<(usize, usize)>, String> {
-        let all = layout.workload_node_ids();
-        let find = |name: &String| {
-            let unknown = || unknown_name_message("node", name, all.iter().map(String::as_str));
-            let position = all.iter().position(|it| it == name).ok_or_else(unknown)?;
+    /// Returns the nodes that receive the request.
+    fn receivers(&self, layout: &Layout) -> Result<Vec<Receiver>, String> {
+        let node_ids = layout.workload_node_ids();
+        let mut receivers = Vec::new();
+        for name in self.to.as_ref().unwrap_or(&node_ids) {
+            let Some(position) = node_ids.iter().position(|id| id == name) else {
+                let known = node_ids.iter().map(String::as_str);
+                return Err(unknown_name_message("node", name, known));
+            };
+
             let node = layout.workload_nodes[position];
             let slot = layout
                 .clients
                 .iter()
-                .position(|it| it.nodes.contains(&node));
-            Ok((
-                node,
-                slot.ok_or(format!("no client uses {name}: raise `concurrency`"))?,
-            ))
-        };
-        self.to.as_ref().unwrap_or(&all).iter().map(find).collect()
+                .position(|client| client.nodes.contains(&node))
+                .ok_or_else(|| format!("no client uses {name}: raise `concurrency`"))?;
+            receivers.push(Receiver { node, slot });
+        }
+        Ok(receivers)
     }
 
     fn times_ns(&self, limit_s: f64) -> impl Iterator<Item = u64> {
-        let times = (0..self.count).map(|n| self.at_s + n as f64 * self.every_s);
-        times
-            .take_while(move |it| *it < limit_s)
-            .map(|it| (it * 1e9).round() as u64)
+        (0..self.count)
+            .map(|repetition| self.at_s + repetition as f64 * self.every_s)
+            .take_while(move |&time_s| time_s < limit_s)
+            .map(|time_s| (time_s * 1e9).round() as u64)
     }
 
     fn fill(&self, number: u64) -> Request {
         let values = [number.into(), format!("v{number}").into()];
-        match self
-            .body
-            .fill(&OwnedBindings::from_iter(VARIABLES.into_iter().zip(values)))
-        {
+        let bindings: OwnedBindings = VARIABLES.into_iter().zip(values).collect();
+        match self.body.fill(&bindings) {
             Value::Object(body) => Request { body },
             _ => unreachable!("a message is an object"),
         }
@@ -152,19 +158,21 @@ impl Scenario {
         seed: Seed,
     ) -> Result<Vec<VecDeque<ScriptedRequest>>, ScenarioError> {
         let mut scripts = vec![VecDeque::new(); layout.clients.len()];
-        let (mut random, mut used) = (seed.stream("script"), BTreeSet::new());
-        let numbers = std::iter::repeat_with(|| random.between(100_000, 999_999));
-        let mut numbers = numbers.filter(|it| used.insert(*it)).take(MAX_REQUESTS);
+        let mut random = seed.stream("script");
+        let mut used_numbers = BTreeSet::new();
+
         for (table, scripted) in self.requests.iter().enumerate() {
-            for (node, slot) in scripted
+            let receivers = scripted
                 .receivers(layout)
-                .map_err(|it| error(table, "to", it))?
-            {
+                .map_err(|message| error(table, "to", message))?;
+            for Receiver { node, slot } in receivers {
                 for at_ns in scripted.times_ns(options.time_limit) {
-                    let Some(request) = numbers.next().map(|it| scripted.fill(it)) else {
+                    if used_numbers.len() == MAX_REQUESTS {
                         let message = format!("the script has more than {MAX_REQUESTS} requests");
                         return Err(error(table, "every_s", message));
-                    };
+                    }
+
+                    let request = scripted.fill(draw_unused(&mut random, &mut used_numbers));
                     scripts[slot].push_back(ScriptedRequest {
                         at_ns,
                         node,
@@ -174,8 +182,11 @@ impl Scenario {
                 }
             }
         }
+
         for script in &mut scripts {
-            script.make_contiguous().sort_by_key(|it| it.at_ns);
+            script
+                .make_contiguous()
+                .sort_by_key(|request| request.at_ns);
         }
         Ok(scripts)
     }
@@ -186,40 +197,36 @@ impl Scenario {
         layout: &Layout,
         options: &RunOptions,
     ) -> Result<(), ScenarioError> {
-        let (limit_s, node_ids) = (options.time_limit, &layout.workload_node_ids());
-        if let Some(table) = self.requests.iter().position(|it| it.at_s >= limit_s) {
-            let message = format!(
-                "the [[request]] at {} s would never be sent, because the time limit is {limit_s} s",
-                self.requests[table].at_s
-            );
-            return Err(error(table, "at_s", message));
+        let limit_s = options.time_limit;
+        for (table, request) in self.requests.iter().enumerate() {
+            if request.at_s >= limit_s {
+                let message = format!(
+                    "the [[request]] at {} s would never be sent, because the time limit is \
+                     {limit_s} s",
+                    request.at_s
+                );
+                return Err(error(table, "at_s", message));
+            }
         }
+
+        let node_ids = &layout.workload_node_ids();
         let mut generator = self.workload.generator(&RunSetup { options, node_ids });
-        for (slot, script) in self
-            .script(layout, options, Seed(0))?
-            .into_iter()
-            .enumerate()
-        {
-            for ScriptedRequest {
-                node,
-                request,
-                table,
-                ..
-            } in script
-            {
-                let node = layout.workload_position(node).unwrap_or_default();
+        let scripts = self.script(layout, options, Seed(0))?;
+        for (slot, script) in scripts.into_iter().enumerate() {
+            for scripted in script {
                 let client = ClientContext {
                     slot,
-                    node,
+                    node: layout.workload_position(scripted.node).unwrap_or_default(),
                     nodes_communicate: false,
                 };
+                let request = scripted.request;
                 let cause = match generator.scripted_op(client, &request) {
                     Ok(op) if op.request == request => continue,
                     Ok(_) => ScriptError::UnknownRequest,
                     Err(cause) => cause,
                 };
                 let message = format!("cannot send {}: {cause}", Value::from(request.body));
-                return Err(error(table, "body", message));
+                return Err(error(scripted.table, "body", message));
             }
         }
         Ok(())
@@ -229,11 +236,32 @@ impl Scenario {
     /// not use all functions of its workload.
     pub(crate) fn required_functions(&self) -> Vec<RequiredOp> {
         let mut required = self.workload.required_functions();
-        let types = || self.requests.iter().map(|it| it.body.message_type());
-        // An HTTP request has no type, so it may be any function.
-        let is_used = |op: &RequiredOp| types().any(|it| it.is_none_or(|kind| kind == op.kind));
-        required.retain(|op| !self.is_scripted() || is_used(op));
+        if self.is_scripted() {
+            required.retain(|op| self.may_send(op));
+        }
         required
+    }
+
+    /// Returns whether the script may send `op`. An HTTP request has no type, so it may be any
+    /// function.
+    fn may_send(&self, op: &RequiredOp) -> bool {
+        self.requests
+            .iter()
+            .any(|request| match request.body.message_type() {
+                Some(kind) => kind == op.kind,
+                None => true,
+            })
+    }
+}
+
+/// Draws a number with six digits that is not in `used`, and adds it.
+fn draw_unused(random: &mut RandomStream, used: &mut BTreeSet<u64>) -> u64 {
+    loop {
+        let number = random.between(100_000, 999_999);
+        let is_new = used.insert(number);
+        if is_new {
+            return number;
+        }
     }
 }
 

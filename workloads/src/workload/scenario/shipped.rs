@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::template::variable_names;
-use super::{Layout, Scenario, TaskPhase, Variables};
-use crate::syntax::toml_file::TomlFile;
+use super::template::{Template, variable_names};
+use super::{Layout, Scenario, Variables};
+use crate::syntax::toml_file::{TableCursor, TomlFile};
 
 /// The variable for the directory of a process's copies.
 pub const FILES_VARIABLE: &str = "files";
@@ -24,8 +24,8 @@ const SEPARATORS: &[char] = &[
 pub enum AmbiguousFile {
     /// A test, a final task or the adapter names it.
     #[error(
-        "a command names {0}, which is next to the scenario but would be taken from the submission. \
-         Set `files` to the list of your own files that the process needs."
+        "a command names {0}, which is next to the scenario but would be taken from the \
+         submission. Set `files` to the list of your own files that the process needs."
     )]
     InCommand(String),
     /// A `[[prepare]]` table names it.
@@ -64,35 +64,80 @@ impl<'a> FileUser<'a> {
         if script.is_some_and(is_shipped) {
             return true;
         }
+
         // A judge is protected unless it plainly starts a script of the project.
-        let mut first_words = self
+        let starts_script = self
             .command
             .iter()
             .filter(|word| !word.starts_with('-'))
-            .take(2);
-        let starts_project_script =
-            first_words.any(|word| Some(trim(word)) == script) && !is_shipped(&self.command[0]);
+            .take(2)
+            .any(|word| Some(trim(word)) == script);
+        let starts_project_script = starts_script && !is_shipped(&self.command[0]);
         self.is_judge && self.files.is_some() && !starts_project_script
     }
 
     /// Returns the word that names the program's own file, as `check.py` in `python3 check.py
     /// a.py`.
     fn script(&self) -> Option<&'a str> {
-        let is_script = |word: &&str| {
-            let extension = word.rsplit_once('.').map(|(_, extension)| extension);
-            extension.is_some_and(|extension| SCRIPT_EXTENSIONS.contains(&extension))
-        };
-        let first = self.command.first()?.as_str();
-        if first.contains('/') && !first.starts_with('/') {
-            return Some(trim(first));
+        let program = self.command.first()?.as_str();
+        if program.contains('/') && !program.starts_with('/') {
+            return Some(trim(program));
         }
-        let mut parts = self.command.iter().flat_map(|word| word.split(SEPARATORS));
-        parts.find(is_script).map(trim)
+
+        split_command(self.command)
+            .find(|part| has_script_extension(part))
+            .map(trim)
     }
 
     fn table_name(&self) -> String {
-        self.table
-            .map_or("adapter".to_owned(), |index| format!("process.{index}"))
+        match self.table {
+            Some(index) => format!("process.{index}"),
+            None => "adapter".to_owned(),
+        }
+    }
+
+    /// Checks that `files` lists relative paths by name.
+    fn validate_paths(&self, cursor: &mut TableCursor<'_, '_>) {
+        for name in self.files.unwrap_or_default() {
+            cursor.validate_relative_path("files", name);
+            if matches!(trim(name), "" | ".") {
+                cursor.error("files", "list the files and directories by name");
+            }
+        }
+    }
+
+    /// Checks that neither the `build` command nor `go run` compiles a listed file.
+    fn validate_build(&self, cursor: &mut TableCursor<'_, '_>, build: &[String]) {
+        let mut compiled: Vec<&String> = build.iter().collect();
+        if let [program, subcommand, package, arguments @ ..] = self.command
+            && program == "go"
+            && subcommand == "run"
+        {
+            compiled.push(package);
+            compiled.extend(arguments.iter().filter(|word| word.ends_with(".go")));
+        }
+
+        if let Some(word) = compiled.iter().find(|word| self.lists(word)) {
+            let message = format!(
+                "a build cannot use {word}: build the program yourself, and give its absolute path"
+            );
+            cursor.error("files", message);
+        }
+    }
+
+    /// Checks that the command names the listed files only as whole words.
+    fn validate_command(&self, cursor: &mut TableCursor<'_, '_>) {
+        let embedded_name = self
+            .command
+            .iter()
+            .filter(|word| !self.lists(word))
+            .flat_map(|word| word.split(SEPARATORS))
+            .find(|part| self.lists(part));
+        if let Some(name) = embedded_name {
+            let message =
+                format!("inside a longer word, write {{{FILES_VARIABLE}}}/{name} for {name}");
+            cursor.error("command", message);
+        }
     }
 }
 
@@ -100,23 +145,24 @@ impl Scenario {
     /// Returns the processes, followed by the adapter if there is one.
     #[must_use]
     pub fn file_users(&self) -> Vec<FileUser<'_>> {
-        let processes = self
-            .processes
-            .iter()
-            .enumerate()
-            .map(|(index, process)| FileUser {
+        let mut users = Vec::new();
+        for (index, process) in self.processes.iter().enumerate() {
+            users.push(FileUser {
                 table: Some(index),
                 files: process.files.as_deref(),
                 command: &process.command,
-                is_judge: matches!(process.phase, Some(TaskPhase::Test | TaskPhase::Final)),
+                is_judge: process.is_judge(),
             });
-        let adapter = self.adapter.iter().map(|adapter| FileUser {
-            table: None,
-            files: adapter.files.as_deref(),
-            command: &adapter.command,
-            is_judge: true,
-        });
-        processes.chain(adapter).collect()
+        }
+        if let Some(adapter) = &self.adapter {
+            users.push(FileUser {
+                table: None,
+                files: adapter.files.as_deref(),
+                command: &adapter.command,
+                is_judge: true,
+            });
+        }
+        users
     }
 
     /// Returns the value that `files` has in a suite if a judging `user` does not set it: its
@@ -177,8 +223,7 @@ impl Scenario {
                 .iter()
                 .any(|user| !user.is_judge && user.script() == Some(name))
         };
-        let parts = command.iter().flat_map(|word| word.split(SEPARATORS));
-        parts
+        split_command(command)
             .map(trim)
             .filter(|name| !name.starts_with('/') && !is_under_test(name))
             .collect()
@@ -187,9 +232,11 @@ impl Scenario {
     /// Returns whether the text of the scenario has a file at or below `name`.
     #[must_use]
     pub fn contains_file(&self, name: &str) -> bool {
-        let inline = self.files.iter().map(|file| &file.path);
-        let mut paths = inline.chain(self.shipped_files.keys());
-        paths.any(|path| Path::new(trim(path)).starts_with(trim(name)))
+        self.files
+            .iter()
+            .map(|file| &file.path)
+            .chain(self.shipped_files.keys())
+            .any(|path| Path::new(trim(path)).starts_with(trim(name)))
     }
 
     /// Returns whether a process lists `path`. Such a `[[file]]` is not written anywhere else.
@@ -226,44 +273,41 @@ impl Scenario {
     pub(super) fn validate_shipped_files(&self, file: &mut TomlFile<'_>) {
         let users = self.file_users();
         for user in &users {
-            let at = &mut file.cursor(&user.table_name());
-            for name in user.files.unwrap_or_default() {
-                at.validate_relative_path("files", name);
-                if matches!(trim(name), "" | ".") {
-                    at.error("files", "list the files and directories by name");
-                }
-            }
-            let build = user
-                .table
-                .map_or(&[][..], |index| &self.processes[index].build);
-            let is_go_run = user.command.iter().take(2).eq(["go", "run"]);
-            let is_go_source = |word: &&String| {
-                is_go_run && (word.ends_with(".go") || user.command.get(2) == Some(word))
+            let cursor = &mut file.cursor(&user.table_name());
+            let build: &[String] = match user.table {
+                Some(index) => &self.processes[index].build,
+                None => &[],
             };
-            let mut compiled = build.iter().chain(user.command.iter().filter(is_go_source));
-            if let Some(word) = compiled.find(|word| user.lists(word)) {
-                at.error("files", format!("a build cannot use {word}: build the program yourself, and give its absolute path"));
-            }
-            let compound = user.command.iter().filter(|word| !user.lists(word));
-            let mut parts = compound.flat_map(|word| word.split(SEPARATORS));
-            if let Some(name) = parts.find(|part| user.lists(part)) {
-                at.error(
-                    "command",
-                    format!("inside a longer word, write {{{FILES_VARIABLE}}}/{name} for {name}"),
-                );
-            }
+            user.validate_paths(cursor);
+            user.validate_build(cursor, build);
+            user.validate_command(cursor);
         }
 
-        for (table, key, text) in self.templates() {
-            let has_files =
-                |user: &FileUser<'_>| user.files.is_some() && user.table_name() == table;
-            if uses_files_variable(text) && (key == "build" || !users.iter().any(has_files)) {
+        for Template { table, key, text } in self.templates() {
+            if !uses_files_variable(text) {
+                continue;
+            }
+
+            let has_files = users
+                .iter()
+                .any(|user| user.files.is_some() && user.table_name() == table);
+            if key == "build" || !has_files {
                 let message =
                     "{files} is available only in the `command` and `env` next to a `files` key";
                 file.cursor(&table).error(key, message);
             }
         }
     }
+}
+
+/// Splits the words of a command into the parts that may be file names.
+fn split_command(command: &[String]) -> impl Iterator<Item = &str> {
+    command.iter().flat_map(|word| word.split(SEPARATORS))
+}
+
+fn has_script_extension(name: &str) -> bool {
+    name.rsplit_once('.')
+        .is_some_and(|(_, extension)| SCRIPT_EXTENSIONS.contains(&extension))
 }
 
 fn uses_files_variable(text: &str) -> bool {

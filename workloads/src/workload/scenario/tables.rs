@@ -20,9 +20,19 @@ pub(super) const NAME_PATTERN: &str = "^[A-Za-z0-9_-][A-Za-z0-9_.-]*$";
 /// A set of nodes. An empty list means all nodes.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[schemars(inline)]
-pub struct NodeFilter(pub(super) Vec<String>);
+pub struct NodeFilter(Vec<String>);
 
 impl NodeFilter {
+    /// Returns the set that has only `node`.
+    pub(super) fn only(node: &str) -> Self {
+        Self(vec![node.to_owned()])
+    }
+
+    /// Returns the names that the file lists.
+    pub(super) fn names(&self) -> &[String] {
+        &self.0
+    }
+
     /// Returns whether the set contains the node with this name.
     #[must_use]
     pub fn contains(&self, node: &str) -> bool {
@@ -102,12 +112,22 @@ pub struct Process {
 impl Process {
     /// Returns the names of the hosts of a task that does not run on a node.
     pub(super) fn host_names(&self) -> Vec<String> {
-        match self.copies {
-            None => vec![self.name.clone()],
-            Some(count) => {
-                Vec::from_iter((1..=count.min(MAX_COPIES)).map(|n| format!("{}-{n}", self.name)))
-            }
-        }
+        let Some(copies) = self.copies else {
+            return vec![self.name.clone()];
+        };
+        (1..=copies.min(MAX_COPIES))
+            .map(|number| format!("{}-{number}", self.name))
+            .collect()
+    }
+
+    /// Returns whether this is a task that does not run on a node.
+    pub(super) fn has_own_host(&self) -> bool {
+        !self.is_background && self.on.names().is_empty()
+    }
+
+    /// Returns whether the process decides the verdict, because it is a test or a final task.
+    pub(super) fn is_judge(&self) -> bool {
+        matches!(self.phase, Some(TaskPhase::Test | TaskPhase::Final))
     }
 
     /// Returns the process of a scenario without `[[process]]` tables. It has no command.
@@ -115,7 +135,10 @@ impl Process {
         Self {
             name: "node".to_owned(),
             is_background: true,
-            ports: usize::from(transport == Transport::Http),
+            ports: match transport {
+                Transport::Http => 1,
+                Transport::Stdio | Transport::Adapter => 0,
+            },
             ..Self::default()
         }
     }

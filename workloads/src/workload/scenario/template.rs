@@ -9,10 +9,14 @@ use std::sync::LazyLock;
 use regex::{Captures, Regex};
 
 use super::layout::{Layout, ipv4_address};
-use super::tables::NodeFile;
 use super::{FILES_VARIABLE, Scenario};
 
-/// Matches an escaped name (group 1), a shell variable, or a variable (group 2).
+/// The group of [`PLACEHOLDER`] that has an escaped name, with one pair of its braces.
+const ESCAPED_GROUP: usize = 1;
+/// The group of [`PLACEHOLDER`] that has the name of a variable.
+const NAME_GROUP: usize = 2;
+
+/// Matches an escaped name, a shell variable, or a variable.
 static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"\{(\{[a-z_][a-z0-9_]*\})\}|\$\{|\{([a-z_][a-z0-9_]*)\}").expect("a valid regex")
 });
@@ -25,15 +29,15 @@ impl Variables {
     /// Returns the variables of `host`. `project` is the path of the project directory.
     #[must_use]
     pub fn new(scenario: &Scenario, layout: &Layout, host: usize, project: &str) -> Self {
-        let built_in = |host| Self::built_in(layout, host, project);
-        let mut all = built_in(host).with(FILES_VARIABLE, "");
-        for (name, each) in &scenario.each {
-            let expand = |node| built_in(node).expand(&each.text);
-            let pieces: Vec<String> = (0..layout.node_count).map(expand).collect();
-            let separator = each.between.as_deref().unwrap_or(",");
-            all.0.insert(name.clone(), pieces.join(separator));
+        let mut variables = Self::built_in(layout, host, project).with(FILES_VARIABLE, "");
+        for (name, table) in &scenario.each {
+            let pieces: Vec<String> = (0..layout.node_count)
+                .map(|node| Self::built_in(layout, node, project).expand(&table.text))
+                .collect();
+            let separator = table.between.as_deref().unwrap_or(",");
+            variables.0.insert(name.clone(), pieces.join(separator));
         }
-        all
+        variables
     }
 
     /// Sets a variable.
@@ -45,30 +49,38 @@ impl Variables {
 
     /// Returns the variables that do not come from `[each]`.
     pub(super) fn built_in(layout: &Layout, host: usize, project: &str) -> Self {
-        let address = |host| ipv4_address(host).to_string();
-        let nodes = (0..layout.node_count).map(|node| (layout.ids[node].clone(), address(node)));
-        let own = [("address", address(host)), ("project", project.to_owned())];
-        let own = own.map(|(name, value)| (name.to_owned(), value));
-        let identity = Self::of_host(&layout.ids[host], host).0;
-        Self(nodes.chain(own).chain(identity).collect())
+        let mut variables = Self::of_host(&layout.ids[host], host)
+            .with("address", &ipv4_address(host).to_string())
+            .with("project", project);
+
+        // The name of a node stands for its address, unless it is one of the names above.
+        for node in 0..layout.node_count {
+            let name = layout.ids[node].clone();
+            let address = ipv4_address(node).to_string();
+            variables.0.entry(name).or_insert(address);
+        }
+        variables
     }
 
     /// Returns `{node}` and `{number}`, which depend neither on the network nor on the machine.
     pub(super) fn of_host(name: &str, host: usize) -> Self {
-        let all = [
-            ("node", name.to_owned()),
-            ("number", (host + 1).to_string()),
-        ];
-        Self(all.map(|(name, value)| (name.to_owned(), value)).into())
+        let number = (host + 1).to_string();
+        Self::default().with("node", name).with("number", &number)
     }
 
     /// Replaces the variables in `text`. An unknown variable is left as it is.
     #[must_use]
     pub fn expand(&self, text: &str) -> String {
-        let replace = |found: &Captures<'_>| {
-            let value = found.get(2).and_then(|name| self.0.get(name.as_str()));
-            let literal = found.get(1).map_or(&found[0], |escaped| escaped.as_str());
-            value.map_or(literal, String::as_str).to_owned()
+        let replace = |captures: &Captures<'_>| {
+            if let Some(escaped) = captures.get(ESCAPED_GROUP) {
+                escaped.as_str().to_owned()
+            } else if let Some(name) = captures.get(NAME_GROUP)
+                && let Some(value) = self.0.get(name.as_str())
+            {
+                value.clone()
+            } else {
+                captures[0].to_owned()
+            }
         };
         PLACEHOLDER.replace_all(text, replace).into_owned()
     }
@@ -85,68 +97,86 @@ impl Variables {
 
 /// Iterates over the names of the variables in `text`.
 pub(super) fn variable_names(text: &str) -> impl Iterator<Item = &str> {
-    let names = PLACEHOLDER.captures_iter(text).filter_map(|it| it.get(2));
-    names.map(|name| name.as_str())
+    PLACEHOLDER
+        .captures_iter(text)
+        .filter_map(|captures| captures.get(NAME_GROUP))
+        .map(|name| name.as_str())
 }
 
 /// A string of a scenario in which variables are expanded, with its table and its key.
-pub(super) type Template<'a> = (String, &'static str, &'a str);
+pub(super) struct Template<'a> {
+    /// The path of the table, such as `process.0`.
+    pub(super) table: String,
+    pub(super) key: &'static str,
+    pub(super) text: &'a str,
+}
 
 impl Scenario {
     /// Returns the path and the contents of each file that `host` starts with.
     #[must_use]
     pub fn files_on(&self, layout: &Layout, host: usize, project: &str) -> Vec<(String, String)> {
         let variables = Variables::new(self, layout, host, project);
-        let files = self
-            .files
-            .iter()
-            .filter(|file| file.on.contains(&layout.ids[host]) && !self.is_shipped(&file.path));
-        let expand = |file: &NodeFile| {
-            let text = variables.expand(&file.text).repeat(file.times);
-            (variables.expand(&file.path), text)
-        };
-        files.map(expand).collect()
+        let mut files = Vec::new();
+        for file in &self.files {
+            if file.on.contains(&layout.ids[host]) && !self.is_shipped(&file.path) {
+                let text = variables.expand(&file.text).repeat(file.times);
+                files.push((variables.expand(&file.path), text));
+            }
+        }
+        files
     }
 
     /// Returns whether any command or file contains a variable for which `matches` holds.
     #[must_use]
     pub fn uses_variable(&self, matches: impl Fn(&str) -> bool) -> bool {
-        let each = self.each.values().map(|it| it.text.as_str());
-        let texts = self.templates().into_iter().map(|(_, _, text)| text);
-        texts.chain(each).flat_map(variable_names).any(matches)
+        let has_match = |text: &str| variable_names(text).any(&matches);
+        let templates = self.templates();
+        templates.iter().any(|template| has_match(template.text))
+            || self.each.values().any(|table| has_match(&table.text))
     }
 
     /// Returns the strings in which all variables are expanded.
-    pub(super) fn templates(&self) -> Vec<Template<'_>> {
-        let mut all: Vec<(String, &'static str, Vec<&String>)> = Vec::new();
+    pub(super) fn templates<'a>(&'a self) -> Vec<Template<'a>> {
+        let mut templates = Vec::new();
+        let mut add = |table: &str, key, text: &'a str| {
+            let table = table.to_owned();
+            templates.push(Template { table, key, text });
+        };
+
         for (index, process) in self.processes.iter().enumerate() {
-            let table = || format!("process.{index}");
-            all.push((table(), "command", process.command.iter().collect()));
-            all.push((table(), "build", process.build.iter().collect()));
-            all.push((table(), "env", process.env.values().collect()));
+            let table = format!("process.{index}");
+            for word in &process.command {
+                add(&table, "command", word);
+            }
+            for word in &process.build {
+                add(&table, "build", word);
+            }
+            for value in process.env.values() {
+                add(&table, "env", value);
+            }
         }
+
         for (index, step) in self.prepare.iter().enumerate() {
-            all.push((
-                format!("prepare.{index}"),
-                "command",
-                step.command.iter().collect(),
-            ));
+            let table = format!("prepare.{index}");
+            for word in &step.command {
+                add(&table, "command", word);
+            }
         }
+
         for (index, file) in self.files.iter().enumerate() {
-            all.push((format!("file.{index}"), "path", vec![&file.path]));
-            all.push((format!("file.{index}"), "text", vec![&file.text]));
+            let table = format!("file.{index}");
+            add(&table, "path", &file.path);
+            add(&table, "text", &file.text);
         }
+
         if let Some(adapter) = &self.adapter {
-            all.push((
-                "adapter".into(),
-                "command",
-                adapter.command.iter().collect(),
-            ));
-            all.push(("adapter".into(), "env", adapter.env.values().collect()));
+            for word in &adapter.command {
+                add("adapter", "command", word);
+            }
+            for value in adapter.env.values() {
+                add("adapter", "env", value);
+            }
         }
-        let all = all.into_iter().flat_map(|(table, key, texts)| {
-            (texts.into_iter()).map(move |text| (table.clone(), key, text.as_str()))
-        });
-        all.collect()
+        templates
     }
 }

@@ -32,17 +32,19 @@ impl TrafficCondition {
 
     /// States that there was no such traffic. A redirected link has the name that its sender uses.
     pub(crate) fn describe_absence(&self, scenario: &Scenario) -> String {
-        let ([from], [to], None) = (&self.from[..], &self.to[..], &self.request) else {
+        let is_single_link = self.from.len() == 1 && self.to.len() == 1;
+        if !is_single_link || self.request.is_some() {
             return format!("No {self} crossed a link.");
-        };
-        let redirect = scenario
+        }
+
+        let from = &self.from[0];
+        let to = &self.to[0];
+        let peer_name = scenario
             .redirects
             .iter()
-            .find(|it| (&it.from, &it.to) == (from, to));
-        format!(
-            "{from} never sent data to {}.",
-            redirect.map_or(to, |it| &it.name)
-        )
+            .find(|redirect| redirect.from == *from && redirect.to == *to)
+            .map_or(to, |redirect| &redirect.name);
+        format!("{from} never sent data to {peer_name}.")
     }
 
     /// Checks that a link of `layout` can carry such traffic.
@@ -77,7 +79,9 @@ impl fmt::Display for TrafficCondition {
         if self.from == self.to {
             return write!(f, "{kind} between {}", format_list(&self.from));
         }
-        let (from, to) = (self.from.join(" or "), self.to.join(" or "));
+
+        let from = self.from.join(" or ");
+        let to = self.to.join(" or ");
         write!(f, "{kind} from {from} to {to}")
     }
 }
@@ -97,24 +101,27 @@ pub(super) struct RawTraffic {
 }
 
 impl RawTraffic {
-    /// Converts the table to a traffic condition. Reports errors through `at`.
-    pub(super) fn resolve(self, at: &mut TableCursor<'_, '_>) -> TrafficCondition {
+    /// Converts the table to a traffic condition. Reports errors through `cursor`.
+    pub(super) fn resolve(self, cursor: &mut TableCursor<'_, '_>) -> TrafficCondition {
         TrafficCondition {
             from: self.from,
             to: self.to,
-            request: compile_request_pattern(at, "traffic", self.request.as_deref()),
+            request: compile_request_pattern(cursor, "traffic", self.request.as_deref()),
         }
     }
 }
 
 /// Compiles the regular expression of a `request` key, and reports an invalid one at `key`.
 pub(super) fn compile_request_pattern(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     key: &str,
     pattern: Option<&str>,
 ) -> Option<ExpectedText> {
-    Regex::new(pattern?)
-        .map(ExpectedText::Matches)
-        .map_err(|error| at.error(key, format!("invalid regular expression: {error}")))
-        .ok()
+    match Regex::new(pattern?) {
+        Ok(regex) => Some(ExpectedText::Matches(regex)),
+        Err(error) => {
+            cursor.error(key, format!("invalid regular expression: {error}"));
+            None
+        }
+    }
 }

@@ -20,9 +20,10 @@ pub enum Transport {
 impl Transport {
     /// Returns the transport for which the requests of `workload` are written.
     pub(super) fn of_workload(workload: &Workload) -> Self {
-        match workload.is_http() {
-            true => Self::Http,
-            false => Self::Stdio,
+        if workload.is_http() {
+            Self::Http
+        } else {
+            Self::Stdio
         }
     }
 }

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use super::fault_kinds::{FaultEnd, FaultRequest, FaultStart, ResponseCount, ScheduledFault};
 use super::layout::Layout;
 use super::target_error::TargetError;
-use super::template::Variables;
+use super::template::{Template, Variables};
 use super::{Scenario, ScenarioError};
 use crate::options::{RunOptions, unknown_name_message};
+use crate::syntax::toml_file::is_relative_path;
 
 impl Scenario {
     /// Checks that everything that the scenario asks for can happen in a run with these options,
@@ -15,13 +16,19 @@ impl Scenario {
     #[must_use]
     pub fn find_conflicts(&self, layout: &Layout, options: &RunOptions) -> Vec<ScenarioError> {
         let mut errors = self.find_unknown_variables(layout);
-        errors.extend(self.validate_files(layout).err());
-        if self.is_scripted() {
-            errors.extend(self.validate_script(layout, options).err());
+        if let Err(error) = self.validate_files(layout) {
+            errors.push(error);
         }
+        if self.is_scripted()
+            && let Err(error) = self.validate_script(layout, options)
+        {
+            errors.push(error);
+        }
+
         for (index, fault) in self.faults.iter().enumerate() {
-            let error = |(key, it)| ScenarioError::new(format!("fault.{index}"), key, it);
-            errors.extend(fault.validate(layout, options).err().map(error));
+            if let Err((key, message)) = fault.validate(layout, options) {
+                errors.push(ScenarioError::new(format!("fault.{index}"), key, message));
+            }
         }
         for (index, check) in self.checks.iter().enumerate() {
             if let Err(error) = check.subject(layout) {
@@ -29,6 +36,7 @@ impl Scenario {
                 errors.push(ScenarioError::new(table, "", error.to_string()));
             }
         }
+
         let nodes = layout.workload_node_ids();
         let available = &self.workload.availability.during_scheduled_faults;
         for name in available.iter().filter(|name| !nodes.contains(name)) {
@@ -40,64 +48,77 @@ impl Scenario {
     }
 
     fn find_unknown_variables(&self, layout: &Layout) -> Vec<ScenarioError> {
-        let all = Variables::new(self, layout, 0, "");
-        let (built_in, identity) = (
-            Variables::built_in(layout, 0, ""),
-            Variables::of_host("", 0),
-        );
-        let each = self.each.iter();
-        let each = each.map(|(name, it)| (&built_in, (format!("each.{name}"), "text", &*it.text)));
-        let dirs = self.processes.iter().enumerate().filter_map(|(index, it)| {
-            Some((
-                &identity,
-                (format!("process.{index}"), "dir", it.dir.as_deref()?),
-            ))
-        });
-        let others = self.templates().into_iter().map(|it| (&all, it));
-        let errors =
-            each.chain(dirs)
-                .chain(others)
-                .filter_map(|(variables, (table, key, text))| {
-                    let name = variables.find_unknown(text)?;
-                    let unknown = unknown_name_message("variable", name, variables.names());
-                    let message =
-                        format!("{unknown} (write {{{{{name}}}}} for the text {{{name}}})");
-                    Some(ScenarioError::new(table, key, message))
-                });
-        errors.collect()
+        let mut errors = Vec::new();
+        let mut check = |variables: &Variables, table: String, key, text: &str| {
+            if let Some(name) = variables.find_unknown(text) {
+                let unknown = unknown_name_message("variable", name, variables.names());
+                let message = format!("{unknown} (write {{{{{name}}}}} for the text {{{name}}})");
+                errors.push(ScenarioError::new(table, key, message));
+            }
+        };
+
+        let built_in = Variables::built_in(layout, 0, "");
+        for (name, table) in &self.each {
+            check(&built_in, format!("each.{name}"), "text", &table.text);
+        }
+
+        let host_variables = Variables::of_host("", 0);
+        for (index, process) in self.processes.iter().enumerate() {
+            if let Some(dir) = &process.dir {
+                check(&host_variables, format!("process.{index}"), "dir", dir);
+            }
+        }
+
+        let all_variables = Variables::new(self, layout, 0, "");
+        for Template { table, key, text } in self.templates() {
+            check(&all_variables, table, key, text);
+        }
+        errors
     }
 
     /// Checks that no path is written twice. Hosts in the copy of the project share its files, so a
     /// table may only give them different contents at different paths.
     fn validate_files(&self, layout: &Layout) -> Result<(), ScenarioError> {
-        let hosts = layout.hosts().filter(|it| layout.client_of(*it).is_none());
-        let mut written = BTreeMap::new();
-        for host in hosts.filter(|_| !self.files.is_empty()) {
-            let (id, variables) = (&layout.ids[host], Variables::new(self, layout, host, "/"));
-            let owner = Some(host).filter(|_| !layout.is_in_project(host));
-            for (index, file) in self
-                .files
-                .iter()
-                .enumerate()
-                .filter(|(_, it)| it.on.contains(id))
-            {
-                let (path, source) = (
-                    variables.expand(&file.path),
-                    (index, variables.expand(&file.text)),
-                );
-                let is_outside = !crate::syntax::toml_file::is_relative_path(&path);
-                let message = match written.insert((owner, path.clone()), source.clone()) {
-                    _ if is_outside => format!("path `{path}` is outside the node's directory"),
-                    Some((other, _)) if other != index => {
-                        format!("{id} already has the file `{path}`")
+        if self.files.is_empty() {
+            return Ok(());
+        }
+
+        // These map each path to the index of its table and to its contents.
+        let mut project_files = BTreeMap::new();
+        for host in layout.hosts().filter(|&host| !layout.is_adapter(host)) {
+            let mut host_files = BTreeMap::new();
+            let written = if layout.is_in_project(host) {
+                &mut project_files
+            } else {
+                &mut host_files
+            };
+
+            let id = &layout.ids[host];
+            let variables = Variables::new(self, layout, host, "/");
+            for (index, file) in self.files.iter().enumerate() {
+                if !file.on.contains(id) {
+                    continue;
+                }
+
+                let fail =
+                    |message| Err(ScenarioError::new(format!("file.{index}"), "path", message));
+                let path = variables.expand(&file.path);
+                let text = variables.expand(&file.text);
+                if !is_relative_path(&path) {
+                    return fail(format!("path `{path}` is outside the node's directory"));
+                }
+                if let Some((earlier_index, earlier_text)) = written.get(&path) {
+                    if *earlier_index != index {
+                        return fail(format!("{id} already has the file `{path}`"));
                     }
-                    Some(other) if other != source => format!(
-                        "the nodes share the copy of the project, but `{path}` differs between \
-                         them: use {{node}} in the path"
-                    ),
-                    _ => continue,
-                };
-                return Err(ScenarioError::new(format!("file.{index}"), "path", message));
+                    if *earlier_text != text {
+                        return fail(format!(
+                            "the nodes share the copy of the project, but `{path}` differs \
+                             between them: use {{node}} in the path"
+                        ));
+                    }
+                }
+                written.insert(path, (index, text));
             }
         }
         Ok(())
@@ -126,21 +147,26 @@ impl ScheduledFault {
                 let links = layout
                     .find_links(from, to)
                     .map_err(|error| ("from", error.to_string()))?;
-                if fault.needs_tcp() && links.iter().any(|(a, b)| layout.is_message_link(*a, *b)) {
+                let has_message_link = links
+                    .iter()
+                    .any(|&(source, destination)| layout.is_message_link(source, destination));
+                if fault.needs_tcp() && has_message_link {
                     let message = "these nodes exchange messages, not TCP connections, so `slow`, \
                                    `how`, `after_bytes` and `count` do not apply";
                     return Err(("kind", message.to_owned()));
                 }
             }
         }
+
         if let FaultEnd::Responses(responses) = &self.end {
             responses
                 .validate(layout)
                 .map_err(|error| ("until_responses", error.to_string()))?;
         }
+
         let is_bounded = layout.transport.is_some() || self.every_s.is_some();
         match &self.start {
-            FaultStart::Responses(it) => it
+            FaultStart::Responses(responses) => responses
                 .validate(layout)
                 .map_err(|error| ("after_responses", error.to_string())),
             FaultStart::Seconds(at_s) if is_bounded && *at_s >= options.time_limit => Err((
@@ -151,10 +177,10 @@ impl ScheduledFault {
                     options.time_limit
                 ),
             )),
-            FaultStart::Task(name) => layout
-                .find_task(name)
-                .map(drop)
-                .map_err(|error| ("during", error.to_string())),
+            FaultStart::Task(name) => match layout.find_task(name) {
+                Ok(_) => Ok(()),
+                Err(error) => Err(("during", error.to_string())),
+            },
             FaultStart::Boot | FaultStart::Seconds(_) => Ok(()),
         }
     }

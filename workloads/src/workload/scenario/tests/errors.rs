@@ -86,14 +86,12 @@ fn mistakes_are_reported() {
         (TIERS, TIERS_CASES),
     ] {
         for (rest, expected) in cases {
-            let error = load_scenario("s.toml", &format!("{base}{rest}")).err();
-            let messages = Vec::from_iter(
-                error
-                    .into_iter()
-                    .flat_map(|it| it.errors)
-                    .map(|it| it.message),
-            );
-            if !messages.iter().any(|it| it.contains(expected)) {
+            let errors = match load_scenario("s.toml", &format!("{base}{rest}")) {
+                Ok(_) => Vec::new(),
+                Err(invalid) => invalid.errors,
+            };
+            let messages: Vec<String> = errors.into_iter().map(|error| error.message).collect();
+            if !messages.iter().any(|message| message.contains(expected)) {
                 missing.push(format!("{rest}\n{messages:#?} lacks {expected}"));
             }
         }

@@ -46,17 +46,18 @@ const TIERS: &str = "[scenario]\nname = 'app'\nworkload = 'quorum-kv'\n\
                      [[process]]\nname = 'api'\non = ['a', 'b']\ncommand = ['api']\nports = 1\n";
 
 fn load(base: &str, rest: &str) -> (Arc<Scenario>, Layout) {
-    let scenario = load_scenario("s.toml", &format!("{base}{rest}"));
-    let scenario = scenario.unwrap_or_else(|errors| panic!("{errors}"));
+    let scenario = load_scenario("s.toml", &format!("{base}{rest}"))
+        .unwrap_or_else(|errors| panic!("{errors}"));
     let layout = scenario.layout(&scenario.options).expect("a layout");
     (scenario, layout)
 }
 
 fn link_names(layout: &Layout) -> Vec<String> {
     let names = layout.endpoint_names();
-    let links = layout.links().into_iter();
-    links
-        .map(|(a, b)| format!("{}>{}", names[a], names[b]))
+    layout
+        .links()
+        .into_iter()
+        .map(|(from, to)| format!("{}>{}", names[from], names[to]))
         .collect()
 }
 
@@ -64,19 +65,25 @@ fn link_names(layout: &Layout) -> Vec<String> {
 fn processes_without_nodes_get_one_each() {
     let (scenario, layout) = load(PEERS, "");
     assert_eq!(layout.ids, ["peer0", "peer-1", "client"]);
-    let all = layout.processes.iter();
-    let all = Vec::from_iter(all.map(|it| (it.role, it.dir.as_deref().unwrap(), &it.ports[..])));
+
     let expected: [(_, _, &[u16]); 3] = [
         (Role::Server, "peer0", &[7000]),
         (Role::Server, "peer-1", &[7001]),
         (Role::Task, "programs/client", &[]),
     ];
-    assert_eq!(all, expected);
+    assert_eq!(layout.processes.len(), expected.len());
+    for (process, (role, dir, ports)) in layout.processes.iter().zip(expected) {
+        assert_eq!(process.role, role);
+        assert_eq!(process.dir.as_deref(), Some(dir));
+        assert_eq!(process.ports, ports);
+    }
+
     assert_eq!(
         link_names(&layout),
         ["peer0>peer-1", "client>peer0", "client>peer-1"]
     );
-    assert_eq!((scenario.options.node_count, layout.clients.len()), (2, 0));
+    assert_eq!(scenario.options.node_count, 2);
+    assert!(layout.clients.is_empty());
 }
 
 #[test]
@@ -86,7 +93,7 @@ fn process_runs_on_every_node_unless_it_names_some() {
         "[[process]]\nname = 'agent'\ncommand = ['a']\non = ['n1']",
     );
     assert_eq!(layout.ids, ["n0", "n1", "c1", "c2", "c3", "n1.agent"]);
-    let nodes = Vec::from_iter((0..6).map(|it| layout.node_of(it)));
+    let nodes: Vec<usize> = (0..6).map(|process| layout.node_of(process)).collect();
     assert_eq!(nodes, [0, 1, 0, 1, 0, 1]);
     assert_eq!(layout.hosts().count(), 5);
 }
@@ -103,11 +110,11 @@ fn workload_is_a_scenario_of_identical_nodes() {
             ..scenario.options.clone()
         };
         let layout = scenario.layout(&options).expect("a layout");
-        assert_eq!(
-            (layout.transport, &layout.ids),
-            (Some(transport), &options.node_ids())
-        );
-        assert!(layout.processes.iter().all(|it| it.role == role) && scenario.needs_bin());
+
+        assert_eq!(layout.transport, Some(transport));
+        assert_eq!(layout.ids, options.node_ids());
+        assert!(layout.processes.iter().all(|process| process.role == role));
+        assert!(scenario.needs_bin());
     }
 }
 
@@ -115,12 +122,14 @@ fn workload_is_a_scenario_of_identical_nodes() {
 fn clients_use_only_the_nodes_that_they_name() {
     let (_, layout) = load(TIERS, "[[client]]\nto = ['api']");
     assert_eq!(layout.workload_node_ids(), ["a", "b"]);
-    let nodes = Vec::from_iter(layout.clients.iter().map(|it| &it.nodes[..]));
+    let nodes: Vec<&[usize]> = layout
+        .clients
+        .iter()
+        .map(|client| client.nodes.as_slice())
+        .collect();
     assert_eq!(nodes, [[1, 2], [2, 1], [1, 2], [2, 1]]);
-    assert_eq!(
-        [0, 2].map(|it| layout.workload_position(it)),
-        [None, Some(1)]
-    );
+    assert_eq!(layout.workload_position(0), None);
+    assert_eq!(layout.workload_position(2), Some(1));
 
     let tables =
         "[[client]]\nname = 'w'\nto = ['b']\nreads = 0\n[[client]]\nname = 'r'\nto = ['a']";
@@ -145,23 +154,27 @@ fn ports_are_distinct_unless_a_process_lists_its_own() {
         PEERS,
         "[[process]]\nname = 'etcd'\ncommand = ['x']\nlisten = [2379, 2380]",
     );
-    let ports = Vec::from_iter(layout.processes.iter().map(|it| &it.ports[..]));
+    let ports: Vec<&[u16]> = layout
+        .processes
+        .iter()
+        .map(|process| process.ports.as_slice())
+        .collect();
     assert_eq!(ports, [&[7000][..], &[7001], &[2379, 2380], &[]]);
 }
 
 #[test]
 fn options_apply_with_every_transport() {
+    let options = "[options]\nnemesis = ['partition']\nlatency = 3\n";
     for base in [PEERS, SERVER, TIERS] {
-        let base = match base.contains("[options]") {
-            true => base.to_owned(),
-            false => format!("{base}[options]\n"),
+        let text = if base.contains("[options]") {
+            base.replace("[options]\n", options)
+        } else {
+            format!("{base}{options}")
         };
-        let keys = "[options]\nnemesis = ['partition']\nlatency = 3\n";
-        let options = &load(&base.replace("[options]\n", keys), "").0.options;
-        assert_eq!(
-            (&options.nemesis[..], options.latency),
-            (&[Fault::Partition][..], Some(3.0))
-        );
+
+        let (scenario, _) = load(&text, "");
+        assert_eq!(scenario.options.nemesis, [Fault::Partition]);
+        assert_eq!(scenario.options.latency, Some(3.0));
     }
 }
 
@@ -173,10 +186,8 @@ fn fault_has_a_start_and_an_end() {
         count: 1,
         request: None,
     };
-    let (cut, kill) = (
-        "kind = 'cut'\nfrom = 'peer0'\nto = 'peer-1'",
-        "kind = 'kill'",
-    );
+    let cut = "kind = 'cut'\nfrom = 'peer0'\nto = 'peer-1'";
+    let kill = "kind = 'kill'";
     let count = "{ from = 'client', to = 'peer0', count = 1 }";
     for (effect, keys, start, end) in [
         (cut, String::new(), FaultStart::Boot, FaultEnd::Open),
@@ -199,10 +210,9 @@ fn fault_has_a_start_and_an_end() {
             FaultEnd::Responses(responses),
         ),
     ] {
-        let fault = &load(PEERS, &format!("[[fault]]\n{effect}\n{keys}"))
-            .0
-            .faults[0];
-        assert_eq!((&fault.start, &fault.end), (&start, &end), "{keys}");
+        let (scenario, _) = load(PEERS, &format!("[[fault]]\n{effect}\n{keys}"));
+        assert_eq!(scenario.faults[0].start, start, "{keys}");
+        assert_eq!(scenario.faults[0].end, end, "{keys}");
     }
 }
 
@@ -220,7 +230,9 @@ fn loss_has_a_byte_offset_and_a_count() {
             count: Some(2),
         },
     };
-    assert_eq!(load(PEERS, keys).0.faults[0].effect, expected);
+
+    let (scenario, _) = load(PEERS, keys);
+    assert_eq!(scenario.faults[0].effect, expected);
 }
 
 #[test]
@@ -264,8 +276,13 @@ fn variables_expand_and_other_braces_stay() {
 fn environment_has_ports_and_peer_addresses() {
     let own = [("LEVEL".to_owned(), "debug".to_owned())].into_iter();
     let address_of = |_| ([127, 0, 0, 1], 9).into();
-    let env = load(PEERS, "").1.environment(0, own, &[7, 8], address_of);
-    let env = Vec::from_iter(env.iter().map(|(name, value)| format!("{name}={value}")));
+    let (_, layout) = load(PEERS, "");
+    let env: Vec<String> = layout
+        .environment(0, own, &[7, 8], address_of)
+        .iter()
+        .map(|(name, value)| format!("{name}={value}"))
+        .collect();
+
     let expected =
         "NAME=peer0 LEVEL=debug PORT=7 PORTS=7,8 PEER_PEER_1_HOST=127.0.0.1 PEER_PEER_1_PORT=9";
     assert_eq!(env.join(" "), expected);
@@ -279,7 +296,9 @@ fn input_files_are_repeated_and_compared() {
          [[check]]\nname = 'same'\nfile = 'client/large.txt'\nsame_as = 'peer0/large.txt'\n",
     );
     let text = "a line\na line\na line\n";
-    assert_eq!(scenario.files_on(&layout, 0, "")[0].1, text);
+    let (_, contents) = &scenario.files_on(&layout, 0, "")[0];
+    assert_eq!(contents, text);
+
     let CheckTarget::File { expected, .. } = &scenario.checks[1].target else {
         panic!("{scenario:?}");
     };
