@@ -70,21 +70,25 @@ impl Timing {
     #[must_use]
     pub fn apply(self, options: &RunOptions, is_fixed: impl Fn(&str) -> bool) -> RunOptions {
         let scale = self.time_scale();
-        if (scale, self.latency_scale()) == (1.0, 1.0) {
+        if scale == 1.0 && self.latency_scale() == 1.0 {
             return options.clone();
         }
+
         let delay_ms = options.nemesis_delay.unwrap_or(DEFAULT_NEMESIS_DELAY_MS);
         let scaled = RunOptions {
             rate: round(options.rate / scale),
             time_limit: round(options.time_limit * scale),
             latency: options.latency.map(|ms| round(ms * self.latency_scale())),
             nemesis_interval: round(options.nemesis_interval * scale),
-            nemesis_duration: options.nemesis_duration.map(|s| round(s * scale)),
+            nemesis_duration: options
+                .nemesis_duration
+                .map(|seconds| round(seconds * scale)),
             nemesis_delay: Some(round(delay_ms * scale)),
             timeout: (options.timeout as f64 * scale).ceil() as u64,
             recovery: round(options.recovery * scale.max(1.0)),
             ..options.clone()
         };
+
         let mut adapted = options.clone().overriding(&scaled, &is_fixed);
         if !is_fixed("time_limit")
             && let Some(text) = stretch_schedule(&adapted, scale)
@@ -99,22 +103,41 @@ impl Timing {
 /// `scale`, or `None` if it schedules nothing.
 fn stretch_schedule(options: &RunOptions, scale: f64) -> Option<String> {
     let mut file: toml::Table = options.workload_text.as_ref()?.parse().ok()?;
-    let lists = file
-        .iter_mut()
-        .filter(|(key, _)| ["fault", "request"].contains(&key.as_str()));
-    let tables = lists.filter_map(|(_, it)| it.as_array_mut()).flatten();
-    let fields = tables.filter_map(toml::Value::as_table_mut).flatten();
-    let mut times = fields
-        .filter(|(key, _)| ["at_s", "for_s", "every_s"].contains(&key.as_str()))
-        .peekable();
-    times.peek()?;
-    for (_, time) in times {
-        *time = (time.clone().try_into::<f64>().ok()? * scale).into();
+
+    let mut has_times = false;
+    for name in ["fault", "request"] {
+        let Some(toml::Value::Array(tables)) = file.get_mut(name) else {
+            continue;
+        };
+        for table in tables {
+            for key in ["at_s", "for_s", "every_s"] {
+                if let Some(time) = table.get_mut(key) {
+                    let seconds = as_number(time)?;
+                    *time = (seconds * scale).into();
+                    has_times = true;
+                }
+            }
+        }
     }
-    let own = file.entry("options").or_insert(toml::Table::new().into());
-    own.as_table_mut()?
-        .insert("time_limit".to_owned(), options.time_limit.into());
+    if !has_times {
+        return None;
+    }
+
+    let file_options = file
+        .entry("options")
+        .or_insert(toml::Table::new().into())
+        .as_table_mut()?;
+    file_options.insert("time_limit".to_owned(), options.time_limit.into());
     Some(file.to_string())
+}
+
+/// Returns the value of a float or an integer.
+fn as_number(value: &toml::Value) -> Option<f64> {
+    match *value {
+        toml::Value::Float(number) => Some(number),
+        toml::Value::Integer(number) => Some(number as f64),
+        _ => None,
+    }
 }
 
 fn round_scale(scale: f64) -> f64 {
@@ -133,12 +156,30 @@ pub(super) fn round(value: f64) -> f64 {
 /// Derives a [`Timing`] from the events of a calibration run.
 #[derive(Debug, Default)]
 pub struct Calibrator {
-    /// For each directed link, the time of the last message and the gaps before it.
-    links: BTreeMap<(String, String), (u64, Vec<u64>)>,
-    /// While a leader is isolated: its name, and the time and interval of its heartbeats.
-    outage: Option<(String, u64, u64)>,
-    /// The heartbeat interval and the election time of each outage, in nanoseconds.
-    samples: Vec<(u64, u64)>,
+    /// The recent messages on each directed link (from, to).
+    links: BTreeMap<(String, String), LinkActivity>,
+    /// While a leader is isolated: its heartbeats before the outage.
+    outage: Option<Heartbeats>,
+    /// The heartbeat interval before each outage.
+    heartbeat_samples_ns: Vec<u64>,
+    /// The time until an election in each outage.
+    election_samples_ns: Vec<u64>,
+}
+
+/// The time of the last message on a link, and the gaps before it.
+#[derive(Debug)]
+struct LinkActivity {
+    last_ns: u64,
+    gaps_ns: Vec<u64>,
+}
+
+/// Regular messages on a directed link.
+#[derive(Debug, Clone)]
+struct Heartbeats {
+    from: String,
+    to: String,
+    last_ns: u64,
+    interval_ns: u64,
 }
 
 impl Calibrator {
@@ -164,8 +205,10 @@ impl Calibrator {
     /// Handles the next event of the run.
     pub fn on_event(&mut self, event: &Event) {
         match event {
-            Event::Message(it) if it.is_internal && it.kind == MessageEventKind::Send => {
-                self.on_send(it);
+            Event::Message(message)
+                if message.is_internal && message.kind == MessageEventKind::Send =>
+            {
+                self.on_send(message);
             }
             Event::Fault(fault) => self.outage = self.find_leader(fault),
             _ => {}
@@ -173,59 +216,84 @@ impl Calibrator {
     }
 
     fn on_send(&mut self, message: &MessageEvent) {
-        let link = (message.src.to_string(), message.dest.to_string());
-        let is_between_followers =
-            |(leader, ..): &mut (String, _, _)| *leader != link.0 && *leader != link.1;
-        if let Some((_, last_ns, interval_ns)) = self.outage.take_if(is_between_followers) {
-            self.samples.push((interval_ns, message.time_ns - last_ns));
+        let from = message.src.to_string();
+        let to = message.dest.to_string();
+
+        if let Some(heartbeats) = &self.outage {
+            let leader = &heartbeats.from;
+            let is_between_followers = from != *leader && to != *leader;
+            if is_between_followers {
+                self.heartbeat_samples_ns.push(heartbeats.interval_ns);
+                self.election_samples_ns
+                    .push(message.time_ns - heartbeats.last_ns);
+                self.outage = None;
+            }
         }
-        let (last_ns, gaps) = self
-            .links
-            .entry(link)
-            .or_insert((message.time_ns, Vec::new()));
-        let gap_ns = message.time_ns - std::mem::replace(last_ns, message.time_ns);
+
+        let link = self.links.entry((from, to)).or_insert(LinkActivity {
+            last_ns: message.time_ns,
+            gaps_ns: Vec::new(),
+        });
+        let gap_ns = message.time_ns - link.last_ns;
+        link.last_ns = message.time_ns;
         if gap_ns >= MIN_GAP_NS {
-            gaps.push(gap_ns);
-            gaps.drain(..gaps.len().saturating_sub(RECENT_GAPS));
+            link.gaps_ns.push(gap_ns);
+            if link.gaps_ns.len() > RECENT_GAPS {
+                link.gaps_ns.remove(0);
+            }
         }
     }
 
     /// Returns the outage that `fault` starts, if one node has been sending heartbeats to at least
     /// two others, while those were silent toward each other.
-    fn find_leader(&self, fault: &FaultEvent) -> Option<(String, u64, u64)> {
-        let active = self.links.iter().filter_map(|(link, (last_ns, gaps))| {
-            let interval_ns = median(gaps.iter().copied()).filter(|_| gaps.len() == RECENT_GAPS)?;
-            (fault.time_ns - last_ns <= 2 * interval_ns).then_some((link, *last_ns, interval_ns))
-        });
-        let active: Vec<_> = active.collect();
-        let is_hub = |node: &String| {
-            active
+    fn find_leader(&self, fault: &FaultEvent) -> Option<Heartbeats> {
+        if !fault.is_start {
+            return None;
+        }
+
+        let active = self.active_links(fault.time_ns);
+        let is_hub = |node: &str| {
+            let is_on_every_link = active
                 .iter()
-                .all(|((from, to), ..)| from == node || to == node)
-                && active.iter().filter(|((from, _), ..)| from == node).count() >= 2
+                .all(|link| link.from == node || link.to == node);
+            is_on_every_link && active.iter().filter(|link| link.from == node).count() >= 2
         };
-        let ((leader, _), last_ns, interval_ns) =
-            active.iter().find(|((from, _), ..)| is_hub(from))?;
-        fault
-            .is_start
-            .then(|| (leader.clone(), *last_ns, *interval_ns))
+        active.iter().find(|link| is_hub(&link.from)).cloned()
+    }
+
+    /// Returns the links whose last message is at most two of their usual intervals old.
+    fn active_links(&self, now_ns: u64) -> Vec<Heartbeats> {
+        let mut active = Vec::new();
+        for ((from, to), link) in &self.links {
+            if link.gaps_ns.len() == RECENT_GAPS
+                && let Some(interval_ns) = median(&link.gaps_ns)
+                && now_ns - link.last_ns <= 2 * interval_ns
+            {
+                active.push(Heartbeats {
+                    from: from.clone(),
+                    to: to.clone(),
+                    last_ns: link.last_ns,
+                    interval_ns,
+                });
+            }
+        }
+        active
     }
 
     /// Returns the median of the measurements, or `None` if the nodes showed no leader.
     #[must_use]
     pub fn finish(&self) -> Option<Timing> {
-        let ms = |part: fn(&(u64, u64)) -> u64| {
-            Some(round(median(self.samples.iter().map(part))? as f64 / 1e6))
-        };
+        let heartbeat_ns = median(&self.heartbeat_samples_ns)?;
+        let election_ns = median(&self.election_samples_ns)?;
         Some(Timing {
-            heartbeat_ms: ms(|sample| sample.0)?,
-            election_ms: ms(|sample| sample.1)?,
+            heartbeat_ms: round(heartbeat_ns as f64 / 1e6),
+            election_ms: round(election_ns as f64 / 1e6),
         })
     }
 }
 
-fn median(values: impl Iterator<Item = u64>) -> Option<u64> {
-    let mut values: Vec<u64> = values.collect();
-    values.sort_unstable();
-    values.get(values.len() / 2).copied()
+fn median(values: &[u64]) -> Option<u64> {
+    let mut sorted = values.to_vec();
+    sorted.sort_unstable();
+    sorted.get(sorted.len() / 2).copied()
 }

@@ -23,14 +23,16 @@ const SHORT_TIME_LIMIT_S: f64 = 3.0;
 /// Returns the program that runs the built-in reference node `node`, optionally with an injected
 /// bug.
 pub(super) fn reference_program(node: &str, bug: Option<&str>) -> ProgramSpec {
-    let args = ["node", node]
-        .into_iter()
-        .chain(bug.into_iter().flat_map(|bug| ["--bug", bug]));
+    let mut args = vec!["node".to_owned(), node.to_owned()];
+    if let Some(bug) = bug {
+        args.extend(["--bug".to_owned(), bug.to_owned()]);
+    }
+
     ProgramSpec {
         name: bug.unwrap_or("reference").to_owned(),
         bin: "splitbrain".to_owned(),
         dir: None,
-        args: args.map(str::to_owned).collect(),
+        args,
         workloads: Vec::new(),
         max_failure_rate: None,
     }
@@ -39,11 +41,13 @@ pub(super) fn reference_program(node: &str, bug: Option<&str>) -> ProgramSpec {
 /// Returns the bugs that the workload lists and that a built-in reference node implements,
 /// except the rare ones.
 pub(super) fn reference_bugs(options: &RunOptions) -> impl Iterator<Item = &Bug> {
-    let scenario = resolve_scenario(options).ok().filter(|it| it.needs_bin());
-    let bugs = scenario.map_or(&[][..], |it| &it.workload.bugs);
+    let bugs: &[Bug] = match resolve_scenario(options) {
+        Ok(scenario) if scenario.needs_bin() => &scenario.workload.bugs,
+        _ => &[],
+    };
     bugs.iter()
         .filter(|bug| !bug.rare)
-        .filter(|bug| workload_by_name(&bug.node).is_ok_and(|own| own.bugs.contains(bug)))
+        .filter(|bug| workload_by_name(&bug.node).is_ok_and(|built_in| built_in.bugs.contains(bug)))
 }
 
 impl MatrixCell {
@@ -72,48 +76,19 @@ fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> 
         ..workload_by_name("echo").ok()?.options.clone()
     };
     // The verdict of a transactional store depends on the isolation level, so use `echo` instead.
-    let given = match resolve_workload(given).is_ok_and(|workload| workload.is_transactional()) {
-        true => echo,
-        false => given,
-    };
+    let is_transactional =
+        resolve_workload(given).is_ok_and(|workload| workload.is_transactional());
+    let given = if is_transactional { echo } else { given };
+
     let bug = reference_bugs(given)
         .chain(reference_bugs(echo))
         .find(|bug| bug.nemesis.is_empty())?;
-    let mut options = match (&bug.fails, &given.workload_text) {
-        // Performance limits apply only to the programs under test, not to controls.
-        (None, None) => RunOptions {
-            availability: None,
-            max_msgs_per_op: None,
-            max_latency_median: None,
-            max_latency_max: None,
-            without: Vec::new(),
-            lenient: false,
-            // These faults need virtual time, which a self-check must not depend on.
-            nemesis: given
-                .nemesis
-                .iter()
-                .copied()
-                .filter(|fault| !fault.needs_simulated_disks())
-                .collect(),
-            ..given.clone()
-        },
-        _ if bug.node == "echo" => echo.clone(),
-        // The file may change the messages, so the control runs the workload that it extends.
-        (None, Some(_)) => {
-            let mut options = workload_by_name(&bug.node).ok()?.options.clone();
-            options.time_limit = options
-                .time_limit
-                .min(given.time_limit.max(SHORT_TIME_LIMIT_S));
-            options
-        }
-        // The reference nodes of exercises are only guaranteed to work with their workload's
-        // default options.
-        _ => workload_by_name(&bug.node).ok()?.options.clone(),
-    };
+    let mut options = options_for_bug(bug, given, echo)?;
     let must_fail = expected == Verdict::Invalid;
     if must_fail {
         options.node_count = options.node_count.max(bug.node_count);
     }
+
     Some(MatrixCell {
         program: reference_program(&bug.node, must_fail.then_some(&bug.name)),
         options,
@@ -130,23 +105,60 @@ fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> 
     })
 }
 
+/// Returns the options with which a control runs the reference node that has `bug`.
+fn options_for_bug(bug: &Bug, given: &RunOptions, echo: &RunOptions) -> Option<RunOptions> {
+    if bug.fails.is_none() && given.workload_text.is_none() {
+        // Performance limits apply only to the programs under test, not to controls.
+        let mut options = RunOptions {
+            availability: None,
+            max_msgs_per_op: None,
+            max_latency_median: None,
+            max_latency_max: None,
+            without: Vec::new(),
+            lenient: false,
+            ..given.clone()
+        };
+        // These faults need virtual time, which a self-check must not depend on.
+        options
+            .nemesis
+            .retain(|fault| !fault.needs_simulated_disks());
+        return Some(options);
+    }
+    if bug.node == "echo" {
+        return Some(echo.clone());
+    }
+
+    // A file may change the messages, so the control runs the workload that it extends. The
+    // reference nodes of exercises are only guaranteed to work with their default options.
+    let mut options = workload_by_name(&bug.node).ok()?.options.clone();
+    if bug.fails.is_none() {
+        let max_time_limit = given.time_limit.max(SHORT_TIME_LIMIT_S);
+        options.time_limit = options.time_limit.min(max_time_limit);
+    }
+    Some(options)
+}
+
 /// Adds a default known-bad and known-good control for each workload that lacks one.
 pub(super) fn add_controls(cells: &mut Vec<MatrixCell>) {
-    let mut existing: BTreeSet<_> = cells
-        .iter()
-        .map(|cell| (cell.options.workload.clone(), cell.control))
-        .collect();
+    let mut covered = BTreeSet::new();
+    for cell in cells.iter() {
+        if let Some(expected) = cell.control {
+            covered.insert((cell.options.workload.clone(), expected));
+        }
+    }
+
     for index in 0..cells.len() {
+        let given = cells[index].control_options();
         for expected in [Verdict::Invalid, Verdict::Valid] {
-            let given = &cells[index].control_options();
-            let mut is_new =
-                |options: &RunOptions| existing.insert((options.workload.clone(), Some(expected)));
-            let control = is_new(given)
-                .then(|| default_control(given, expected))
-                .flatten();
-            let control = control
-                .filter(|own| own.options.workload == given.workload || is_new(&own.options));
-            cells.extend(control);
+            let needs_control = covered.insert((given.workload.clone(), expected));
+            if needs_control && let Some(control) = default_control(&given, expected) {
+                // The control may fall back to another workload, which may already have one.
+                let workload = &control.options.workload;
+                let is_new_fallback = covered.insert((workload.clone(), expected));
+                if *workload == given.workload || is_new_fallback {
+                    cells.push(control);
+                }
+            }
         }
     }
 }

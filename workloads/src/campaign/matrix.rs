@@ -33,10 +33,17 @@ impl JsonSchema for RunMatrix {
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         let mut options = strict_schema::<RunOptions>()["properties"].take();
-        let all = options.as_object_mut().into_iter().flatten();
-        for (_, property) in all.filter(|(key, _)| !LIST_OPTIONS.contains(&key.as_str())) {
-            let list = json!({"type": "array", "minItems": 1});
-            *property = json!({"description": property["description"], "anyOf": [property, list], "items": property});
+        let properties = options
+            .as_object_mut()
+            .expect("the schema of a struct has properties");
+        for (key, property) in properties {
+            if !LIST_OPTIONS.contains(&key.as_str()) {
+                *property = json!({
+                    "description": property["description"],
+                    "anyOf": [property, {"type": "array", "minItems": 1}],
+                    "items": property,
+                });
+            }
         }
         schemars::json_schema!({"type": "object", "properties": options, "required": ["workload"]})
     }
@@ -46,7 +53,7 @@ impl RunMatrix {
     /// Returns the options for every combination in the Cartesian product of the lists.
     pub(super) fn expand(
         &self,
-        at: &mut TableCursor<'_, '_>,
+        cursor: &mut TableCursor<'_, '_>,
         find: ScenarioResolver<'_>,
     ) -> Vec<RunOptions> {
         let mut product = vec![Map::new()];
@@ -57,41 +64,46 @@ impl RunMatrix {
                 one_or_many(value)
             };
             if product.len() * choices.len() > MAX_VARIANTS {
-                at.error(
-                    key,
-                    format!("the lists expand to more than {MAX_VARIANTS} combinations"),
-                );
+                let message = format!("the lists expand to more than {MAX_VARIANTS} combinations");
+                cursor.error(key, message);
                 return Vec::new();
             }
-            let add_choice = |(prefix, choice): (&Map<_, _>, &Value)| {
-                prefix
-                    .clone()
-                    .into_iter()
-                    .chain([(key.clone(), choice.clone())])
-                    .collect()
-            };
-            product = product
-                .iter()
-                .flat_map(|prefix| std::iter::repeat(prefix).zip(choices))
-                .map(add_choice)
-                .collect();
+
+            let mut extended = Vec::new();
+            for prefix in &product {
+                for choice in choices {
+                    let mut fields = prefix.clone();
+                    fields.insert(key.clone(), choice.clone());
+                    extended.push(fields);
+                }
+            }
+            product = extended;
         }
-        let parsed = product.into_iter().filter_map(|fields| {
-            let given = serde_json::from_value::<RunOptions>(fields.into());
-            let mut given = given
-                .map_err(|error| at.error("", error.to_string()))
-                .ok()?;
-            given.workload = canonical_workload_name(&given.workload).to_owned();
-            let scenario = find(&given.workload)
-                .map_err(|error| at.error("workload", error.to_string()))
-                .ok()?;
-            (scenario.workload)
-                .validate_check_names(&given.without)
-                .unwrap_or_else(|error| at.error("without", error.to_string()));
-            Some(given.resolve(at, &scenario.run_options()))
-        });
-        parsed.collect()
+
+        let mut combinations = Vec::new();
+        for fields in product {
+            if let Some(options) = resolve_options(cursor, fields, find) {
+                combinations.push(options);
+            }
+        }
+        combinations
     }
+}
+
+/// Validates one combination, and completes it with the defaults of its scenario.
+fn resolve_options(
+    cursor: &mut TableCursor<'_, '_>,
+    fields: Map<String, Value>,
+    find: ScenarioResolver<'_>,
+) -> Option<RunOptions> {
+    let mut given = cursor.ok_or_report("", RunOptions::from_fields(fields))?;
+    given.workload = canonical_workload_name(&given.workload).to_owned();
+
+    let scenario = cursor.ok_or_report("workload", find(&given.workload))?;
+    if let Err(error) = scenario.workload.validate_check_names(&given.without) {
+        cursor.error("without", error.to_string());
+    }
+    Some(given.resolve(cursor, &scenario.run_options()))
 }
 
 /// One combination of the options of a `[[run]]` table.
@@ -103,43 +115,53 @@ pub(super) struct Variant {
 }
 
 /// Reports the keys of a `[[run]]` table that have no effect on any of its combinations.
-pub(super) fn reject_ignored_options(at: &mut TableCursor<'_, '_>, variants: &[Variant]) {
-    let find = |variant: &Variant| {
+pub(super) fn reject_ignored_options(cursor: &mut TableCursor<'_, '_>, variants: &[Variant]) {
+    let mut ignored_per_variant = Vec::new();
+    for variant in variants {
         let scenario = resolve_scenario(&variant.options).expect("the matrix has loaded it");
         let draws_latency = variant.fixed_options.is_some() && swarm::accepts_any_load(scenario);
         let is_given =
-            |key: &str| at.contains_key(key) && !(draws_latency && key == "latency_dist");
-        scenario.ignored_options(&variant.options, is_given)
-    };
-    for ignored in IgnoredOption::common_to(variants.iter().map(find)) {
-        at.error(&ignored.key, ignored.to_string());
+            |key: &str| cursor.contains_key(key) && !(draws_latency && key == "latency_dist");
+        ignored_per_variant.push(scenario.ignored_options(&variant.options, is_given));
+    }
+
+    for ignored in IgnoredOption::common_to(ignored_per_variant) {
+        cursor.error(&ignored.key, ignored.to_string());
     }
 }
 
 /// Removes duplicates, and labels each set of options with the values that distinguish it from
 /// others with the same workload.
-pub(super) fn label_variants(mut all: Vec<Variant>) -> Vec<Variant> {
+pub(super) fn label_variants(mut variants: Vec<Variant>) -> Vec<Variant> {
     let mut seen = BTreeSet::new();
-    all.retain(|it| seen.insert(json!([it.options, it.fixed_options]).to_string()));
-    let fields: Vec<Value> = all.iter().map(|it| json!(it.options)).collect();
-    let label = |own: &Value| {
-        let siblings: Vec<&Value> = fields
-            .iter()
-            .filter(|other| other["workload"] == own["workload"])
-            .collect();
-        let differing = own
-            .as_object()
-            .into_iter()
-            .flatten()
-            .filter(|(key, value)| siblings.iter().any(|other| other[key] != **value));
-        let assignments = differing.map(|(key, value)| {
-            let values: Vec<String> = one_or_many(value).iter().map(to_plain_string).collect();
-            format!("{key}={}", values.join(",").trim_end_matches(".0"))
-        });
-        assignments.collect::<Vec<_>>().join(" ")
-    };
-    let labelled = all.into_iter().zip(fields.iter().map(label));
-    labelled
-        .map(|(variant, label)| Variant { label, ..variant })
-        .collect()
+    variants.retain(|variant| {
+        let identity = json!([variant.options, variant.fixed_options]).to_string();
+        seen.insert(identity)
+    });
+
+    let all_options: Vec<Value> = variants
+        .iter()
+        .map(|variant| json!(variant.options))
+        .collect();
+    for (variant, options) in variants.iter_mut().zip(&all_options) {
+        variant.label = label(options, &all_options);
+    }
+    variants
+}
+
+/// Lists the values of `options` that differ in any of `all_options` with the same workload.
+fn label(options: &Value, all_options: &[Value]) -> String {
+    let siblings: Vec<&Value> = all_options
+        .iter()
+        .filter(|other| other["workload"] == options["workload"])
+        .collect();
+
+    let mut assignments = Vec::new();
+    for (key, value) in options.as_object().expect("the options are an object") {
+        if siblings.iter().any(|sibling| sibling[key] != *value) {
+            let items: Vec<String> = one_or_many(value).iter().map(to_plain_string).collect();
+            assignments.push(format!("{key}={}", items.join(",").trim_end_matches(".0")));
+        }
+    }
+    assignments.join(" ")
 }

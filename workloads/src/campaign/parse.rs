@@ -82,41 +82,19 @@ impl Campaign {
     /// Returns all errors in the file, ordered by line.
     pub fn parse(text: &str, seed: Seed, find: ScenarioResolver<'_>) -> Result<Self, FileErrors> {
         TomlFile::parse(text, |file, mut raw: CampaignFile| {
-            // `quorum-kv` names both a workload, and a scenario for a directory of programs.
-            let has_only_bins =
-                !raw.program.is_empty() && raw.program.iter().all(|it| it.dir.is_none());
-            let find = &|name: &str| match workload_by_name(name) {
-                Ok(workload) if has_only_bins => Ok(scenario_of(workload)),
-                _ => find(name),
-            };
-            let runs = raw.run.iter().enumerate();
-            let variants = runs.flat_map(|(at, runs)| {
-                let at = &mut file.cursor(&format!("run.{at}"));
-                let expanded = runs.expand(at, find).into_iter();
-                let variants = Vec::from_iter(expanded.map(|it| raw.campaign.to_variant(it, runs)));
-                reject_ignored_options(at, &variants);
-                variants
-            });
-            let variants = label_variants(variants.collect());
-            raw.validate_names(file, &variants);
-            // If there are only scenarios, a `bin` can only be meant to replace their commands.
-            for program in &mut raw.program {
-                if !variants
-                    .iter()
-                    .any(|it| runs_workload(program, &it.options))
-                {
-                    program.workloads = variants
-                        .iter()
-                        .map(|it| it.options.workload.clone())
-                        .collect();
-                }
-            }
-            let (mut cells, section) = (raw.build_cells(&variants), &raw.campaign);
+            let variants = raw.expand_runs(file, find);
+            raw.validate_programs(file, &variants);
+            raw.validate_controls(&mut file.cursor("campaign"));
+            raw.assign_idle_programs(&variants);
+
+            let section = &raw.campaign;
+            let mut cells = raw.build_cells(&variants);
             section.allocate_runs(&mut file.cursor("campaign"), &mut cells);
             if !file.has_errors() {
                 raw.validate_cells(file, &variants, &cells);
             }
             add_controls(&mut cells);
+
             Self {
                 name: section.name.clone(),
                 seed,
@@ -129,152 +107,211 @@ impl Campaign {
 }
 
 impl CampaignFile {
-    fn validate_names(&self, file: &mut TomlFile<'_>, variants: &[Variant]) {
-        let (section, mut names) = (&self.campaign, BTreeSet::new());
-        let workloads: BTreeSet<&str> = variants
-            .iter()
-            .map(|it| it.options.workload.as_str())
-            .collect();
-        for (number, program) in self.program.iter().enumerate() {
-            let at = &mut file.cursor(&format!("program.{number}"));
-            if program.bin.is_empty() && program.dir.is_none() {
-                at.error(
-                    "",
-                    "missing key `bin`, or `dir` for the programs of a scenario",
-                );
+    /// Returns the distinct combinations of options in all `[[run]]` tables.
+    fn expand_runs(&self, file: &mut TomlFile<'_>, find: ScenarioResolver<'_>) -> Vec<Variant> {
+        // `quorum-kv` names both a workload, and a scenario for a directory of programs.
+        let has_only_bins =
+            !self.program.is_empty() && self.program.iter().all(|program| program.dir.is_none());
+        let find_scenario = |name: &str| match workload_by_name(name) {
+            Ok(workload) if has_only_bins => Ok(scenario_of(workload)),
+            _ => find(name),
+        };
+
+        let mut all_variants = Vec::new();
+        for (index, matrix) in self.run.iter().enumerate() {
+            let cursor = &mut file.cursor(&format!("run.{index}"));
+            let mut variants = Vec::new();
+            for options in matrix.expand(cursor, &find_scenario) {
+                variants.push(self.campaign.to_variant(options, matrix));
             }
+            reject_ignored_options(cursor, &variants);
+            all_variants.extend(variants);
+        }
+        label_variants(all_variants)
+    }
+
+    /// Reports the mistakes in the `[[program]]` tables.
+    fn validate_programs(&self, file: &mut TomlFile<'_>, variants: &[Variant]) {
+        let workloads = workloads_of(variants);
+        let mut names = BTreeSet::new();
+        for (index, program) in self.program.iter().enumerate() {
+            let cursor = &mut file.cursor(&format!("program.{index}"));
             if program.bin.is_empty() {
-                at.reject_keys(&["args"], "a program without `bin`");
+                if program.dir.is_none() {
+                    let message = "missing key `bin`, or `dir` for the programs of a scenario";
+                    cursor.error("", message);
+                }
+                cursor.reject_keys(&["args"], "a program without `bin`");
             }
-            if !names.insert(program.name.as_str()) {
-                at.error("name", format!("duplicate program name `{}`", program.name));
+
+            let is_unique = names.insert(program.name.as_str());
+            if !is_unique {
+                cursor.error("name", format!("duplicate program name `{}`", program.name));
             }
-            for name in program
-                .workloads
-                .iter()
-                .filter(|name| !workloads.contains(canonical_workload_name(name)))
-            {
-                at.error(
-                    "workloads",
-                    unknown_name_message("[[run]] workload", name, workloads.iter().copied()),
-                );
+
+            for name in &program.workloads {
+                if !workloads.contains(canonical_workload_name(name)) {
+                    let known = workloads.iter().copied();
+                    let message = unknown_name_message("[[run]] workload", name, known);
+                    cursor.error("workloads", message);
+                }
             }
         }
+    }
+
+    /// Checks that `must_fail` and `must_pass` name different programs of the file.
+    fn validate_controls(&self, cursor: &mut TableCursor<'_, '_>) {
+        let section = &self.campaign;
+        let names: BTreeSet<&str> = self
+            .program
+            .iter()
+            .map(|program| program.name.as_str())
+            .collect();
+
         for (key, name) in [
-            ("must_fail", &section.must_fail),
-            ("must_pass", &section.must_pass),
+            ("must_fail", section.must_fail.as_deref()),
+            ("must_pass", section.must_pass.as_deref()),
         ] {
-            match name.as_deref() {
-                Some(name) if !names.contains(name) => file.cursor("campaign").error(
-                    key,
-                    unknown_name_message("program", name, names.iter().copied()),
-                ),
-                Some(_) if section.must_fail == section.must_pass => file.cursor("campaign").error(
-                    "must_pass",
-                    "`must_pass` and `must_fail` must name different programs",
-                ),
-                _ => {}
+            let Some(name) = name else { continue };
+            if !names.contains(name) {
+                let message = unknown_name_message("program", name, names.iter().copied());
+                cursor.error(key, message);
+            } else if section.must_fail == section.must_pass {
+                let message = "`must_pass` and `must_fail` must name different programs";
+                cursor.error("must_pass", message);
+            }
+        }
+    }
+
+    /// Gives all workloads to each program that would otherwise run none. If there are only
+    /// scenarios, a `bin` can only be meant to replace their commands.
+    fn assign_idle_programs(&mut self, variants: &[Variant]) {
+        for program in &mut self.program {
+            let has_runs = variants
+                .iter()
+                .any(|variant| runs_workload(program, &variant.options));
+            if !has_runs {
+                program.workloads = variants
+                    .iter()
+                    .map(|variant| variant.options.workload.clone())
+                    .collect();
             }
         }
     }
 
     /// Reports the parts of the campaign that would never run.
     fn validate_cells(&self, file: &mut TomlFile<'_>, variants: &[Variant], cells: &[MatrixCell]) {
-        let at = &mut file.cursor("campaign");
-        if self.campaign.zoo
-            && variants
-                .iter()
-                .all(|it| reference_bugs(&it.options).count() == 0)
-        {
-            at.error(
-                "zoo",
-                "`zoo` has no effect, because no workload has buggy nodes",
-            );
+        let cursor = &mut file.cursor("campaign");
+        let has_bugs = |variant: &Variant| reference_bugs(&variant.options).next().is_some();
+        if self.campaign.zoo && !variants.iter().any(has_bugs) {
+            let message = "`zoo` has no effect, because no workload has buggy nodes";
+            cursor.error("zoo", message);
         }
-        let mut untested = BTreeSet::from_iter(variants.iter().map(|it| &it.options.workload));
-        for cell in cells.iter().filter(|it| it.control.is_none()) {
-            untested.remove(&cell.options.workload);
+
+        let mut untested = workloads_of(variants);
+        for cell in cells.iter().filter(|cell| cell.control.is_none()) {
+            untested.remove(cell.options.workload.as_str());
         }
         for name in untested {
-            at.error(
-                "",
-                format!("no [[program]] is tested with the [[run]] of {name}"),
-            );
+            let message = format!("no [[program]] is tested with the [[run]] of {name}");
+            cursor.error("", message);
         }
     }
 
+    /// Returns a cell for each program and each variant that it runs, with the controls last.
     fn build_cells(&self, variants: &[Variant]) -> Vec<MatrixCell> {
-        let section = &self.campaign;
-        let cell = |(mut program, variant): (ProgramSpec, &Variant)| {
-            let control = section.expected_verdict(&program);
-            program.max_failure_rate = program.max_failure_rate.or(section.max_failure_rate);
-            MatrixCell {
-                program,
-                options: variant.options.clone(),
-                variant: variant.label.clone(),
-                fixed_options: variant.fixed_options.clone(),
-                timing: Timing::default(),
-                control,
-                swarm_testing: section.swarm != Some(false),
-                planned_runs: 0,
+        let mut cells = Vec::new();
+        let mut add_cell = |program: &ProgramSpec, variant: &Variant| {
+            // One cell too many is enough for `allocate_runs` to report the limit.
+            if cells.len() <= MAX_CELLS {
+                cells.push(self.campaign.to_cell(program.clone(), variant));
             }
         };
-        let own = self
-            .program
+
+        for program in &self.program {
+            for variant in variants {
+                if runs_workload(program, &variant.options) {
+                    add_cell(program, variant);
+                }
+            }
+        }
+        for variant in variants {
+            if let Some(server) = server_program(&variant.options)
+                && !self.has_program_under_test(variant)
+            {
+                add_cell(&server, variant);
+            }
+        }
+        if self.campaign.zoo {
+            for variant in variants {
+                for bug in reference_bugs(&variant.options) {
+                    add_cell(&reference_program(&bug.node, Some(&bug.name)), variant);
+                }
+            }
+        }
+
+        let (mut ordered, controls): (Vec<_>, Vec<_>) =
+            cells.into_iter().partition(|cell| cell.control.is_none());
+        ordered.extend(controls);
+        ordered
+    }
+
+    /// Returns whether a `[[program]]` other than a control runs `variant`.
+    fn has_program_under_test(&self, variant: &Variant) -> bool {
+        self.program
             .iter()
-            .flat_map(|program| std::iter::repeat(program.clone()).zip(variants));
-        let own = own.filter(|(program, variant)| runs_workload(program, &variant.options));
-        let servers = variants.iter().filter_map(|variant| {
-            let server = server_program(&variant.options)?;
-            let mut subjects = self
-                .program
-                .iter()
-                .filter(|it| section.expected_verdict(it).is_none());
-            (!subjects.any(|it| runs_workload(it, &variant.options))).then_some((server, variant))
-        });
-        let buggy_nodes = variants.iter().filter(|_| section.zoo).flat_map(|variant| {
-            reference_bugs(&variant.options)
-                .map(move |bug| (reference_program(&bug.node, Some(&bug.name)), variant))
-        });
-        let mut cells: Vec<MatrixCell> = own
-            .chain(servers)
-            .chain(buggy_nodes)
-            .take(MAX_CELLS + 1)
-            .map(cell)
-            .collect();
-        cells.sort_by_key(|cell| cell.control.is_some());
-        cells
+            .filter(|program| self.campaign.expected_verdict(program).is_none())
+            .any(|program| runs_workload(program, &variant.options))
     }
 }
 
 impl CampaignSection {
     /// Returns the verdict that `program` must get, if it is a control.
     fn expected_verdict(&self, program: &ProgramSpec) -> Option<Verdict> {
-        let mut controls = [
-            (&self.must_fail, Verdict::Invalid),
-            (&self.must_pass, Verdict::Valid),
-        ]
-        .into_iter();
-        controls
-            .find(|(name, _)| name.as_ref() == Some(&program.name))
-            .map(|(_, expected)| expected)
+        if self.must_fail.as_ref() == Some(&program.name) {
+            Some(Verdict::Invalid)
+        } else if self.must_pass.as_ref() == Some(&program.name) {
+            Some(Verdict::Valid)
+        } else {
+            None
+        }
+    }
+
+    /// Returns the cell in which `program` runs `variant`. It has no runs yet.
+    fn to_cell(&self, mut program: ProgramSpec, variant: &Variant) -> MatrixCell {
+        let control = self.expected_verdict(&program);
+        program.max_failure_rate = program.max_failure_rate.or(self.max_failure_rate);
+        MatrixCell {
+            program,
+            options: variant.options.clone(),
+            variant: variant.label.clone(),
+            fixed_options: variant.fixed_options.clone(),
+            timing: Timing::default(),
+            control,
+            swarm_testing: self.swarm.unwrap_or(true),
+            planned_runs: 0,
+        }
     }
 
     /// Decides whether the runs with these options, from the table `matrix`, draw the others.
     fn to_variant(&self, mut options: RunOptions, matrix: &RunMatrix) -> Variant {
-        let by_default = self.minutes.is_some() && self.swarm != Some(false);
-        let fixed_options = self.vary.unwrap_or(by_default).then(|| {
+        let varies_by_default = self.minutes.is_some() && self.swarm.unwrap_or(true);
+        let mut fixed_options = None;
+        if self.vary.unwrap_or(varies_by_default) {
             let scenario = resolve_scenario(&options).expect("the matrix has loaded it");
-            let in_files = scenario.option_keys().into_iter();
-            let keys = BTreeSet::from_iter(in_files.chain(matrix.0.keys().cloned()));
+            let mut keys = BTreeSet::new();
+            keys.extend(scenario.option_keys());
+            keys.extend(matrix.0.keys().cloned());
+
             if !keys.contains("nemesis") && options.nemesis.is_empty() {
                 options.nemesis = swarm::default_faults(scenario, options.node_count);
             }
             if !matrix.0.contains_key("time_limit") {
                 swarm::amortize_boot(&mut options);
             }
-            keys
-        });
+            fixed_options = Some(keys);
+        }
+
         Variant {
             options,
             fixed_options,
@@ -283,29 +320,31 @@ impl CampaignSection {
     }
 
     /// Sets the number of runs of each cell according to the campaign's budget.
-    fn allocate_runs(&self, at: &mut TableCursor<'_, '_>, cells: &mut [MatrixCell]) {
+    fn allocate_runs(&self, cursor: &mut TableCursor<'_, '_>, cells: &mut [MatrixCell]) {
         let count = cells.iter().filter(|cell| cell.control.is_none()).count() as u32;
         if count == 0 {
-            return at.error_if_first(
-                "nothing to test: add a [[program]] that is not used for the \
-                                      self-check",
-            );
+            let message = "nothing to test: add a [[program]] that is not used for the self-check";
+            cursor.error_if_first(message);
+            return;
         }
+
         let per_cell = match (self.seeds, self.minutes) {
             (Some(seeds), _) => seeds,
             (None, Some(_)) => MAX_TIMED_SEEDS.min(MAX_RUNS / count),
             (None, None) => DEFAULT_SEEDS,
         };
         if per_cell.saturating_mul(count) > MAX_RUNS || cells.len() > MAX_CELLS {
-            at.error(
+            cursor.error(
                 "seeds",
                 format!("a campaign is limited to {MAX_CELLS} combinations and {MAX_RUNS} runs"),
             );
         }
+
         for cell in cells {
-            cell.planned_runs = match cell.control.and(self.minutes) {
-                Some(_) => per_cell.min(MAX_TIMED_CONTROL_SEEDS),
-                None => per_cell,
+            cell.planned_runs = if cell.control.is_some() && self.minutes.is_some() {
+                per_cell.min(MAX_TIMED_CONTROL_SEEDS)
+            } else {
+                per_cell
             };
         }
     }
@@ -318,21 +357,32 @@ fn runs_workload(program: &ProgramSpec, options: &RunOptions) -> bool {
         [] => program.bin.is_empty() || server_program(options).is_none(),
         names => names
             .iter()
-            .any(|it| canonical_workload_name(it) == options.workload),
+            .any(|name| canonical_workload_name(name) == options.workload),
     }
 }
 
 /// Returns the program of a scenario that names its own commands, and therefore needs no
 /// `[[program]]`.
 fn server_program(options: &RunOptions) -> Option<ProgramSpec> {
-    let scenario = resolve_scenario(options)
-        .ok()
-        .filter(|it| !it.needs_bin())?;
+    let scenario = resolve_scenario(options).ok()?;
+    if scenario.needs_bin() {
+        return None;
+    }
+
+    let name = match scenario.transport {
+        Some(_) => scenario.processes[0].name.clone(),
+        None => scenario.name.clone(),
+    };
     Some(ProgramSpec {
-        name: match scenario.transport {
-            Some(_) => scenario.processes[0].name.clone(),
-            None => scenario.name.clone(),
-        },
+        name,
         ..ProgramSpec::default()
     })
+}
+
+/// Returns the names of the workloads of `variants`.
+fn workloads_of(variants: &[Variant]) -> BTreeSet<&str> {
+    variants
+        .iter()
+        .map(|variant| variant.options.workload.as_str())
+        .collect()
 }

@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::{Timing, swarm};
+use crate::fault::Fault;
 use crate::loader::scenarios::resolve_scenario;
 use crate::options::RunOptions;
 use crate::random::Seed;
@@ -101,7 +102,9 @@ impl MatrixCell {
             json!(self.control),
             json!(self.swarm_testing),
         ];
-        key.extend(self.fixed_options.as_ref().map(|keys| json!(keys)));
+        if let Some(fixed_options) = &self.fixed_options {
+            key.push(json!(fixed_options));
+        }
         json!(key).to_string()
     }
 
@@ -115,22 +118,25 @@ impl MatrixCell {
             }
             return options;
         };
+
         // `nemesis` lists the faults to choose from, so it is never fixed.
         let is_fixed = |key: &str| fixed.contains(key) && (key != "nemesis" || !self.swarm_testing);
         let scenario = resolve_scenario(&self.options).expect("the campaign has loaded it");
         if !swarm::accepts_any_load(scenario) {
             let drawn = swarm::draw_faults(seed, &options, self.timing);
-            return options.overriding(&drawn, is_fixed);
+            return options.overriding(&drawn, &is_fixed);
         }
-        let drawn = options.overriding(&swarm::draw_options(seed, &self.options), is_fixed);
-        let mut options = self.timing.apply(&drawn, is_fixed);
-        options
-            .liveness
-            .take_if(|_| scenario.workload.linearizable_guarantee().is_none());
-        options
-            .nemesis
-            .retain(|fault| options.node_count > 1 || fault.targets_nodes());
-        options
+
+        let drawn = swarm::draw_options(seed, &options);
+        let nominal = options.overriding(&drawn, &is_fixed);
+        let mut adapted = self.timing.apply(&nominal, is_fixed);
+        if scenario.workload.linearizable_guarantee().is_none() {
+            adapted.liveness = None;
+        }
+        if adapted.node_count <= 1 {
+            adapted.nemesis.retain(|fault| fault.targets_nodes());
+        }
+        adapted
     }
 }
 
@@ -144,27 +150,33 @@ impl Campaign {
     /// Panics if `cell` is out of range.
     #[must_use]
     pub fn plan_run(&self, cell: usize, number: u32) -> PlannedRun {
-        let (cell, seed) = (&self.cells[cell], self.seed.nth(number.into()));
+        let cell = &self.cells[cell];
+        let seed = self.seed.nth(number.into());
         let mut options = cell.draw_options(seed);
-        if number + 1 == cell.planned_runs && cell.control.is_none() && cell.fixed_options.is_none()
-        {
-            // The last run also gets the faults that no run has drawn.
-            let is_drawn = |fault| {
-                (0..=number).any(|it| {
-                    cell.draw_options(self.seed.nth(it.into()))
-                        .nemesis
-                        .contains(fault)
-                })
-            };
-            options
-                .nemesis
-                .extend(cell.options.nemesis.iter().filter(|it| !is_drawn(*it)));
+
+        // The last run also gets the faults that no run has drawn.
+        let is_last = number + 1 == cell.planned_runs;
+        if is_last && cell.control.is_none() && cell.fixed_options.is_none() {
+            for &fault in &cell.options.nemesis {
+                if !self.draws_fault(cell, fault) {
+                    options.nemesis.push(fault);
+                }
+            }
         }
+
         let hash = blake3::hash(format!("{} {seed}", cell.identity_key()).as_bytes());
         PlannedRun {
             id: hash.to_hex()[..ID_DIGITS].to_owned(),
             seed,
             options,
         }
+    }
+
+    /// Returns whether any run of `cell` draws `fault`.
+    fn draws_fault(&self, cell: &MatrixCell, fault: Fault) -> bool {
+        (0..cell.planned_runs).any(|number| {
+            let seed = self.seed.nth(number.into());
+            cell.draw_options(seed).nemesis.contains(&fault)
+        })
     }
 }

@@ -7,17 +7,20 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::plan::Campaign;
 
+/// The index of the group that holds all controls.
+const CONTROL_GROUP: usize = 0;
+
 /// The queue of a campaign's remaining runs. A run is identified by its cell index and its index
 /// within the cell.
 #[derive(Debug)]
 pub struct CampaignScheduler {
-    /// One group per program. The group at index 0 holds all controls.
+    /// The group of the controls, followed by one group per program.
     groups: Vec<FairShareGroup>,
     queues: Vec<CellQueue>,
 }
 
 /// The cells that share one fair-share time budget.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Default)]
 struct FairShareGroup {
     /// The indices of the cells that have runs left.
     cells: Vec<usize>,
@@ -49,33 +52,41 @@ impl CampaignScheduler {
         is_due: impl Fn(usize, u32) -> bool,
         is_suspect: impl Fn(usize) -> bool,
     ) -> Self {
-        let (mut group_indices, mut cells) = (BTreeMap::from([(None, 0)]), Vec::new());
         let mut groups = vec![FairShareGroup::default()];
+        let mut group_of_program = BTreeMap::new();
+        let mut queues = Vec::new();
         for (index, cell) in campaign.cells.iter().enumerate() {
-            let program = cell.control.is_none().then_some(&cell.program.name);
-            let group = *group_indices.entry(program).or_insert(groups.len());
-            groups.resize(group_indices.len(), FairShareGroup::default());
+            let group = if cell.control.is_some() {
+                CONTROL_GROUP
+            } else {
+                *group_of_program
+                    .entry(cell.program.name.as_str())
+                    .or_insert(groups.len())
+            };
+            if group == groups.len() {
+                groups.push(FairShareGroup::default());
+            }
+
             let remaining: VecDeque<u32> = (0..cell.planned_runs)
                 .filter(|number| is_due(index, *number))
                 .collect();
-            groups[group].cells.extend(remaining.front().map(|_| index));
-            cells.push(CellQueue {
+            if !remaining.is_empty() {
+                groups[group].cells.push(index);
+            }
+            queues.push(CellQueue {
                 group,
                 remaining,
                 started: 0,
                 failed: is_suspect(index).into(),
             });
         }
-        Self {
-            groups,
-            queues: cells,
-        }
+        Self { groups, queues }
     }
 
     /// Returns the number of runs that have not been started.
     #[must_use]
     pub fn remaining(&self) -> usize {
-        self.queues.iter().map(|cell| cell.remaining.len()).sum()
+        self.queues.iter().map(|queue| queue.remaining.len()).sum()
     }
 
     /// Marks the next run as started and returns its `(cell, run)` indices. If `is_time_over` is
@@ -83,34 +94,43 @@ impl CampaignScheduler {
     ///
     /// Takes time linear in the number of programs plus the number of cells of the chosen program.
     pub fn start_next(&mut self, is_time_over: bool) -> Option<(usize, u32)> {
-        let eligible = self
-            .groups
-            .iter_mut()
-            .enumerate()
-            .filter(|(index, group)| !group.cells.is_empty() && (*index == 0 || !is_time_over));
-        let (_, group) = eligible
-            .min_by_key(|(index, candidate)| (*index > 0, candidate.running, candidate.spent_ms))?;
-        let cells = group.cells.iter().copied();
-        let index = cells.min_by(|a, b| {
-            self.queues[*b]
-                .priority()
-                .total_cmp(&self.queues[*a].priority())
-        })?;
-        let cell = &mut self.queues[index];
-        let number = cell.remaining.pop_front()?;
-        group
+        let group = if !self.groups[CONTROL_GROUP].cells.is_empty() {
+            &mut self.groups[CONTROL_GROUP]
+        } else if is_time_over {
+            return None;
+        } else {
+            self.groups
+                .iter_mut()
+                .filter(|group| !group.cells.is_empty())
+                .min_by_key(|group| (group.running, group.spent_ms))?
+        };
+
+        // Take the first cell with the highest priority. `max_by` would take the last.
+        let priority = |cell: &usize| self.queues[*cell].priority();
+        let cell = *group
             .cells
-            .retain(|other| *other != index || !cell.remaining.is_empty());
+            .iter()
+            .min_by(|left, right| priority(right).total_cmp(&priority(left)))?;
+
+        let queue = &mut self.queues[cell];
+        let number = queue.remaining.pop_front()?;
+        if queue.remaining.is_empty() {
+            group.cells.retain(|other| *other != cell);
+        }
         group.running += 1;
-        cell.started += 1;
-        Some((index, number))
+        queue.started += 1;
+        Some((cell, number))
     }
 
     /// Records the result and the wall-clock duration of a run that `start_next` returned.
     pub fn finish_run(&mut self, cell: usize, has_failed: bool, wall_ms: u64) {
-        let cell = &mut self.queues[cell];
-        cell.failed += u32::from(has_failed);
-        self.groups[cell.group].running -= 1;
-        self.groups[cell.group].spent_ms += wall_ms;
+        let queue = &mut self.queues[cell];
+        if has_failed {
+            queue.failed += 1;
+        }
+
+        let group = &mut self.groups[queue.group];
+        group.running -= 1;
+        group.spent_ms += wall_ms;
     }
 }

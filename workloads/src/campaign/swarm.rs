@@ -43,10 +43,12 @@ pub(super) fn accepts_any_load(scenario: &Scenario) -> bool {
 pub(super) fn amortize_boot(options: &mut RunOptions) {
     const FACTOR: f64 = 4.0;
     const LONG_ENOUGH_S: f64 = 60.0;
-    if built_in(&options.workload).is_some_and(|it| !it.files.is_empty()) {
-        options.time_limit = (options.time_limit * FACTOR)
-            .min(LONG_ENOUGH_S)
-            .max(options.time_limit);
+
+    let is_real_server =
+        built_in(&options.workload).is_some_and(|scenario| !scenario.files.is_empty());
+    if is_real_server {
+        let lengthened = (options.time_limit * FACTOR).min(LONG_ENOUGH_S);
+        options.time_limit = lengthened.max(options.time_limit);
     }
 }
 
@@ -61,15 +63,21 @@ pub(super) fn draw_subset(seed: Seed, faults: &[Fault]) -> Vec<Fault> {
 /// Draws the faults of a run from `options.nemesis`, with times that are fractions of the run.
 pub(super) fn draw_faults(seed: Seed, options: &RunOptions, timing: Timing) -> RunOptions {
     let random = &mut seed.stream("swarm/options");
-    let time_limit = match timing.time_scale() {
-        ..=1.0 => options.time_limit,
-        scale => options.time_limit.max(MIN_TIME_LIMIT_S * scale),
+    let scale = timing.time_scale();
+    let time_limit = if scale <= 1.0 {
+        options.time_limit
+    } else {
+        options.time_limit.max(MIN_TIME_LIMIT_S * scale)
     };
+
     let mut nemesis_target = options.nemesis_target.clone();
     if nemesis_target.is_empty() {
         nemesis_target.push(NemesisTarget::Node);
-        nemesis_target.extend(draw_group_target(seed));
+        if let Some(group) = draw_group_target(seed) {
+            nemesis_target.push(group);
+        }
     }
+
     RunOptions {
         nemesis: draw_nemesis(random, &options.nemesis),
         nemesis_target,
@@ -83,14 +91,24 @@ pub(super) fn draw_faults(seed: Seed, options: &RunOptions, timing: Timing) -> R
 
 /// Lets one run in four explore thread schedules, which is slower.
 fn draw_explore(random: &mut RandomStream) -> Option<u32> {
-    random.random_ratio(1, 4).then(|| 2 << random.below(3))
+    let explores = random.random_ratio(1, 4);
+    if explores {
+        Some(draw_one(random, &[2, 4, 8]))
+    } else {
+        None
+    }
+}
+
+/// Draws one of `choices`, each with the same probability.
+fn draw_one<T: Copy>(random: &mut RandomStream, choices: &[T]) -> T {
+    choices[random.below(choices.len() as u64) as usize]
 }
 
 /// Returns a non-empty subset of `faults`, unless there are none.
 fn draw_nemesis(random: &mut RandomStream, faults: &[Fault]) -> Vec<Fault> {
     let mut nemesis = faults.to_vec();
     random.shuffle(&mut nemesis);
-    nemesis.truncate([1, 2, 3, 4, 6, 9][random.below(6) as usize]);
+    nemesis.truncate(draw_one(random, &[1, 2, 3, 4, 6, 9]));
     nemesis.sort_unstable();
     nemesis
 }
@@ -98,10 +116,27 @@ fn draw_nemesis(random: &mut RandomStream, faults: &[Fault]) -> Vec<Fault> {
 /// Lets the faults of one run in three also hit a majority or all nodes. Those expose data that is
 /// replicated but not stored. In more runs, they would cost too much of the time with a leader.
 fn draw_group_target(seed: Seed) -> Option<NemesisTarget> {
-    let index = seed.stream("swarm/group").below(6) as usize;
-    [NemesisTarget::Majority, NemesisTarget::All]
-        .get(index)
-        .copied()
+    match seed.stream("swarm/group").below(6) {
+        0 => Some(NemesisTarget::Majority),
+        1 => Some(NemesisTarget::All),
+        _ => None,
+    }
+}
+
+/// Draws a non-empty subset of the targets `node`, `leader` and `sender`.
+fn draw_node_targets(random: &mut RandomStream) -> Vec<NemesisTarget> {
+    let mask = random.between(0b001, 0b111);
+    let mut targets = Vec::new();
+    for (bit, target) in [
+        (0b001, NemesisTarget::Node),
+        (0b010, NemesisTarget::Leader),
+        (0b100, NemesisTarget::Sender),
+    ] {
+        if mask & bit != 0 {
+            targets.push(target);
+        }
+    }
+    targets
 }
 
 fn log_uniform(random: &mut RandomStream, low: f64, high: f64) -> f64 {
@@ -113,35 +148,29 @@ fn log_uniform(random: &mut RandomStream, low: f64, high: f64) -> f64 {
 pub(super) fn draw_options(seed: Seed, options: &RunOptions) -> RunOptions {
     let random = &mut seed.stream("swarm/options");
     let nemesis = draw_nemesis(random, &options.nemesis);
-    let targets = [
-        NemesisTarget::Node,
-        NemesisTarget::Leader,
-        NemesisTarget::Sender,
-    ];
-    let target_bits = random.between(1, 7);
-    let targets = (0..)
-        .zip(targets)
-        .filter(|(bit, _)| target_bits >> bit & 1 == 1);
-    let dists = [
+    let mut nemesis_target = draw_node_targets(random);
+    if let Some(group) = draw_group_target(seed) {
+        nemesis_target.push(group);
+    }
+
+    let distributions = [
         LatencyDist::Constant,
         LatencyDist::Uniform,
         LatencyDist::Exponential,
     ];
     let mut drawn = RunOptions {
-        node_count: [3, 3, 3, 4, 5, 5][random.below(6) as usize],
-        concurrency: Concurrency::PerNode(1 << random.below(3)),
-        latency_dist: dists[random.below(3) as usize],
+        node_count: draw_one(random, &[3, 3, 3, 4, 5, 5]),
+        concurrency: Concurrency::PerNode(draw_one(random, &[1, 2, 4])),
+        latency_dist: draw_one(random, &distributions),
         nemesis,
-        nemesis_target: targets
-            .map(|(_, target)| target)
-            .chain(draw_group_target(seed))
-            .collect(),
+        nemesis_target,
         explore: draw_explore(random),
         liveness: Some(Liveness::All),
         recovery: 30.0,
         stop_on_violation: true,
         ..options.clone()
     };
+
     // Elections under heavy faults and latency delay requests for longer than the workload's
     // availability rule allows.
     if options.availability.is_none() {
@@ -151,6 +180,7 @@ pub(super) fn draw_options(seed: Seed, options: &RunOptions) -> RunOptions {
     if !drawn.nemesis.contains(&Fault::Reorder) {
         drawn.latency_dist = LatencyDist::Constant;
     }
+
     let mut between = |low, high| log_uniform(random, low, high);
     drawn.rate = between(5.0, 150.0);
     drawn.time_limit = between(MIN_TIME_LIMIT_S, 12.0);

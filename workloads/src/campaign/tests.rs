@@ -17,27 +17,38 @@ fn parse(head: &str, run: &str) -> Result<Campaign, String> {
     Campaign::parse(&text, Seed(1), &resolve_built_in).map_err(|errors| errors.to_string())
 }
 
+/// Returns the program, the variant and the number of runs of each cell.
+fn describe_cells(head: &str) -> Vec<String> {
+    let mut descriptions = Vec::new();
+    for cell in parse(head, RUN).expect("a campaign").cells {
+        let program = cell.program.name;
+        descriptions.push(format!("{program} {} {}", cell.variant, cell.planned_runs));
+    }
+    descriptions
+}
+
 #[test]
 fn expands_lists_and_appends_controls() {
-    let cells = |head| -> Vec<String> {
-        let cells = parse(head, RUN).expect("a campaign").cells;
-        cells
-            .iter()
-            .map(|cell| {
-                format!(
-                    "{} {} {}",
-                    cell.program.name, cell.variant, cell.planned_runs
-                )
-            })
-            .collect()
-    };
     assert_eq!(
-        cells("seeds = 2").join(", "),
-        "a node_count=3 2, a node_count=5 2, b node_count=3 2, b node_count=5 2, no-gossip  5, reference  3"
+        describe_cells("seeds = 2"),
+        [
+            "a node_count=3 2",
+            "a node_count=5 2",
+            "b node_count=3 2",
+            "b node_count=5 2",
+            "no-gossip  5",
+            "reference  3",
+        ]
     );
     assert_eq!(
-        cells("seeds = 2\nmust_fail = 'a'").join(", "),
-        "b node_count=3 2, b node_count=5 2, a node_count=3 2, a node_count=5 2, reference  3"
+        describe_cells("seeds = 2\nmust_fail = 'a'"),
+        [
+            "b node_count=3 2",
+            "b node_count=5 2",
+            "a node_count=3 2",
+            "a node_count=5 2",
+            "reference  3",
+        ]
     );
 }
 
@@ -56,19 +67,21 @@ fn runs_are_independent_and_cover_fault_subsets() {
 #[test]
 fn shares_time_fairly_and_favors_failing_cells() {
     let campaign = parse("minutes = 1", RUN).expect("a campaign");
-    let (mut schedule, mut runs) = (
-        CampaignScheduler::new(&campaign, |cell, _| cell < 4, |_| false),
-        [0; 4],
-    );
+    let mut schedule = CampaignScheduler::new(&campaign, |cell, _| cell < 4, |_| false);
+
+    // Cells 0 and 1 belong to a fast program, and cells 2 and 3 to a slow one.
+    let mut runs = [0; 4];
     for _ in 0..220 {
         let (cell, _) = schedule.start_next(false).expect("a run");
         runs[cell] += 1;
-        schedule.finish_run(cell, cell == 1, if cell < 2 { 1 } else { 10 });
+        let has_failed = cell == 1;
+        let wall_ms = if cell < 2 { 1 } else { 10 };
+        schedule.finish_run(cell, has_failed, wall_ms);
     }
-    assert!(
-        runs[2..] == [10, 10] && runs[0] > 5 && runs[1] > 10 * runs[0],
-        "{runs:?}"
-    );
+
+    assert!(runs[0] > 5, "{runs:?}");
+    assert!(runs[1] > 10 * runs[0], "{runs:?}");
+    assert_eq!(runs[2..], [10, 10]);
     assert_eq!(schedule.start_next(true), None);
 }
 
@@ -101,10 +114,8 @@ fn reports_invalid_campaign_files() {
         ("", "rate = 1", "missing key `workload`"),
     ] {
         let error = parse(head, run).expect_err(expected);
-        assert!(
-            error.contains(expected) && error.matches(", column").count() == 1,
-            "{error}"
-        );
+        assert!(error.contains(expected), "{error}");
+        assert_eq!(error.matches(", column").count(), 1, "{error}");
     }
 }
 
@@ -118,7 +129,9 @@ proptest! {
         let mut done = BTreeSet::new();
         for (has_failed, wall_ms) in results {
             let (cell, number) = schedule.start_next(false).expect("a run");
-            prop_assert!(number < campaign.cells[cell].planned_runs && done.insert((cell, number)));
+            prop_assert!(number < campaign.cells[cell].planned_runs);
+            let is_new = done.insert((cell, number));
+            prop_assert!(is_new);
             schedule.finish_run(cell, has_failed, wall_ms);
         }
         prop_assert_eq!(schedule.start_next(false), None);
@@ -145,11 +158,9 @@ fn search_lengthens_the_runs_of_built_in_servers() {
         let cell = campaign
             .cells
             .iter()
-            .find(|it| it.options.workload == "redis-appendfsync");
-        let options = cell.expect("a cell").draw_options(Seed(1));
-        assert!(
-            options.time_limit.eq(&expected_s),
-            "{head} {more}: {options:?}"
-        );
+            .find(|cell| cell.options.workload == "redis-appendfsync")
+            .expect("a cell");
+        let options = cell.draw_options(Seed(1));
+        assert_eq!(options.time_limit, expected_s, "{head} {more}");
     }
 }

@@ -70,14 +70,14 @@ pub fn built_in(name: &str) -> Option<&'static BuiltInSuite> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::ItemKind;
+    use super::super::{Item, ItemKind};
     use super::*;
 
     fn suites() -> impl Iterator<Item = Suite> {
         BUILT_IN.iter().map(|built_in| {
             let suite = built_in
                 .parse()
-                .unwrap_or_else(|e| panic!("{}: {e}", built_in.name));
+                .unwrap_or_else(|errors| panic!("{}: {errors}", built_in.name));
             assert_eq!(suite.name, built_in.name);
             suite
         })
@@ -90,24 +90,29 @@ mod tests {
         }
     }
 
+    /// Estimates the seconds of run time that an item takes.
+    fn duration_s(item: &Item) -> f64 {
+        const BRIEF_S: f64 = 0.5;
+
+        let ItemKind::Run(run) = &item.kind else {
+            return BRIEF_S;
+        };
+        match crate::resolve_scenario(&run.options) {
+            // Correct nodes converge within about two seconds.
+            Ok(scenario) if scenario.transport.is_some() => run.options.time_limit + 2.0,
+            // A scenario without clients ends with its last task or check.
+            _ => BRIEF_S,
+        }
+    }
+
     #[test]
     fn suites_take_under_a_minute() {
         // Complete courses and rare Raft bugs need minutes of run time, which take seconds in
         // virtual time.
-        let has_clients = |it: &crate::RunOptions| {
-            crate::resolve_scenario(it).is_ok_and(|it| it.transport.is_some())
-        };
         let long = ["raft", "gossip-glomers", "maelstrom"];
         for suite in suites().filter(|suite| !long.contains(&suite.name.as_str())) {
-            let seconds = suite.items.iter().map(|item| match &item.kind {
-                // A scenario without clients ends with its last task or check.
-                ItemKind::Run(run) if !has_clients(&run.options) => 0.5,
-                // Correct nodes converge within about two seconds.
-                ItemKind::Run(run) => run.options.time_limit + 2.0,
-                _ => 0.5,
-            });
-            let total: f64 = seconds.sum();
-            assert!(total < 60.0, "{}: {total}", suite.name);
+            let total_s: f64 = suite.items.iter().map(duration_s).sum();
+            assert!(total_s < 60.0, "{}: {total_s}", suite.name);
         }
     }
 
@@ -117,13 +122,12 @@ mod tests {
             let suite = suites()
                 .find(|suite| suite.name == name)
                 .expect("the suite is built in");
-            let transcripts = suite.items[..2].iter().filter_map(|item| match &item.kind {
-                ItemKind::Transcript(case) => Some(case),
-                _ => None,
-            });
-            assert_eq!(transcripts.count(), 2, "{name}");
+            for item in &suite.items[..2] {
+                assert!(matches!(item.kind, ItemKind::Transcript(_)), "{name}");
+            }
         }
-        assert_eq!(built_in("g-counter").map(|s| s.name), Some("counter"));
+
+        assert_eq!(built_in("g-counter").expect("an alias").name, "counter");
         assert!(built_in("nothing").is_none());
     }
 }

@@ -49,11 +49,19 @@ pub enum PathMatch {
 impl Challenges {
     /// Lists the items that run the default program on stdin and stdout.
     pub(super) fn new(items: &[Item]) -> Self {
-        let own = |item: &&Item| !item.is_sub_suite() && item.network_scenario().is_none();
-        let all = Vec::from_iter(items.iter().filter(own).filter_map(Challenge::new));
-        match all.iter().all(|it| it.workload == all[0].workload) {
-            true => Self::default(),
-            false => Self(all),
+        let challenges: Vec<Challenge> = items
+            .iter()
+            .filter(|item| !item.is_sub_suite() && item.network_scenario().is_none())
+            .filter_map(Challenge::new)
+            .collect();
+
+        let has_one_workload = challenges
+            .iter()
+            .all(|challenge| challenge.workload == challenges[0].workload);
+        if has_one_workload {
+            Self::default()
+        } else {
+            Self(challenges)
         }
     }
 
@@ -65,7 +73,7 @@ impl Challenges {
 
     /// Returns the IDs of the items, even of those that the user has not selected.
     pub fn ids(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().map(|it| it.id.as_str())
+        self.0.iter().map(|challenge| challenge.id.as_str())
     }
 
     /// Returns whether `path` names any of the workloads.
@@ -73,36 +81,71 @@ impl Challenges {
     pub fn is_named(&self, path: &Path) -> bool {
         self.0
             .iter()
-            .any(|it| self.compare(path, &it.workload) == PathMatch::Named)
+            .any(|challenge| self.compare(path, &challenge.workload) == PathMatch::Named)
     }
 
     /// Compares `path` with `workload`. The deepest component that names a workload decides.
     #[must_use]
     pub fn compare(&self, path: &Path, workload: &str) -> PathMatch {
-        let stem = path.with_extension("");
-        let all = words(&stem.to_string_lossy());
-        let by_topic = stem.iter().rev().map(|name| {
-            let words = words(&name.to_string_lossy());
-            best(&self.0, |it| it.topic_score(&words))
-        });
-        let by_label = best(&self.0, |it| usize::from(self.has_label(it, &all)));
-        let by_title = best(&self.0, |it| {
-            usize::from(it.stage.is_some() && it.title_score(&all) > 1)
-        });
-        let is_own = |it: &Challenge| it.workload == workload;
-        let number = all.iter().find(|word| is_number(word));
-        let is_numbered =
-            |it: &Challenge| is_own(it) && number.is_some() && it.number.as_ref() == number;
-        match by_topic
-            .chain([by_label, by_title])
-            .find(|it| !it.is_empty())
-        {
-            _ if names_similar_workload(&all, workload) => PathMatch::Other,
-            Some(named) if named.iter().copied().any(is_own) => PathMatch::Named,
-            Some(_) => PathMatch::Other,
-            None if self.0.iter().any(is_numbered) => PathMatch::Numbered,
-            None => PathMatch::Unnamed,
+        let words = path_words(path);
+        if names_similar_workload(&words, workload) {
+            return PathMatch::Other;
         }
+
+        let named = self.named_by(path, &words);
+        if named.iter().any(|challenge| challenge.workload == workload) {
+            return PathMatch::Named;
+        }
+        if !named.is_empty() {
+            return PathMatch::Other;
+        }
+
+        let Some(number) = words.iter().find(|word| is_number(word)) else {
+            return PathMatch::Unnamed;
+        };
+        let is_numbered = self
+            .with_workload(workload)
+            .any(|challenge| challenge.has_number(number));
+        if is_numbered {
+            PathMatch::Numbered
+        } else {
+            PathMatch::Unnamed
+        }
+    }
+
+    /// Returns the challenges that a path with these `words` names by their workload, or else by
+    /// their label, or else by their title.
+    fn named_by(&self, path: &Path, words: &[String]) -> Vec<&Challenge> {
+        for component in path.with_extension("").iter().rev() {
+            let component_words = split_words(&component.to_string_lossy());
+            let by_topic = best(self.0.iter(), &|challenge| {
+                challenge.topic_score(&component_words)
+            });
+            if !by_topic.is_empty() {
+                return by_topic;
+            }
+        }
+
+        let by_label: Vec<&Challenge> = self
+            .0
+            .iter()
+            .filter(|challenge| self.has_label(challenge, words))
+            .collect();
+        if !by_label.is_empty() {
+            return by_label;
+        }
+
+        self.0
+            .iter()
+            .filter(|challenge| challenge.stage.is_some() && challenge.title_score(words) > 1)
+            .collect()
+    }
+
+    /// Iterates over the challenges that run `workload`.
+    fn with_workload(&self, workload: &str) -> impl Iterator<Item = &Challenge> {
+        self.0
+            .iter()
+            .filter(move |challenge| challenge.workload == workload)
     }
 
     /// Returns those of `paths` that fit the item `id` best. All must implement its workload.
@@ -110,79 +153,92 @@ impl Challenges {
     /// A program for a later stage also serves an earlier one, but not the other way round.
     #[must_use]
     pub fn select_stage<'a>(&self, id: &str, paths: &[&'a Path]) -> Vec<&'a Path> {
-        let own = self.0.iter().find(|it| it.id == id);
-        let Some((own, wanted)) = own.and_then(|it| Some((it, it.stage?))) else {
+        let Some(challenge) = self.0.iter().find(|challenge| challenge.id == id) else {
             return paths.to_vec();
         };
-        let stages = |path: &Path| {
-            let words = words(&path.with_extension("").to_string_lossy());
-            self.stages(own, &words, paths.len() > 1)
+        let Some(mut wanted) = challenge.stage else {
+            return paths.to_vec();
         };
-        // Next to `kafka-5b`, a plain `kafka` is the first version, so `kafka-5b` also serves 5c.
-        // A program inside the directory of the plain one is an earlier snapshot instead.
-        let all = self.stages(own, &[], false);
-        let (plain, staged): (Vec<&Path>, Vec<_>) = paths.iter().partition(|it| stages(it) == all);
-        let is_beside = |path: &&Path| {
-            let mut above = path.ancestors().skip(2);
-            !above.any(|dir| plain.iter().any(|it| it.parent() == Some(dir)))
-        };
-        let staged = BTreeSet::from_iter(staged.into_iter().filter(is_beside).flat_map(stages));
-        let latest = staged
-            .last()
-            .filter(|_| !plain.is_empty() && staged.first() > all.first());
-        let wanted = latest.map_or(wanted, |it| wanted.min(*it));
-        let rank = |path: &Path| {
-            let stages = stages(path);
-            Some((*stages.range(wanted..).next()?, stages.len()))
-        };
-        let top = paths.iter().filter_map(|it| rank(it)).min();
-        let mut fitting = paths.to_vec();
-        fitting.retain(|it| top.is_some() && rank(it) == top);
-        fitting
-    }
 
-    /// Returns the stages of the workload of `own` that a path stands for. A number such as that of
-    /// `part2` counts only if the workload `has_several` programs.
-    fn stages(&self, own: &Challenge, words: &[String], has_several: bool) -> BTreeSet<char> {
-        let is_start = |word: &String| {
-            own.number.as_ref() == Some(word) || own.topic_score(std::slice::from_ref(word)) > 0
-        };
-        let rest = words
-            .iter()
-            .position(is_start)
-            .map_or(words, |at| &words[at + 1..]);
-        let letters = rest.iter().filter(|word| self.is_stage_list(own, word));
-        let letters = BTreeSet::from_iter(letters.flat_map(|word| word.chars()));
-        if let (Some(first), Some(last)) = (letters.first(), letters.last()) {
-            return (*first..=*last).collect();
+        let mut programs = Vec::new();
+        for &path in paths {
+            let stages = self.stages(challenge, &path_words(path), paths.len() > 1);
+            programs.push(StagedProgram { path, stages });
         }
-        let siblings = self.0.iter().filter(|it| it.workload == own.workload);
-        let titled = best(siblings, |it| 1 + it.title_score(words));
-        let titled = BTreeSet::from_iter(titled.iter().filter_map(|it| it.stage));
-        // `v2` is a rewrite, not a stage.
-        let numbers = (0..rest.len()).filter(|at| *at == 0 || rest[at - 1] != "v");
-        let ordinal = numbers
-            .rev()
-            .map(|at| &rest[at])
-            .find_map(|word| match word.as_str() {
-                "i" | "ii" => Some(word.len()),
-                _ => word.parse::<usize>().ok(),
-            });
-        let nth = ordinal.and_then(|it| titled.iter().nth(it.checked_sub(1)?).copied());
-        nth.filter(|_| has_several).map_or(titled, |it| [it].into())
+        if let Some(latest) = latest_version(&programs, &self.all_stages(challenge)) {
+            wanted = wanted.min(latest);
+        }
+
+        let best_rank = programs
+            .iter()
+            .filter_map(|program| program.rank(wanted))
+            .min();
+        if best_rank.is_none() {
+            return Vec::new();
+        }
+        programs
+            .iter()
+            .filter(|program| program.rank(wanted) == best_rank)
+            .map(|program| program.path)
+            .collect()
     }
 
-    /// Returns whether `words` has the number of `own`, followed by stages as in `3b` or `3de`.
-    fn has_label(&self, own: &Challenge, words: &[String]) -> bool {
-        let is_label =
-            |it: &[String]| own.number.as_ref() == Some(&it[0]) && self.is_stage_list(own, &it[1]);
-        words.windows(2).any(is_label)
+    /// Returns the stages of the workload of `challenge` that a path stands for. A number such as
+    /// that of `part2` counts only if the workload `has_several` programs.
+    fn stages(&self, challenge: &Challenge, words: &[String], has_several: bool) -> BTreeSet<char> {
+        let names_workload = |word: &String| {
+            challenge.has_number(word) || challenge.topic_score(std::slice::from_ref(word)) > 0
+        };
+        let after_name = match words.iter().position(names_workload) {
+            Some(index) => &words[index + 1..],
+            None => words,
+        };
+
+        let mut letters = BTreeSet::new();
+        for word in after_name {
+            if self.is_stage_list(challenge, word) {
+                letters.extend(word.chars());
+            }
+        }
+        if let Some(&first) = letters.first()
+            && let Some(&last) = letters.last()
+        {
+            return (first..=last).collect();
+        }
+
+        // Adding 1 makes all stages tie if no title matches.
+        let siblings = self.with_workload(&challenge.workload);
+        let by_title: BTreeSet<char> = best(siblings, &|sibling| 1 + sibling.title_score(words))
+            .iter()
+            .filter_map(|sibling| sibling.stage)
+            .collect();
+        if has_several
+            && let Some(ordinal) = last_ordinal(after_name)
+            && ordinal > 0
+            && let Some(&stage) = by_title.iter().nth(ordinal - 1)
+        {
+            return BTreeSet::from([stage]);
+        }
+        by_title
     }
 
-    fn is_stage_list(&self, own: &Challenge, word: &str) -> bool {
-        let siblings = self.0.iter().filter(|it| it.workload == own.workload);
-        let letters = BTreeSet::from_iter(siblings.filter_map(|it| it.stage));
-        String::from_iter(letters).contains(word)
+    /// Returns all stages of the workload of `challenge`.
+    fn all_stages(&self, challenge: &Challenge) -> BTreeSet<char> {
+        self.with_workload(&challenge.workload)
+            .filter_map(|sibling| sibling.stage)
+            .collect()
+    }
+
+    /// Returns whether `words` has the number of `challenge` and then stages, as in `3b` or `3de`.
+    fn has_label(&self, challenge: &Challenge, words: &[String]) -> bool {
+        words
+            .windows(2)
+            .any(|pair| challenge.has_number(&pair[0]) && self.is_stage_list(challenge, &pair[1]))
+    }
+
+    fn is_stage_list(&self, challenge: &Challenge, word: &str) -> bool {
+        let letters: String = self.all_stages(challenge).into_iter().collect();
+        letters.contains(word)
     }
 }
 
@@ -191,79 +247,188 @@ impl Challenge {
         let ItemKind::Run(run) = &item.kind else {
             return None;
         };
-        let mut label = words(&item.id).into_iter().skip_while(|it| !is_number(it));
+        let title = item.title.split(':').next()?;
+
+        let mut label = split_words(&item.id)
+            .into_iter()
+            .skip_while(|word| !is_number(word));
+        let number = label.next();
+        let letter = label.next().and_then(|word| word.parse().ok());
         Some(Self {
             id: item.id.clone(),
             workload: run.options.workload.clone(),
-            title: words(item.title.split(':').next()?),
-            number: label.next(),
-            stage: label
-                .next()
-                .and_then(|it| it.parse().ok())
-                .filter(char::is_ascii_lowercase),
+            title: split_words(title),
+            number,
+            stage: letter.filter(char::is_ascii_lowercase),
         })
+    }
+
+    /// Returns whether `word` is the number in the ID.
+    fn has_number(&self, word: &str) -> bool {
+        self.number.as_deref() == Some(word)
     }
 
     /// Counts the letters of the workload's name that are among `words`. A long word may be part of
     /// another, as in `gcounter`. A match needs at least three letters.
     fn topic_score(&self, words: &[String]) -> usize {
-        let name = self::words(&self.workload);
-        let has = |part: &String| {
+        let occurs = |part: &str| {
+            let is_long = part.len() > 3;
             words
                 .iter()
-                .any(|it| it == part || part.len() > 3 && it.contains(part))
+                .any(|word| word == part || (is_long && word.contains(part)))
         };
-        let is_whole = has(&name.concat());
-        let letters = name
+
+        let name_parts = split_words(&self.workload);
+        let has_whole_name = occurs(&name_parts.concat());
+        let letters = name_parts
             .iter()
-            .filter(|it| is_whole || has(it))
+            .filter(|part| has_whole_name || occurs(part))
             .map(String::len)
             .sum();
-        if letters > 2 { letters } else { 0 }
+        if letters >= 3 { letters } else { 0 }
     }
 
     /// Counts the words of the title that share their first five letters with one of `words`.
     fn title_score(&self, words: &[String]) -> usize {
-        let is_distinctive = |it: &&String| it.len() > 4 && !self.workload.contains(*it);
-        let title = self.title.iter().filter(is_distinctive);
-        title
-            .filter(|part| words.iter().any(|it| it.starts_with(&part[..5])))
+        const STEM_LENGTH: usize = 5;
+
+        self.title
+            .iter()
+            .filter(|part| part.len() >= STEM_LENGTH && !self.workload.contains(*part))
+            .map(|part| &part[..STEM_LENGTH])
+            .filter(|stem| words.iter().any(|word| word.starts_with(stem)))
             .count()
     }
+}
+
+/// The path of a program, with the stages that it stands for.
+struct StagedProgram<'a> {
+    path: &'a Path,
+    stages: BTreeSet<char>,
+}
+
+impl StagedProgram<'_> {
+    /// Returns a sort key that prefers the nearest stage from `wanted` on, and then the fewest
+    /// stages. Returns `None` if the program has only earlier stages.
+    fn rank(&self, wanted: char) -> Option<(char, usize)> {
+        let nearest = self.stages.range(wanted..).next()?;
+        Some((*nearest, self.stages.len()))
+    }
+
+    /// Returns whether the program is in a subdirectory of the directory of `other`.
+    fn is_below(&self, other: &Self) -> bool {
+        self.path
+            .ancestors()
+            .skip(2)
+            .any(|dir| other.path.parent() == Some(dir))
+    }
+}
+
+/// Returns the last stage with its own program, if a program without a stage is the first version.
+///
+/// Next to `kafka-5b`, a plain `kafka` is the first version, so `kafka-5b` also serves 5c. A
+/// program inside the directory of the plain one is an earlier snapshot instead.
+fn latest_version(programs: &[StagedProgram<'_>], all_stages: &BTreeSet<char>) -> Option<char> {
+    let (plain, staged): (Vec<_>, Vec<_>) = programs
+        .iter()
+        .partition(|program| program.stages == *all_stages);
+    if plain.is_empty() {
+        return None;
+    }
+
+    let mut stages = BTreeSet::new();
+    for program in staged {
+        let is_snapshot = plain.iter().any(|other| program.is_below(other));
+        if !is_snapshot {
+            stages.extend(&program.stages);
+        }
+    }
+
+    let plain_is_first = stages.first() > all_stages.first();
+    if plain_is_first {
+        stages.last().copied()
+    } else {
+        None
+    }
+}
+
+/// Returns the last number in `words`, which may also be the Roman numeral I or II.
+fn last_ordinal(words: &[String]) -> Option<usize> {
+    for (index, word) in words.iter().enumerate().rev() {
+        // `v2` is a rewrite, not a stage.
+        if index > 0 && words[index - 1] == "v" {
+            continue;
+        }
+
+        let ordinal = match word.as_str() {
+            "i" => Some(1),
+            "ii" => Some(2),
+            _ => word.parse().ok(),
+        };
+        if ordinal.is_some() {
+            return ordinal;
+        }
+    }
+    None
 }
 
 /// Returns whether a path has the full name of a built-in workload that shares a word with
 /// `workload`, as `pn-counter` does with `g-counter`, but not the name of `workload`.
 fn names_similar_workload(path: &[String], workload: &str) -> bool {
-    let (text, own) = (path.concat(), words(workload));
-    let is_similar = |name: &[String]| name.iter().any(|it| it.len() > 2 && own.contains(it));
-    let mut others = workload_names().map(words).filter(|it| it.len() > 1);
-    !text.contains(&own.concat()) && others.any(|it| is_similar(&it) && text.contains(&it.concat()))
+    let text = path.concat();
+    let workload_words = split_words(workload);
+    if text.contains(&workload_words.concat()) {
+        return false;
+    }
+
+    workload_names().map(split_words).any(|other_words| {
+        let shares_word = other_words
+            .iter()
+            .any(|word| word.len() > 2 && workload_words.contains(word));
+        other_words.len() > 1 && shares_word && text.contains(&other_words.concat())
+    })
 }
 
 /// Returns the challenges with the highest score, unless that is zero.
 fn best<'a>(
-    all: impl IntoIterator<Item = &'a Challenge> + Clone,
-    score: impl Fn(&Challenge) -> usize,
+    challenges: impl Iterator<Item = &'a Challenge>,
+    score_of: &dyn Fn(&Challenge) -> usize,
 ) -> Vec<&'a Challenge> {
-    let top = all.clone().into_iter().map(&score).fold(1, usize::max);
-    all.into_iter().filter(|it| score(it) == top).collect()
+    let mut top_score = 1;
+    let mut best = Vec::new();
+    for challenge in challenges {
+        let score = score_of(challenge);
+        if score > top_score {
+            top_score = score;
+            best.clear();
+        }
+        if score == top_score {
+            best.push(challenge);
+        }
+    }
+    best
+}
+
+/// Returns the words of a path without its extension.
+fn path_words(path: &Path) -> Vec<String> {
+    split_words(&path.with_extension("").to_string_lossy())
 }
 
 /// Splits text into lowercase words, and numbers without leading zeros.
-fn words(text: &str) -> Vec<String> {
+fn split_words(text: &str) -> Vec<String> {
     // `GCounter` must not become `gc` and `ounter`.
     static CAPITALIZED: LazyLock<Regex> =
         LazyLock::new(|| Regex::new("[A-Z][a-z]").expect("a valid regex"));
-    let text = CAPITALIZED.replace_all(text, " $0");
-    let all = WORD
-        .find_iter(&text)
-        .map(|it| it.as_str().trim_start_matches('0').to_lowercase());
-    all.filter(|it| !it.is_empty()).collect()
+
+    let spaced = CAPITALIZED.replace_all(text, " $0");
+    WORD.find_iter(&spaced)
+        .map(|word| word.as_str().trim_start_matches('0').to_lowercase())
+        .filter(|word| !word.is_empty())
+        .collect()
 }
 
 fn is_number(word: &str) -> bool {
-    word.starts_with(|it: char| it.is_ascii_digit())
+    word.starts_with(|first: char| first.is_ascii_digit())
 }
 
 #[cfg(test)]
@@ -282,7 +447,7 @@ mod tests {
     #[test]
     fn path_names_a_workload_by_its_words_or_its_label() {
         use PathMatch::{Named, Numbered, Other, Unnamed};
-        let all = challenges("gossip-glomers");
+        let glomers = challenges("gossip-glomers");
         for (path, workload, expected) in [
             ("cmd/maelstrom-echo/main.go", "echo", Named),
             ("4_growonlycounter/main.go", "g-counter", Named),
@@ -295,16 +460,19 @@ mod tests {
             ("02-uid.rs", "unique-ids", Numbered),
             ("src/main.c", "broadcast", Unnamed),
         ] {
-            assert_eq!(all.compare(path.as_ref(), workload), expected, "{path}");
+            assert_eq!(glomers.compare(path.as_ref(), workload), expected, "{path}");
         }
-        let compare = |path: &str| challenges("maelstrom").compare(path.as_ref(), "g-counter");
-        assert_eq!(["pn_counter.rb", "counter.rb"].map(compare), [Other, Named]);
+
+        let maelstrom = challenges("maelstrom");
+        let compare = |path: &str| maelstrom.compare(path.as_ref(), "g-counter");
+        assert_eq!(compare("pn_counter.rb"), Other);
+        assert_eq!(compare("counter.rb"), Named);
     }
 
     /// The digits are the indices of the programs for 3a to 3e.
     #[test]
     fn each_stage_gets_the_most_specific_program() {
-        let all = challenges("gossip-glomers");
+        let glomers = challenges("gossip-glomers");
         for (paths, expected) in [
             ("broadcast.c", "0,0,0,0,0"),
             ("broadcast3.py", "0,0,0,0,0"),
@@ -327,11 +495,16 @@ mod tests {
             ("3a.c broadcast.c", "0,1,1,1,1"),
             ("go/3b.go rust/3b.rs", "01,01,,,"),
         ] {
-            let paths = Vec::from_iter(paths.split(' ').map(Path::new));
-            let index = |path: &Path| Some(paths.iter().position(|it| *it == path)?.to_string());
-            let actual = ["3a", "3b", "3c", "3d", "3e"].map(|id| {
-                String::from_iter(all.select_stage(id, &paths).into_iter().filter_map(index))
-            });
+            let paths: Vec<&Path> = paths.split(' ').map(Path::new).collect();
+            let mut actual = Vec::new();
+            for id in ["3a", "3b", "3c", "3d", "3e"] {
+                let mut digits = String::new();
+                for selected in glomers.select_stage(id, &paths) {
+                    let index = paths.iter().position(|path| *path == selected).unwrap();
+                    digits.push_str(&index.to_string());
+                }
+                actual.push(digits);
+            }
             assert_eq!(actual.join(","), expected, "{paths:?}");
         }
     }

@@ -35,6 +35,9 @@ use crate::workload::variant::VariantTables;
 use crate::workload::{Requirement, Workload};
 use transcript::Case;
 
+/// The points of a workload's default suite, and the default points of a nested suite.
+const SUITE_POINTS: u32 = 100;
+
 /// Number of runs for each item of a workload's default suite.
 const RUNS_PER_ITEM: u32 = 3;
 
@@ -86,10 +89,8 @@ impl Item {
     /// hyphen, so that `6b-partition` can run the program of `6b`.
     #[must_use]
     pub fn labels(&self) -> [&str; 2] {
-        [
-            &self.id,
-            self.id.split_once('-').map_or(&self.id, |it| it.0),
-        ]
+        let prefix = self.id.split('-').next().unwrap_or_default();
+        [&self.id, prefix]
     }
 
     /// Returns whether the item is graded as a separate sub-suite, because it is a nested suite or
@@ -108,7 +109,7 @@ impl Item {
         };
         resolve_scenario(&run.options)
             .ok()
-            .filter(|it| it.has_network())
+            .filter(|scenario| scenario.has_network())
     }
 }
 
@@ -172,7 +173,7 @@ impl Seeds {
     #[must_use]
     pub fn expand(&self, first: Seed) -> Vec<Seed> {
         match self {
-            Self::Count(n) => (0..u64::from(*n)).map(|i| first.nth(i)).collect(),
+            Self::Count(count) => (0..*count).map(|index| first.nth(index.into())).collect(),
             Self::List(seeds) => seeds.clone(),
         }
     }
@@ -243,21 +244,29 @@ impl Suite {
         }
 
         let defaults = scenario_of(workload).run_options();
-        let item = |(index, (name, doc)): (usize, &(&str, &str))| {
-            let others = checks.iter().map(|(other, _)| (*other).to_owned());
-            let mut options = RunOptions {
-                without: others
-                    .filter(|other| other != name && other != FAULT_FREE_ITEM)
-                    .collect(),
-                ..defaults.clone()
-            };
-            options.nemesis.retain(|_| *name != FAULT_FREE_ITEM);
+        let item_count = checks.len() as u32;
+        let mut items = Vec::new();
+        for (index, &(name, doc)) in (0..).zip(&checks) {
+            let mut options = defaults.clone();
+            options.without = checks
+                .iter()
+                .map(|&(other, _)| other.to_owned())
+                .filter(|other| other != name && other != FAULT_FREE_ITEM)
+                .collect();
+            if name == FAULT_FREE_ITEM {
+                options.nemesis.clear();
+            }
+
             // The remainder of the division goes to the first items.
-            let points = (100 + checks.len() - 1 - index) / checks.len();
-            Item {
-                id: (*name).to_owned(),
+            let mut points = SUITE_POINTS / item_count;
+            if index < SUITE_POINTS % item_count {
+                points += 1;
+            }
+
+            items.push(Item {
+                id: name.to_owned(),
                 title: doc.trim_end_matches('.').to_owned(),
-                points: u32::try_from(points).unwrap_or_default(),
+                points,
                 program: None,
                 visibility: None,
                 kind: ItemKind::Run(Box::new(RunItem {
@@ -265,15 +274,16 @@ impl Suite {
                     seeds: Seeds::Count(RUNS_PER_ITEM),
                     expect: Verdict::Valid,
                 })),
-            }
-        };
+            });
+        }
+
         Self {
             name: workload.name.clone(),
             title: workload.title.clone(),
             notes: None,
             calibrate: false,
             challenges: Challenges::default(),
-            items: checks.iter().enumerate().map(item).collect(),
+            items,
             variants: VariantTables::new(),
             requirements: Vec::new(),
         }

@@ -1,19 +1,20 @@
 //! Parses a suite from TOML.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::run_item::{RawRun, find_workload};
-use super::{Item, ItemKind, Suite};
+use super::{Item, ItemKind, SUITE_POINTS, Suite};
 use crate::loader::raw::RawRequirement;
 use crate::loader::scenarios::{ScenarioResolver, resolve_workload};
 use crate::options::MAX_POINTS;
 use crate::suite::transcript::RawCase;
 use crate::syntax::toml_file::{FileErrors, TomlFile, single_line};
 use crate::workload::variant::VariantTables;
-use crate::workload::{Bug, Requirement, variant};
+use crate::workload::{Bug, Requirement, Workload, variant};
 
 /// A suite file: the items that a program is graded on.
 #[derive(Deserialize, JsonSchema)]
@@ -89,38 +90,21 @@ enum RawItemKind {
 pub(super) fn parse(text: &str, find: ScenarioResolver<'_>) -> Result<Suite, FileErrors> {
     TomlFile::parse(text, |file, raw: SuiteFile| {
         let header = raw.suite;
-        let workload = header.workload.as_deref();
-        let workload = workload.and_then(|it| find_workload(&mut file.cursor("suite"), it, find));
+        let workload = match &header.workload {
+            Some(name) => find_workload(&mut file.cursor("suite"), name, find),
+            None => None,
+        };
+
         let mut items: Vec<Item> = Vec::new();
-        for (i, item) in raw.item.into_iter().enumerate() {
-            let at = &mut file.cursor(&format!("item.{i}"));
+        for (index, item) in raw.item.into_iter().enumerate() {
+            let path = format!("item.{index}");
             if items.iter().any(|other| other.id == item.id) {
                 let message = format!("duplicate item id `{}`", item.id);
-                at.error("id", message);
+                file.cursor(&path).error("id", message);
             }
-            let kind = match item.kind {
-                RawItemKind::Transcript(case) => ItemKind::Transcript(Box::new(case.resolve(at))),
-                RawItemKind::Suite { suite } => ItemKind::Suite(suite),
-                RawItemKind::Run(run) => ItemKind::Run(Box::new(run.resolve(
-                    file,
-                    &format!("item.{i}"),
-                    workload.as_ref(),
-                    find,
-                ))),
-            };
-            items.push(Item {
-                title: item.title.unwrap_or_else(|| item.id.clone()),
-                id: item.id,
-                points: item.points.unwrap_or(if let ItemKind::Suite(_) = kind {
-                    100
-                } else {
-                    1
-                }),
-                program: item.program,
-                visibility: item.visibility,
-                kind,
-            });
+            items.push(item.resolve(file, &path, workload.as_ref(), find));
         }
+
         Suite {
             name: header.name,
             title: header.title,
@@ -134,33 +118,76 @@ pub(super) fn parse(text: &str, find: ScenarioResolver<'_>) -> Result<Suite, Fil
     })
 }
 
+impl RawItem {
+    /// Validates the item at `path`. `default_workload` is the one in `[suite]`.
+    fn resolve(
+        self,
+        file: &mut TomlFile<'_>,
+        path: &str,
+        default_workload: Option<&Arc<Workload>>,
+        find: ScenarioResolver<'_>,
+    ) -> Item {
+        let kind = match self.kind {
+            RawItemKind::Transcript(raw) => {
+                let case = raw.resolve(&mut file.cursor(path));
+                ItemKind::Transcript(Box::new(case))
+            }
+            RawItemKind::Run(raw) => {
+                let run = raw.resolve(file, path, default_workload, find);
+                ItemKind::Run(Box::new(run))
+            }
+            RawItemKind::Suite { suite } => ItemKind::Suite(suite),
+        };
+        let default_points = match kind {
+            ItemKind::Suite(_) => SUITE_POINTS,
+            ItemKind::Transcript(_) | ItemKind::Run(_) => 1,
+        };
+
+        Item {
+            title: self.title.unwrap_or_else(|| self.id.clone()),
+            id: self.id,
+            points: self.points.unwrap_or(default_points),
+            program: self.program,
+            visibility: self.visibility,
+            kind,
+        }
+    }
+}
+
 fn resolve_requirements(
     file: &mut TomlFile<'_>,
     tables: &BTreeMap<String, RawRequirement>,
     items: &[Item],
 ) -> Vec<Requirement> {
-    let ids: Vec<_> = items.iter().map(|item| (&*item.id, &*item.id)).collect();
+    let ids: Vec<_> = items.iter().map(|item| (item.id.as_str(), item)).collect();
+
     let mut requirements = Vec::new();
     for (name, table) in file.tables_in_order("requirement", tables) {
-        let at = &mut file.cursor(&format!("requirement.{name}"));
-        let item = at.lookup("check", &table.check, &ids);
-        requirements.extend(item.map(|item| Requirement {
-            name: single_line(name),
-            text: single_line(&table.text),
-            check: single_line(item),
-            bug: table.bug.as_deref().map(|name| Bug {
-                node: String::new(),
+        let cursor = &mut file.cursor(&format!("requirement.{name}"));
+        if let Some(item) = cursor.lookup("check", &table.check, &ids) {
+            requirements.push(Requirement {
                 name: single_line(name),
-                doc: String::new(),
-                fails: None,
-                anomalies: Vec::new(),
-                nemesis: Vec::new(),
-                node_count: 1,
-                rare: false,
-            }),
-        }));
+                text: single_line(&table.text),
+                check: single_line(&item.id),
+                bug: table.bug.as_deref().map(bug_named),
+            });
+        }
     }
     requirements
+}
+
+/// Returns a bug of which only the name is known.
+fn bug_named(name: &str) -> Bug {
+    Bug {
+        node: String::new(),
+        name: single_line(name),
+        doc: String::new(),
+        fails: None,
+        anomalies: Vec::new(),
+        nemesis: Vec::new(),
+        node_count: 1,
+        rare: false,
+    }
 }
 
 fn resolve_variants(
@@ -168,12 +195,15 @@ fn resolve_variants(
     tables: VariantTables,
     items: &[Item],
 ) -> VariantTables {
-    let workloads = items.iter().filter_map(|item| match &item.kind {
-        ItemKind::Run(run) => resolve_workload(&run.options).ok(),
-        _ => None,
-    });
-    let bugs = workloads.flat_map(|workload| &workload.bugs);
-    let bugs: Vec<&str> = bugs.map(|bug| bug.name.as_str()).collect();
+    let mut bugs = Vec::new();
+    for item in items {
+        if let ItemKind::Run(run) = &item.kind
+            && let Ok(workload) = resolve_workload(&run.options)
+        {
+            bugs.extend(workload.bugs.iter().map(|bug| bug.name.as_str()));
+        }
+    }
+
     let ids: Vec<&str> = items.iter().map(|item| item.id.as_str()).collect();
     variant::resolve(file, tables, &bugs, &ids)
 }

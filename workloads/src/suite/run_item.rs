@@ -83,51 +83,65 @@ impl RawRun {
             rule.parse(&mut file.cursor(&format!("{path}.rule.{name}")), name);
         }
         let is_valid = !file.has_errors();
-        let (at, mut run) = (&mut file.cursor(path), self.run);
-        let workload = if at.contains_key("workload") {
-            find_workload(at, &run.options.workload, find)
+
+        let cursor = &mut file.cursor(path);
+        let workload = if cursor.contains_key("workload") {
+            find_workload(cursor, &self.run.options.workload, find)
         } else {
             default_workload.cloned()
         };
-        let (base, replacement) = match &self.scenario {
-            Some(name) => (
-                find(name)
-                    .map_err(|error| at.error("scenario", error.to_string()))
-                    .ok(),
-                workload.as_ref(),
-            ),
-            None => (workload.as_ref().map(scenario_of), None),
+        let base = self.find_scenario(cursor, workload.as_ref(), find);
+        let replacement = if self.scenario.is_some() {
+            workload.as_ref()
+        } else {
+            None
         };
-        if self.scenario.is_none() && workload.is_none() && !at.contains_key("workload") {
-            at.error_if_first(
-                "missing key `workload` or `scenario`: for example, workload = \"echo\"",
-            );
-        }
-        let scenario = base.and_then(|base| match is_valid {
-            true => extend(at, base, replacement),
-            false => Some(base),
-        });
+        let scenario = match base {
+            Some(base) if is_valid => extend(cursor, base, replacement),
+            unchanged => unchanged,
+        };
+
+        let mut run = self.run;
         let defaults = scenario
             .as_ref()
             .map(Scenario::run_options)
             .unwrap_or_default();
-        run.options = run.options.resolve(at, &defaults);
+        run.options = run.options.resolve(cursor, &defaults);
         run.options.workload = defaults.workload;
+
         if let Some(scenario) = scenario {
             if let Err(error) = scenario.workload.validate_check_names(&run.options.without) {
-                at.error("without", error.to_string());
+                cursor.error("without", error.to_string());
             }
             if is_valid {
-                scenario.reject_ignored_options(at, &run.options, Scope::Run);
+                scenario.reject_ignored_options(cursor, &run.options, Scope::Run);
             }
         }
         run
+    }
+
+    /// Returns the scenario that the item names, or else that of its `workload`.
+    fn find_scenario(
+        &self,
+        cursor: &mut TableCursor<'_, '_>,
+        workload: Option<&Arc<Workload>>,
+        find: ScenarioResolver<'_>,
+    ) -> Option<Arc<Scenario>> {
+        if let Some(name) = &self.scenario {
+            return cursor.ok_or_report("scenario", find(name));
+        }
+
+        if workload.is_none() && !cursor.contains_key("workload") {
+            let message = "missing key `workload` or `scenario`: for example, workload = \"echo\"";
+            cursor.error_if_first(message);
+        }
+        workload.map(scenario_of)
     }
 }
 
 /// Finds the workload that the key `workload` names. A built-in scenario may have the same name.
 pub(super) fn find_workload(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     name: &str,
     find: ScenarioResolver<'_>,
 ) -> Option<Arc<Workload>> {
@@ -140,34 +154,37 @@ pub(super) fn find_workload(
         Ok(_) => format!("{name} is a scenario: write scenario = \"{name}\" in an item"),
         Err(error) => error.to_string(),
     };
-    at.error("workload", message);
+    cursor.error("workload", message);
     None
 }
 
 /// Returns `base` with the item's tables, so that the run directory records everything that the run
 /// was checked against. The item's options are included, because the tables may depend on them.
 fn extend(
-    at: &mut TableCursor<'_, '_>,
+    cursor: &mut TableCursor<'_, '_>,
     base: Arc<Scenario>,
     workload: Option<&Arc<Workload>>,
 ) -> Option<Arc<Scenario>> {
-    let (mut tables, mut options) = (Table::new(), Table::new());
-    for (key, value) in at.to_table() {
-        match key.as_str() {
-            "available" => tables.extend(nested("scenario", &key, value)),
-            name if SCENARIO_TABLES.contains(&name) => drop(tables.insert(key, value)),
-            name if !ITEM_KEYS.contains(&name) => drop(options.insert(key, value)),
-            _ => {}
+    let mut tables = Table::new();
+    let mut options = Table::new();
+    for (key, value) in cursor.to_table() {
+        if key == "available" {
+            tables.extend(nested("scenario", &key, value));
+        } else if SCENARIO_TABLES.contains(&key.as_str()) {
+            tables.insert(key, value);
+        } else if !ITEM_KEYS.contains(&key.as_str()) {
+            options.insert(key, value);
         }
     }
     if tables.is_empty() && workload.is_none() {
         return Some(base);
     }
+
     tables.insert("options".to_owned(), options.into());
     match extend_scenario(&base, workload, tables) {
         Ok(extended) => Some(extended),
         Err(invalid) => {
-            at.error("", &invalid.errors[0].message);
+            cursor.error("", &invalid.errors[0].message);
             None
         }
     }

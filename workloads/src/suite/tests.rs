@@ -51,13 +51,18 @@ scenario = "quorum-kv"
 "#
     );
     let suite = parse(&text).expect("the suite is valid");
-    assert_eq!((suite.max_points(), suite.items.len()), (7, 3));
+    assert_eq!(suite.max_points(), 7);
+    assert_eq!(suite.items.len(), 3);
+
     let ItemKind::Transcript(case) = &suite.items[0].kind else {
         panic!("{:?}", suite.items[0]);
     };
-    assert_eq!((case.input.len(), case.expected.len()), (1, 1));
-    assert_eq!((case.timeout_ms, case.strict), (5000, false));
+    assert_eq!(case.input.len(), 1);
+    assert_eq!(case.expected.len(), 1);
+    assert_eq!(case.timeout_ms, 5000);
+    assert!(!case.strict);
     assert_eq!(suite.items[0].title, "missing-key");
+
     let ItemKind::Run(run) = &suite.items[1].kind else {
         panic!("{:?}", suite.items[1]);
     };
@@ -80,12 +85,14 @@ fn item_options_override_workload_defaults() {
         assert_eq!(name, "mine.toml");
         Ok(crate::scenario_of(&workload))
     };
+
     let suite = Suite::parse(&text, &find).expect("the suite is valid");
     let ItemKind::Run(run) = &suite.items[0].kind else {
         panic!("{:?}", suite.items[0]);
     };
     let options = &run.options;
-    assert_eq!((options.node_count, options.rate), (5, 7.0));
+    assert_eq!(options.node_count, 5);
+    assert_eq!(options.rate, 7.0);
     assert_eq!(options.workload, "mine.toml");
 }
 
@@ -93,10 +100,9 @@ fn item_options_override_workload_defaults() {
 fn default_suite_has_one_item_per_check() {
     let saga = workload_by_name("saga").expect("the workload is built in");
     let suite = Suite::from_workload(saga);
-    assert_eq!(
-        (suite.items.len(), suite.max_points()),
-        (saga.checks.len(), 100)
-    );
+    assert_eq!(suite.items.len(), saga.checks.len());
+    assert_eq!(suite.max_points(), 100);
+
     for item in &suite.items {
         let ItemKind::Run(run) = &item.kind else {
             panic!("{item:?}");
@@ -116,16 +122,15 @@ fn item_extends_its_scenario() {
         "[suite]\nname='s'\ntitle='t'\nworkload='quorum-kv'\n\
          [[item]]\nid='a'\nkind='run'\nscenario='quorum-kv-http'\ntime_limit=30\n\
          [[item.fault]]\nkind='kill'\nat_s=20\n",
-    );
-    let suite = suite.expect("the suite is valid");
+    )
+    .expect("the suite is valid");
+
     let ItemKind::Run(run) = &suite.items[0].kind else {
         panic!("{:?}", suite.items[0]);
     };
     let scenario = resolve_scenario(&run.options).expect("a scenario");
-    assert_eq!(
-        (scenario.faults.len(), scenario.workload.name.as_str()),
-        (1, "quorum-kv")
-    );
+    assert_eq!(scenario.faults.len(), 1);
+    assert_eq!(scenario.workload.name, "quorum-kv");
     assert_eq!(run.options.time_limit, 30.0);
 }
 
@@ -137,12 +142,15 @@ fn reports_unknown_key_with_line() {
       9 | node-cuont = 3
         | ^
     "#);
+
     let item = "[[item]]\nid='a'\nkind='suite'\nsuite='echo'\nstrict = true\n";
-    insta::assert_snapshot!(errors(item)[0], @r#"
-    line 9, column 1: unknown key `strict` in [[item]] of kind "suite": expected one of id, kind, points, program, suite, title, visibility
+    insta::assert_snapshot!(errors(item)[0], @"
+    line 9, column 1: unknown key `strict` in [[item]] of kind \"suite\": expected one of id, \
+    kind, points, program, suite, title, visibility
       9 | strict = true
         | ^
-    "#);
+    ");
+
     let items = errors("[[items]]\nid='a'\n");
     assert!(items[0].contains("did you mean `item`?"), "{items:?}");
 }
@@ -166,8 +174,8 @@ fn reports_all_invalid_values() {
         "unknown item kind `runn`: did you mean run",
     ];
     assert_eq!(found.len(), expected.len(), "{found:#?}");
-    for (found, expected) in found.iter().zip(expected) {
-        assert!(found.contains(expected), "{found}\nlacks\n{expected}");
+    for (error, part) in found.iter().zip(expected) {
+        assert!(error.contains(part), "{error}\nlacks\n{part}");
     }
 }
 
@@ -184,8 +192,8 @@ fn reports_out_of_range_numbers_with_line() {
         "`points`: expected an integer from 0 to 1000000",
     ];
     assert_eq!(found.len(), expected.len(), "{found:#?}");
-    for (found, expected) in found.iter().zip(expected) {
-        assert!(found.contains(expected), "{found}\nlacks\n{expected}");
+    for (error, part) in found.iter().zip(expected) {
+        assert!(error.contains(part), "{error}\nlacks\n{part}");
     }
 }
 
@@ -193,6 +201,7 @@ fn reports_out_of_range_numbers_with_line() {
 fn reports_missing_duplicate_and_unknown_entries() {
     let found = errors("[[item]]\nid = 'a'\nkind = 'transcript'\ninput = 'x'\n");
     assert!(found[0].contains("missing key `output`"), "{found:?}");
+
     let item = "[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'echo'\n";
     let found = errors(&format!("{item}{item}"));
     insta::assert_snapshot!(found[0], @"
@@ -200,26 +209,30 @@ fn reports_missing_duplicate_and_unknown_entries() {
       10 | id = 'a'
          |      ^
     ");
+
     let found = errors("[[item]]\nid='a'\nkind='run'\nworkload='lww-kv'\nwithout=['tie']\n");
     insta::assert_snapshot!(found[0], @"
     line 9, column 9: unknown check `tie`: did you mean ties?
       9 | without=['tie']
         |         ^
     ");
+
     let found = errors("[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'ecko'\n");
     insta::assert_snapshot!(found[0], @"
     line 8, column 12: unknown workload `ecko`: did you mean echo?
       8 | workload = 'ecko'
         |            ^
     ");
+
     let found = errors("[[item]]\nid = '../a'\nkind = 'run'\nworkload = 'echo'\n");
     insta::assert_snapshot!(found[0], @r#"
     line 6, column 6: `id`: expected a string such as "a-short-name"
       6 | id = '../a'
         |      ^
     "#);
-    let text = parse("[[item]]\nid = 'a'\n").expect_err("the [suite] table is missing");
-    assert!(text.to_string().contains("missing table [suite]"));
+
+    let error = parse("[[item]]\nid = 'a'\n").expect_err("the [suite] table is missing");
+    assert!(error.to_string().contains("missing table [suite]"));
 }
 
 #[test]
@@ -228,18 +241,21 @@ fn locates_invalid_regex_and_toml_syntax() {
     let found = errors(item);
     assert!(found[0].starts_with("line 11, column 1:"), "{found:?}");
     assert!(found[0].contains("\n  11 | /[a/\n"), "{found:?}");
+
     let found = errors(
         "[[item]]\nid='a'\nkind='transcript'\ninput='{\"x\":\"{name}\"}'\noutput='''\n\
          {\"x\":\"{name}\"}\n{\"body\":{\"id\":[\".*\"],\"v\":\"{1, 2}\"}}\n'''\n",
     );
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].starts_with("line 11, column 1:"), "{found:?}");
-    insta::assert_snapshot!(found[0], @r#"
-    line 11, column 1: the expected line {"body":{"id":[".*"],"v":"{1, 2}"}} contains ".*", which is matched literally: use "{_}" for any value, or "{_: /regex/}"
-      11 | {"body":{"id":[".*"],"v":"{1, 2}"}}
+    insta::assert_snapshot!(found[0], @"
+    line 11, column 1: the expected line {\"body\":{\"id\":[\".*\"],\"v\":\"{1, 2}\"}} contains \
+    \".*\", which is matched literally: use \"{_}\" for any value, or \"{_: /regex/}\"
+      11 | {\"body\":{\"id\":[\".*\"],\"v\":\"{1, 2}\"}}
          | ^
-    "#);
+    ");
     assert!(found[0].contains("for any value"), "{found:?}");
+
     let found = errors("[[item]]\nid = \n");
     assert!(found[0].starts_with("line 6, column"), "{found:?}");
 }

@@ -18,18 +18,18 @@ pub(super) struct Candidates {
 /// is used at most once.
 pub(super) fn assign_lines(candidates: &[Candidates], line_count: usize) -> Vec<Option<usize>> {
     let mut assigned = vec![None; candidates.len()];
+
     let mut contested = vec![false; line_count];
-    for line in candidates
-        .iter()
-        .filter(|w| !w.is_unordered)
-        .flat_map(|w| &w.lines)
-    {
-        contested[*line] = true;
+    for entry in candidates.iter().filter(|entry| !entry.is_unordered) {
+        for &line in &entry.lines {
+            contested[line] = true;
+        }
     }
     match_unordered(candidates, &contested, &mut assigned);
+
     let mut taken = vec![false; line_count];
-    for line in assigned.iter().flatten() {
-        taken[*line] = true;
+    for &line in assigned.iter().flatten() {
+        taken[line] = true;
     }
     match_in_order(candidates, &taken, &mut assigned);
     assigned
@@ -40,8 +40,9 @@ pub(super) fn assign_lines(candidates: &[Candidates], line_count: usize) -> Vec<
 fn match_unordered(candidates: &[Candidates], contested: &[bool], assigned: &mut [Option<usize>]) {
     let mut unmatched = candidates
         .iter()
-        .filter(|w| w.is_unordered && !w.lines.is_empty())
+        .filter(|entry| entry.is_unordered && !entry.lines.is_empty())
         .count();
+
     let free = (0..contested.len()).filter(|line| !contested[*line]);
     let shared = (0..contested.len()).filter(|line| contested[*line]);
     for line in free.chain(shared) {
@@ -49,7 +50,8 @@ fn match_unordered(candidates: &[Candidates], contested: &[bool], assigned: &mut
             return;
         }
         let mut visited = vec![false; candidates.len()];
-        if augment(line, candidates, assigned, &mut visited) {
+        let is_matched = augment(line, candidates, assigned, &mut visited);
+        if is_matched {
             unmatched -= 1;
         }
     }
@@ -63,17 +65,18 @@ fn augment(
     assigned: &mut [Option<usize>],
     visited: &mut [bool],
 ) -> bool {
-    for (i, entry) in candidates.iter().enumerate() {
-        if !entry.is_unordered || visited[i] || entry.lines.binary_search(&line).is_err() {
+    for (index, entry) in candidates.iter().enumerate() {
+        if !entry.is_unordered || visited[index] || entry.lines.binary_search(&line).is_err() {
             continue;
         }
-        visited[i] = true;
-        let free = match assigned[i] {
+        visited[index] = true;
+
+        let is_free = match assigned[index] {
             None => true,
             Some(other) => augment(other, candidates, assigned, visited),
         };
-        if free {
-            assigned[i] = Some(line);
+        if is_free {
+            assigned[index] = Some(line);
             return true;
         }
     }
@@ -83,11 +86,12 @@ fn augment(
 /// Assigns the ordered lines by a longest common subsequence with the lines that are not `taken`.
 fn match_in_order(candidates: &[Candidates], taken: &[bool], assigned: &mut [Option<usize>]) {
     let rows: Vec<usize> = (0..candidates.len())
-        .filter(|i| !candidates[*i].is_unordered)
+        .filter(|&row| !candidates[row].is_unordered)
         .collect();
     let columns: Vec<usize> = (0..taken.len()).filter(|line| !taken[*line]).collect();
     let is_match =
         |i: usize, j: usize| candidates[rows[i]].lines.binary_search(&columns[j]).is_ok();
+
     // `best[i][j]` is the length of the longest common subsequence of `rows[i..]` and
     // `columns[j..]`.
     let mut best = vec![vec![0_u32; columns.len() + 1]; rows.len() + 1];
@@ -99,11 +103,15 @@ fn match_in_order(candidates: &[Candidates], taken: &[bool], assigned: &mut [Opt
             }
         }
     }
-    let (mut i, mut j) = (0, 0);
+
+    // Follow the table to recover one such subsequence.
+    let mut i = 0;
+    let mut j = 0;
     while i < rows.len() && j < columns.len() {
         if is_match(i, j) && best[i][j] == 1 + best[i + 1][j + 1] {
             assigned[rows[i]] = Some(columns[j]);
-            (i, j) = (i + 1, j + 1);
+            i += 1;
+            j += 1;
         } else if best[i][j] == best[i][j + 1] {
             j += 1;
         } else {
@@ -145,17 +153,25 @@ mod tests {
     }
 
     /// Returns the maximum number of expected lines that can be matched, by exhaustive search.
-    fn brute_force(candidates: &[Candidates], i: usize, used: u32, next: usize) -> usize {
-        let Some(entry) = candidates.get(i) else {
+    /// `used` is a bit set of lines, and ordered lines cannot match before `next_ordered`.
+    fn brute_force(candidates: &[Candidates], used: u32, next_ordered: usize) -> usize {
+        let Some((entry, rest)) = candidates.split_first() else {
             return 0;
         };
-        let mut best = brute_force(candidates, i + 1, used, next);
-        for line in &entry.lines {
-            if used & (1 << line) != 0 || (!entry.is_unordered && *line < next) {
+
+        let mut best = brute_force(rest, used, next_ordered);
+        for &line in &entry.lines {
+            let bit = 1 << line;
+            let is_out_of_order = !entry.is_unordered && line < next_ordered;
+            if used & bit != 0 || is_out_of_order {
                 continue;
             }
-            let after = if entry.is_unordered { next } else { line + 1 };
-            best = best.max(1 + brute_force(candidates, i + 1, used | (1 << line), after));
+            let next = if entry.is_unordered {
+                next_ordered
+            } else {
+                line + 1
+            };
+            best = best.max(1 + brute_force(rest, used | bit, next));
         }
         best
     }
@@ -174,17 +190,20 @@ mod tests {
 
     proptest! {
         #[test]
-        fn assignment_has_maximum_size(all in prop_oneof![arb_candidates(true),
-            arb_candidates(false)]) {
-            let assigned = assign_lines(&all, 6);
+        fn assignment_has_maximum_size(
+            entries in prop_oneof![arb_candidates(true), arb_candidates(false)],
+        ) {
+            let assigned = assign_lines(&entries, 6);
             let mut used: Vec<_> = assigned.iter().flatten().collect();
             let count = used.len();
-            prop_assert_eq!(count, brute_force(&all, 0, 0, 0));
+            prop_assert_eq!(count, brute_force(&entries, 0, 0));
+
             used.sort_unstable();
             used.dedup();
             prop_assert_eq!(used.len(), count, "each line is used once");
-            for (want, line) in all.iter().zip(&assigned) {
-                prop_assert!(line.is_none_or(|line| want.lines.contains(&line)));
+
+            for (entry, line) in entries.iter().zip(&assigned) {
+                prop_assert!(line.is_none_or(|line| entry.lines.contains(&line)));
             }
         }
     }

@@ -8,7 +8,7 @@ use super::assign::{Candidates, assign_lines};
 use super::difference::{Difference, differences};
 use super::expected::{ActualLine, ExpectedLine, message_body};
 use super::nearest::find_nearest;
-use super::variables::{greedy_bindings, is_response_to, search_bindings};
+use super::variables::{SearchLimitExceeded, greedy_bindings, is_response_to, search_bindings};
 use super::{Case, CountedLine, duplicates};
 use crate::syntax::pattern::{FieldComparison, OwnedBindings};
 
@@ -67,211 +67,223 @@ impl Case {
     /// Checks the lines that a program has written so far, in output order.
     #[must_use]
     pub fn check<S: AsRef<str>>(&self, output: &[S]) -> TranscriptResult {
-        let lines: Vec<ActualLine> = output.iter().map(|l| ActualLine::new(l.as_ref())).collect();
-        let is_accepted = |bindings: &OwnedBindings| !self.assign(&lines, bindings).contains(&None);
-        let first = greedy_bindings(&self.expected, &lines, self.strict);
-        let solved = match is_accepted(&first) {
-            true => Ok(None),
-            false => search_bindings(&self.expected, &lines, self.strict, is_accepted),
-        };
-        let is_undecided = solved.is_err();
-        let bindings = solved.ok().flatten().unwrap_or(first);
-        let missing = self.missing_lines(&lines, &self.assign(&lines, &bindings), &bindings);
-        let mut errors: Vec<String> = duplicates::find_duplicate_response(self, &lines)
-            .into_iter()
-            .collect();
-        let mut is_complete = missing.is_empty();
-        for counted in &self.counted {
-            let found = (1..)
-                .zip(&lines)
-                .filter(|(_, line)| counted.line.matches(line, self.strict, &bindings));
-            let found: Vec<(usize, &ActualLine)> = found.collect();
-            is_complete &= found.len() >= *counted.times.start();
-            errors.extend(count_error(counted, &found));
-        }
-        let (verdict, note) = match (errors.is_empty(), missing.is_empty()) {
-            _ if is_undecided => (
-                Verdict::Unknown,
-                "too many lines match this transcript's variables to try every combination"
-                    .to_owned(),
-            ),
-            (true, true) if let Some(mistake) = self.describe_mistaken_count(&lines) => {
-                (Verdict::Unknown, mistake)
+        self.check_lines(&ActualLine::parse_all(output))
+    }
+
+    fn check_lines(&self, lines: &[ActualLine]) -> TranscriptResult {
+        let is_accepted = |bindings: &OwnedBindings| !self.assign(lines, bindings).contains(&None);
+        let mut bindings = greedy_bindings(&self.expected, lines, self.strict);
+        let mut is_undecided = false;
+        if !is_accepted(&bindings) {
+            match search_bindings(&self.expected, lines, self.strict, is_accepted) {
+                Ok(Some(solution)) => bindings = solution,
+                Ok(None) => {}
+                Err(SearchLimitExceeded) => is_undecided = true,
             }
-            (true, true) => (Verdict::Valid, self.summarize(&missing, lines.len())),
-            _ => (Verdict::Invalid, self.summarize(&missing, lines.len())),
+        }
+        let missing = self.missing_lines(lines, &bindings);
+
+        let mut is_complete = missing.is_empty();
+        let mut errors = Vec::new();
+        if let Some(error) = duplicates::find_duplicate_response(self, lines) {
+            errors.push(error);
+        }
+        for counted in &self.counted {
+            let matches = self.matching_lines(&counted.line, lines, &bindings);
+            is_complete &= matches.len() >= *counted.times.start();
+            if !counted.times.contains(&matches.len()) {
+                errors.push(describe_wrong_count(counted, &matches, lines));
+            }
+        }
+
+        let (verdict, summary) = if is_undecided {
+            let note = "too many lines match this transcript's variables to try every combination";
+            (Verdict::Unknown, note.to_owned())
+        } else if !errors.is_empty() || !missing.is_empty() {
+            (Verdict::Invalid, self.summarize(&missing, lines.len()))
+        } else if let Some(mistake) = self.describe_mistaken_count(lines) {
+            (Verdict::Unknown, mistake)
+        } else {
+            (Verdict::Valid, self.summarize(&missing, lines.len()))
         };
-        let notes: Vec<String> = [note]
-            .into_iter()
-            .chain(errors)
-            .filter(|note| !note.is_empty())
-            .collect();
+        let mut notes = vec![summary];
+        notes.extend(errors);
+        notes.retain(|note| !note.is_empty());
+
+        let requests = match missing.first() {
+            Some(first) => self.requests_until(first, &bindings),
+            None => Vec::new(),
+        };
         TranscriptResult {
             verdict,
             weak: self.weak_check_warning().is_some(),
             note: notes.join("; "),
             matched: self.expected.len() - missing.len(),
-            requests: missing
-                .first()
-                .and_then(|it| self.requests_until(it, &bindings))
-                .unwrap_or_default(),
+            requests,
             missing,
             is_complete: is_complete || is_undecided,
         }
     }
 
-    fn requests_until(
-        &self,
-        missing: &MissingLine,
-        bindings: &OwnedBindings,
-    ) -> Option<Vec<String>> {
-        let response = self.expected[missing.line - 1].json()?;
-        let filled = |line: &String| {
-            self.scope
-                .template(line)
-                .map(|it| it.to_example(bindings))
-                .or_else(|| line.parse().ok())
+    /// Describes the last requests, up to the one that `missing` responds to.
+    fn requests_until(&self, missing: &MissingLine, bindings: &OwnedBindings) -> Vec<String> {
+        let Some(response) = self.expected[missing.line - 1].json() else {
+            return Vec::new();
         };
-        let input: Vec<Value> = self.input.iter().filter_map(filled).collect();
-        let last = input.iter().position(|it| is_response_to(response, it))?;
-        let describe = |request: &Value| {
-            let mut body = message_body(request).as_object()?.clone();
-            let kind = body.remove("type").filter(|it| it != "init")?;
-            let receiver = request["dest"].as_str().filter(|_| self.nodes.len() > 1);
-            let receiver = receiver.map_or(String::new(), |it| format!("{it}: "));
-            Some(format!(
-                "{receiver}{} {}",
-                kind.as_str()?,
-                Value::from(body)
-            ))
+
+        let mut requests: Vec<Value> = Vec::new();
+        for line in &self.input {
+            if let Some(template) = self.scope.template(line) {
+                requests.push(template.to_example(bindings));
+            } else if let Ok(request) = line.parse() {
+                requests.push(request);
+            }
+        }
+
+        let Some(last) = requests
+            .iter()
+            .position(|request| is_response_to(response, request))
+        else {
+            return Vec::new();
         };
-        Some(
-            input[(last + 1).saturating_sub(MAX_REQUESTS)..=last]
-                .iter()
-                .filter_map(describe)
-                .collect(),
-        )
+        let first = (last + 1).saturating_sub(MAX_REQUESTS);
+        requests[first..=last]
+            .iter()
+            .filter_map(|request| self.describe_request(request))
+            .collect()
+    }
+
+    /// Formats a request as its type and its other fields. Returns `None` for `init`.
+    fn describe_request(&self, request: &Value) -> Option<String> {
+        let mut body = message_body(request).clone();
+        let type_field = body.as_object_mut()?.remove("type")?;
+        let kind = type_field.as_str()?;
+        if kind == "init" {
+            return None;
+        }
+
+        match request["dest"].as_str() {
+            Some(receiver) if self.nodes.len() > 1 => Some(format!("{receiver}: {kind} {body}")),
+            _ => Some(format!("{kind} {body}")),
+        }
     }
 
     /// Returns, for each expected line, the index of the actual line assigned to it.
     fn assign(&self, lines: &[ActualLine], bindings: &OwnedBindings) -> Vec<Option<usize>> {
-        let candidates = self.expected.iter().map(|expected| Candidates {
-            is_unordered: self.any_order || expected.is_response() && !self.strict,
-            lines: (0..lines.len())
-                .filter(|line| expected.matches(&lines[*line], self.strict, bindings))
-                .collect(),
-        });
-        assign_lines(&candidates.collect::<Vec<_>>(), lines.len())
+        let mut candidates = Vec::new();
+        for expected in &self.expected {
+            candidates.push(Candidates {
+                is_unordered: self.any_order || (expected.is_response() && !self.strict),
+                lines: self.matching_lines(expected, lines, bindings),
+            });
+        }
+        assign_lines(&candidates, lines.len())
     }
 
-    fn missing_lines(
+    /// Returns the indices of the `lines` that match `expected`.
+    fn matching_lines(
         &self,
+        expected: &ExpectedLine,
         lines: &[ActualLine],
-        assigned: &[Option<usize>],
         bindings: &OwnedBindings,
-    ) -> Vec<MissingLine> {
-        let absent: Vec<usize> = (0..assigned.len())
-            .filter(|i| assigned[*i].is_none())
-            .collect();
-        let unassigned: Vec<(usize, &ActualLine)> = lines
-            .iter()
-            .enumerate()
-            .filter(|(line, actual)| {
-                !assigned.contains(&Some(*line)) && !actual.text.trim().is_empty()
-            })
-            .collect();
-        let expected: Vec<&ExpectedLine> = absent.iter().map(|i| &self.expected[*i]).collect();
-        let near = find_nearest(&expected, &unassigned, self.strict);
-        absent
-            .iter()
-            .zip(near)
-            .map(|(i, near)| self.missing_line(*i, near.map(|line| (line, &lines[line])), bindings))
+    ) -> Vec<usize> {
+        (0..lines.len())
+            .filter(|&index| expected.matches(&lines[index], self.strict, bindings))
             .collect()
     }
 
-    fn missing_line(
-        &self,
-        index: usize,
-        near: Option<(usize, &ActualLine)>,
-        bindings: &OwnedBindings,
-    ) -> MissingLine {
-        let expected = &self.expected[index];
-        let fields = near
-            .map(|(_, actual)| expected.compare(actual, self.strict, bindings))
-            .unwrap_or_default();
-        MissingLine {
-            line: index + 1,
-            expected: expected.text.clone(),
-            nearest: near.map(|(line, actual)| NearestLine {
-                line: line + 1,
-                text: actual.text.clone(),
-            }),
-            differences: differences(&fields),
-            fields,
+    fn missing_lines(&self, lines: &[ActualLine], bindings: &OwnedBindings) -> Vec<MissingLine> {
+        let assigned = self.assign(lines, bindings);
+        let absent: Vec<usize> = (0..assigned.len())
+            .filter(|&index| assigned[index].is_none())
+            .collect();
+        let absent_lines: Vec<&ExpectedLine> =
+            absent.iter().map(|&index| &self.expected[index]).collect();
+
+        let mut unassigned = Vec::new();
+        for (index, line) in lines.iter().enumerate() {
+            if !assigned.contains(&Some(index)) && !line.text.trim().is_empty() {
+                unassigned.push((index, line));
+            }
         }
+        let nearest_indices = find_nearest(&absent_lines, &unassigned, self.strict);
+
+        let mut missing = Vec::new();
+        for (index, nearest_index) in absent.into_iter().zip(nearest_indices) {
+            let expected = &self.expected[index];
+            let mut fields = Vec::new();
+            let mut nearest = None;
+            if let Some(nearest_index) = nearest_index {
+                let actual = &lines[nearest_index];
+                fields = expected.compare(actual, self.strict, bindings);
+                nearest = Some(NearestLine {
+                    line: nearest_index + 1,
+                    text: actual.text.clone(),
+                });
+            }
+            missing.push(MissingLine {
+                line: index + 1,
+                expected: expected.text.clone(),
+                nearest,
+                differences: differences(&fields),
+                fields,
+            });
+        }
+        missing
     }
 
-    fn summarize(&self, missing: &[MissingLine], lines: usize) -> String {
-        let count = self.expected.len();
-        let Some(first) = missing.first() else {
+    fn summarize(&self, missing: &[MissingLine], output_line_count: usize) -> String {
+        let Some((first, others)) = missing.split_first() else {
             return self.weak_check_warning().unwrap_or_default();
         };
-        if lines == 0 {
+        if output_line_count == 0 {
             return "the program wrote nothing to stdout".to_owned();
         }
-        let label = format!("expected line {} of {count}", first.line);
+
         // Prefer a wrong `type`, which usually causes the other differences.
-        let type_difference = first.differences.iter().find(|d| d.path.ends_with("type"));
-        let summary = match (
-            &first.nearest,
-            type_difference.or(first.differences.first()),
-        ) {
+        let main_difference = first
+            .differences
+            .iter()
+            .find(|difference| difference.path.ends_with("type"))
+            .or(first.differences.first());
+        let label = format!("expected line {} of {}", first.line, self.expected.len());
+        let summary = match (&first.nearest, main_difference) {
             (None, _) => format!("{label} is missing"),
             (Some(_), Some(difference)) => format!("{label}, {difference}"),
-            (Some(near), None) => {
-                format!("{label} appeared out of order, at line {}", near.line)
+            (Some(nearest), None) => {
+                format!("{label} appeared out of order, at line {}", nearest.line)
             }
         };
-        match missing.len() {
-            1 => summary,
-            more => format!("{summary} ({} more missing)", more - 1),
+
+        if others.is_empty() {
+            summary
+        } else {
+            format!("{summary} ({} more missing)", others.len())
         }
     }
 }
 
-/// Returns an error message if the number of matching lines is out of range. `found` holds those
-/// lines with their 1-based numbers.
-fn count_error(
-    CountedLine { line, times }: &CountedLine,
-    found: &[(usize, &ActualLine)],
-) -> Option<String> {
-    let expected = match (*times.start(), *times.end()) {
-        _ if times.contains(&found.len()) => return None,
-        (_, 0) => {
-            let (number, text) = (
-                found[0].0,
-                found[0]
-                    .1
-                    .text
-                    .chars()
-                    .take(MAX_QUOTED_CHARS)
-                    .collect::<String>(),
-            );
-            return Some(format!(
-                "line {number} of stdout, `{text}`, matches the forbidden pattern {}",
-                line.text
-            ));
-        }
+/// Describes a number of `matches` that is out of range. They are indices into `lines`.
+fn describe_wrong_count(counted: &CountedLine, matches: &[usize], lines: &[ActualLine]) -> String {
+    let pattern = &counted.line.text;
+    let (min, max) = counted.times.clone().into_inner();
+    if max == 0 {
+        let first = matches[0];
+        let text: String = lines[first].text.chars().take(MAX_QUOTED_CHARS).collect();
+        return format!(
+            "line {} of stdout, `{text}`, matches the forbidden pattern {pattern}",
+            first + 1
+        );
+    }
+
+    let expected = match (min, max) {
         (1, 1) => "one line".to_owned(),
-        (min, usize::MAX) => format!("{min} or more lines"),
-        (min, max) if min == max => format!("{min} lines"),
-        (min, max) => format!("{min} to {max} lines"),
+        (_, usize::MAX) => format!("{min} or more lines"),
+        _ if min == max => format!("{min} lines"),
+        _ => format!("{min} to {max} lines"),
     };
-    Some(format!(
-        "expected {expected} matching {}, got {}",
-        line.text,
-        found.len()
-    ))
+    let count = matches.len();
+    format!("expected {expected} matching {pattern}, got {count}")
 }
 
 #[cfg(test)]
@@ -290,9 +302,10 @@ mod tests {
     }
 
     fn correct_output() -> Vec<String> {
-        let lines = OUTPUT.trim().lines();
-        lines
-            .map(|l| l.replace("msg_id\":", "msg_id\":9"))
+        OUTPUT
+            .trim()
+            .lines()
+            .map(|line| line.replace("msg_id\":", "msg_id\":9"))
             .collect()
     }
 
@@ -300,7 +313,8 @@ mod tests {
     fn expected_output_passes() {
         let result = case(OUTPUT).check(&correct_output());
         assert_eq!(result.verdict, Verdict::Valid);
-        assert_eq!((result.note.as_str(), result.matched), ("", 3));
+        assert_eq!(result.note, "");
+        assert_eq!(result.matched, 3);
         assert!(!result.weak);
     }
 
@@ -314,7 +328,7 @@ mod tests {
             result.note,
             @"expected line 3 of 3, body.value: expected 5, got 3"
         );
-        assert_eq!(result.missing[0].nearest.as_ref().map(|n| n.line), Some(3));
+        assert_eq!(result.missing[0].nearest.as_ref().unwrap().line, 3);
     }
 
     #[test]
@@ -340,14 +354,8 @@ mod tests {
 
     #[test]
     fn init_only_case_is_weak() {
-        let weak = case(
-            OUTPUT
-                .trim()
-                .lines()
-                .next()
-                .expect("the output is not empty"),
-        );
-        let result = weak.check(&correct_output());
+        let init_ok = OUTPUT.trim().lines().next().unwrap();
+        let result = case(init_ok).check(&correct_output());
         assert_eq!(result.verdict, Verdict::Valid);
         assert!(result.weak);
         insta::assert_snapshot!(result.note, @"weakly checked: expects only init_ok");
@@ -401,21 +409,25 @@ mod tests {
         prop::collection::vec((0..3_u8, 0..4_u8, 0..2_u8), 1..8)
     }
 
-    fn line((client, request, value): (u8, u8, u8), extra: &str) -> String {
-        format!(
-            r#"{{"dest":"c{client}","body":{{"in_reply_to":{request}{extra},"value":{value}.0}}}}"#
-        )
+    /// Formats `replies` as output lines, whose bodies also have the fields in `extra`.
+    fn to_lines(replies: &[(u8, u8, u8)], extra: &str) -> Vec<String> {
+        let mut lines = Vec::new();
+        for (client, request, value) in replies {
+            let body = format!(r#"{{"in_reply_to":{request}{extra},"value":{value}.0}}"#);
+            lines.push(format!(r#"{{"dest":"c{client}","body":{body}}}"#));
+        }
+        lines
     }
 
     proptest! {
         #[test]
         fn ignores_order_and_extra_lines_but_not_missing_ones(
-            wanted in replies(), more in replies(), order in any::<prop::sample::Index>()
+            wanted in replies(),
+            more in replies(),
+            order in any::<prop::sample::Index>(),
         ) {
-            let expected: Vec<String> = wanted.iter().map(|r| line(*r, "")).collect();
-            let case = case(&expected.join("\n"));
-            let mut lines: Vec<String> =
-                wanted.iter().map(|r| line(*r, r#","msg_id":8,"x":[]"#)).collect();
+            let case = case(&to_lines(&wanted, "").join("\n"));
+            let mut lines = to_lines(&wanted, r#","msg_id":8,"x":[]"#);
             let turn = order.index(lines.len());
             lines.rotate_left(turn);
             lines.reverse();
@@ -426,7 +438,7 @@ mod tests {
             prop_assert_eq!(result.verdict, Verdict::Invalid);
             prop_assert_eq!(result.missing.len(), 1);
 
-            lines.extend(more.iter().map(|r| line(*r, "")));
+            lines.extend(to_lines(&more, ""));
             lines.push("not json".to_owned());
             lines.rotate_right(turn);
             prop_assert_eq!(case.check(&lines).verdict, Verdict::Valid);

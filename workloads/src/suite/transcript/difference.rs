@@ -33,8 +33,9 @@ impl fmt::Display for Difference {
 
 /// Returns a difference for each expected field that is missing or does not match.
 pub(super) fn differences(fields: &[FieldComparison]) -> Vec<Difference> {
-    let mismatched = fields.iter().filter(|field| !field.is_match);
-    mismatched
+    fields
+        .iter()
+        .filter(|field| !field.is_match)
         .map(|field| Difference {
             path: field.path.clone(),
             expected: field.expected(),
@@ -51,14 +52,12 @@ mod tests {
 
     fn diff(expected: &str, actual: &str, strict: bool) -> Vec<String> {
         let case = Case::parse("", expected).expect("the case is valid");
-        differences(&case.expected[0].compare(
-            &ActualLine::new(actual),
-            strict,
-            &OwnedBindings::default(),
-        ))
-        .iter()
-        .map(ToString::to_string)
-        .collect()
+        let line = ActualLine::new(actual);
+        let fields = case.expected[0].compare(&line, strict, &OwnedBindings::default());
+        differences(&fields)
+            .iter()
+            .map(ToString::to_string)
+            .collect()
     }
 
     #[test]
@@ -92,17 +91,15 @@ mod tests {
             diff(expected, actual, true),
             ["body.msg_id: expected 0, got 7"]
         );
+
         // The same holds for a body without an envelope.
-        assert!(
-            diff(
-                r#"{"in_reply_to":1,"msg_id":0}"#,
-                r#"{"in_reply_to":1}"#,
-                false
-            )
-            .is_empty()
-        );
+        let expected = r#"{"in_reply_to":1,"msg_id":0}"#;
+        let actual = r#"{"in_reply_to":1}"#;
+        assert!(diff(expected, actual, false).is_empty());
+
         // It also holds for a message that is not a response.
-        let (expected, actual) = (r#"{"body":{"msg_id":0}}"#, r#"{"body":{"msg_id":1}}"#);
+        let expected = r#"{"body":{"msg_id":0}}"#;
+        let actual = r#"{"body":{"msg_id":1}}"#;
         assert!(diff(expected, actual, false).is_empty());
         assert_eq!(diff(expected, actual, true).len(), 1);
     }

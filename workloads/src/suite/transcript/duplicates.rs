@@ -6,89 +6,111 @@ use checker::canonical_json;
 use serde_json::Value;
 
 use super::Case;
-use super::expected::{ActualLine, message_body};
+use super::expected::{ActualLine, ExpectedLine, message_body};
 use crate::syntax::pattern::OwnedBindings;
 
 /// Maximum number of characters of a response that a message quotes.
 const MAX_QUOTED_CHARS: usize = 80;
 
 /// Identifies a request by its sender, if known, and its `msg_id`, both as canonical JSON.
-type RequestKey = (Option<String>, String);
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RequestKey {
+    sender: Option<String>,
+    msg_id: String,
+}
+
+impl RequestKey {
+    /// Returns the key of a request.
+    fn of_request(message: &Value) -> Option<Self> {
+        Self::from_fields(message, "src", "msg_id")
+    }
+
+    /// Returns the key of the request that `message` responds to.
+    fn of_response(message: &Value) -> Option<Self> {
+        Self::from_fields(message, "dest", "in_reply_to")
+    }
+
+    fn from_fields(message: &Value, sender_field: &str, id_field: &str) -> Option<Self> {
+        let id = message_body(message).get(id_field)?;
+        if id.is_null() {
+            return None;
+        }
+        Some(Self {
+            sender: message.get(sender_field).map(canonical_json),
+            msg_id: canonical_json(id),
+        })
+    }
+
+    /// Compares two keys. A body without an envelope has no sender, and matches any.
+    fn matches(&self, other: &Self) -> bool {
+        let lacks_sender = self.sender.is_none() || other.sender.is_none();
+        self.msg_id == other.msg_id && (lacks_sender || self.sender == other.sender)
+    }
+}
 
 /// Returns an error message for the first duplicate response. A client uses only the first
 /// response, so a program must not pass by sending several guesses.
 pub(super) fn find_duplicate_response(case: &Case, lines: &[ActualLine]) -> Option<String> {
-    let mut responses: BTreeMap<RequestKey, Vec<usize>> = BTreeMap::new();
-    for (line, actual) in lines.iter().enumerate() {
-        // If a counted line matches this response, its range determines how many responses are
-        // allowed.
-        let mut counted = case.counted.iter().map(|one| &one.line);
-        let is_counted = counted.any(|one| {
-            one.json().and_then(in_reply_to_key).is_some()
-                && one.matches(actual, false, &OwnedBindings::default())
-        });
-        if let Some(key) = actual
-            .json
-            .as_ref()
-            .and_then(in_reply_to_key)
-            .filter(|_| !is_counted)
-        {
-            responses.entry(key).or_default().push(line);
-        }
-    }
-    let requests = case.input.iter().filter_map(|line| {
-        let value: Value = serde_json::from_str(line).ok()?;
-        request_key(&value, "src", "msg_id")
-    });
-    let requests: Vec<RequestKey> = requests.collect();
-    let expected = case
-        .expected
-        .iter()
-        .filter_map(|line| in_reply_to_key(line.json()?));
-    let expected: Vec<RequestKey> = expected.collect();
-    let count = |keys: &[RequestKey], response: &RequestKey| {
-        keys.iter()
-            .filter(|key| is_same_request(key, response))
-            .count()
-    };
-    let first_excess = |(key, lines): (&RequestKey, &Vec<usize>)| {
-        let request_count = count(&requests, key);
-        let allowed = request_count.max(count(&expected, key));
-        Some(*lines.get(allowed).filter(|_| request_count > 0)?)
-    };
-    // The earliest line that exceeds the allowed number of responses.
-    let line = responses.iter().filter_map(first_excess).min()?;
-    let message = lines[line].json.as_ref()?;
-    let (_, number) = in_reply_to_key(message)?;
+    let index = first_excess_response(case, lines)?;
+    let message = lines[index].json.as_ref()?;
+    let msg_id = RequestKey::of_response(message)?.msg_id;
     let text: String = message_body(message)
         .to_string()
         .chars()
         .take(MAX_QUOTED_CHARS)
         .collect();
     Some(format!(
-        "duplicate response to request {number} at line {} of stdout, `{text}`: expected exactly \
+        "duplicate response to request {msg_id} at line {} of stdout, `{text}`: expected exactly \
          one response per request",
-        line + 1
+        index + 1
     ))
 }
 
-fn in_reply_to_key(message: &Value) -> Option<RequestKey> {
-    request_key(message, "dest", "in_reply_to")
+/// Returns the index of the earliest line that exceeds the allowed number of responses.
+fn first_excess_response(case: &Case, lines: &[ActualLine]) -> Option<usize> {
+    let mut responses: BTreeMap<RequestKey, Vec<usize>> = BTreeMap::new();
+    for (index, line) in lines.iter().enumerate() {
+        if let Some(message) = &line.json
+            && let Some(key) = RequestKey::of_response(message)
+            && !is_counted_response(case, line)
+        {
+            responses.entry(key).or_default().push(index);
+        }
+    }
+
+    let requests: Vec<RequestKey> = case
+        .input
+        .iter()
+        .filter_map(|line| serde_json::from_str::<Value>(line).ok())
+        .filter_map(|message| RequestKey::of_request(&message))
+        .collect();
+    let expected: Vec<RequestKey> = case
+        .expected
+        .iter()
+        .filter_map(ExpectedLine::json)
+        .filter_map(RequestKey::of_response)
+        .collect();
+
+    let mut excess = Vec::new();
+    for (key, indices) in &responses {
+        let request_count = requests.iter().filter(|other| other.matches(key)).count();
+        let expected_count = expected.iter().filter(|other| other.matches(key)).count();
+        let allowed = request_count.max(expected_count);
+        if request_count > 0 && indices.len() > allowed {
+            excess.push(indices[allowed]);
+        }
+    }
+    excess.into_iter().min()
 }
 
-fn request_key(message: &Value, client_field: &str, id_field: &str) -> Option<RequestKey> {
-    let id = message_body(message)
-        .get(id_field)
-        .filter(|n| !n.is_null())?;
-    Some((
-        message.get(client_field).map(canonical_json),
-        canonical_json(id),
-    ))
-}
-
-/// Compares two keys. A body without an envelope has no sender, and matches any.
-fn is_same_request(a: &RequestKey, b: &RequestKey) -> bool {
-    a.1 == b.1 && (a.0 == b.0 || a.0.is_none() || b.0.is_none())
+/// Returns whether a counted response matches `actual`. Its range then determines how many
+/// responses are allowed.
+fn is_counted_response(case: &Case, actual: &ActualLine) -> bool {
+    case.counted.iter().any(|counted| {
+        let line = &counted.line;
+        let is_response = line.json().and_then(RequestKey::of_response).is_some();
+        is_response && line.matches(actual, false, &OwnedBindings::default())
+    })
 }
 
 #[cfg(test)]

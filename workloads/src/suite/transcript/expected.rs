@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use regex::Regex;
 use serde_json::Value;
 
-use crate::syntax::pattern::{FieldComparison, OwnedBindings, Pattern, VarName};
+use crate::syntax::pattern::{FieldComparison, OwnedBindings, Pattern, PatternError, VarName};
 
 /// Maximum number of variable bindings that are enumerated for one line.
 const MAX_BINDINGS: usize = 1000;
@@ -31,16 +31,47 @@ pub struct ExpectedLineError {
 /// The method by which an expected line is matched.
 #[derive(Debug, Clone)]
 pub(super) enum LineMatcher {
-    /// A JSON line: the value as written, and two patterns. The first pattern ignores a literal
-    /// `msg_id`, and the second is for strict mode.
-    ///
-    /// An object matches if the actual line contains all of its fields. Any other value must be
-    /// equal.
-    Json(Value, Box<[Pattern; 2]>),
+    /// An object matches if the actual line contains all of its fields. Any other JSON value must
+    /// be equal.
+    Json(Box<JsonMatcher>),
     /// The line must equal the text, ignoring surrounding whitespace.
     Text,
     /// The regular expression must match somewhere in the line.
     Regex(Regex),
+}
+
+/// An expected line of JSON.
+#[derive(Debug, Clone)]
+pub(super) struct JsonMatcher {
+    /// The value as written.
+    value: Value,
+    /// The pattern that ignores a literal `msg_id`.
+    lenient: Pattern,
+    /// The pattern of the whole value, for strict mode.
+    strict: Pattern,
+}
+
+impl JsonMatcher {
+    fn parse(value: Value, is_literal: &dyn Fn(&Value) -> bool) -> Result<Self, PatternError> {
+        // Programs choose their own message IDs.
+        let mut without_msg_id = value.clone();
+        let body = if value.get("body").is_some() {
+            &mut without_msg_id["body"]
+        } else {
+            &mut without_msg_id
+        };
+        if let Value::Object(fields) = body
+            && fields.get("msg_id").is_some_and(is_literal)
+        {
+            fields.remove("msg_id");
+        }
+
+        Ok(Self {
+            lenient: Pattern::parse_with_literals(&without_msg_id, is_literal)?,
+            strict: Pattern::parse_with_literals(&value, is_literal)?,
+            value,
+        })
+    }
 }
 
 /// A line of the program's output.
@@ -57,6 +88,11 @@ impl ActualLine {
             json: serde_json::from_str(line).ok(),
         }
     }
+
+    /// Parses each line of `output`.
+    pub(super) fn parse_all(output: &[impl AsRef<str>]) -> Vec<Self> {
+        output.iter().map(|line| Self::new(line.as_ref())).collect()
+    }
 }
 
 impl ExpectedLine {
@@ -67,36 +103,20 @@ impl ExpectedLine {
         is_literal: &dyn Fn(&Value) -> bool,
     ) -> Result<Self, ExpectedLineError> {
         let text = line.trim().to_owned();
-        let between_slashes = text.strip_prefix('/').and_then(|t| t.strip_suffix('/'));
-        let line_matcher = if let Some(pattern) = between_slashes {
-            LineMatcher::Regex(Regex::new(pattern).map_err(|e| regex_error(&text, &e))?)
-        } else if let Ok(value) = serde_json::from_str::<Value>(&text) {
-            let pattern = |value| {
-                let to_error = |error| ExpectedLineError {
+        let matcher = if let Some(pattern) = strip_delimiters(&text, '/', '/') {
+            let regex = Regex::new(pattern).map_err(|error| regex_error(&text, &error))?;
+            LineMatcher::Regex(regex)
+        } else if let Ok(value) = serde_json::from_str(&text) {
+            let json =
+                JsonMatcher::parse(value, is_literal).map_err(|error| ExpectedLineError {
                     line: text.clone(),
                     reason: format!("is invalid: {error}"),
-                };
-                Pattern::parse_with_literals(value, is_literal).map_err(to_error)
-            };
-            // Programs choose their own message IDs.
-            let mut without_msg_id = value.clone();
-            let body = if value.get("body").is_some() {
-                &mut without_msg_id["body"]
-            } else {
-                &mut without_msg_id
-            };
-            if let Value::Object(body) = body {
-                body.retain(|name, value| name != "msg_id" || !is_literal(value));
-            }
-            let patterns = Box::new([pattern(&without_msg_id)?, pattern(&value)?]);
-            LineMatcher::Json(value, patterns)
+                })?;
+            LineMatcher::Json(Box::new(json))
         } else {
             LineMatcher::Text
         };
-        Ok(Self {
-            text,
-            matcher: line_matcher,
-        })
+        Ok(Self { text, matcher })
     }
 
     /// Validates the line's use of variables.
@@ -111,43 +131,48 @@ impl ExpectedLine {
         input: &[String],
         bound: &mut BTreeSet<VarName>,
     ) -> Result<Self, ExpectedLineError> {
-        let LineMatcher::Json(_, patterns) = &self.matcher else {
+        let LineMatcher::Json(json) = &self.matcher else {
             return Ok(self);
         };
-        let free = patterns[1].first_unbound_operand(bound);
-        let mut reason =
-            free.map(|name| format!("refers to `{name}`, which no earlier line captures"));
-        patterns[1].visit(&mut |part| {
+
+        let unbound = json.strict.first_unbound_operand(bound);
+        let mut placeholder = None;
+        json.strict.visit(&mut |part| {
             if let Pattern::Literal(value) = part
                 && let Some(text) = find_placeholder(value)
                 && !input.iter().any(|line| line.contains(text))
             {
-                reason = Some(format!(
-                    "contains {text:?}, which is matched literally: use \"{{_}}\" for any value, \
-                     or \"{{_: /regex/}}\""
-                ));
+                placeholder = Some(text);
             }
         });
-        match reason {
-            Some(reason) => Err(ExpectedLineError {
-                line: self.text,
-                reason,
-            }),
-            None => Ok(self),
-        }
+
+        let reason = if let Some(text) = placeholder {
+            format!(
+                "contains {text:?}, which is matched literally: use \"{{_}}\" for any value, \
+                 or \"{{_: /regex/}}\""
+            )
+        } else if let Some(name) = unbound {
+            format!("refers to `{name}`, which no earlier line captures")
+        } else {
+            return Ok(self);
+        };
+        Err(ExpectedLineError {
+            line: self.text,
+            reason,
+        })
     }
 
     /// Returns the line as written, if it is JSON.
     pub(super) fn json(&self) -> Option<&Value> {
         match &self.matcher {
-            LineMatcher::Json(value, _) => Some(value),
+            LineMatcher::Json(json) => Some(&json.value),
             _ => None,
         }
     }
 
     pub(super) fn variables(&self) -> BTreeSet<&str> {
         match &self.matcher {
-            LineMatcher::Json(_, patterns) => patterns[1].variables(),
+            LineMatcher::Json(json) => json.strict.variables(),
             _ => BTreeSet::new(),
         }
     }
@@ -172,14 +197,21 @@ impl ExpectedLine {
         actual: &'a ActualLine,
         strict: bool,
     ) -> Option<(&Pattern, &'a Value)> {
-        let (LineMatcher::Json(value, patterns), Some(json)) = (&self.matcher, &actual.json) else {
+        let LineMatcher::Json(json) = &self.matcher else {
             return None;
         };
-        let is_bare = ["src", "dest", "body"].map(|field| value.get(field)) == [None; 3];
-        let body = json
-            .get("body")
-            .filter(|body| body.is_object() && is_bare && json.get("dest").is_some());
-        Some((&patterns[usize::from(strict)], body.unwrap_or(json)))
+        let message = actual.json.as_ref()?;
+        let pattern = if strict { &json.strict } else { &json.lenient };
+
+        let expects_bare_body = ["src", "dest", "body"]
+            .iter()
+            .all(|field| json.value.get(field).is_none());
+        let has_envelope = message["body"].is_object() && message.get("dest").is_some();
+        if expects_bare_body && has_envelope {
+            Some((pattern, &message["body"]))
+        } else {
+            Some((pattern, message))
+        }
     }
 
     /// Returns whether `actual` matches this line, given the variables in `bindings`.
@@ -242,13 +274,15 @@ pub(super) fn message_body(value: &Value) -> &Value {
 
 /// Returns the `dest` and `in_reply_to` of a message, if it has both.
 pub(super) fn response_key(value: &Value) -> Option<(&Value, &Value)> {
-    Some((value.get("dest")?, message_body(value).get("in_reply_to")?))
+    let dest = value.get("dest")?;
+    let in_reply_to = message_body(value).get("in_reply_to")?;
+    Some((dest, in_reply_to))
 }
 
 fn regex_error(line: &str, error: &regex::Error) -> ExpectedLineError {
-    let reason = error.to_string();
-    let reason = reason.lines().last().unwrap_or_default();
-    let reason = reason.strip_prefix("error: ").unwrap_or(reason);
+    let message = error.to_string();
+    let last_line = message.lines().last().unwrap_or_default();
+    let reason = last_line.strip_prefix("error: ").unwrap_or(last_line);
     ExpectedLineError {
         line: line.to_owned(),
         reason: format!("is enclosed in slashes but is not a valid regular expression: {reason}"),
@@ -259,7 +293,7 @@ fn regex_error(line: &str, error: &regex::Error) -> ExpectedLineError {
 /// `{...}`.
 fn find_placeholder(value: &Value) -> Option<&str> {
     match value {
-        Value::String(text) => Some(text.as_str()).filter(|text| looks_like_placeholder(text)),
+        Value::String(text) if looks_like_placeholder(text) => Some(text),
         Value::Array(items) => items.iter().find_map(find_placeholder),
         Value::Object(fields) => fields.values().find_map(find_placeholder),
         _ => None,
@@ -267,11 +301,18 @@ fn find_placeholder(value: &Value) -> Option<&str> {
 }
 
 fn looks_like_placeholder(text: &str) -> bool {
-    let name = text.strip_prefix('{').and_then(|t| t.strip_suffix('}'));
-    let is_name = |name: &str| {
-        name.chars()
-            .all(|c| c.is_alphanumeric() || "_-. ".contains(c))
+    if text.contains(".*") || text.contains(".+") {
+        return true;
+    }
+
+    let Some(name) = strip_delimiters(text, '{', '}') else {
+        return false;
     };
-    name.is_some_and(|name| !name.is_empty() && is_name(name))
-        || [".*", ".+"].iter().any(|any| text.contains(any))
+    let is_name_char = |c: char| c.is_alphanumeric() || "_-. ".contains(c);
+    !name.is_empty() && name.chars().all(is_name_char)
+}
+
+/// Returns the rest of `text` if it starts with `open` and ends with `close`.
+fn strip_delimiters(text: &str, open: char, close: char) -> Option<&str> {
+    text.strip_prefix(open)?.strip_suffix(close)
 }

@@ -83,13 +83,19 @@ impl Case {
     /// Returns the first expected line that has an invalid regular expression or misuses a
     /// variable.
     pub fn parse(input: &str, output: &str) -> Result<Self, ExpectedLineError> {
-        let (input, output) = (non_blank_lines(input), non_blank_lines(output));
-        let (scope, mut bound) = (VariableScope::infer(&input, &output), BTreeSet::new());
-        let expected = output.iter().map(|line| {
-            ExpectedLine::parse(line, &|part| scope.is_literal(part))?.validate(&input, &mut bound)
-        });
+        let input = non_blank_lines(input);
+        let output = non_blank_lines(output);
+        let scope = VariableScope::infer(&input, &output);
+
+        let mut bound = BTreeSet::new();
+        let mut expected = Vec::new();
+        for text in &output {
+            let line = ExpectedLine::parse(text, &|part| scope.is_literal(part))?;
+            expected.push(line.validate(&input, &mut bound)?);
+        }
+
         Ok(Self {
-            expected: expected.collect::<Result<_, _>>()?,
+            expected,
             input,
             scope,
             timeout_ms: DEFAULT_TIMEOUT_MS,
@@ -99,9 +105,14 @@ impl Case {
 
     /// Parses a counted line, which may use the variables of all expected lines.
     fn parse_counted_line(&self, line: &str) -> Result<ExpectedLine, ExpectedLineError> {
-        let mut output: Vec<String> = self.expected.iter().map(|one| one.text.clone()).collect();
+        let mut output: Vec<String> = self
+            .expected
+            .iter()
+            .map(|expected| expected.text.clone())
+            .collect();
         output.push(line.to_owned());
         let scope = VariableScope::infer(&self.input, &output);
+
         let parsed = ExpectedLine::parse(line, &|part| scope.is_literal(part))?;
         if parsed.text.starts_with('{') && parsed.json().is_none() {
             let reason = "is not valid JSON, so it can never match a message".to_owned();
@@ -110,15 +121,14 @@ impl Case {
                 reason,
             });
         }
-        parsed.validate(
-            &self.input,
-            &mut self
-                .expected
-                .iter()
-                .flat_map(ExpectedLine::variables)
-                .map(Into::into)
-                .collect(),
-        )
+
+        let mut bound = BTreeSet::new();
+        for expected in &self.expected {
+            for name in expected.variables() {
+                bound.insert(name.into());
+            }
+        }
+        parsed.validate(&self.input, &mut bound)
     }
 
     /// Returns the input line at `index` with its variables substituted. Returns `None` if `index`
@@ -129,10 +139,8 @@ impl Case {
         let Some(template) = self.scope.template(line) else {
             return Some(line.clone());
         };
-        let lines: Vec<ActualLine> = output
-            .iter()
-            .map(|line| ActualLine::new(line.as_ref()))
-            .collect();
+
+        let lines = ActualLine::parse_all(output);
         let bindings = variables::greedy_bindings(&self.expected, &lines, self.strict);
         let is_bound = template
             .variables()
@@ -144,7 +152,9 @@ impl Case {
     /// Returns the index of the node that the `dest` of `line` names.
     #[must_use]
     pub fn receiver_index(&self, line: &str) -> Option<usize> {
-        self.nodes.first()?;
+        if self.nodes.is_empty() {
+            return None;
+        }
         let message: Value = serde_json::from_str(line).ok()?;
         self.nodes.iter().position(|node| message["dest"] == **node)
     }
@@ -157,6 +167,7 @@ impl Case {
         if self.peers.is_empty() || self.peers.contains_key(name) {
             return None;
         }
+
         let message = ActualLine::new(line).json?;
         let is_forged = message.get("src")? != name;
         is_forged.then(|| format!("(ignored: {name} wrote a message whose src is not {name})"))

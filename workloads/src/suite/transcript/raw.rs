@@ -1,6 +1,7 @@
 //! Deserialization and validation of a transcript item in a suite file.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
 use schemars::JsonSchema;
@@ -10,7 +11,7 @@ use serde_json::Value;
 use super::{Case, CountedLine, DEFAULT_TIMEOUT_MS};
 use crate::options::{MAX_DURATION_MS, unknown_name_message};
 use crate::syntax::pattern::to_plain_string;
-use crate::syntax::toml_file::TableCursor;
+use crate::syntax::toml_file::{TableCursor, is_valid_name};
 
 /// The default pause between input lines in a case with several nodes.
 const DEFAULT_CLUSTER_PAUSE_MS: u64 = 200;
@@ -56,98 +57,122 @@ struct RawCount {
 }
 
 impl RawCase {
-    /// Validates the item and converts it to a case. Reports errors through `at`.
-    pub(crate) fn resolve(self, at: &mut TableCursor<'_, '_>) -> Case {
-        let parsed = Case::parse(&self.input, &self.output);
-        let parsed =
-            parsed.map_err(|error| at.error_at_substring("output", &error.line, error.to_string()));
-        let mut case = parsed.unwrap_or_default();
+    /// Validates the item and converts it to a case. Reports errors through `cursor`.
+    pub(crate) fn resolve(self, cursor: &mut TableCursor<'_, '_>) -> Case {
+        let mut case = match Case::parse(&self.input, &self.output) {
+            Ok(case) => case,
+            Err(error) => {
+                cursor.error_at_substring("output", &error.line, error.to_string());
+                Case::default()
+            }
+        };
         for count in &self.count {
-            let (line, times) = (to_plain_string(&count.line), to_plain_string(&count.times));
-            let (min, max) = times.split_once("..").unwrap_or((&times, &times));
-            let max = if max.is_empty() {
-                Ok(usize::MAX)
-            } else {
-                max.parse()
-            };
-            match (case.parse_counted_line(&line), min.parse(), max) {
-                (Err(error), ..) => at.error_at_substring("count", &line, error.to_string()),
-                (Ok(line), Ok(min), Ok(max)) if min <= max => {
-                    case.counted.push(CountedLine {
-                        line,
-                        times: min..=max,
-                    });
-                }
-                _ => at.error_at_substring(
-                    "count",
-                    "times",
-                    "`times`: expected a number, \"2..4\", or \"2..\"",
-                ),
+            if let Some(counted) = count.resolve(cursor, &case) {
+                case.counted.push(counted);
             }
         }
+
         let is_cluster = self.nodes.len() > 1;
-        let case = Case {
-            strict: self.strict,
-            any_order: self.any_order.unwrap_or(is_cluster),
-            nodes: self.nodes,
-            peers: self.peers,
-            pause_ms: self.pause_ms.unwrap_or(if is_cluster {
-                DEFAULT_CLUSTER_PAUSE_MS
-            } else {
-                0
-            }),
-            timeout_ms: self.timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS),
-            ..case
+        let default_pause_ms = if is_cluster {
+            DEFAULT_CLUSTER_PAUSE_MS
+        } else {
+            0
         };
-        validate_nodes(at, &case);
+        case.strict = self.strict;
+        case.any_order = self.any_order.unwrap_or(is_cluster);
+        case.nodes = self.nodes;
+        case.peers = self.peers;
+        case.pause_ms = self.pause_ms.unwrap_or(default_pause_ms);
+        case.timeout_ms = self.timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS);
+
+        validate_nodes(cursor, &case);
+        validate_peers(cursor, &case);
+        validate_receivers(cursor, &case);
         case
     }
 }
 
-fn validate_nodes(at: &mut TableCursor<'_, '_>, case: &Case) {
-    let names = || case.nodes.iter().map(String::as_str);
-    for (index, name) in names().enumerate() {
-        let is_name = !name.is_empty()
-            && name
-                .chars()
-                .all(|c| c.is_alphanumeric() || "-_".contains(c));
-        if !is_name || index == MAX_NODES || names().take(index).any(|other| other == name) {
-            at.error(
-                "nodes",
-                format!(
-                    "expected at most {MAX_NODES} unique names consisting of letters, digits, - \
-                     and _"
-                ),
+impl RawCount {
+    /// Converts the table to a counted line of `case`. Reports errors through `cursor`.
+    fn resolve(&self, cursor: &mut TableCursor<'_, '_>, case: &Case) -> Option<CountedLine> {
+        let text = to_plain_string(&self.line);
+        let line = match case.parse_counted_line(&text) {
+            Ok(line) => line,
+            Err(error) => {
+                cursor.error_at_substring("count", &text, error.to_string());
+                return None;
+            }
+        };
+
+        let Some(times) = parse_times(&to_plain_string(&self.times)) else {
+            let message = "`times`: expected a number, \"2..4\", or \"2..\"";
+            cursor.error_at_substring("count", "times", message);
+            return None;
+        };
+        Some(CountedLine { line, times })
+    }
+}
+
+/// Parses a number, or a non-empty range such as `2..4` or `2..`.
+fn parse_times(text: &str) -> Option<RangeInclusive<usize>> {
+    let (start, end) = text.split_once("..").unwrap_or((text, text));
+    let min = start.parse().ok()?;
+    let max = if end.is_empty() {
+        usize::MAX
+    } else {
+        end.parse().ok()?
+    };
+    (min <= max).then_some(min..=max)
+}
+
+/// Checks that each node has a valid name and receives input.
+fn validate_nodes(cursor: &mut TableCursor<'_, '_>, case: &Case) {
+    for (index, name) in case.nodes.iter().enumerate() {
+        let is_duplicate = case.nodes[..index].contains(name);
+        if !is_valid_name(name) || index == MAX_NODES || is_duplicate {
+            let message = format!(
+                "expected at most {MAX_NODES} unique names consisting of letters, digits, - and _"
             );
-        } else if !case
+            cursor.error("nodes", message);
+            continue;
+        }
+
+        let has_input = case
             .input
             .iter()
-            .any(|line| case.receiver_index(line) == Some(index))
-        {
-            at.error(
-                "nodes",
-                format!("no line of `input` is addressed to {name}: send it an `init`"),
-            );
+            .any(|line| case.receiver_index(line) == Some(index));
+        if !has_input {
+            let message = format!("no line of `input` is addressed to {name}: send it an `init`");
+            cursor.error("nodes", message);
         }
     }
+}
+
+/// Checks that the peers are nodes, and that they leave a node for the submission.
+fn validate_peers(cursor: &mut TableCursor<'_, '_>, case: &Case) {
     for peer in case.peers.keys().filter(|peer| !case.nodes.contains(peer)) {
-        at.error("peers", unknown_name_message("node", peer, names()));
+        let known = case.nodes.iter().map(String::as_str);
+        cursor.error("peers", unknown_name_message("node", peer, known));
     }
-    if !case.nodes.is_empty() && case.nodes.iter().all(|it| case.peers.contains_key(it)) {
-        at.error(
-            "peers",
-            "every node is a peer, so none would run the submission",
-        );
+
+    if !case.nodes.is_empty() && case.nodes.iter().all(|node| case.peers.contains_key(node)) {
+        let message = "every node is a peer, so none would run the submission";
+        cursor.error("peers", message);
     }
+}
+
+/// Checks that each input line is addressed to a node, if the case has nodes.
+fn validate_receivers(cursor: &mut TableCursor<'_, '_>, case: &Case) {
+    if case.nodes.is_empty() {
+        return;
+    }
+
     let unroutable = case
         .input
         .iter()
         .find(|line| case.receiver_index(line).is_none());
-    if let Some(line) = unroutable.filter(|_| !case.nodes.is_empty()) {
-        at.error_at_substring(
-            "input",
-            line,
-            "this line needs a `dest` that is listed in `nodes`",
-        );
+    if let Some(line) = unroutable {
+        let message = "this line needs a `dest` that is listed in `nodes`";
+        cursor.error_at_substring("input", line, message);
     }
 }

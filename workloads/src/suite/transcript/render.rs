@@ -8,73 +8,98 @@ use super::check::{MissingLine, TranscriptResult};
 use crate::syntax::pattern::FieldComparison;
 
 const COLUMN_GAP: usize = 2;
+const MIN_WIDTH: usize = 40;
+
+/// A row of the comparison of two lines.
+struct Row {
+    /// The path of a field, marked if its values differ.
+    path: String,
+    expected: String,
+    actual: String,
+}
 
 /// Renders each missing line next to the nearest actual line, field by field. Fields that differ
 /// are marked with `!`. The returned lines are at most `width` columns wide, where a `width` below
 /// 40 counts as 40. The requests that led to the first missing line come first.
 #[must_use]
 pub fn render_side_by_side(result: &TranscriptResult, width: usize) -> Vec<String> {
+    let width = width.max(MIN_WIDTH);
     let mut lines = Vec::new();
-    for request in &result.requests {
-        lines.extend(lines.is_empty().then(|| "last requests:".to_owned()));
-        lines.extend(wrap_indented(request, width.max(40)));
+
+    if !result.requests.is_empty() {
+        lines.push("last requests:".to_owned());
     }
-    for mismatch in &result.missing {
+    for request in &result.requests {
+        lines.extend(wrap_indented(request, width));
+    }
+
+    for missing in &result.missing {
         if !lines.is_empty() {
             lines.push(String::new());
         }
-        lines.extend(render_missing_line(mismatch, width.max(40)));
+        lines.extend(render_missing_line(missing, width));
     }
     lines
 }
 
-fn render_missing_line(mismatch: &MissingLine, width: usize) -> Vec<String> {
-    let head = format!("expected line {}", mismatch.line);
-    let Some(near) = &mismatch.nearest else {
-        let mut lines = vec![format!("{head} (no similar line in the output):")];
-        lines.extend(wrap_indented(&mismatch.expected, width));
+fn render_missing_line(missing: &MissingLine, width: usize) -> Vec<String> {
+    let label = format!("expected line {}", missing.line);
+    let Some(nearest) = &missing.nearest else {
+        let mut lines = vec![format!("{label} (no similar line in the output):")];
+        lines.extend(wrap_indented(&missing.expected, width));
         return lines;
     };
-    let actual_header = format!("line {} of stdout", near.line);
-    let rows = field_rows(&mismatch.fields);
-    let mut lines = render_columns(&["".to_owned(), head, actual_header], &rows, width);
-    if mismatch.differences.is_empty() {
+
+    let header = Row {
+        path: String::new(),
+        expected: label,
+        actual: format!("line {} of stdout", nearest.line),
+    };
+    let mut rows = vec![header];
+    rows.extend(missing.fields.iter().map(field_row));
+
+    let mut lines = render_columns(&rows, width);
+    if missing.differences.is_empty() {
         lines.push("  the line matches, but is out of order".to_owned());
     }
     lines.push("  full line:".to_owned());
-    lines.extend(wrap_indented(&near.text, width));
+    lines.extend(wrap_indented(&nearest.text, width));
     lines
 }
 
-/// Returns one row per field: the marked path, the expected value and the actual value.
-fn field_rows(fields: &[FieldComparison]) -> Vec<[String; 3]> {
-    fields
-        .iter()
-        .map(|field| {
-            let mark = if field.is_match { ' ' } else { '!' };
-            let got = field.actual.clone().unwrap_or("(missing)".to_owned());
-            [format!("{mark} {}", field.path), field.expected(), got]
-        })
-        .collect()
+/// Returns the row that compares one field.
+fn field_row(field: &FieldComparison) -> Row {
+    let mark = if field.is_match { ' ' } else { '!' };
+    Row {
+        path: format!("{mark} {}", field.path),
+        expected: field.expected(),
+        actual: field.actual.as_deref().unwrap_or("(missing)").to_owned(),
+    }
 }
 
 /// Lays out three columns. The first is as wide as its contents, up to a third of `width`, and the
 /// other two share the rest.
-fn render_columns(head: &[String; 3], rows: &[[String; 3]], width: usize) -> Vec<String> {
-    let longest = rows.iter().map(|row| row[0].chars().count()).max();
-    let first = longest.unwrap_or(0).clamp(1, width / 3);
-    let other = (width - first - 2 * COLUMN_GAP) / 2;
-    let widths = [first, other, other];
+fn render_columns(rows: &[Row], width: usize) -> Vec<String> {
+    let longest_path = rows.iter().map(|row| row.path.chars().count()).max();
+    let path_width = longest_path.unwrap_or(0).clamp(1, width / 3);
+    let value_width = (width - path_width - 2 * COLUMN_GAP) / 2;
+    let gap = " ".repeat(COLUMN_GAP);
+
     let mut lines = Vec::new();
-    for row in std::iter::once(head).chain(rows) {
-        let cells: Vec<Vec<String>> = (0..3).map(|i| wrap(&row[i], widths[i])).collect();
-        let height = cells.iter().map(Vec::len).max().unwrap_or(0);
-        for k in 0..height {
-            let mut line = String::new();
-            for (cell, width) in cells.iter().zip(widths) {
-                let text = cell.get(k).map_or("", String::as_str);
-                line.push_str(&format!("{text:<width$}{:COLUMN_GAP$}", ""));
-            }
+    for row in rows {
+        let path_lines = wrap(&row.path, path_width);
+        let expected_lines = wrap(&row.expected, value_width);
+        let actual_lines = wrap(&row.actual, value_width);
+        let height = path_lines
+            .len()
+            .max(expected_lines.len())
+            .max(actual_lines.len());
+
+        for index in 0..height {
+            let path = path_lines.get(index).map_or("", String::as_str);
+            let expected = expected_lines.get(index).map_or("", String::as_str);
+            let actual = actual_lines.get(index).map_or("", String::as_str);
+            let line = format!("{path:<path_width$}{gap}{expected:<value_width$}{gap}{actual}");
             lines.push(line.trim_end().to_owned());
         }
     }
@@ -99,6 +124,7 @@ fn wrap(text: &str, width: usize) -> Vec<String> {
             escaped.push(c);
         }
     }
+
     let options = Options::new(width)
         .word_separator(WordSeparator::Custom(split_words))
         .word_splitter(WordSplitter::NoHyphenation);
@@ -146,9 +172,10 @@ mod tests {
             "\u{1b}[31mnot ready".to_owned(),
         ];
         for width in [80, 60, 10] {
-            let lines = render_side_by_side(&case.check(&actual), width);
-            assert!(lines.iter().all(|l| l.chars().count() <= width.max(40)));
-            assert!(lines.iter().all(|l| !l.contains('\u{1b}')));
+            for line in render_side_by_side(&case.check(&actual), width) {
+                assert!(line.chars().count() <= width.max(40), "{line}");
+                assert!(!line.contains('\u{1b}'), "{line:?}");
+            }
         }
     }
 

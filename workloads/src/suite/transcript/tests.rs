@@ -37,7 +37,7 @@ fn variable_is_captured_compared_and_substituted() {
 #[test]
 fn echoed_braces_are_literal() {
     for text in ["{id}", "{_}", "{...}", "hello {name}", "{n: > 3}"] {
-        let line = |number: &str, text: &str| format!(r#"{{"{number}":1,"echo":["{text}"]}}"#);
+        let line = |id_key: &str, text: &str| format!(r#"{{"{id_key}":1,"echo":["{text}"]}}"#);
         let case =
             case(&line("msg_id", text), &line("in_reply_to", text), "").expect("the case is valid");
         assert_eq!(case.input_line::<&str>(0, &[]), Some(line("msg_id", text)));
@@ -65,14 +65,14 @@ fn checks_counted_and_forbidden_lines() {
     let more = "count = [{ line = { n = '{x: > 5}' }, times = 0 }, \
                 { line = { n = 1 }, times = '2..3' }]";
     let case = case("", "", more).expect("the case is valid");
-    let note = |all: &[u8]| {
-        case.check(
-            &all.iter()
-                .map(|n| format!("{{\"n\":{n}}}"))
-                .collect::<Vec<_>>(),
-        )
-        .note
+    let note = |numbers: &[u8]| {
+        let output: Vec<String> = numbers
+            .iter()
+            .map(|number| format!("{{\"n\":{number}}}"))
+            .collect();
+        case.check(&output).note
     };
+
     assert_eq!(note(&[1, 5, 1]), "");
     insta::assert_snapshot!(note(&[1]), @r#"expected 2 to 3 lines matching {"n":1}, got 1"#);
     insta::assert_snapshot!(note(&[1; 4]), @r#"expected 2 to 3 lines matching {"n":1}, got 4"#);
@@ -142,15 +142,10 @@ fn misspelled_forbidden_type_is_unknown() {
     assert_eq!(verdict("", "ack"), Verdict::Unknown);
     assert_eq!(verdict(line, "ack"), Verdict::Valid);
     assert_eq!(verdict("", "error"), Verdict::Valid);
+
     for pattern in ["'nack'", "{ tpye = 'nack' }"] {
-        let case = case(
-            "",
-            "",
-            &format!("count = [{{ line = {pattern}, times = 0 }}]"),
-        );
-        assert_eq!(
-            case.expect(pattern).check(&[line]).verdict,
-            Verdict::Unknown
-        );
+        let more = format!("count = [{{ line = {pattern}, times = 0 }}]");
+        let case = case("", "", &more).expect(pattern);
+        assert_eq!(case.check(&[line]).verdict, Verdict::Unknown);
     }
 }

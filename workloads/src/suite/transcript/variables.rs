@@ -32,81 +32,114 @@ pub(super) fn collect_strings(value: &Value) -> Vec<&str> {
     }
 }
 
-fn variable_names(text: &str) -> BTreeSet<VarName> {
-    Pattern::parse(&text.into())
-        .map(|pattern| pattern.variables().into_iter().map(VarName::from).collect())
-        .unwrap_or_default()
+/// Parses each line as JSON, or else keeps it as a string.
+fn parse_lines(lines: &[String]) -> Vec<Value> {
+    lines
+        .iter()
+        .map(|line| serde_json::from_str(line).unwrap_or_else(|_| line.as_str().into()))
+        .collect()
+}
+
+/// Returns whether the string `text` in the `expected` line captures a value, rather than echoing
+/// a string of the `input`.
+fn is_capture(text: &str, expected: &Value, input: &[Value]) -> bool {
+    let contains_text = |line: &Value| {
+        collect_strings(line)
+            .iter()
+            .any(|string| string.contains(text))
+    };
+    let Some(first_use) = input.iter().position(contains_text) else {
+        return true;
+    };
+
+    let responds_before_use = input[..first_use]
+        .iter()
+        .any(|request| is_response_to(expected, request));
+    responds_before_use || message_body(&input[first_use])["in_reply_to"] == text
 }
 
 impl VariableScope {
     /// Infers the variables of a case from its input lines and expected lines.
     pub(super) fn infer(input: &[String], output: &[String]) -> Self {
-        let json = |line: &String| {
-            serde_json::from_str(line).unwrap_or_else(|_| Value::from(line.as_str()))
-        };
-        let [input, output] =
-            [input, output].map(|lines| lines.iter().map(json).collect::<Vec<Value>>());
-        let sent: Vec<&str> = input.iter().flat_map(collect_strings).collect();
+        let input = parse_lines(input);
         let mut scope = Self::default();
-        for line in &output {
-            let request = input
-                .iter()
-                .position(|request| is_response_to(line, request));
-            for text in collect_strings(line) {
-                let Ok(Pattern::Variable(variable)) = Pattern::parse(&text.into()) else {
-                    continue;
-                };
-                let contains_text = |line: &Value| {
-                    collect_strings(line)
-                        .iter()
-                        .any(|other| other.contains(text))
-                };
-                let is_captured = input.iter().position(contains_text).is_none_or(|first| {
-                    request.is_some_and(|request| request < first)
-                        || message_body(&input[first])["in_reply_to"] == text
-                });
-                scope.names.extend(is_captured.then_some(variable.name));
+
+        for expected in parse_lines(output) {
+            for text in collect_strings(&expected) {
+                if let Ok(Pattern::Variable(variable)) = Pattern::parse(&text.into())
+                    && is_capture(text, &expected, &input)
+                {
+                    scope.names.insert(variable.name);
+                }
             }
         }
-        let literals = sent
-            .into_iter()
-            .filter(|text| variable_names(text).is_disjoint(&scope.names));
-        scope.literals = literals.map(str::to_owned).collect();
+
+        for line in &input {
+            for text in collect_strings(line) {
+                if !scope.has_variable_in(text) {
+                    scope.literals.insert(text.to_owned());
+                }
+            }
+        }
         scope
+    }
+
+    /// Returns whether `text` refers to one of the variables.
+    fn has_variable_in(&self, text: &str) -> bool {
+        let Ok(pattern) = Pattern::parse(&text.into()) else {
+            return false;
+        };
+        pattern
+            .variables()
+            .into_iter()
+            .any(|name| self.names.contains(name))
     }
 
     /// Returns whether `value` contains no pattern syntax, so that it is compared as a whole.
     /// Objects are never literal, because they are matched field by field.
     pub(super) fn is_literal(&self, value: &Value) -> bool {
-        let is_pattern = |text: &str| {
-            let is_wildcard = Pattern::is_list_marker(text)
-                || ["{_}", "{_:", "{_*"]
-                    .iter()
-                    .any(|start| text.starts_with(start));
-            !self.literals.contains(text)
-                && (is_wildcard || !variable_names(text).is_disjoint(&self.names))
-        };
-        !value.is_object() && !collect_strings(value).into_iter().any(is_pattern)
+        if value.is_object() {
+            return false;
+        }
+        collect_strings(value)
+            .into_iter()
+            .all(|text| !self.is_pattern(text))
+    }
+
+    /// Returns whether `text` is a wildcard or has a variable, and is not a literal of the input.
+    fn is_pattern(&self, text: &str) -> bool {
+        if self.literals.contains(text) {
+            return false;
+        }
+
+        let is_wildcard = ["{_}", "{_:", "{_*"]
+            .iter()
+            .any(|prefix| text.starts_with(prefix));
+        is_wildcard || Pattern::is_list_marker(text) || self.has_variable_in(text)
     }
 
     /// Parses an input line as a template. Returns `None` if it has no variables.
     pub(super) fn template(&self, line: &str) -> Option<Pattern> {
         let value = serde_json::from_str(line).ok()?;
         let template = Pattern::parse_with_literals(&value, &|part| self.is_literal(part)).ok()?;
-        (!template.variables().is_empty()).then_some(template)
+        if template.variables().is_empty() {
+            return None;
+        }
+        Some(template)
     }
 }
 
 /// Returns whether `line` is a response to `request`.
 pub(super) fn is_response_to(line: &Value, request: &Value) -> bool {
-    let is_to_sender = line
-        .get("dest")
-        .zip(request.get("src"))
-        .is_none_or(|(dest, src)| dest == src);
-    is_to_sender
-        && message_body(line)
-            .get("in_reply_to")
-            .is_some_and(|id| *id == message_body(request)["msg_id"])
+    if let Some(dest) = line.get("dest")
+        && let Some(src) = request.get("src")
+        && dest != src
+    {
+        return false;
+    }
+
+    let msg_id = &message_body(request)["msg_id"];
+    message_body(line).get("in_reply_to") == Some(msg_id)
 }
 
 /// Binds the variables greedily: each expected line takes its values from the first unused line
@@ -116,15 +149,15 @@ pub(super) fn greedy_bindings(
     lines: &[ActualLine],
     strict: bool,
 ) -> OwnedBindings {
-    let (mut bindings, mut unused) = (OwnedBindings::default(), lines.iter().collect::<Vec<_>>());
-    for one in expected.iter().filter(|one| !one.variables().is_empty()) {
-        if let Some(at) = unused
+    let mut bindings = OwnedBindings::default();
+    let mut unused: Vec<&ActualLine> = lines.iter().collect();
+    for line in expected.iter().filter(|line| !line.variables().is_empty()) {
+        let first_match = unused
             .iter()
-            .position(|line| one.matches(line, strict, &bindings))
-        {
-            bindings = one
-                .all_bindings(unused.remove(at), strict, &bindings)
-                .swap_remove(0);
+            .position(|actual| line.matches(actual, strict, &bindings));
+        if let Some(index) = first_match {
+            let actual = unused.remove(index);
+            bindings = line.all_bindings(actual, strict, &bindings).swap_remove(0);
         }
     }
     bindings
@@ -145,39 +178,37 @@ pub(super) fn search_bindings(
     strict: bool,
     is_accepted: impl Fn(&OwnedBindings) -> bool,
 ) -> Result<Option<OwnedBindings>, SearchLimitExceeded> {
-    let has_match = |one: &ExpectedLine| {
-        lines
+    let unbound = OwnedBindings::default();
+    for line in expected {
+        let has_match = lines
             .iter()
-            .any(|line| one.matches(line, strict, &OwnedBindings::default()))
-    };
-    if !expected.iter().all(has_match) {
-        return Ok(None);
+            .any(|actual| line.matches(actual, strict, &unbound));
+        if !has_match {
+            return Ok(None);
+        }
     }
+
     let with_variables: Vec<&ExpectedLine> = expected
         .iter()
-        .filter(|one| !one.variables().is_empty())
+        .filter(|line| !line.variables().is_empty())
         .collect();
-    let mut stack = vec![(0, OwnedBindings::default())];
+    let mut stack = vec![(0, unbound)];
     for _ in 0..MAX_SEARCH_STEPS {
         let Some((depth, bindings)) = stack.pop() else {
             return Ok(None);
         };
-        match with_variables.get(depth) {
-            Some(one) => {
-                let mut extensions: Vec<OwnedBindings> = lines
-                    .iter()
-                    .flat_map(|line| one.all_bindings(line, strict, &bindings))
-                    .collect();
-                extensions.dedup();
-                stack.extend(
-                    extensions
-                        .into_iter()
-                        .rev()
-                        .map(|bindings| (depth + 1, bindings)),
-                );
+
+        if let Some(line) = with_variables.get(depth) {
+            let mut extensions = Vec::new();
+            for actual in lines {
+                extensions.extend(line.all_bindings(actual, strict, &bindings));
             }
-            None if is_accepted(&bindings) => return Ok(Some(bindings)),
-            None => {}
+            extensions.dedup();
+            for extension in extensions.into_iter().rev() {
+                stack.push((depth + 1, extension));
+            }
+        } else if is_accepted(&bindings) {
+            return Ok(Some(bindings));
         }
     }
     Err(SearchLimitExceeded)
