@@ -31,7 +31,7 @@ fn lines_are_within_column_limit() {
     for source in rust_sources() {
         for (number, line) in (1..).zip(source.text.lines()) {
             let columns = line.chars().count();
-            if columns > MAX_COLUMNS && !line.contains('"') {
+            if columns > MAX_COLUMNS {
                 violations.push(format!("{}:{number}: {columns} columns", source.path));
             }
         }
