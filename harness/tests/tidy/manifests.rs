@@ -116,6 +116,13 @@ impl Manifest {
     }
 }
 
+/// Returns the directories of all members of the workspace, including fuzz targets and fixtures.
+pub(crate) fn member_dirs() -> Vec<String> {
+    let manifest = Manifest::read(".");
+    let members = manifest.table["workspace"]["members"].clone();
+    members.try_into().expect("the members are strings")
+}
+
 /// Returns the keys of `[workspace.dependencies]`.
 pub(crate) fn workspace_dependencies() -> BTreeSet<String> {
     let manifest = Manifest::read(".");

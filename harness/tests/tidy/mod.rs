@@ -219,8 +219,8 @@ fn networking_in_nodes_is_confined_to_one_directory() {
 #[test]
 fn every_dependency_is_documented() {
     let mut used: BTreeSet<String> = BTreeSet::new();
-    for member in CRATES {
-        used.extend(Manifest::read(member.dir).dependencies());
+    for dir in manifests::member_dirs() {
+        used.extend(Manifest::read(&dir).dependencies());
     }
     used.retain(|name| CRATES.iter().all(|member| member.name != name));
 
