@@ -75,13 +75,11 @@ impl Workspace {
         dir: &Path,
         expected_dirs: &[String],
     ) -> Result<Self, PrepareError> {
-        let copy = dir.join(PROGRAMS_DIR);
-        let mut current_name = String::new();
-        let result = copy_uploads(uploads, &copy, expected_dirs, &mut current_name);
-
-        let abandon = |error| abandon_copy(dir, &current_name, &error);
-        let root = result.map_err(abandon)?;
-        let real_dir = dir.canonicalize().map_err(abandon)?;
+        let root = match copy_uploads(uploads, &dir.join(PROGRAMS_DIR), expected_dirs) {
+            Ok(root) => root,
+            Err(error) => return Err(abandon_copy(dir, &error)),
+        };
+        let real_dir = dir.canonicalize().map_err(write_error)?;
         Self::open(real_dir, root, uploads)
     }
 
@@ -295,19 +293,28 @@ impl Workspace {
     }
 }
 
-/// Copies or unpacks `uploads` into `copy`, and returns the top directory of the project. Keeps
-/// the name of the upload or archive in progress in `current_name`.
+/// A failure to copy a program into its workspace.
+#[derive(Debug, thiserror::Error)]
+enum CopyError {
+    /// The upload or nested archive with this name cannot be copied.
+    #[error("cannot read {0}: {1}")]
+    Upload(String, io::Error),
+    #[error("cannot copy the program: {0}")]
+    Other(#[from] io::Error),
+}
+
+/// Copies or unpacks `uploads` into `copy`, and returns the top directory of the project.
 fn copy_uploads(
     uploads: &[Upload],
     copy: &Path,
     expected_dirs: &[String],
-    current_name: &mut String,
-) -> io::Result<PathBuf> {
+) -> Result<PathBuf, CopyError> {
     let mut stager = Stager::with_limits(copy, MAX_BYTES, MAX_ENTRIES)?;
     fs::write(copy.with_added_extension(SUBMISSION_MARKER_EXTENSION), "")?;
     for upload in uploads {
-        current_name.clone_from(&upload.name);
-        stager.add_upload(upload)?;
+        stager
+            .add_upload(upload)
+            .map_err(|error| CopyError::Upload(upload.name.clone(), error))?;
     }
 
     let mut root = step_into(copy.canonicalize()?, expected_dirs);
@@ -315,8 +322,9 @@ fn copy_uploads(
         let Some(archive) = lone_archive(&root) else {
             break;
         };
-        *current_name = Upload::new(&archive).name;
-        stager.unpack_in_place(&archive)?;
+        stager
+            .unpack_in_place(&archive)
+            .map_err(|error| CopyError::Upload(Upload::new(&archive).name, error))?;
         root = step_into(root, expected_dirs);
     }
 
@@ -325,18 +333,15 @@ fn copy_uploads(
     Ok(root)
 }
 
-/// Removes the incomplete copy below `dir`, and describes the `error` of the upload `name`.
-fn abandon_copy(dir: &Path, name: &str, error: &io::Error) -> PrepareError {
+/// Removes the incomplete copy below `dir`, and classifies its `error`.
+fn abandon_copy(dir: &Path, error: &CopyError) -> PrepareError {
     // Check the disk first, because the removal frees space.
     let full_disk = StopReason::detect_full_disk(dir);
     let _ = remove_tree(&dir.join(PROGRAMS_DIR));
 
     match full_disk {
         Some(failure) => machine_error(&failure),
-        None => PrepareError::new(
-            PrepareErrorKind::Unreadable,
-            format!("cannot read {name}: {error}"),
-        ),
+        None => PrepareError::new(PrepareErrorKind::Unreadable, error.to_string()),
     }
 }
 

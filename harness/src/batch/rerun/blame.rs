@@ -80,20 +80,30 @@ pub(crate) fn failed_verdict(recorded: &RecordedRun) -> Result<&VerdictDocument,
     Err(FatalError::new(Exit::BadData, message))
 }
 
-/// Executes `plans` in workers and returns their results in the same order. Returns none after a
-/// signal.
+/// Executes `plans` in workers and returns their results in the same order. The result is empty
+/// if a signal interrupts them.
 fn run_plans(
     plans: Vec<Plan>,
     program: &Program,
     executor: &mut Executor,
 ) -> Result<Vec<Trial>, FatalError> {
-    let tasks = plans.into_iter().map(|plan| Rerun::new(plan, program));
-    let results = executor.run_all(tempfile::tempdir()?.path(), tasks.collect())?;
-    results
-        .unwrap_or_default()
+    let scratch_dir = tempfile::tempdir()?;
+    let tasks = plans
         .into_iter()
-        .collect::<Result<_, _>>()
-        .map_err(|error| FatalError::new(Exit::Internal, error.to_string()))
+        .map(|plan| Rerun::new(plan, program))
+        .collect();
+    let Some(results) = executor.run_all(scratch_dir.path(), tasks)? else {
+        return Ok(Vec::new());
+    };
+
+    let mut trials = Vec::new();
+    for result in results {
+        match result {
+            Ok(trial) => trials.push(trial),
+            Err(error) => return Err(FatalError::new(Exit::Internal, error.to_string())),
+        }
+    }
+    Ok(trials)
 }
 
 /// Verifies that the run replays exactly, and replays it up to its first violation.

@@ -99,6 +99,13 @@ pub(crate) struct ThreadStat {
     pub(crate) cpu_ticks: u64,
 }
 
+impl ThreadStat {
+    /// Returns whether the thread runs, or waits for a CPU or a disk.
+    pub(crate) fn is_busy(&self) -> bool {
+        matches!(self.state, 'R' | 'D')
+    }
+}
+
 /// Returns a thread's state and CPU time, or `None` if the thread no longer exists.
 pub(crate) fn thread_stat(tid: i32) -> Option<ThreadStat> {
     read_stat(tid, 2)

@@ -8,7 +8,7 @@ use super::state::ProcessId;
 use crate::failure::ProgramFault;
 use crate::sys::procfs;
 use crate::sys::trace::{self, Stop, Tid, WaitResult};
-use crate::sys::watchdog::{TICK_MS, thread_stat};
+use crate::sys::watchdog::{TICK_MS, ThreadStat, thread_stat};
 
 /// The ticks for which a thread may sleep or compute instead of stopping. Waiting for a CPU or a
 /// disk does not count, because that depends on the load of the machine.
@@ -41,15 +41,20 @@ impl World {
             }
             reap_dead_siblings(self.tasks.process(process).tid, tid);
 
-            let mut cpu_ticks = 0;
-            match thread_stat(tid) {
-                Some(sample) if matches!(sample.state, 'R' | 'D') => {
-                    let first = first_sample.get_or_insert(sample);
-                    cpu_ticks = sample.cpu_ticks.saturating_sub(first.cpu_ticks);
-                }
-                _ => idle_ticks += 1,
+            let busy_sample = thread_stat(tid).filter(ThreadStat::is_busy);
+            if busy_sample.is_none() {
+                idle_ticks += 1;
             }
-            if idle_ticks + cpu_ticks > MAX_TICKS {
+            let cpu_ticks_so_far = match busy_sample {
+                Some(sample) => {
+                    let first = first_sample.get_or_insert(sample);
+                    sample.cpu_ticks.saturating_sub(first.cpu_ticks)
+                }
+                None => 0,
+            };
+
+            if idle_ticks + cpu_ticks_so_far > MAX_TICKS {
+                // The next wait returns the exit of the killed process.
                 let call = procfs::read_text(tid, "syscall").unwrap_or_default();
                 self.abandon(process, &format!("thread {tid} did not stop: {call}"));
             }

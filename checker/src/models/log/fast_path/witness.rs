@@ -19,35 +19,39 @@ impl Contradiction {
         late: u32,
         early: u32,
     ) -> Self {
-        let op_offset = |op: u32| match &ops[op as usize].op {
-            LogOp::Append { .. } => offsets.offset(op),
-            // The early read observed its last offset, and the late read missed the next one.
-            LogOp::Read(values) if op == early => values.len().saturating_sub(1),
-            LogOp::Read(values) => values.len(),
+        let early_op = &ops[early as usize].op;
+        let early_offset = match early_op {
+            LogOp::Append { .. } => offsets.offset(early),
+            // A read observes its last offset.
+            LogOp::Read(values) => values.len().saturating_sub(1),
             LogOp::Poll { offset, .. } => *offset as usize,
         };
-        let late_offset = op_offset(late);
-        let early_offset = op_offset(early);
-        let is_late_append = matches!(ops[late as usize].op, LogOp::Append { .. });
-        let is_early_read = matches!(ops[early as usize].op, LogOp::Read(_));
 
         let mut involved = vec![early, late];
-        let (kind, kept) = if !is_late_append {
+        if !matches!(ops[late as usize].op, LogOp::Append { .. }) {
             let missed_append = offsets.appends[early_offset];
-            (AnomalyKind::MissedValue, vec![missed_append])
-        } else if is_early_read || late_offset == early_offset {
-            (AnomalyKind::FutureRead, vec![late])
-        } else {
-            for offset in [late_offset, early_offset] {
-                if let Some(&observer) = offsets.observed_by.get(offset) {
-                    involved.push(observer);
-                }
+            return Self::order_violation(AnomalyKind::MissedValue, involved, &[missed_append]);
+        }
+
+        let late_offset = offsets.offset(late);
+        if matches!(early_op, LogOp::Read(_)) || late_offset == early_offset {
+            return Self::order_violation(AnomalyKind::FutureRead, involved, &[late]);
+        }
+
+        for offset in [late_offset, early_offset] {
+            if let Some(&observer) = offsets.observed_by.get(offset) {
+                involved.push(observer);
             }
-            let early_append = offsets.appends[early_offset];
-            (AnomalyKind::OutOfOrder, vec![late, early_append])
-        };
-        involved.extend(&kept);
-        Self::OrderViolation(Evidence::new(kind, involved, kept))
+        }
+        let early_append = offsets.appends[early_offset];
+        Self::order_violation(AnomalyKind::OutOfOrder, involved, &[late, early_append])
+    }
+
+    /// Creates a contradiction between the operations `involved` and `appends`. Its witness keeps
+    /// only the values of `appends`.
+    fn order_violation(kind: AnomalyKind, mut involved: Vec<u32>, appends: &[u32]) -> Self {
+        involved.extend(appends);
+        Self::OrderViolation(Evidence::new(kind, involved, appends.to_vec()))
     }
 
     /// Builds a witness that is restricted to the values involved in this contradiction.
