@@ -75,7 +75,10 @@ impl Progress {
             .unwrap_or_else(|_| ProgressStyle::default_spinner());
         bar.set_style(style);
         set_message(&bar, &format!("{label}: starting"));
-        bar.enable_steady_tick(Duration::from_millis(100));
+        if output.progress {
+            // This starts a thread.
+            bar.enable_steady_tick(Duration::from_millis(100));
+        }
         Self {
             bar,
             label: label.to_owned(),

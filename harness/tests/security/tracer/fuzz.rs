@@ -4,6 +4,7 @@ use support::test_env::TestEnv;
 use support::{CommandExt, Output, host, is_nightly};
 
 use super::unprivileged_splitbrain;
+use crate::virtual_time::restricted::AS_NOBODY;
 
 /// A cluster, whose network makes the tracer simulate UDP and netlink sockets as well.
 const SCENARIO: &str = r#"
@@ -53,7 +54,7 @@ fn fuzz(args: &str, first_seed: u64) {
 
     env.write("app/scenario.toml", SCENARIO);
     env.assert_succeeds("cc -O1 -w -pthread -o app/fuzzer $FIXTURES/fuzzer/fuzzer.c");
-    let splitbrain = unprivileged_splitbrain(&env, "");
+    let splitbrain = unprivileged_splitbrain(&env, AS_NOBODY, "");
 
     let wanted_calls = if is_nightly() { 500_000 } else { 1 };
     let seconds = if is_nightly() { 5 } else { 1 };

@@ -128,7 +128,9 @@ fn machine_without_free_processes() {
         "app/node.sh",
         "#!/bin/sh\nfor i in $(seq 500); do sleep 9 & done",
     );
-    let splitbrain = unprivileged_splitbrain(&env, "--nproc=400");
+    // The limit counts all processes of a user, so no other test may have this one.
+    let own_user = ["setpriv", "--reuid=4322", "--regid=4322", "--clear-groups"];
+    let splitbrain = unprivileged_splitbrain(&env, &own_user, "--nproc=400");
 
     let command =
         format!("{splitbrain} test -w echo --bin app/node.sh --node-count 1 --format json");

@@ -10,8 +10,6 @@ use support::run::{RunBuilder, RunOutput};
 use support::test_env::TestEnv;
 use support::{binary, host};
 
-use crate::virtual_time::restricted::AS_NOBODY;
-
 /// A command prefix that ends a harness which hangs or keeps growing.
 const OUTER_LIMITS: &[&str] = &["timeout", "-sKILL", "600", "prlimit", "--data=1000000000"];
 
@@ -49,13 +47,14 @@ fn assert_stopped_for(outcome: &RunOutput, fault: vtime::ProgramFault) {
 }
 
 /// Returns a shell command that starts the binary in `env` without privileges, under the outer
-/// limits and the further options `limits` of `prlimit`.
-fn unprivileged_splitbrain(env: &TestEnv, limits: &str) -> String {
+/// limits and the further options `limits` of `prlimit`. If the tests run as root, the command
+/// prefix `user` drops the privileges.
+fn unprivileged_splitbrain(env: &TestEnv, user: &[&str], limits: &str) -> String {
     // The original may be in a private directory.
     std::fs::copy(binary(), env.file_path("splitbrain")).expect("a copy");
     env.assert_succeeds("chmod -R a+rwX .");
 
-    let user = if host::is_root() { AS_NOBODY } else { &[] };
+    let user = if host::is_root() { user } else { &[] };
     let prefix = [user, OUTER_LIMITS].concat().join(" ");
     format!("HOME=$PWD {prefix} {limits} ./splitbrain")
 }
