@@ -16,10 +16,6 @@ use crate::zoo::trial::trial_options;
 /// The maximum number of seeds with which a suite item may try to detect a bug.
 const MAX_SEEDS: u64 = 5;
 
-/// A run that exposes each bug that the first candidate misses with seed 0, as
-/// `(workload/requirement, index of the candidate, seed)`.
-const EXPOSING_RUNS: &[(&str, usize, u64)] = &[];
-
 /// Words that state a requirement. They must not appear in a workload's description, where no check
 /// would enforce them.
 const NORMATIVE_WORDS: [&str; 4] = ["must", "never", "always", "shall"];
@@ -146,30 +142,17 @@ fn exposes_bug(
     has_failed(&requirement.check) && (may_overlap || !fails_other_check)
 }
 
-/// Returns whether one of `candidates` exposes the requirement's bug. Tries the stored run first.
-/// An obsolete row only costs time, so it is not an error. `--nocapture` shows the rows to update.
-#[expect(clippy::print_stderr, reason = "prints a hint for developers")]
+/// Returns whether one of `candidates` exposes the requirement's bug.
 fn any_exposes_bug(
     candidates: &[&RunOptions],
     workload: &Workload,
     requirement: &Requirement,
 ) -> bool {
-    let name = format!("{}/{}", workload.name, requirement.name);
-    let mut attempts = Vec::new();
     for seed in 0..MAX_SEEDS {
-        for index in 0..candidates.len() {
-            attempts.push((name.as_str(), index, seed));
-        }
-    }
-    attempts.sort_by_key(|attempt| !EXPOSING_RUNS.contains(attempt));
-
-    for (position, attempt) in attempts.into_iter().enumerate() {
-        let (_, index, seed) = attempt;
-        if exposes_bug(candidates[index], seed, workload, requirement) {
-            if position > 0 {
-                eprintln!("To save a search, put {attempt:?} into EXPOSING_RUNS.");
+        for run in candidates {
+            if exposes_bug(run, seed, workload, requirement) {
+                return true;
             }
-            return true;
         }
     }
     false
