@@ -10,11 +10,14 @@ use serde_json::{Value, json};
 use workloads::checks::RunChecks;
 use workloads::random::{RandomStream, Seed};
 use workloads::{
-    ClientContext, Event, GeneratedOp, OpOutcome, OpRecorder, RunSetup, workload_by_name,
+    ClientContext, Event, GeneratedOp, Generator, OpOutcome, OpRecorder, RunSetup, workload_by_name,
 };
 
 use super::case_count;
 use crate::zoo::trial::trial_options;
+
+/// The limit for the passes of the final phase, and for the rounds of each pass.
+const MAX_FINAL_STEPS: u32 = 10_000;
 
 /// The combined result of the `log` and `committed-offsets` checks.
 struct Outcome {
@@ -418,58 +421,70 @@ impl RandomizedServer {
         }
     }
 
-    /// Serves the workload's clients and returns the result of the checks. One request in ten gets
-    /// a definite or indeterminate error.
+    /// Serves the workload's clients and returns the result of the checks.
     fn run_and_check(&mut self, setup: &RunSetup<'_>, random: &mut RandomStream) -> Outcome {
         let mut clients = workload_by_name("kafka")
             .expect("built in")
             .generator(setup);
         let mut driver = CheckDriver::new(setup);
-        let context = |slot| ClientContext {
-            slot,
-            node: 0,
-            nodes_communicate: false,
+
+        for step in 0..300 {
+            let slot = step % 2;
+            if let Some(op) = clients.next(client_context(slot), random) {
+                let outcome = self.respond(clients.as_mut(), slot, &op, random);
+                driver.record(slot, &op.f, op.key, op.value, outcome);
+            }
+        }
+
+        driver.is_final = true;
+        for pass in 0..MAX_FINAL_STEPS {
+            let mut round = 0;
+            while let Some(op) = clients.next_final_op(pass, round, client_context(0)) {
+                let outcome = self.respond(clients.as_mut(), 0, &op, random);
+                driver.record(0, &op.f, op.key, op.value, outcome);
+                round += 1;
+                assert!(round < MAX_FINAL_STEPS, "pass {pass} does not end");
+            }
+            // A pass without any operation ends the final phase.
+            if round == 0 {
+                return driver.finish();
+            }
+        }
+        panic!("the final phase does not end");
+    }
+
+    /// Serves one operation, and returns the outcome that its client sees. One request in ten gets
+    /// a definite or indeterminate error.
+    fn respond(
+        &mut self,
+        clients: &mut dyn Generator,
+        slot: usize,
+        op: &GeneratedOp,
+        random: &mut RandomStream,
+    ) -> OpOutcome {
+        let body = match random.below(20) {
+            0 => json!({"type": "error", "code": 11}),
+            1 => {
+                let lost_response = self.handle_request(slot, op, false);
+                json!({"type": "error", "code": 0, "lost": lost_response})
+            }
+            2..6 => self.handle_request(slot, op, true),
+            _ => self.handle_request(slot, op, false),
         };
 
-        let mut pass = 0;
-        let mut round = 0;
-        for step in 0..10_000 {
-            driver.is_final = step >= 300;
-            let slot = if driver.is_final { 0 } else { step % 2 };
-            let next_op = if driver.is_final {
-                clients.next_final_op(pass, round, context(slot))
-            } else {
-                clients.next(context(slot), random)
-            };
-            if driver.is_final {
-                round += 1;
-            }
-            let Some(op) = next_op else {
-                // A pass without any operation ends the final phase.
-                if round == 1 {
-                    break;
-                }
-                pass += 1;
-                round = 0;
-                continue;
-            };
+        let reply = Reply::new(serde_json::from_value(body).expect("a body"));
+        let outcome = clients.interpret_response(client_context(slot), op, &reply);
+        assert!(!matches!(outcome, OpOutcome::Malformed(_)), "{outcome:?}");
+        outcome
+    }
+}
 
-            let body = match random.below(20) {
-                0 => json!({"type": "error", "code": 11}),
-                1 => {
-                    let lost_response = self.handle_request(slot, &op, false);
-                    json!({"type": "error", "code": 0, "lost": lost_response})
-                }
-                2..6 => self.handle_request(slot, &op, true),
-                _ => self.handle_request(slot, &op, false),
-            };
-
-            let reply = Reply::new(serde_json::from_value(body).expect("a body"));
-            let response = clients.interpret_response(context(slot), &op, &reply);
-            assert!(!matches!(response, OpOutcome::Malformed(_)), "{response:?}");
-            driver.record(slot, &op.f, op.key, op.value, response);
-        }
-        driver.finish()
+/// Returns the context of a client of the only node.
+fn client_context(slot: usize) -> ClientContext {
+    ClientContext {
+        slot,
+        node: 0,
+        nodes_communicate: false,
     }
 }
 
