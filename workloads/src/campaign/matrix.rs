@@ -109,7 +109,7 @@ fn resolve_options(
 /// One combination of the options of a `[[run]]` table.
 pub(super) struct Variant {
     pub(super) options: RunOptions,
-    /// See [`MatrixCell::fixed_options`].
+    /// See [`super::MatrixCell::fixed_options`].
     pub(super) fixed_options: Option<BTreeSet<String>>,
     pub(super) label: String,
 }
