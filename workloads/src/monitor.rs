@@ -68,6 +68,12 @@ pub trait Monitor<R = CheckResult>: Send {
         true
     }
 
+    /// Returns whether the run can pass even if it gave this check nothing to examine. The check
+    /// then has no result, and `coverage` names it.
+    fn is_optional(&self) -> bool {
+        false
+    }
+
     /// Returns the result after the last event.
     fn finish(&mut self) -> R;
 }

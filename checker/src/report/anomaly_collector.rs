@@ -2,6 +2,7 @@
 
 use crate::report::anomaly::Anomaly;
 use crate::report::check_result::CheckResult;
+use crate::report::evidence::Evidence;
 
 /// The number of anomalies reserved for each kind, so that a frequent kind cannot crowd out a rare
 /// one.
@@ -89,16 +90,6 @@ impl<T> AnomalyCollector<T> {
     }
 }
 
-impl CheckResult {
-    /// Creates an invalid result from `anomalies`, or a valid result with `valid_summary` if there
-    /// are none. The summary of an invalid result describes the first anomaly and counts the
-    /// others.
-    #[must_use]
-    pub fn from_anomalies(name: &str, anomalies: Vec<Anomaly>, valid_summary: &str) -> Self {
-        AnomalyCollector::from(anomalies).into_result(name, valid_summary)
-    }
-}
-
 impl AnomalyCollector {
     /// Counts `anomaly` and adds it to the group of its kind, unless that group is full. Kinds are
     /// reported in order of first occurrence.
@@ -124,22 +115,37 @@ impl AnomalyCollector {
         }
     }
 
-    /// Converts the anomalies into an invalid result, or into a valid result with `valid_summary`
-    /// if there are none. The summary of an invalid result describes the first anomaly and counts
-    /// the others.
+    /// Converts the anomalies into an invalid result. If there are none, the result is that of
+    /// [`CheckResult::from_evidence`].
     #[must_use]
-    pub fn into_result(self, name: &str, valid_summary: &str) -> CheckResult {
+    pub fn into_result(
+        self,
+        name: &str,
+        valid_summary: &str,
+        evidence: Result<Evidence, &str>,
+    ) -> CheckResult {
+        match self.into_failure(name) {
+            Some(failure) => CheckResult {
+                examined: evidence.ok(),
+                ..failure
+            },
+            None => CheckResult::from_evidence(name, valid_summary, evidence),
+        }
+    }
+
+    /// Converts the anomalies into an invalid result, if there are any. Its summary describes the
+    /// first anomaly and counts the others.
+    #[must_use]
+    pub fn into_failure(self, name: &str) -> Option<CheckResult> {
         let count = self.count;
         let kept = self.into_vec();
-        let Some(first) = kept.first() else {
-            return CheckResult::valid(name, valid_summary);
-        };
+        let first = kept.first()?;
         let summary = match count {
             1 => first.summary.clone(),
             2 => format!("{} (1 more anomaly)", first.summary),
             _ => format!("{} ({} more anomalies)", first.summary, count - 1),
         };
-        CheckResult::invalid(name, summary, kept)
+        Some(CheckResult::invalid(name, summary, kept))
     }
 }
 
@@ -181,7 +187,7 @@ mod tests {
         for n in 0..50 {
             collector.push_with(|| Anomaly::new(StaleRead, format!("number {n}")));
         }
-        let result = collector.into_result("odds", "none");
+        let result = collector.into_failure("odds").expect("there are anomalies");
         assert_eq!(result.verdict, Verdict::Invalid);
         assert_eq!(result.summary, "number 0 (49 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
@@ -193,7 +199,7 @@ mod tests {
         collector.extend((0..50).map(|n| Anomaly::new(StaleRead, format!("number {n}"))));
         collector.push(Anomaly::new(LongFork, "one"));
         assert_eq!(collector.count(), 51);
-        let result = collector.into_result("odds", "none");
+        let result = collector.into_failure("odds").expect("there are anomalies");
         assert_eq!(result.summary, "number 0 (50 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
         assert_eq!(
@@ -208,27 +214,26 @@ mod tests {
         for (kind, count) in [(LostAdd, 10), (Diverged, 90), (NoOrder, 1)] {
             collector.extend((0..count).map(|_| Anomaly::new(kind, "")));
         }
-        let result = collector.into_result("odds", "none");
+        let result = collector.into_failure("odds").expect("there are anomalies");
         assert_eq!(count_kind(&result, LostAdd), 10);
         assert_eq!(count_kind(&result, Diverged), 9);
         assert_eq!(count_kind(&result, NoOrder), 1);
     }
 
     #[test]
-    fn from_anomalies_sets_verdict_and_summary() {
-        let result =
-            CheckResult::from_anomalies("odds", vec![Anomaly::new(StaleRead, "3")], "none");
-        assert_eq!(result.verdict, Verdict::Invalid);
-        assert_eq!(result.summary, "3");
-        let result = CheckResult::from_anomalies("odds", Vec::new(), "none");
-        assert_eq!(result.verdict, Verdict::Valid);
-        assert_eq!(result.summary, "none");
-    }
+    fn only_a_pass_needs_evidence() {
+        let verdict = |anomalies: Vec<Anomaly>, count| {
+            let evidence = Evidence::new(count, "number").ok_or("there was no number");
+            let result = AnomalyCollector::from(anomalies).into_result("odds", "", evidence);
+            result.verdict
+        };
 
-    #[test]
-    fn empty_collector_gives_valid_result() {
-        let result = AnomalyCollector::new().into_result("odds", "All are even.");
-        assert_eq!(result, CheckResult::valid("odds", "All are even."));
+        assert_eq!(verdict(vec![], 1), Verdict::Valid);
+        assert_eq!(verdict(vec![], 0), Verdict::Unknown);
+        assert_eq!(
+            verdict(vec![Anomaly::new(StaleRead, "3")], 0),
+            Verdict::Invalid
+        );
     }
 
     #[test]
@@ -243,7 +248,7 @@ mod tests {
         let collector = many(LostAdd, 90)
             .chain(many(StaleRead, 1))
             .chain(many(TooSlow, 90));
-        let result = collector.into_result("odds", "none");
+        let result = collector.into_failure("odds").expect("there are anomalies");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
         assert_eq!(count_kind(&result, LostAdd), 16);
         assert_eq!(count_kind(&result, StaleRead), 1);

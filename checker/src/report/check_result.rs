@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::report::anomaly::Anomaly;
+use crate::report::evidence::Evidence;
 use crate::report::verdict::Verdict;
 
 /// Named statistics of a check. The map is sorted so that serialized output is deterministic.
@@ -44,7 +45,7 @@ impl CheckCategory {
     }
 }
 
-/// The result of one check.
+/// The result of one check. It can pass only with [`Evidence`].
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CheckResult {
@@ -55,6 +56,9 @@ pub struct CheckResult {
     pub category: CheckCategory,
     /// The check's verdict.
     pub verdict: Verdict,
+    /// The observations that the check has examined. Every check that passes has some.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) examined: Option<Evidence>,
     /// Whether the verdict is unknown only because the run gave the check nothing to examine.
     #[serde(rename = "untested", default)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -113,18 +117,13 @@ impl CheckResult {
     /// dropped.
     pub const MAX_ANOMALIES: usize = 20;
 
-    /// Creates the result of a check that passed.
+    /// Creates the result of a check that found no violation in `evidence`.
     #[must_use]
-    pub fn valid(name: &str, summary: impl Into<String>) -> Self {
+    pub fn valid(name: &str, summary: impl Into<String>, evidence: Evidence) -> Self {
         Self {
-            name: name.to_owned(),
-            category: CheckCategory::Workload,
             verdict: Verdict::Valid,
-            is_untested: false,
-            summary: summary.into(),
-            anomalies: Vec::new(),
-            score: None,
-            stats: CheckStats::new(),
+            examined: Some(evidence),
+            ..Self::unknown(name, summary)
         }
     }
 
@@ -132,8 +131,15 @@ impl CheckResult {
     #[must_use]
     pub fn unknown(name: &str, summary: impl Into<String>) -> Self {
         Self {
+            name: name.to_owned(),
+            category: CheckCategory::Workload,
             verdict: Verdict::Unknown,
-            ..Self::valid(name, summary)
+            examined: None,
+            is_untested: false,
+            summary: summary.into(),
+            anomalies: Vec::new(),
+            score: None,
+            stats: CheckStats::new(),
         }
     }
 
@@ -152,23 +158,62 @@ impl CheckResult {
         Self {
             verdict: Verdict::Invalid,
             anomalies,
-            ..Self::valid(name, summary)
+            ..Self::unknown(name, summary)
         }
     }
 
-    /// Downgrades a valid result to unknown if `checked_count` is 0, so that a check cannot pass
-    /// vacuously. `reason` says what was missing, such as "no merge succeeded".
+    /// Creates the result of a check that found one violation.
     #[must_use]
-    pub fn require_coverage(self, checked_count: u64, reason: &str) -> Self {
-        if checked_count > 0 || self.verdict != Verdict::Valid {
-            return self;
+    pub fn from_anomaly(name: &str, anomaly: Anomaly) -> Self {
+        Self::invalid(name, anomaly.summary.clone(), vec![anomaly])
+    }
+
+    /// Creates the result of a check that found no violation. `evidence` is either what it has
+    /// examined, or a clause that says what was missing, such as "no merge succeeded".
+    #[must_use]
+    pub fn from_evidence(
+        name: &str,
+        valid_summary: &str,
+        evidence: Result<Evidence, &str>,
+    ) -> Self {
+        match evidence {
+            Ok(evidence) => Self::valid(name, valid_summary, evidence),
+            Err(reason) => Self::untested(name, not_tested_summary(reason)),
         }
-        Self {
-            verdict: Verdict::Unknown,
-            is_untested: true,
-            summary: not_tested_summary(reason),
-            ..self
+    }
+
+    /// Returns the observations that the check has examined. Every check that passes has some.
+    #[must_use]
+    pub fn examined(&self) -> Option<&Evidence> {
+        self.examined.as_ref()
+    }
+
+    /// Returns the summary, followed by the evidence if the check has passed.
+    #[must_use]
+    pub fn details(&self) -> String {
+        match &self.examined {
+            Some(evidence) if self.verdict == Verdict::Valid => {
+                format!("{} Examined {evidence}.", self.summary)
+            }
+            _ => self.summary.clone(),
         }
+    }
+
+    /// Withdraws the anomalies of a failed check, because they are allowed. It then passes, unless
+    /// it has no evidence.
+    pub fn excuse(&mut self, summary: String) {
+        debug_assert_ne!(self.verdict, Verdict::Unknown, "there is nothing to excuse");
+        self.set_unknown(summary);
+        if self.examined.is_some() {
+            self.verdict = Verdict::Valid;
+        }
+    }
+
+    /// Withdraws the verdict and the anomalies, because they cannot be trusted.
+    pub fn set_unknown(&mut self, summary: String) {
+        self.verdict = Verdict::Unknown;
+        self.summary = summary;
+        self.anomalies.clear();
     }
 
     /// Appends `message` to the summary of `anomalies[anomaly_index]`. For the first anomaly, also
@@ -210,15 +255,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn vacuous_pass_becomes_unknown() {
-        let verdict =
-            |result: CheckResult| result.require_coverage(0, "no add was answered").verdict;
-        assert_eq!(verdict(CheckResult::valid("a", "")), Verdict::Unknown);
-        assert_eq!(
-            verdict(CheckResult::invalid("a", "", vec![])),
-            Verdict::Invalid
-        );
-        let seen = CheckResult::valid("a", "all is well").require_coverage(1, "");
-        assert_eq!(seen, CheckResult::valid("a", "all is well"));
+    fn check_without_evidence_is_untested() {
+        let evidence = Evidence::new(0, "read").ok_or("no read succeeded");
+
+        let result = CheckResult::from_evidence("a", "All is well.", evidence);
+
+        assert_eq!(result.verdict, Verdict::Unknown);
+        assert!(result.is_untested);
+    }
+
+    #[test]
+    fn passing_check_says_what_it_examined() {
+        let evidence = Evidence::new(2, "read").ok_or("no read succeeded");
+
+        let result = CheckResult::from_evidence("a", "All is well.", evidence);
+
+        assert_eq!(result.verdict, Verdict::Valid);
+        assert_eq!(result.details(), "All is well. Examined 2 reads.");
+    }
+
+    #[test]
+    fn excuse_is_not_evidence() {
+        let mut result = CheckResult::invalid("a", "No response.", Vec::new());
+
+        result.excuse("That is allowed.".to_owned());
+
+        assert_eq!(result.verdict, Verdict::Unknown);
     }
 }

@@ -7,6 +7,7 @@
 //! - [`LevelReport`]: the results for every consistency level of a register history.
 //! - [`CheckResult`]: the serializable result of one check of a run. [`AnomalyCollector`] builds
 //!   it.
+//! - [`Evidence`]: the observations without which no result can pass.
 //! - [`OpCounts`], [`MessageCounts`], [`LatencyMs`]: the statistics of a run.
 
 mod anomaly;
@@ -14,6 +15,7 @@ mod anomaly_collector;
 mod check_result;
 mod coverage;
 mod dot;
+mod evidence;
 mod kind;
 mod levels;
 mod stats;
@@ -25,6 +27,7 @@ pub(crate) use check_result::not_tested_summary;
 pub use check_result::{CheckCategory, CheckResult, Score};
 pub use coverage::Coverage;
 pub use dot::to_dot;
+pub use evidence::Evidence;
 pub use kind::{AnomalyCategory, AnomalyKind};
 pub use levels::{LevelReport, LevelResult, Quantiles, Staleness};
 pub use stats::{LatencyMs, MessageCounts, OpCounts};
@@ -177,6 +180,8 @@ impl Report {
     #[must_use]
     pub fn into_check_result(self, name: &str, history: &History) -> CheckResult {
         let verdict = self.verdict();
+        let evidence =
+            Evidence::new(self.checked_ops as u64, "operation").ok_or("no operation was checked");
         let mut summary = self.summary();
         for note in &self.notes {
             summary.push(' ');
@@ -192,7 +197,8 @@ impl Report {
         let mut result = match verdict {
             Verdict::Unknown if self.is_untested => CheckResult::untested(name, summary),
             Verdict::Unknown => CheckResult::unknown(name, summary),
-            _ => AnomalyCollector::from_sample(anomalies, count).into_result(name, &summary),
+            _ => AnomalyCollector::from_sample(anomalies, count)
+                .into_result(name, &summary, evidence),
         };
 
         for (stat, value) in self.stats {

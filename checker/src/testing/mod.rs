@@ -24,3 +24,12 @@ pub(crate) mod random_history;
 mod test_history;
 
 pub use test_history::{IntoValue, OpHandle, TestEvent, TestHistory};
+
+use crate::report::{CheckResult, Evidence};
+
+/// Returns the result of a check that has passed after examining one event.
+#[must_use]
+pub fn passed_check(name: &str, summary: &str) -> CheckResult {
+    let evidence = Evidence::new(1, "event").expect("the count is positive");
+    CheckResult::valid(name, summary, evidence)
+}

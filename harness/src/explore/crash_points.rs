@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checker::Verdict;
 use checker::formatting::pluralize;
-use checker::report::CheckResult;
+use checker::report::{CheckResult, Evidence};
 
 use crate::run::CRASH_POINTS_CHECK_NAME;
 
@@ -99,7 +99,11 @@ impl CrashPointSweep {
                 name,
                 format!("Stopped after {done} of {} runs.", self.point_count),
             ),
-            None => CheckResult::valid(name, format!("Survived power loss at {done} of {syncs}.")),
+            None => {
+                let summary = format!("Survived power loss at {done} of {syncs}.");
+                let evidence = Evidence::new(done as u64, "run").ok_or("no sync was tried");
+                CheckResult::from_evidence(name, &summary, evidence)
+            }
         };
         check
             .with_stat("syncs", self.sync_count)

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
-use checker::report::CheckResult;
+use checker::report::{CheckResult, Evidence};
 use results::document::{DeterminismLevel, TimeMode};
 use results::run_dir::{RunDirError, remove_tree};
 use results::{RunDir, VerdictDocument};
@@ -105,7 +105,9 @@ fn replay_check(comparison: &Comparison, second: &Path) -> CheckResult {
     let summary = format_summary(comparison);
     match comparison {
         Comparison::Identical { lines, .. } => {
-            CheckResult::valid(REPLAY_CHECK_NAME, summary).with_stat("journal_lines", *lines)
+            let evidence = Evidence::new(*lines, "journal line").ok_or("the journals are empty");
+            CheckResult::from_evidence(REPLAY_CHECK_NAME, &summary, evidence)
+                .with_stat("journal_lines", *lines)
         }
         Comparison::Diverged(divergence) => {
             let message = format!("{summary} The second run is in {}.", second.display());

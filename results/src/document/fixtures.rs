@@ -1,6 +1,7 @@
 //! Test fixtures: the documents of a counter run that lost an add, and related examples.
 
 use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use checker::testing::passed_check;
 use checker::{EventKind, Verdict};
 use serde_json::json;
 
@@ -19,11 +20,11 @@ pub(crate) fn invalid_verdict() -> VerdictDocument {
         )
     };
     let checks = vec![
-        CheckResult::valid("protocol", "All messages were well formed."),
-        CheckResult::from_anomalies("counter", vec![anomaly], "")
+        passed_check("protocol", "All messages were well formed."),
+        CheckResult::from_anomaly("counter", anomaly)
             .with_stat("acknowledged", 17)
             .with_stat("final_reads", json!([14, 17, 17])),
-        CheckResult::valid("crash", "No crashes."),
+        passed_check("crash", "No crashes."),
         CheckResult::unknown("limits", "Too few operations to check."),
     ];
     VerdictDocument {
@@ -58,8 +59,8 @@ pub(crate) fn invalid_verdict() -> VerdictDocument {
 /// Returns the verdict of a run in which every check passed.
 pub(crate) fn valid_verdict() -> VerdictDocument {
     let checks = vec![
-        CheckResult::valid("protocol", "All messages were well formed."),
-        CheckResult::valid("counter", "Every final read returned the sum of all adds."),
+        passed_check("protocol", "All messages were well formed."),
+        passed_check("counter", "Every final read returned the sum of all adds."),
     ];
     let mut nodes = nodes();
     for node in &mut nodes {
@@ -82,8 +83,8 @@ pub(crate) fn cluster_verdict() -> VerdictDocument {
                  server/files/large.txt: the last 274464 are missing.";
     let anomaly = Anomaly::new(AnomalyKind::WrongFile, description);
     let checks = vec![
-        CheckResult::valid("start", "All programs were ready."),
-        CheckResult::valid("crash", "No program ended too early."),
+        passed_check("start", "All programs were ready."),
+        passed_check("crash", "No program ended too early."),
         CheckResult::invalid(
             "the large file was downloaded whole",
             description,

@@ -312,10 +312,10 @@ mod tests {
 
     #[test]
     fn summary_comes_from_worst_check() {
-        let valid = CheckResult::valid("protocol", "all messages were well formed");
+        let valid = checker::testing::passed_check("protocol", "all messages were well formed");
         let unknown = CheckResult::unknown("linear", "the search ran out of budget");
-        let anomalies = vec![Anomaly::new(AnomalyKind::LostAdd, "an add of 3 is missing")];
-        let invalid = CheckResult::from_anomalies("counter", anomalies, "");
+        let anomaly = Anomaly::new(AnomalyKind::LostAdd, "an add of 3 is missing");
+        let invalid = CheckResult::from_anomaly("counter", anomaly);
         let checks = [valid.clone(), unknown, invalid];
         insta::assert_snapshot!(VerdictDocument::summarize(&checks), @"an add of 3 is missing");
         insta::assert_snapshot!(

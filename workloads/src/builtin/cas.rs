@@ -6,7 +6,7 @@
 
 use checker::canonical_json;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use rustc_hash::FxHashMap;
 
 use super::op_fields::{KEY_DOES_NOT_EXIST, error_code};
@@ -38,6 +38,8 @@ struct CasMonitor {
     /// For each key and value, the first rejected `cas` from that value that started after the
     /// value was seen.
     rejected: FxHashMap<RegisterState, Operation>,
+    /// The number of `cas` operations that were accepted or rejected.
+    decided_count: u64,
     anomalies: AnomalyCollector,
 }
 
@@ -113,6 +115,7 @@ impl Monitor for CasMonitor {
         if op.invocation.f == "cas"
             && let Some(code @ (KEY_DOES_NOT_EXIST | PRECONDITION_FAILED)) = error_code(op)
         {
+            self.decided_count += 1;
             self.on_rejection(state_with(&argument[0]), op, code);
             return;
         }
@@ -127,6 +130,7 @@ impl Monitor for CasMonitor {
             }
             "write" => argument,
             "cas" => {
+                self.decided_count += 1;
                 self.on_observation(&state_with(&argument[0]), op);
                 &argument[1]
             }
@@ -141,10 +145,17 @@ impl Monitor for CasMonitor {
         !self.anomalies.is_empty()
     }
 
+    fn is_optional(&self) -> bool {
+        // The `progress` check requires a successful `cas` if the workload does.
+        true
+    }
+
     fn finish(&mut self) -> CheckResult {
+        let evidence = Evidence::new(self.decided_count, "operation").ok_or("no CAS completed");
         std::mem::take(&mut self.anomalies).into_result(
             CAS_CHECK_NAME,
             "No CAS was refused while its key held the expected value.",
+            evidence,
         )
     }
 }

@@ -3,7 +3,7 @@
 
 use checker::formatting::pluralize;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use protocol::number;
 
 use crate::monitor::{Monitor, MonitorFactory};
@@ -52,13 +52,11 @@ impl Monitor for EchoMonitor {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let pass_summary = format!(
-            "Every response matched its request ({} checked).",
-            pluralize(self.response_count, "response")
-        );
+        let pass_summary = "Every response matched its request.";
+        let evidence =
+            Evidence::new(self.response_count, "response").ok_or("no echo request succeeded");
         std::mem::take(&mut self.mismatches)
-            .into_result(Self::NAME, &pass_summary)
-            .require_coverage(self.response_count, "no echo request succeeded")
+            .into_result(Self::NAME, pass_summary, evidence)
             .with_stat("answers", self.response_count)
     }
 }

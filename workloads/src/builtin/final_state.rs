@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use checker::history::{Event, HistoryBuilder, Operation, Origin};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use checker::{Budget, EventKind, Guarantee, Level, ModelKind, Settings, Val};
 use serde_json::Value;
 
@@ -326,9 +326,14 @@ impl Findings {
     }
 
     /// Returns the result of the check called `name`.
-    pub(super) fn into_result(self, name: &str, pass_summary: &str) -> CheckResult {
+    pub(super) fn into_result(
+        self,
+        name: &str,
+        pass_summary: &str,
+        evidence: Result<Evidence, &str>,
+    ) -> CheckResult {
         if !self.anomalies.is_empty() || self.undecided.is_empty() {
-            return self.anomalies.into_result(name, pass_summary);
+            return self.anomalies.into_result(name, pass_summary, evidence);
         }
 
         let nodes = Vec::from_iter(self.undecided).join(", ");

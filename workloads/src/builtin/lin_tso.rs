@@ -1,7 +1,7 @@
 //! The `lin-tso` workload: a timestamp oracle whose timestamps must increase in real-time order.
 
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use protocol::number;
 use rustc_hash::FxHashMap;
 use serde_json::Value;
@@ -87,11 +87,12 @@ impl Monitor for MonotonicityCheck {
     }
 
     fn finish(&mut self) -> CheckResult {
-        std::mem::take(&mut self.anomalies)
-            .into_result(self.name(), "Timestamps increased in real-time order.")
-            .require_coverage(
-                self.compared,
-                "no timestamp request started after another had completed",
-            )
+        let evidence = Evidence::new(self.compared, "timestamp")
+            .ok_or("no timestamp request started after another had completed");
+        std::mem::take(&mut self.anomalies).into_result(
+            self.name(),
+            "Timestamps increased in real-time order.",
+            evidence,
+        )
     }
 }

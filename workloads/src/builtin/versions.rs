@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use protocol::RawValue;
 use serde_json::Value;
 
@@ -139,13 +139,16 @@ impl Monitor for VersionMonitor<'_> {
         !self.ties.is_empty()
     }
 
+    fn is_optional(&self) -> bool {
+        // A program need not reveal its versions.
+        true
+    }
+
     fn finish(&mut self) -> CheckResult {
-        let summary = if self.first_ops.is_empty() {
-            "No response had a version."
-        } else {
-            "Every version identified one value."
-        };
-        std::mem::take(&mut self.ties).into_result(NAME, summary)
+        let summary = "Every version identified one value.";
+        let evidence = Evidence::new(self.first_ops.len() as u64, "version")
+            .ok_or("no response had a version");
+        std::mem::take(&mut self.ties).into_result(NAME, summary, evidence)
     }
 }
 

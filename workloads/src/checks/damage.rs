@@ -135,7 +135,7 @@ impl DiskDamage {
                 );
                 CheckResult::untested(&check.name, reason)
             }
-            None => CheckResult::valid(&check.name, summary),
+            None => return check.excuse(summary),
         };
         *check = result.with_category(CheckCategory::Progress);
     }

@@ -1,6 +1,8 @@
 //! The `limits` check: messages per operation and latencies must not exceed the configured limits.
 
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult};
+use checker::report::{
+    Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult, Evidence,
+};
 use serde_json::Value;
 
 use super::stats::Stats;
@@ -51,7 +53,8 @@ pub(super) fn check(
     let mut result = if anomalies.count() == 0 && lacks_measurement {
         CheckResult::unknown(NAME, summary)
     } else {
-        anomalies.into_result(NAME, &summary)
+        let evidence = Evidence::new(stats.ops.ok, "operation").ok_or("no operation succeeded");
+        anomalies.into_result(NAME, &summary, evidence)
     };
 
     for limit in limits {

@@ -36,6 +36,7 @@ use crate::options::RunOptions;
 use crate::rules::RulesMonitor;
 use crate::workload::CheckKind;
 use crate::workload::scenario::{Layout, Scenario, Transport};
+use coverage::Coverage;
 use deadline::RecoveryDeadline;
 use guarantee::GuaranteeMonitor;
 use panic_guard::{PanicGuard, panic_result};
@@ -54,7 +55,7 @@ pub struct RunChecks<'a> {
     availability: Option<PanicGuard<'a>>,
     rules: PanicGuard<'a, Vec<CheckResult>>,
     scenario: ScenarioResults<'a>,
-    coverage: coverage::Coverage<'a>,
+    coverage: Coverage<'a>,
     damage: damage::DiskDamage,
     self_reports: self_reports::SelfReports,
     adapters: Option<adapter::AdapterMonitor>,
@@ -106,7 +107,7 @@ impl<'a> RunChecks<'a> {
             None
         };
 
-        let mut checks = standard_checks(scenario, options);
+        let mut checks = standard_checks(scenario, options, layout);
         let mut rules = Vec::new();
         for check in &workload.checks {
             let name = check.name.as_str();
@@ -147,7 +148,7 @@ impl<'a> RunChecks<'a> {
             availability: availability::new_monitor(workload, options).map(PanicGuard::new),
             rules: PanicGuard::new(Box::new(RulesMonitor::new(&rules, all_ids))),
             scenario: ScenarioResults::new(scenario),
-            coverage: coverage::Coverage::new(scenario, options, layout),
+            coverage: Coverage::new(scenario, options, layout),
             damage: damage::DiskDamage::new(layout),
             self_reports: self_reports::SelfReports::default(),
             adapters: adapter::AdapterMonitor::new(scenario, layout),
@@ -229,16 +230,20 @@ impl<'a> RunChecks<'a> {
 
     /// Finishes all checks and returns their results.
     #[must_use]
-    pub fn finish(self) -> RunReport {
+    pub fn finish(mut self) -> RunReport {
         let stats = self.stats.finish();
-        let mut checks: Vec<CheckResult> = self.checks.into_iter().map(finish_check).collect();
+        let mut checks = Vec::new();
+        for monitor in self.checks {
+            checks.extend(finish_check(monitor, &mut self.coverage));
+        }
+
         let rules = self.rules.finish().unwrap_or_else(|unknown| vec![unknown]);
         let matched_rules = RulesMonitor::matched_rules(&rules);
         checks.extend(rules);
 
         let all_passed = self.options.without.is_empty() && checks.iter().all(is_valid);
         if let Some(monitor) = self.side_channel
-            && let Some(result) = finish_side_channel(monitor, all_passed)
+            && let Some(result) = finish_side_channel(monitor, all_passed, &mut self.coverage)
         {
             checks.push(result);
         }
@@ -258,8 +263,9 @@ impl<'a> RunChecks<'a> {
             self.deadline.explain(check);
         }
 
-        if let Some(monitor) = self.availability {
-            let result = finish_check(monitor);
+        if let Some(monitor) = self.availability
+            && let Some(result) = finish_check(monitor, &mut self.coverage)
+        {
             let is_requested = self.options.availability.is_some();
             if is_requested || !is_valid(&result) {
                 checks.push(result);
@@ -298,12 +304,18 @@ fn is_valid(check: &CheckResult) -> bool {
     check.verdict == Verdict::Valid
 }
 
-/// Returns the result of a check, which is `unknown` if it has panicked.
-fn finish_check(check: PanicGuard<'_>) -> CheckResult {
+/// Returns the result of a check, which is `unknown` if it has panicked. An optional check that had
+/// nothing to examine is only named in `coverage`.
+fn finish_check(check: PanicGuard<'_>, coverage: &mut Coverage<'_>) -> Option<CheckResult> {
     let category = check.category;
+    let is_optional = check.is_optional();
     match check.finish() {
-        Ok(result) => result.with_category(category),
-        Err(unknown) => unknown,
+        Ok(result) if result.is_untested && is_optional => {
+            coverage.record_idle_check(result.name);
+            None
+        }
+        Ok(result) => Some(result.with_category(category)),
+        Err(unknown) => Some(unknown),
     }
 }
 
@@ -312,12 +324,16 @@ fn finish_check(check: PanicGuard<'_>) -> CheckResult {
 fn finish_side_channel(
     monitor: PanicGuard<'_, SideChannelResult>,
     others_passed: bool,
+    coverage: &mut Coverage<'_>,
 ) -> Option<CheckResult> {
     let SideChannelResult { result, is_certain } = match monitor.finish() {
         Ok(outcome) => outcome,
         Err(unknown) => return Some(unknown),
     };
-    if is_certain || others_passed || is_valid(&result) {
+    if result.is_untested {
+        coverage.record_idle_check(result.name);
+        None
+    } else if is_certain || others_passed || is_valid(&result) {
         Some(result.with_category(CheckCategory::SideChannel))
     } else {
         None
@@ -333,9 +349,13 @@ fn scenario_checks_position(checks: &[CheckResult]) -> usize {
 }
 
 /// Returns the checks that come before the workload's own.
-fn standard_checks(scenario: &Scenario, options: &RunOptions) -> Vec<Box<dyn Monitor>> {
+fn standard_checks(
+    scenario: &Scenario,
+    options: &RunOptions,
+    layout: &Layout,
+) -> Vec<Box<dyn Monitor>> {
     let problems = |name, category| -> Box<dyn Monitor> {
-        Box::new(problems::ProblemCheck::new(name, category))
+        Box::new(problems::ProblemCheck::new(name, category, layout))
     };
     let protocol = problems("protocol", ProblemCategory::Protocol);
     let crash = problems("crash", ProblemCategory::Crash);

@@ -47,6 +47,10 @@ impl<'a, R> PanicGuard<'a, R> {
         guard(&self.panic, || self.check.is_violated()).unwrap_or(false)
     }
 
+    pub(super) fn is_optional(&self) -> bool {
+        guard(&self.panic, || self.check.is_optional()).unwrap_or(false)
+    }
+
     /// Returns the result of the check, or an `unknown` result with the panic message as the error.
     pub(super) fn finish(mut self) -> Result<R, CheckResult> {
         guard(&self.panic, || self.check.finish())

@@ -2,10 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult, Evidence};
+use rustc_hash::FxHashSet;
 
-use crate::event::{Event, NodeEvent, NodeEventKind, Problem, ProblemCategory, ProblemEvent};
+use crate::event::{
+    Event, MessageEventKind, NodeEvent, NodeEventKind, Problem, ProblemCategory, ProblemEvent,
+};
 use crate::monitor::Monitor;
+use crate::workload::scenario::Layout;
 
 /// Maximum number of messages, and of operations, that are kept as evidence for one problem.
 const MAX_EVIDENCE: usize = 5;
@@ -105,22 +109,43 @@ fn as_problem(event: &Event) -> Option<(&NodeEvent, &ProblemEvent)> {
     }
 }
 
-/// The monitor for the `protocol` or `crash` check.
+/// The monitor for the `start`, `protocol` or `crash` check.
 #[derive(Debug)]
 pub(super) struct ProblemCheck {
     name: &'static str,
     log: ProblemLog,
+    processes: FxHashSet<String>,
+    /// The messages from programs for the `protocol` check, and the started programs otherwise.
+    observed_count: u64,
     /// The number of occurrences of each problem in the `Note` category, which is mentioned in the
     /// summary but does not fail the check. Only the `protocol` check collects these.
     notes: BTreeMap<Problem, u64>,
 }
 
 impl ProblemCheck {
-    pub(super) fn new(name: &'static str, category: ProblemCategory) -> Self {
+    pub(super) fn new(name: &'static str, category: ProblemCategory, layout: &Layout) -> Self {
         Self {
             name,
             log: ProblemLog::new(category),
+            processes: layout.ids.iter().cloned().collect(),
+            observed_count: 0,
             notes: BTreeMap::new(),
+        }
+    }
+
+    /// Returns whether `event` gives this check something to examine.
+    fn is_observation(&self, event: &Event) -> bool {
+        let checks_messages = self.log.category == ProblemCategory::Protocol;
+        match event {
+            Event::Message(message)
+                if checks_messages && message.kind == MessageEventKind::Send =>
+            {
+                message.is_internal || self.processes.contains(message.actual_sender())
+            }
+            Event::Node(event) if !checks_messages => {
+                matches!(event.kind, NodeEventKind::Starting(1))
+            }
+            _ => false,
         }
     }
 
@@ -160,6 +185,9 @@ impl Monitor for ProblemCheck {
 
     fn on_event(&mut self, event: &Event) {
         self.log.on_event(event);
+        if self.is_observation(event) {
+            self.observed_count += 1;
+        }
 
         if self.log.category == ProblemCategory::Protocol
             && let Some((_, problem)) = as_problem(event)
@@ -174,10 +202,20 @@ impl Monitor for ProblemCheck {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let mut result = self
-            .log
-            .take_anomalies()
-            .into_result(self.name, &self.pass_summary());
+        let (noun, lack) = match self.log.category {
+            ProblemCategory::Protocol => ("message", "no node sent a message"),
+            _ => ("program", "no program was started"),
+        };
+        let evidence = Evidence::new(self.observed_count, noun).ok_or(lack);
+        let mut result =
+            self.log
+                .take_anomalies()
+                .into_result(self.name, &self.pass_summary(), evidence);
+        if result.is_untested {
+            // The usual advice to try a longer run would not help.
+            result.summary = format!("Not tested: {lack}.");
+        }
+
         for (problem, count) in &self.notes {
             result = result.with_stat(problem.kind().as_str(), *count);
         }

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 
 use checker::formatting::pluralize;
 use checker::history::{ErrorCause, OpError, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult};
+use checker::report::{
+    Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult, Evidence,
+};
 
 use super::problems::ProblemLog;
 use crate::client::operations::RequiredOp;
@@ -213,7 +215,7 @@ impl ProgressCheck {
             return None;
         }
 
-        let unacknowledged = self.find_unacknowledged().into_result(Self::NAME, "");
+        let unacknowledged = self.find_unacknowledged().into_failure(Self::NAME)?;
         let anomaly = unacknowledged.anomalies.first()?;
         Some(format!("Not tested. {}", anomaly.summary))
     }
@@ -434,12 +436,20 @@ impl Monitor for ProgressCheck {
             anomalies = AnomalyCollector::new();
         }
 
-        match self.unknown_reason() {
-            Some(unknown_reason) if anomalies.is_empty() => CheckResult {
-                is_untested: !self.is_interrupted,
-                ..CheckResult::unknown(Self::NAME, unknown_reason)
-            },
-            _ => anomalies.into_result(Self::NAME, "Every node started and kept responding."),
+        if anomalies.is_empty()
+            && let Some(reason) = self.unknown_reason()
+        {
+            let mut result = CheckResult::unknown(Self::NAME, reason);
+            result.is_untested = !self.is_interrupted;
+            return result;
         }
+
+        let ok_count = self.by_function.values().map(|tally| tally.ok).sum();
+        let evidence = Evidence::new(ok_count, "response").ok_or("no operation succeeded");
+        anomalies.into_result(
+            Self::NAME,
+            "Every node started and kept responding.",
+            evidence,
+        )
     }
 }

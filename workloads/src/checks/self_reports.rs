@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 
 use checker::formatting::{format_list, pluralize};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult};
+use checker::report::{
+    Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult, Evidence,
+};
 
 use crate::event::{AssertionState, Event, NodeEventKind, SelfReport};
 
@@ -95,7 +97,14 @@ impl SelfReports {
             let result = CheckResult::unknown(ASSERTIONS, reason);
             checks.push(result.with_stat(SATISFIED_STAT, satisfied));
         } else if !self.states.is_empty() {
-            let result = self.violations.into_result(ASSERTIONS, &summary);
+            let held_count = self
+                .states
+                .values()
+                .filter(|state| **state == AssertionState::Satisfied)
+                .count();
+            let evidence = Evidence::new(held_count as u64, "assertion")
+                .ok_or("none of the declared assertions was reached and true");
+            let result = self.violations.into_result(ASSERTIONS, &summary, evidence);
             let position = if has_violations { 0 } else { checks.len() };
             checks.insert(position, result.with_stat(SATISFIED_STAT, satisfied));
         }
@@ -103,8 +112,7 @@ impl SelfReports {
         if let Some(reason) = self.no_tests {
             checks.push(CheckResult::unknown("tests-ran", reason));
         }
-        if !self.defects.is_empty() {
-            let result = self.defects.into_result(SANITIZER, "");
+        if let Some(result) = self.defects.into_failure(SANITIZER) {
             checks.insert(0, result.with_category(CheckCategory::Crash));
         }
     }

@@ -403,7 +403,7 @@ impl Monitor for PanickingMonitor {
     }
 
     fn finish(&mut self) -> CheckResult {
-        CheckResult::valid("faulty", "")
+        checker::testing::passed_check("faulty", "")
     }
 }
 

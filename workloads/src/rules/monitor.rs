@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use checker::EventKind;
 use checker::history::{Invocation, Operation};
-use checker::report::{AnomalyCollector, CheckResult};
+use checker::report::{AnomalyCollector, CheckResult, Evidence};
 use protocol::RawValue;
 
 use super::bounds::{Allowlist, AtMost};
@@ -44,6 +44,8 @@ pub(crate) struct RulesMonitor<'a> {
     requests: BoundedMap<RequestKey, Request>,
     /// The message types that nodes have sent.
     types: BTreeSet<String>,
+    /// The number of messages that nodes have sent.
+    sent_count: u64,
     is_interrupted: bool,
     /// The node, type and key of each operation in the current pass of final operations.
     final_ops: BTreeSet<String>,
@@ -140,6 +142,7 @@ impl<'a> RulesMonitor<'a> {
             in_flight: BoundedMap::default(),
             requests: BoundedMap::default(),
             types: BTreeSet::new(),
+            sent_count: 0,
             is_interrupted: false,
             final_ops: BTreeSet::new(),
             unfinished_final_ops: 0,
@@ -200,6 +203,7 @@ impl<'a> RulesMonitor<'a> {
         }
 
         if self.context.is_node(src) {
+            self.sent_count += 1;
             self.context.merge_read_messages(src);
             if !self.types.contains(&*kind)
                 && (self.types.len() < MAX_TYPES || self.index.contains_type(&kind))
@@ -409,7 +413,13 @@ impl<'a> RulesMonitor<'a> {
             CheckResult::untested(name, gap)
         } else {
             let pass_summary = format!("{}.", status.rule.title);
-            status.anomalies.into_result(name, &pass_summary)
+            let count = if status.rule.forbids_messages() {
+                self.sent_count
+            } else {
+                status.checked_count
+            };
+            let evidence = Evidence::new(count, "message").ok_or("no message matched the rule");
+            status.anomalies.into_result(name, &pass_summary, evidence)
         };
         result.with_stat(MATCHES_STAT, status.checked_count)
     }

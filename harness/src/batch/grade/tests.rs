@@ -27,14 +27,7 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
         journal_hash: String::new(),
         replay: String::new(),
         options: serde_json::Value::Null,
-        checks: vec![CheckResult {
-            category: match check {
-                "crash" => CheckCategory::Crash,
-                _ => CheckCategory::Workload,
-            },
-            verdict,
-            ..CheckResult::valid(check, "")
-        }],
+        checks: vec![check_result(check, verdict)],
         stats: Stats::default(),
         nodes: Vec::new(),
         evidence: Evidence::default(),
@@ -54,6 +47,18 @@ fn item() -> Item {
         .unwrap()
         .items
         .remove(0)
+}
+
+fn check_result(name: &str, verdict: Verdict) -> CheckResult {
+    let result = match verdict {
+        Verdict::Valid => checker::testing::passed_check(name, ""),
+        Verdict::Unknown => CheckResult::unknown(name, ""),
+        Verdict::Invalid => CheckResult::invalid(name, "", Vec::new()),
+    };
+    match name {
+        "crash" => result.with_category(CheckCategory::Crash),
+        _ => result,
+    }
 }
 
 #[test]

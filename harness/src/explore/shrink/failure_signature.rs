@@ -91,7 +91,7 @@ mod tests {
     #[test]
     fn signature_requires_same_check_and_anomaly_kind() {
         let checks = [
-            CheckResult::valid("crash", "none"),
+            checker::testing::passed_check("crash", "none"),
             invalid("counter", AnomalyKind::LostAdd),
         ];
         let target = FailureSignature::from_checks(&checks).expect("a failed check");

@@ -163,7 +163,7 @@ fn anomaly_kinds(check: &CheckResult) -> String {
 fn check_row(check: &CheckResult) -> Vec<Cell> {
     const MAX_SUMMARY_CHARS: usize = 1000;
 
-    let summary = escape_and_truncate_end(&check.summary, MAX_SUMMARY_CHARS);
+    let summary = escape_and_truncate_end(&check.details(), MAX_SUMMARY_CHARS);
     let details = html! { b { (anomaly_kinds(check)) } " " (render_code_spans(&summary)) };
     vec![
         Cell::new(&check.name),

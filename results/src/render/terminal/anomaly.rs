@@ -324,7 +324,7 @@ mod tests {
             steps: steps.to_vec(),
             ..Anomaly::new(AnomalyKind::StaleRead, "The summary.")
         };
-        let check = CheckResult::from_anomalies("kv", vec![anomaly], "");
+        let check = CheckResult::from_anomaly("kv", anomaly);
         let evidence = Evidence::default();
         let style = Style::default();
 

@@ -150,7 +150,7 @@ fn checks_table<'a>(
         let details = if is_explained {
             "see above"
         } else {
-            &check.summary
+            &check.details()
         };
         grid.push(vec![
             check.name.as_str().into(),

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 
 use super::elements::BitSet;
 use super::tracker::{SetBounds, SetTracker};
@@ -153,9 +153,7 @@ impl BandwidthCheck {
                 " Messages between nodes in sync save {}% ({mean} bytes each).",
                 percent_saved(mean)
             ),
-            None if count < MIN_ELEMENTS => format!(
-                " No limit was checked, because that takes {MIN_ELEMENTS} elements (got {count})."
-            ),
+
             None if self.tracker.nodes_communicate => {
                 " No message between idle nodes was measured.".to_owned()
             }
@@ -206,17 +204,25 @@ impl Monitor for BandwidthCheck {
         }
     }
 
+    fn is_optional(&self) -> bool {
+        // A short run has digests, but its set is too small for the limits.
+        self.largest_set.is_some()
+    }
+
     fn finish(&mut self) -> CheckResult {
         let Some(DigestSample { op, count }) = self.largest_set.take() else {
-            return CheckResult::valid(self.name(), "")
-                .require_coverage(0, "no digest was returned");
+            return CheckResult::from_evidence(self.name(), "", Err("no digest was returned"));
         };
 
         let anomaly = self
             .find_large_digest(count, &op)
             .or(self.needless_transfer.take());
         let summary = self.describe_savings(count, digest_bytes(&op));
-        CheckResult::from_anomalies(self.name(), Vec::from_iter(anomaly), &summary)
+        let evidence = Evidence::new(count, "element")
+            .filter(|_| count >= MIN_ELEMENTS)
+            .ok_or("the set stayed too small to be told from a digest");
+        AnomalyCollector::from(Vec::from_iter(anomaly))
+            .into_result(self.name(), &summary, evidence)
             .with_stat("digest_bytes", digest_bytes(&op))
             .with_stat("set_bytes", self.list_bytes(count))
             .with_stat("idle_messages", self.idle_messages)

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckResult, Evidence};
 use checker::{ModelKind, canonical_json};
 
 use super::tracker::{SetTracker, parse_elements};
@@ -150,13 +150,11 @@ impl Monitor for ConvergenceCheck {
 
     fn finish(&mut self) -> CheckResult {
         let elements = self.tracker.acknowledged.len();
-        let pass_summary = format!(
-            "All nodes converged on the same set and kept every acknowledged element \
-             ({elements} in total)."
-        );
+        let pass_summary =
+            "All nodes converged on the same set and kept every acknowledged element.";
+        let evidence = Evidence::new(elements, "element").ok_or("no element was acknowledged");
         self.check()
-            .into_result(self.name(), &pass_summary)
-            .require_coverage(elements, "no element was acknowledged")
+            .into_result(self.name(), pass_summary, evidence)
             .with_stat("elements", elements)
     }
 }

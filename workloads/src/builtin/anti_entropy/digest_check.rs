@@ -4,7 +4,7 @@
 use checker::canonical_json;
 use checker::formatting::pluralize;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use protocol::number;
 
 use super::digests::{DigestIndex, ObservedDigest};
@@ -163,14 +163,11 @@ impl Monitor for DigestCheck {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let pass_summary = format!(
-            "Digests matched if and only if the sets were equal ({} checked).",
-            pluralize(self.digest_count, "digest")
-        );
+        let pass_summary = "Digests matched if and only if the sets were equal.";
         let anomalies = std::mem::take(&mut self.anomalies);
+        let evidence = Evidence::new(self.digest_count, "digest").ok_or("no digest was returned");
         anomalies
-            .into_result(self.name(), &pass_summary)
-            .require_coverage(self.digest_count, "no digest was returned")
+            .into_result(self.name(), pass_summary, evidence)
             .with_stat("digests", self.digest_count)
             .with_stat("digests_of_known_sets", self.exact_set_count)
     }

@@ -5,7 +5,7 @@
 use checker::canonical_json;
 use checker::formatting::pluralize;
 use checker::history::Operation;
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use protocol::number;
 use serde_json::Value;
 
@@ -325,18 +325,17 @@ impl Monitor for SyncCheck {
         };
 
         let pass_summary = format!(
-            "Every sync returned a correct {subject} ({}, {} with matching digests).",
-            pluralize(sync_count, "sync"),
+            "Every sync returned a correct {subject} ({} with matching digests).",
             self.match_count
         );
 
-        let mut result = std::mem::take(&mut self.anomalies)
-            .into_result(self.name(), &pass_summary)
-            .require_coverage(sync_count, "no digest_sync succeeded");
-        if self.checks_counts {
-            result = result.require_coverage(self.mismatch_count, "no sync had different digests");
-        }
-        result
+        let evidence = if self.checks_counts && sync_count > 0 {
+            Evidence::new(self.mismatch_count, "transfer").ok_or("no sync had different digests")
+        } else {
+            Evidence::new(sync_count, "sync").ok_or("no digest_sync succeeded")
+        };
+        std::mem::take(&mut self.anomalies)
+            .into_result(self.name(), &pass_summary, evidence)
             .with_stat("syncs_with_match", self.match_count)
             .with_stat("syncs_with_difference", self.mismatch_count)
     }

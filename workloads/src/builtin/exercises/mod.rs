@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use protocol::RawValue;
 use serde_json::Value;
 
@@ -335,9 +335,8 @@ impl<C: ExerciseCheck> Monitor for ExerciseMonitor<C> {
         if !self.is_interrupted {
             self.check.finish(&mut self.run);
         }
-        std::mem::take(&mut self.run.anomalies)
-            .into_result(C::NAME, C::PASS_SUMMARY)
-            .require_coverage(self.run.tested, C::UNTESTED_REASON)
+        let evidence = Evidence::new(self.run.tested, "case").ok_or(C::UNTESTED_REASON);
+        std::mem::take(&mut self.run.anomalies).into_result(C::NAME, C::PASS_SUMMARY, evidence)
     }
 }
 

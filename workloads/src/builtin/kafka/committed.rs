@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 
 use super::wire::{self, COMMIT, LIST, POLL, SEND};
 use super::{Witness, with_witnesses};
@@ -226,14 +226,12 @@ impl Monitor for CommittedOffsetsCheck {
             }
         }
 
-        anomalies
-            .into_result(
-                CHECK_NAME,
-                "No commit was lost, and only committed offsets were listed.",
-            )
-            .require_coverage(
-                tested_count,
-                "no commit was read back at the end of the run",
-            )
+        let evidence = Evidence::new(tested_count, "key")
+            .ok_or("no commit was read back at the end of the run");
+        anomalies.into_result(
+            CHECK_NAME,
+            "No commit was lost, and only committed offsets were listed.",
+            evidence,
+        )
     }
 }

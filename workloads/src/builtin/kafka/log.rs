@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use checker::canonical_json;
 use checker::history::{Invocation, Operation};
 use checker::models::kafka::{KeyLog, Witness};
-use checker::report::{AnomalyCollector, CheckResult};
+use checker::report::{AnomalyCollector, CheckResult, Evidence};
 
 use super::wire::{self, POLL, SEND};
 use crate::builtin::op_fields::op_key;
@@ -119,9 +119,10 @@ impl Monitor for LogCheck {
         }
 
         let pass_summary = "Every acknowledged message was polled in order, at exactly one offset.";
+        let evidence =
+            Evidence::new(self.polled_count, "message").ok_or("no poll returned a message");
         anomalies
-            .into_result(CHECK_NAME, pass_summary)
-            .require_coverage(self.polled_count, "no poll returned a message")
+            .into_result(CHECK_NAME, pass_summary, evidence)
             .with_stat("keys", self.logs.len())
             .with_stat("polled", self.polled_count)
     }

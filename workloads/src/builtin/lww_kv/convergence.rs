@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use checker::ModelKind;
 use checker::history::Operation;
-use checker::report::{AnomalyKind, CheckResult};
+use checker::report::{AnomalyKind, CheckResult, Evidence};
 use serde_json::json;
 
 use super::entry::Entry;
@@ -162,11 +162,10 @@ impl Monitor for ConvergenceCheck {
             .filter_map(|key| self.count_lost_later_writes(key))
             .sum();
 
-        let pass_summary =
-            format!("All nodes converged on the newest entry of every key ({keys} in total).");
+        let pass_summary = "All nodes converged on the newest entry of every key.";
+        let evidence = Evidence::new(keys as u64, "key").ok_or("nothing was written");
         self.check(false)
-            .into_result(self.name(), &pass_summary)
-            .require_coverage(keys as u64, "nothing was written")
+            .into_result(self.name(), pass_summary, evidence)
             .with_stat("keys", keys)
             .with_stat("acknowledged_writes", writes)
             .with_stat("lost_later_writes", lost_writes)

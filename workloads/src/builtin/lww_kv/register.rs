@@ -4,7 +4,7 @@
 use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::models::LwwReadError;
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use serde_json::Value;
 
 use super::entry::{Entry, Timestamp};
@@ -79,15 +79,12 @@ impl Monitor for RegisterCheck {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let pass_summary = format!(
-            "Every read returned a written value with its timestamp, and none was stale ({} \
-             checked).",
-            pluralize(self.reads, "read")
-        );
+        let pass_summary =
+            "Every read returned a written value with its timestamp, and none was stale.";
         let anomalies = std::mem::take(&mut self.anomalies);
+        let evidence = Evidence::new(self.reads, "read").ok_or("no kv_read returned a value");
         anomalies
-            .into_result(self.name(), &pass_summary)
-            .require_coverage(self.reads, "no kv_read returned a value")
+            .into_result(self.name(), pass_summary, evidence)
             .with_stat("reads", self.reads)
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 
 use super::entry::Entry;
 use super::keys::is_tie_key;
@@ -36,6 +36,8 @@ pub(super) struct TiesCheck {
     tied: BTreeSet<String>,
     /// Nodes that did not acknowledge their last merge.
     unmerged: BTreeSet<String>,
+    /// The number of reads that were compared with the winner of their key.
+    compared_reads: u64,
     anomalies: AnomalyCollector,
 }
 
@@ -63,6 +65,10 @@ impl Monitor for TiesCheck {
         }
     }
 
+    fn is_optional(&self) -> bool {
+        self.node_count == 1
+    }
+
     fn finish(&mut self) -> CheckResult {
         for ((_, key), op) in std::mem::take(&mut self.final_reads) {
             let has_merged = !self.unmerged.contains(&op.invocation.node);
@@ -71,17 +77,12 @@ impl Monitor for TiesCheck {
             }
         }
 
-        let pass_summary = format!(
-            "All nodes broke timestamp ties the same way ({} checked).",
-            pluralize(self.tied.len(), "key")
-        );
+        let pass_summary = "All nodes broke timestamp ties the same way.";
         let anomalies = std::mem::take(&mut self.anomalies);
+        let evidence = Evidence::new(self.compared_reads, "read")
+            .ok_or("no key was read twice after a merge of entries with the same timestamp");
         anomalies
-            .into_result(self.name(), &pass_summary)
-            .require_coverage(
-                self.tested_count(),
-                "no two entries with the same timestamp were merged",
-            )
+            .into_result(self.name(), pass_summary, evidence)
             .with_stat("ties", self.tied.len())
     }
 }
@@ -91,15 +92,6 @@ impl TiesCheck {
         Self {
             node_count,
             ..Self::default()
-        }
-    }
-
-    /// Returns the number of keys on which nodes could have disagreed. A single-node run always
-    /// counts as tested.
-    fn tested_count(&self) -> u64 {
-        match self.node_count {
-            0 | 1 => 1,
-            _ => self.tied.len() as u64,
         }
     }
 
@@ -153,6 +145,8 @@ impl TiesCheck {
             self.winners.insert(key.to_owned(), (entry, op.clone()));
             return;
         };
+
+        self.compared_reads += 1;
 
         // The `register` check reports entries that are stale or were never written.
         if entry.ts == winner.ts && entry.value() != winner.value() {

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use checker::formatting::{pluralize, truncate};
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use protocol::number;
 
 use super::write_tracker::{LowerBound, LowerBounds, WriteTracker, merge_entries, response_entry};
@@ -89,14 +89,13 @@ impl Monitor for UpdatedCheck {
 
     fn finish(&mut self) -> CheckResult {
         let pass_summary = format!(
-            "Every merge returned a valid `updated` count ({}, {} checked against an exact value).",
-            pluralize(self.merges, "merge"),
+            "Every merge returned a valid `updated` count ({} checked against an exact value).",
             self.exact_merges
         );
         let anomalies = std::mem::take(&mut self.anomalies);
+        let evidence = Evidence::new(self.merges, "merge").ok_or("no kv_merge succeeded");
         anomalies
-            .into_result(self.name(), &pass_summary)
-            .require_coverage(self.merges, "no kv_merge succeeded")
+            .into_result(self.name(), &pass_summary, evidence)
             .with_stat("merges", self.merges)
             .with_stat("entries_merged", self.entries_merged)
             .with_stat("entries_updated", self.entries_updated)

@@ -29,7 +29,7 @@ mod snapshots;
 mod table;
 mod writes;
 
-use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckResult, Evidence};
 
 use crate::client::generator::RunSetup;
 use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
@@ -308,7 +308,7 @@ impl<'a> RaftMonitor<'a> {
             (Some(_), Some(reason)) => CheckResult::unknown(NAME, reason),
             (Some(mut anomaly), None) => {
                 anomaly.summary += &self.coverage.unseen_fields_note();
-                CheckResult::from_anomalies(NAME, vec![anomaly], "")
+                CheckResult::from_anomaly(NAME, anomaly)
             }
             (None, None) => {
                 let summary = format!(
@@ -317,8 +317,9 @@ impl<'a> RaftMonitor<'a> {
                     self.coverage.skipped_rules_note()
                 );
                 let committed_count = self.rules.commits.committed_count() as u64;
-                CheckResult::valid(NAME, summary)
-                    .require_coverage(committed_count, "no leader committed an entry")
+                let evidence =
+                    Evidence::new(committed_count, "commit").ok_or("no leader committed an entry");
+                CheckResult::from_evidence(NAME, &summary, evidence)
             }
         }
     }

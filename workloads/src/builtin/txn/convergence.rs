@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::canonical_json;
 use checker::formatting::{pluralize, truncate};
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 
@@ -323,12 +323,9 @@ impl Monitor for ConvergenceMonitor {
             }
         }
 
-        let summary = format!(
-            "All nodes converged on {}.",
-            pluralize(checked_keys, "written key")
-        );
-        anomalies
-            .into_result(self.name(), &summary)
-            .require_coverage(checked_keys, "no written key was read in the final phase")
+        let summary = "All nodes converged on every written key.";
+        let evidence =
+            Evidence::new(checked_keys, "key").ok_or("no written key was read in the final phase");
+        anomalies.into_result(self.name(), summary, evidence)
     }
 }

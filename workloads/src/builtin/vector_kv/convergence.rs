@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use checker::ModelKind;
 use checker::history::{Invocation, Operation};
 use checker::models::MvResponse;
-use checker::report::{AnomalyKind, CheckResult};
+use checker::report::{AnomalyKind, CheckResult, Evidence};
 use serde_json::{Value, json};
 
 use super::keys::is_shared;
@@ -25,6 +25,7 @@ const MAX_CLOCK_ENTRY: u64 = (1 << 62) - 1;
 pub(super) struct ConvergenceCheck {
     state: FinalState<Sibling>,
     keys: BTreeSet<String>,
+    node_count: usize,
     nodes_communicate: bool,
     findings: Findings,
 }
@@ -60,6 +61,7 @@ impl ConvergenceCheck {
         Self {
             state: FinalState::new(nodes),
             keys: BTreeSet::new(),
+            node_count: nodes.len(),
             nodes_communicate: false,
             findings: Findings::default(),
         }
@@ -125,6 +127,10 @@ impl Monitor for ConvergenceCheck {
         })
     }
 
+    fn is_optional(&self) -> bool {
+        !self.nodes_communicate || self.node_count == 1
+    }
+
     fn finish(&mut self) -> CheckResult {
         let mut findings = std::mem::take(&mut self.findings);
         if !self.nodes_communicate {
@@ -135,14 +141,11 @@ impl Monitor for ConvergenceCheck {
             self.state.check(key, encode, &mut findings);
         }
 
-        let pass_summary = match self.keys.len() {
-            0 => "The nodes do not replicate, so each was checked separately.".into(),
-            keys => format!(
-                "All nodes converged on the same siblings for every shared key ({keys} in total)."
-            ),
-        };
+        let pass_summary = "All nodes converged on the same siblings for every shared key.";
+        let evidence = Evidence::new(self.keys.len() as u64, "key")
+            .ok_or("no key was written at several nodes");
         findings
-            .into_result(self.name(), &pass_summary)
+            .into_result(self.name(), pass_summary, evidence)
             .with_stat("shared_keys", self.keys.len())
     }
 }

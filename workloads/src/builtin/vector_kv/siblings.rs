@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::models::{MvRequest, MvResponse, VectorClock};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 
 use super::anomalies;
 use super::key_history::{ConfirmedState, KeyHistory};
@@ -246,8 +246,8 @@ impl Monitor for SiblingsCheck {
                 "No kv_resolve removed a concurrent value ({} of {} met one).",
                 self.partial_resolves, self.resolves
             );
-            let result = anomalies.into_result(self.name(), &pass_summary);
-            return result.require_coverage(self.resolves, "no kv_resolve succeeded");
+            let evidence = Evidence::new(self.resolves, "resolve").ok_or("no kv_resolve succeeded");
+            return anomalies.into_result(self.name(), &pass_summary, evidence);
         }
 
         let undecided = self
@@ -269,11 +269,13 @@ impl Monitor for SiblingsCheck {
                 pluralize(puts, "put"),
                 pluralize(self.gets, "get")
             );
-            anomalies.into_result(self.name(), &pass_summary)
+            let evidence = Evidence::new(puts + self.gets, "operation")
+                .filter(|_| puts > 0)
+                .ok_or("no kv_put succeeded");
+            anomalies.into_result(self.name(), &pass_summary, evidence)
         };
 
         result
-            .require_coverage(puts, "no kv_put succeeded")
             .with_stat("puts_first", self.relations.first)
             .with_stat("puts_dominating", self.relations.dominating)
             .with_stat("puts_dominated", self.relations.dominated)

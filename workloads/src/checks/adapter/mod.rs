@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::Verdict;
 use checker::formatting::{format_list, pluralize};
 use checker::history::Operation;
-use checker::report::{CheckCategory, CheckResult, Step};
+use checker::report::{CheckCategory, CheckResult, Evidence, Step};
 
 use crate::event::{
     Event, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, ProblemCategory,
@@ -219,12 +219,10 @@ impl AdapterMonitor {
             results.retain(|check| {
                 check.category == CheckCategory::Crash && !check.anomalies.is_empty()
             });
-            results.push(CheckResult {
-                // If the cluster formed, heavy faults may be the reason why nothing succeeded.
-                is_untested: self.failure.is_none() && self.has_formed,
-                category: CheckCategory::Setup,
-                ..CheckResult::unknown(SETUP, failure)
-            });
+            let mut setup = CheckResult::unknown(SETUP, failure);
+            // If the cluster formed, heavy faults may be the reason why nothing succeeded.
+            setup.is_untested = self.failure.is_none() && self.has_formed;
+            results.push(setup.with_category(CheckCategory::Setup));
             return;
         }
 
@@ -234,7 +232,11 @@ impl AdapterMonitor {
             }
         }
 
-        let setup = CheckResult::valid(SETUP, "The cluster formed, and served the adapters.");
+        let served_count = self.last_data_ns.values().flatten().count();
+        let evidence = Evidence::new(served_count as u64, "adapter")
+            .ok_or("no adapter received data from a server");
+        let summary = "The cluster formed, and served the adapters.";
+        let setup = CheckResult::from_evidence(SETUP, summary, evidence);
         results.insert(0, setup.with_category(CheckCategory::Setup));
         if let Some(coverage) = coverage {
             results.push(self.extend_coverage(coverage));

@@ -12,7 +12,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use checker::history::Operation;
-use checker::report::{Anomaly, CheckCategory, CheckResult};
+use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult, Evidence};
 
 use crate::checks::maelstrom;
 use crate::event::Event;
@@ -235,9 +235,16 @@ impl Monitor for PerKindMonitor {
         }
     }
 
+    fn is_optional(&self) -> bool {
+        self.rule.during_scheduled_faults.is_empty()
+    }
+
     fn finish(&mut self) -> CheckResult {
         let pass_summary = "Nearly all requests of each type completed.";
-        let result = CheckResult::from_anomalies(AVAILABILITY, self.violations(), pass_summary)
+        let evidence = Evidence::new(self.all.total(), "request")
+            .ok_or("faults or the startup excused every request");
+        let result = AnomalyCollector::from(self.violations())
+            .into_result(AVAILABILITY, pass_summary, evidence)
             .with_stat("ok_share", self.all.completed_fraction());
 
         let maelstrom_passes = self.is_maelstrom_workload
@@ -300,13 +307,12 @@ impl Monitor for OverallMonitor {
         let result = if self.is_interrupted && !is_certain {
             CheckResult::unknown(AVAILABILITY, format!("The run was stopped early. {text}"))
         } else if share < self.threshold {
-            CheckResult::from_anomalies(AVAILABILITY, vec![self.tally.to_anomaly(&text)], "")
+            CheckResult::from_anomaly(AVAILABILITY, self.tally.to_anomaly(&text))
         } else {
-            CheckResult::valid(AVAILABILITY, text)
+            let evidence = Evidence::new(total, "request").ok_or("no request was sent");
+            CheckResult::from_evidence(AVAILABILITY, &text, evidence)
         };
 
-        result
-            .require_coverage(total, "no request was sent")
-            .with_stat("ok_share", share)
+        result.with_stat("ok_share", share)
     }
 }

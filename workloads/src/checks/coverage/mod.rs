@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use checker::Verdict;
 use checker::formatting::format_list;
 use checker::history::Operation;
-use checker::report::{CheckCategory, CheckResult};
+use checker::report::{CheckCategory, CheckResult, Evidence};
 use protocol::Service;
 
 use super::Stats;
@@ -36,6 +36,9 @@ pub(super) struct Coverage<'a> {
     unstarted_faults: Option<String>,
     /// Sentences about the parts of the test that the options leave out.
     omissions: String,
+    /// The optional checks that had nothing to examine.
+    idle_checks: Vec<String>,
+    event_count: u64,
     lacks_replicas: bool,
     /// The tasks with the words in their `randomize` that they have not sent.
     unsent_words: BTreeSet<(String, String)>,
@@ -71,6 +74,8 @@ impl<'a> Coverage<'a> {
             lacks_replicas: lacks_replicas(scenario, layout),
             lacks_service_request: options.service_failure > 0.0,
             is_main_phase: false,
+            idle_checks: Vec::new(),
+            event_count: 0,
             unstarted_faults: None,
             unsent_words,
             rule: &scenario.workload.availability,
@@ -80,6 +85,7 @@ impl<'a> Coverage<'a> {
     }
 
     pub(super) fn on_event(&mut self, event: &Event) {
+        self.event_count += 1;
         self.faults.on_event(event);
         match event {
             Event::Complete(op) if !op.invocation.is_final => self.on_complete(op),
@@ -101,6 +107,11 @@ impl<'a> Coverage<'a> {
             },
             _ => {}
         }
+    }
+
+    /// Records that the optional check `name` had nothing to examine.
+    pub(super) fn record_idle_check(&mut self, name: String) {
+        self.idle_checks.push(name);
     }
 
     fn on_complete(&mut self, op: &Operation) {
@@ -172,7 +183,8 @@ impl<'a> Coverage<'a> {
             }
             CheckResult::untested(NAME, reason)
         } else {
-            CheckResult::valid(NAME, self.summary(stats, matched_rules))
+            let evidence = Evidence::new(self.event_count, "event").ok_or("nothing happened");
+            CheckResult::from_evidence(NAME, &self.summary(stats, matched_rules), evidence)
         };
 
         let faults: usize = self.faults.counts().values().sum();
@@ -192,6 +204,9 @@ impl<'a> Coverage<'a> {
         }
         if !matched_rules.is_empty() {
             text += &format!(" Rules that matched: {}.", format_list(matched_rules));
+        }
+        if !self.idle_checks.is_empty() {
+            text += &format!(" Not exercised: {}.", format_list(&self.idle_checks));
         }
         text + &self.omissions
     }

@@ -58,6 +58,8 @@ fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<Str
     ];
 
     let reason = match check.name.as_str() {
+        // A user's rule may have any name.
+        _ if has_only(&[AnomalyKind::BrokenRule]) => return None,
         "protocol" if has_only(&malformed_kinds) => "it treats a malformed response as no response",
         "progress" if may_time_out && has_only(&[AnomalyKind::NoAnswer, AnomalyKind::Stuck]) => {
             "it requires only one response to each kind of request"
@@ -81,9 +83,8 @@ fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<Str
 fn downgrade_message_storm(check: &mut CheckResult) {
     let is_storm = |anomaly: &Anomaly| anomaly.kind == AnomalyKind::MessageStorm;
     if !check.anomalies.is_empty() && check.anomalies.iter().all(is_storm) {
-        check.verdict = Verdict::Unknown;
-        check.anomalies.clear();
-        check.summary += " Maelstrom has no such limit. Use --time real to complete the run.";
+        let advice = "Maelstrom has no such limit. Use --time real to complete the run.";
+        check.set_unknown(format!("{} {advice}", check.summary));
     }
 }
 
@@ -116,18 +117,17 @@ pub(crate) fn apply_rules(
             continue;
         };
         // If the history is wrong anyway, a malformed response is the likelier cause.
-        if has_wrong_history && check.name == "protocol" {
+        if has_wrong_history && check.category == CheckCategory::Protocol {
             continue;
         }
 
         if is_lenient {
-            check.summary = format!(
+            let warning = format!(
                 "Warning: {} Maelstrom accepts this because {reason}. Use --strict to treat it as \
                  a failure.",
                 check.summary
             );
-            check.verdict = Verdict::Valid;
-            check.anomalies.clear();
+            check.excuse(warning);
         } else if passes_all {
             check.summary += &format!(
                 " Maelstrom would pass this because {reason}. Use --lenient to apply Maelstrom's \

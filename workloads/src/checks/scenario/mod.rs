@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::formatting::{format_list, format_seconds};
-use checker::report::{Anomaly, CheckResult, Score, Step};
+use checker::report::{Anomaly, CheckResult, Evidence, Score, Step};
 
 use crate::event::{CheckEvent, CheckFailure, Event, NodeEvent, NodeEventKind};
 use crate::workload::scenario::{Check, CheckTarget, Scenario, TaskPhase};
@@ -114,7 +114,11 @@ impl<'a> ScenarioResults<'a> {
     /// Returns the result of a check that has run, without its score.
     fn to_result(&self, check: &Check, outcome: &Outcome) -> CheckResult {
         match &outcome.event.failure {
-            None => CheckResult::valid(&check.name, "Passed."),
+            None => CheckResult::from_evidence(
+                &check.name,
+                "Passed.",
+                Evidence::new(1, "sample").ok_or(""),
+            ),
             Some(CheckFailure::NoFile) if check.is_negated => CheckResult::untested(
                 &check.name,
                 "Not tested: the file of this check does not exist. Correct its path, or set \

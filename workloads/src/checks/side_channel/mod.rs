@@ -15,7 +15,9 @@ mod tests;
 use std::collections::BTreeMap;
 
 use checker::history::{Invocation, Operation};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult};
+use checker::report::{
+    Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult, Evidence,
+};
 use protocol::Service;
 use rustc_hash::FxHashMap;
 
@@ -382,7 +384,9 @@ impl Monitor<SideChannelResult> for SideChannelMonitor {
 
     fn finish(&mut self) -> SideChannelResult {
         let anomalies = std::mem::replace(&mut self.anomalies, AnomalyCollector::new());
-        let result = anomalies.into_result(SIDE_CHANNEL, "No out-of-band communication detected.");
+        let evidence = Evidence::new(self.checked_values, "value").ok_or("no response had a value");
+        let summary = "No out-of-band communication detected.";
+        let result = anomalies.into_result(SIDE_CHANNEL, summary, evidence);
         SideChannelResult {
             result: result.with_stat("values", self.checked_values),
             is_certain: self.is_violated(),
