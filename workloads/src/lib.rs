@@ -9,6 +9,7 @@
 //! - [`options`]: [`RunOptions`], the settings of a run, from command-line flags or a suite.
 //! - [`event`]: the [`Event`] stream that feeds the checks, the journal and the progress display,
 //!   and the catalog of protocol violations.
+//! - [`timeline`]: the faults of a run over time, which decide what the checks excuse.
 //! - [`syntax`]: TOML parsing with located errors, and JSON message patterns.
 //! - `client`: the [`Generator`] of operations, and the [`OpRecorder`] for their outcomes.
 //! - `monitor`: [`Monitor`], which checks events outside the history, such as messages and faults.
@@ -34,6 +35,7 @@ pub mod random;
 mod rules;
 pub mod suite;
 pub mod syntax;
+pub mod timeline;
 mod workload;
 
 pub use checks::custom_model::{ModelLaunchError, ModelLauncher, refuse_model};

@@ -5,6 +5,7 @@ use checker::report::{CheckCategory, CheckResult};
 
 use crate::client::generator::RunSetup;
 use crate::event::Event;
+use crate::timeline::FaultTimeline;
 
 /// A function that creates a monitor for a run.
 pub(crate) type MonitorFactory = fn(&RunSetup<'_>) -> Box<dyn Monitor>;
@@ -34,8 +35,9 @@ pub trait Monitor<R = CheckResult>: Send {
     }
 
     /// Handles the next event. By default, forwards operations to `on_invoke` and `on_complete` and
-    /// ignores other events.
-    fn on_event(&mut self, event: &Event) {
+    /// ignores other events. `faults` already includes the event.
+    fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
+        let _ = faults;
         match event {
             Event::Invoke(op) => self.on_invoke(op),
             Event::Complete(op) => self.on_complete(op),

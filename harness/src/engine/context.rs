@@ -7,6 +7,7 @@ use workloads::checks::RunChecks;
 use workloads::event::MessageEventKind;
 use workloads::random::Seed;
 use workloads::scenario::PROBE_NAME;
+use workloads::timeline::DiskDamage;
 use workloads::{Event, ModelLauncher, Scenario};
 
 use super::ids::ClientId;
@@ -73,6 +74,11 @@ impl<'a> Context<'a> {
     /// Returns the client whose adapter is `process`, if it is an adapter.
     pub(super) fn client_of(&self, process: usize) -> Option<ClientId> {
         self.plan.layout.client_of(process).map(ClientId)
+    }
+
+    /// Returns the damage that disk faults have done so far.
+    pub(super) fn disk_damage(&self) -> &DiskDamage {
+        self.checks.faults().disks()
     }
 
     pub(super) fn is_main_phase(&self) -> bool {

@@ -27,10 +27,7 @@ pub(super) struct Node {
     pub(super) role: Role,
     pub(super) state: NodeState,
     pub(super) paused: bool,
-    /// Whether a disk fault has hit the node, after which it may exit.
-    pub(super) has_damaged_disk: bool,
-    /// Whether a write or a sync has failed since the process started.
-    pub(super) has_seen_disk_error: bool,
+
     /// Number of times the node's process has been started.
     pub(super) incarnation: u32,
     /// The time at which the current process became ready.
@@ -94,8 +91,7 @@ impl Node {
             role: cx.plan.layout.processes[index].role,
             state: NodeState::Queued,
             paused: false,
-            has_damaged_disk: false,
-            has_seen_disk_error: false,
+
             incarnation: 0,
             ready_ns: 0,
             failing_since_ns: None,
@@ -257,7 +253,7 @@ impl Node {
         debug_assert!(matches!(self.state, NodeState::Queued | NodeState::Down));
         self.state = NodeState::Starting;
         self.incarnation += 1;
-        self.has_seen_disk_error = false;
+
         self.first_line = None;
         self.compute_time = Duration::ZERO;
         self.unterminated = None;

@@ -85,7 +85,11 @@ impl Engine<'_> {
             self.on_adapter_exited(client, exit);
             return;
         }
-        if self.nodes[node].has_damaged_disk {
+        if self
+            .cx
+            .disk_damage()
+            .may_stop(&self.nodes[node].id, self.cx.now_ns)
+        {
             self.on_damaged_node_exited(node, exit);
             return;
         }

@@ -14,8 +14,8 @@ use super::phases::Phase;
 use super::recorder::ProblemDetails;
 use super::{Engine, ExitInfo, NS_PER_MS, TimeNs, Timer};
 
-/// The delay before a server with `on_exit = "restart"` is started again.
-const RESTART_DELAY_NS: TimeNs = 1000 * NS_PER_MS;
+/// The delay before a process that was allowed to exit is started again.
+pub(super) const RESTART_DELAY_NS: TimeNs = 1000 * NS_PER_MS;
 
 /// The result of preparing the programs of a scenario.
 #[derive(Debug, Clone, Default)]
@@ -165,9 +165,14 @@ impl Engine<'_> {
         let process = &mut self.nodes[node];
         if process.role == Role::Task {
             self.on_task_timeout(node);
-        } else if process.is_booting() && !process.paused {
+        } else if process.is_booting() && process.paused {
+            process.set_ready_timeout(&mut self.cx, self.plan.timeout_ms(node));
+        } else if process.is_booting() {
             process.state = NodeState::InitTimedOut;
-            if !process.has_damaged_disk {
+            let damage = self.cx.disk_damage();
+            let is_excused = damage.is_corrupted(&process.id)
+                || damage.has_recent_error(&process.id, self.cx.now_ns);
+            if !is_excused {
                 self.report_process_problem(node, Problem::NeverReady, self.not_listening(node));
             }
         }

@@ -40,6 +40,7 @@ impl Plan {
             effect,
             process,
             selection: fault.aim.selection.clone().or(pending),
+            table: fault.table,
             is_final: matches!(fault.trigger, Trigger::Recovery { .. }),
         }
     }

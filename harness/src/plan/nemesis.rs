@@ -22,9 +22,9 @@ pub struct PlannedFault {
     /// The condition that heals the fault.
     #[serde(default, skip_serializing_if = "is_default")]
     pub until: Until,
-    /// Whether a `[[fault]]` table asks for it. The nemesis draws all others from the seed.
+    /// The index of the `[[fault]]` table that asks for it. The nemesis draws all others.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub is_scheduled: bool,
+    pub table: Option<usize>,
     /// Kind of the fault.
     pub fault: Fault,
     /// The topology that the links of `action` form, if the fault is a partition.
@@ -45,7 +45,7 @@ impl PlannedFault {
             end_ns: 0,
             trigger: Trigger::MainPhase,
             until: Until::Recovery,
-            is_scheduled: false,
+            table: None,
             fault,
             partition: None,
             action,
@@ -55,7 +55,7 @@ impl PlannedFault {
 
     /// Returns whether the nemesis has drawn the fault from the seed, for the main phase.
     pub(super) fn is_drawn(&self) -> bool {
-        !self.is_scheduled && !self.outlasts_main_phase()
+        self.table.is_none() && !self.outlasts_main_phase()
     }
 
     /// Returns whether the fault can be active after the main phase.

@@ -21,7 +21,8 @@ impl Plan {
         for (index, scheduled) in scenario.faults.iter().enumerate() {
             let mut random = self.seed.stream(&format!("faults/timed/{index}"));
             for begin_s in self.start_times(scheduled) {
-                for fault in self.compile_effect(scheduled, &mut random)? {
+                for mut fault in self.compile_effect(scheduled, &mut random)? {
+                    fault.table = Some(index);
                     planned_faults.push(self.schedule(fault, scheduled, begin_s));
                 }
             }
@@ -69,7 +70,7 @@ impl Plan {
             end_ns: to_ns(end_s),
             trigger,
             until,
-            is_scheduled: true,
+
             ..fault
         }
     }

@@ -17,6 +17,7 @@ use crate::client::operations::{OpDef, Operations, ResponseKind};
 use crate::event::{Event, MessageEventKind};
 use crate::monitor::{Monitor, MonitorSettings};
 use crate::syntax::pattern::{OwnedBindings, to_plain_string};
+use crate::timeline::FaultTimeline;
 use crate::workload::{CheckDef, CheckKind};
 
 const NAME: &str = "versions";
@@ -96,7 +97,7 @@ impl Monitor for VersionMonitor<'_> {
         NAME
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
         match event {
             Event::Message(message)
                 if message.kind == MessageEventKind::Deliver && !message.is_internal =>

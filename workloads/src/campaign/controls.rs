@@ -119,9 +119,7 @@ fn options_for_bug(bug: &Bug, given: &RunOptions, echo: &RunOptions) -> Option<R
             ..given.clone()
         };
         // These faults need virtual time, which a self-check must not depend on.
-        options
-            .nemesis
-            .retain(|fault| !fault.needs_simulated_disks());
+        options.nemesis.retain(|fault| !fault.needs_virtual_time());
         return Some(options);
     }
     if bug.node == "echo" {

@@ -20,7 +20,6 @@ pub(crate) mod side_channel;
 mod stale_responses;
 mod stats;
 
-pub use adapter::has_server_response;
 pub(crate) use guarantee::MAX_STEPS;
 pub use panic_guard::{CaughtPanic, catch_panic};
 pub use self_reports::{satisfied_assertions, worst_self_report};
@@ -34,6 +33,7 @@ use crate::event::{Event, ProblemCategory};
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
 use crate::rules::RulesMonitor;
+use crate::timeline::FaultTimeline;
 use crate::workload::CheckKind;
 use crate::workload::scenario::{Layout, Scenario, Transport};
 use coverage::Coverage;
@@ -51,12 +51,13 @@ pub(crate) const CAS_CHECK_NAME: &str = "cas";
 
 /// All checks of one run. If a check panics, its verdict becomes `unknown` and the others continue.
 pub struct RunChecks<'a> {
+    faults: FaultTimeline,
     checks: Vec<PanicGuard<'a>>,
     availability: Option<PanicGuard<'a>>,
     rules: PanicGuard<'a, Vec<CheckResult>>,
     scenario: ScenarioResults<'a>,
     coverage: Coverage<'a>,
-    damage: damage::DiskDamage,
+    disk_hits: damage::DiskHits,
     self_reports: self_reports::SelfReports,
     adapters: Option<adapter::AdapterMonitor>,
     side_channel: Option<PanicGuard<'a, SideChannelResult>>,
@@ -143,13 +144,15 @@ impl<'a> RunChecks<'a> {
             CauseAnalyzer::new(workload, setup)
         };
 
+        let faults = FaultTimeline::new(options, layout.disk_users());
         Self {
             checks: checks.into_iter().map(PanicGuard::new).collect(),
             availability: availability::new_monitor(workload, options).map(PanicGuard::new),
             rules: PanicGuard::new(Box::new(RulesMonitor::new(&rules, all_ids))),
             scenario: ScenarioResults::new(scenario),
-            coverage: Coverage::new(scenario, options, layout),
-            damage: damage::DiskDamage::new(layout),
+            coverage: Coverage::new(scenario, options, layout, faults.permanent),
+            faults,
+            disk_hits: damage::DiskHits::default(),
             self_reports: self_reports::SelfReports::default(),
             adapters: adapter::AdapterMonitor::new(scenario, layout),
             side_channel: side_channel.map(|monitor| PanicGuard::new(Box::new(monitor))),
@@ -162,14 +165,23 @@ impl<'a> RunChecks<'a> {
         }
     }
 
+    /// Returns the faults of the run so far.
+    #[must_use]
+    pub fn faults(&self) -> &FaultTimeline {
+        &self.faults
+    }
+
     /// Passes the next event to all checks.
     pub fn on_event(&mut self, event: &Event) {
-        self.stats.on_event(event);
+        self.faults.on_event(event);
+        let faults = &self.faults;
+
+        self.stats.on_event(event, faults);
         self.coverage.on_event(event);
-        self.damage.on_event(event);
+        self.disk_hits.on_event(event);
         self.self_reports.on_event(event);
         if let Some(adapters) = &mut self.adapters {
-            let is_test_failure = !adapters.on_event(event);
+            let is_test_failure = !adapters.on_event(event, faults);
             if is_test_failure {
                 return;
             }
@@ -181,13 +193,13 @@ impl<'a> RunChecks<'a> {
             causes.on_event(event);
         }
 
-        self.scenario.on_event(event);
-        self.rules.on_event(event);
+        self.scenario.on_event(event, faults);
+        self.rules.on_event(event, faults);
         if let Some(monitor) = &mut self.side_channel {
-            monitor.on_event(event);
+            monitor.on_event(event, faults);
         }
         for check in self.checks.iter_mut().chain(&mut self.availability) {
-            check.on_event(event);
+            check.on_event(event, faults);
         }
     }
 
@@ -250,7 +262,7 @@ impl<'a> RunChecks<'a> {
 
         // A panic while explaining an anomaly must not lose the verdict.
         if let Some(causes) = &self.causes
-            && let Err(panic) = catch_panic(|| causes.explain(&mut checks))
+            && let Err(panic) = catch_panic(|| causes.explain(&mut checks, &self.faults))
         {
             checks.push(panic_result("root-cause", panic.message()));
         }
@@ -283,13 +295,13 @@ impl<'a> RunChecks<'a> {
         checks.retain(|check| self.options.is_check_enabled(&check.name) || !is_valid(check));
 
         let position = scenario_checks_position(&checks);
-        checks.splice(position..position, self.scenario.results());
+        checks.splice(position..position, self.scenario.results(&self.faults));
         self.self_reports.finish(&mut checks);
-        self.damage.apply(&mut checks);
+        self.disk_hits.apply(&mut checks, self.faults.disks());
 
         let coverage = self.coverage.finish(&stats, &matched_rules, &checks);
         if let Some(adapters) = self.adapters {
-            adapters.complete(&mut checks, coverage);
+            adapters.complete(&mut checks, coverage, &self.faults);
         } else if let Some(coverage) = coverage {
             checks.push(coverage);
         }

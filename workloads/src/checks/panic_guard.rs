@@ -8,6 +8,7 @@ use checker::report::{CheckCategory, CheckResult};
 
 use crate::event::Event;
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 
 /// A monitor whose panics are caught. A monitor that has panicked is never called again, so its
 /// broken state does not matter.
@@ -29,8 +30,8 @@ impl<'a, R> PanicGuard<'a, R> {
         }
     }
 
-    pub(super) fn on_event(&mut self, event: &Event) {
-        guard(&self.panic, || self.check.on_event(event)).ok();
+    pub(super) fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
+        guard(&self.panic, || self.check.on_event(event, faults)).ok();
     }
 
     pub(super) fn on_interrupt(&mut self) {

@@ -9,6 +9,7 @@ use crate::event::{
     Event, MessageEventKind, NodeEvent, NodeEventKind, Problem, ProblemCategory, ProblemEvent,
 };
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 use crate::workload::scenario::Layout;
 
 /// Maximum number of messages, and of operations, that are kept as evidence for one problem.
@@ -183,7 +184,7 @@ impl Monitor for ProblemCheck {
         }
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
         self.log.on_event(event);
         if self.is_observation(event) {
             self.observed_count += 1;

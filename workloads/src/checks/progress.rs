@@ -14,6 +14,7 @@ use crate::client::operations::RequiredOp;
 use crate::event::{Event, MessageEventKind, NodeEventKind, ProblemCategory};
 use crate::monitor::Monitor;
 use crate::options::{Liveness, RunOptions};
+use crate::timeline::FaultTimeline;
 use crate::workload::scenario::Scenario;
 
 /// The monitor for the `progress` check. A run in which no operation was acknowledged never passes,
@@ -51,6 +52,8 @@ struct FunctionTally {
     invoked: u64,
     ok: u64,
     errors: BTreeMap<String, u64>,
+    /// Whether an operation was invoked after the earlier faults had stopped excusing a failure.
+    has_outlasted_faults: bool,
     /// The first operation that was not acknowledged, as evidence.
     first_failure: Option<Anomaly>,
     /// The first HTTP response that did not show success.
@@ -85,7 +88,7 @@ impl ProgressCheck {
             is_scripted: scenario.is_scripted(),
             problems: ProblemLog::new(ProblemCategory::Progress),
             is_answered: match scenario.adapter {
-                Some(_) => super::adapter::has_server_response,
+                Some(_) => crate::timeline::has_server_response,
                 None => Operation::has_non_transient_response,
             },
             any_ready: false,
@@ -100,12 +103,12 @@ impl ProgressCheck {
         }
     }
 
-    fn on_complete(&mut self, op: &Operation) {
+    fn on_complete(&mut self, op: &Operation, faults: &FaultTimeline) {
         let invocation = &op.invocation;
-        self.by_function
-            .entry(invocation.f.clone())
-            .or_default()
-            .on_complete(op);
+        let tally = self.by_function.entry(invocation.f.clone()).or_default();
+        tally.on_complete(op);
+        tally.has_outlasted_faults |=
+            self.any_fault && invocation.time_ns >= faults.excused_until_ns();
 
         // An operation that the end of the run interrupted had no time to get a response.
         let error = op.completion.error.as_ref();
@@ -154,7 +157,10 @@ impl ProgressCheck {
         ];
 
         let shows_unavailability = |error: &String| unavailable.contains(&error.as_str());
-        self.any_fault && tally.ok == 0 && tally.errors.keys().all(shows_unavailability)
+        self.any_fault
+            && !tally.has_outlasted_faults
+            && tally.ok == 0
+            && tally.errors.keys().all(shows_unavailability)
     }
 
     /// Returns a "not tested" message if faults may have prevented every acknowledgement of a
@@ -167,7 +173,7 @@ impl ProgressCheck {
         })?;
         Some(format!(
             "Not tested: no {} was ever acknowledged, possibly because of the faults. Run without \
-             --nemesis to find out.",
+             them to find out.",
             unavailable_op.kind
         ))
     }
@@ -402,7 +408,7 @@ impl Monitor for ProgressCheck {
         CheckCategory::Progress
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
         self.problems.on_event(event);
         match event {
             Event::Invoke(invocation) => {
@@ -410,7 +416,7 @@ impl Monitor for ProgressCheck {
                 let tally = self.by_function.entry(invocation.f.clone()).or_default();
                 tally.invoked += 1;
             }
-            Event::Complete(operation) => self.on_complete(operation),
+            Event::Complete(operation) => self.on_complete(operation, faults),
             Event::Fault(_) => self.any_fault = true,
             Event::Node(node) => self.any_ready |= matches!(node.kind, NodeEventKind::Ready),
             Event::Message(message) => {

@@ -9,6 +9,7 @@ use hdrhistogram::Histogram;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::event::{Event, MessageEvent, MessageEventKind};
+use crate::timeline::FaultTimeline;
 
 /// Maximum recorded latency in microseconds. Longer latencies are clamped to it.
 const MAX_LATENCY_US: u64 = 3_600_000_000;
@@ -36,8 +37,7 @@ pub(super) struct StatsCollector {
     by_f: FxHashMap<String, OpCounts>,
     messages: MessageCounts,
     latency_us: Option<Histogram<u64>>,
-    /// The number of active faults.
-    active_faults: u64,
+
     during_faults: u64,
     /// The processes whose pending operation has not overlapped a fault yet.
     unaffected: FxHashSet<u64>,
@@ -52,7 +52,7 @@ impl Default for StatsCollector {
             // Three significant digits, up to one hour. These bounds are valid, so this cannot
             // fail.
             latency_us: Histogram::new_with_max(MAX_LATENCY_US, 3).ok(),
-            active_faults: 0,
+
             during_faults: 0,
             unaffected: FxHashSet::default(),
         }
@@ -61,28 +61,18 @@ impl Default for StatsCollector {
 
 impl StatsCollector {
     /// Updates the statistics with the next event.
-    pub(super) fn on_event(&mut self, event: &Event) {
+    pub(super) fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
         match event {
             Event::Invoke(invocation) => {
                 self.count(&invocation.f, EventKind::Invoke);
                 self.unaffected.insert(invocation.process);
-                self.count_fault_overlaps();
             }
             Event::Complete(operation) => self.on_complete(operation),
             Event::Message(message) => self.on_message(message),
-            Event::Fault(fault) if fault.is_start => {
-                self.active_faults += 1;
-                self.count_fault_overlaps();
-            }
-            Event::Fault(_) => self.active_faults = self.active_faults.saturating_sub(1),
-            Event::Node(_) => {}
+            Event::Fault(_) | Event::Node(_) => {}
         }
-    }
 
-    /// If a fault is active, adds the pending operations that have not been counted yet to
-    /// `during_faults`.
-    fn count_fault_overlaps(&mut self) {
-        if self.active_faults > 0 {
+        if faults.is_active() {
             self.during_faults += self.unaffected.len() as u64;
             self.unaffected.clear();
         }

@@ -411,7 +411,7 @@ impl Monitor for PanickingMonitor {
 fn panicking_check_is_unknown() {
     let mut guarded = PanicGuard::new(Box::new(PanickingMonitor));
     for event in events(echo_history()) {
-        guarded.on_event(&event);
+        guarded.on_event(&event, &FaultTimeline::default());
     }
 
     let result = guarded.finish().expect_err("it panicked");
@@ -452,8 +452,10 @@ fn counts_operations_that_overlap_faults() {
     ];
 
     let mut collector = stats::StatsCollector::default();
+    let mut faults = FaultTimeline::default();
     for event in run {
-        collector.on_event(event);
+        faults.on_event(event);
+        collector.on_event(event, &faults);
     }
 
     let stats = collector.finish();

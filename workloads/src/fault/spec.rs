@@ -24,6 +24,9 @@ pub struct FaultSpec {
     /// The rule that chooses the target during the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub selection: Option<Selection>,
+    /// The index of the `[[fault]]` table that asks for it, or `None` for a random fault.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub table: Option<usize>,
     /// Whether the fault starts after the main phase and is never healed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_final: bool,
@@ -158,6 +161,7 @@ impl FaultSpec {
             effect: None,
             process: None,
             selection: None,
+            table: None,
             is_final: false,
         }
     }

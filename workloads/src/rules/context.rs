@@ -27,8 +27,8 @@ pub(super) struct RuleContext {
     pub(super) read_clocks: VectorClocks,
     /// The message ID of the first client request with an indeterminate outcome.
     pub(super) first_indeterminate: Option<u64>,
-    active_faults: usize,
-    last_fault_change_ns: Option<u64>,
+    /// The time until which faults excuse a delay.
+    pub(super) excused_until_ns: u64,
 }
 
 #[derive(Default)]
@@ -123,23 +123,5 @@ impl RuleContext {
             }
             _ => {}
         }
-    }
-
-    /// Records the start or end of a fault.
-    pub(super) fn on_fault(&mut self, is_start: bool) {
-        if is_start {
-            self.active_faults += 1;
-        } else {
-            self.active_faults = self.active_faults.saturating_sub(1);
-        }
-        self.last_fault_change_ns = Some(self.now_ns);
-    }
-
-    /// Returns whether no fault has been active since `time_ns`.
-    pub(super) fn is_fault_free_since(&self, time_ns: u64) -> bool {
-        self.active_faults == 0
-            && self
-                .last_fault_change_ns
-                .is_none_or(|healed_ns| healed_ns < time_ns)
     }
 }

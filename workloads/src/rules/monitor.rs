@@ -25,6 +25,7 @@ use super::rule::{MessagePattern, Rule, RuleCondition};
 use super::values::{Lamport, Monotonic, SameValue};
 use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 
 /// The maximum number of message types to list when a rule was not tested.
 const MAX_TYPES: usize = 20;
@@ -430,19 +431,20 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor<'_> {
         "rules"
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
         self.context.now_ns = event.time_ns();
         if self.rules.is_empty() {
             return;
         }
 
+        self.context.excused_until_ns = faults.excused_until_ns();
         match event {
             Event::Message(message) => match message.kind {
                 MessageEventKind::Send => self.on_send(message),
                 MessageEventKind::Deliver => self.on_deliver(message),
                 MessageEventKind::Drop => {}
             },
-            Event::Fault(fault) => self.context.on_fault(fault.is_start),
+
             Event::Node(event) => {
                 let node = self.context.intern(&event.node);
                 self.context.on_node_event(node, &event.kind);
@@ -453,7 +455,7 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor<'_> {
                 }
             }
             Event::Invoke(op) if op.is_final => self.on_final_op(op),
-            Event::Invoke(_) => {}
+            Event::Invoke(_) | Event::Fault(_) => {}
             Event::Complete(op) => self.record_outcome(op),
         }
     }

@@ -1,9 +1,9 @@
 //! The response pattern (`leads_to`): a message that is delivered to a node or sent to a client
 //! must be followed by another message.
 //!
-//! Nodes are not blamed for faults. Deadlines only apply while no fault is active, a duplicate
-//! creates no new obligation, and killing a node cancels the obligations from messages that it
-//! received.
+//! Nodes are not blamed for faults. A deadline counts from when faults stop excusing a delay, a
+//! duplicate creates no new obligation, and killing a node cancels the obligations from messages
+//! that it received.
 
 use std::collections::BTreeMap;
 
@@ -42,20 +42,21 @@ fn responsible_node(sent: &MessageMeta, context: &RuleContext) -> ParticipantId 
     }
 }
 
-/// Counts an obligation that has been met, and records a violation if that took too long.
+/// Counts an obligation that was met in time, or records a violation. A delay that faults excuse is
+/// neither.
 fn check_deadline(
     trigger: &MessageMeta,
     follow_up: &MessageMeta,
     context: &RuleContext,
     status: &mut RuleStatus<'_>,
 ) {
-    status.checked_count += 1;
-
+    let within_ns = status.rule.within_ns.unwrap_or(u64::MAX);
     let delay_ns = follow_up.time_ns - trigger.time_ns;
-    if let Some(within_ns) = status.rule.within_ns
-        && delay_ns > within_ns
-        && context.is_fault_free_since(trigger.time_ns)
-    {
+    let unexcused_ns = follow_up.time_ns.saturating_sub(context.excused_until_ns);
+    if delay_ns <= within_ns {
+        status.checked_count += 1;
+    } else if unexcused_ns > within_ns {
+        status.checked_count += 1;
         status.record_violation(context, follow_up.src, [trigger, follow_up], |_| {
             let delay_s = delay_ns as f64 / 1e9;
             format!("took {delay_s:.3} s to send the required message")

@@ -12,10 +12,11 @@ use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEvent,
 use crate::fault::{Fault, FaultSpec};
 use crate::monitor::Monitor;
 use crate::syntax::toml_file::TomlFile;
+use crate::timeline::FaultTimeline;
 
 /// Checks a rule against a script. Steps include `n0>n1 a x=1` (sent and delivered), `n0~n1 a`
 /// (only sent), `deliver 0`, `drop 0`, `wait 60` (milliseconds), `pause n0`, `resume n0`, `kill n0`
-/// and `fault on`.
+/// and `fault on` or `fault off`.
 fn run_script(rule_text: &str, script: &str) -> CheckResult {
     let toml = rule_text.replace("; ", "\n");
     let outcome = TomlFile::parse(&toml, |file, raw: RawRule| {
@@ -27,6 +28,7 @@ fn run_script(rule_text: &str, script: &str) -> CheckResult {
 
     let mut run = ScriptedRun {
         monitor: RulesMonitor::new(&[("rule", &rule)], &["n0", "n1", "n2"].map(String::from)),
+        faults: FaultTimeline::default(),
         time_ns: 0,
         messages: Vec::new(),
     };
@@ -39,6 +41,7 @@ fn run_script(rule_text: &str, script: &str) -> CheckResult {
 /// Turns the steps of a script into events for a monitor.
 struct ScriptedRun<'a> {
     monitor: RulesMonitor<'a>,
+    faults: FaultTimeline,
     time_ns: u64,
     /// The messages so far, by ID.
     messages: Vec<MessageEvent>,
@@ -57,7 +60,7 @@ impl ScriptedRun<'_> {
             "pause" => self.emit_node_event(argument, NodeEventKind::Paused),
             "resume" => self.emit_node_event(argument, NodeEventKind::Resumed),
             "kill" => self.emit_node_event(argument, NodeEventKind::Killed),
-            "fault" => self.start_fault(),
+            "fault" => self.set_fault(argument == "on"),
             link => {
                 let id = self.messages.len();
                 self.messages.push(parse_message(id as u64, &words));
@@ -69,8 +72,13 @@ impl ScriptedRun<'_> {
         }
     }
 
+    fn emit(&mut self, event: &Event) {
+        self.faults.on_event(event);
+        self.monitor.on_event(event, &self.faults);
+    }
+
     fn emit_message(&mut self, id: usize, kind: MessageEventKind) {
-        self.monitor.on_event(&Event::Message(MessageEvent {
+        self.emit(&Event::Message(MessageEvent {
             time_ns: self.time_ns,
             kind,
             ..self.messages[id].clone()
@@ -78,18 +86,18 @@ impl ScriptedRun<'_> {
     }
 
     fn emit_node_event(&mut self, node: &str, kind: NodeEventKind) {
-        self.monitor.on_event(&Event::Node(NodeEvent {
+        self.emit(&Event::Node(NodeEvent {
             time_ns: self.time_ns,
             node: node.into(),
             kind,
         }));
     }
 
-    fn start_fault(&mut self) {
-        self.monitor.on_event(&Event::Fault(FaultEvent {
+    fn set_fault(&mut self, is_start: bool) {
+        self.emit(&Event::Fault(FaultEvent {
             time_ns: self.time_ns,
             id: 0,
-            is_start: true,
+            is_start,
             spec: Box::new(FaultSpec::new(Fault::Loss, Vec::new())),
         }));
     }

@@ -40,7 +40,7 @@ impl Clients<'_> {
         }
 
         let node = &nodes[state.node];
-        let is_given_up = node.is_dead() && (pass > 0 || node.has_damaged_disk);
+        let is_given_up = node.is_dead() && (pass > 0 || cx.disk_damage().is_corrupted(&node.id));
         if is_given_up || cx.plan.is_left_broken(state.node) {
             return false;
         }

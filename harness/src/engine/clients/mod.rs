@@ -20,9 +20,9 @@ use std::sync::Arc;
 
 use checker::history::Invocation;
 use vtime::ConnectionId;
-use workloads::checks::has_server_response;
 use workloads::random::{RandomStream, Seed};
 use workloads::scenario::{ClientSpec, Role, Scenario, ScriptedRequest};
+use workloads::timeline::has_server_response;
 use workloads::{
     ClientContext, Event, GeneratedOp, Generator, OpOutcome, OpRecorder, RunSetup, Workload,
 };

@@ -345,7 +345,7 @@ impl<'a> Nemesis<'a> {
         let mut total = 0;
         let mut unstarted = Vec::new();
         for (id, fault) in self.planned() {
-            if fault.is_scheduled {
+            if fault.table.is_some() {
                 total += 1;
                 if !self.started.contains(&id) {
                     unstarted.push(fault);

@@ -59,7 +59,7 @@ impl Premises {
         match self {
             Self::None => false,
             Self::PermanentFaults => fault.until == Until::RunEnds,
-            Self::Scenario => fault.is_scheduled,
+            Self::Scenario => fault.table.is_some(),
         }
     }
 }

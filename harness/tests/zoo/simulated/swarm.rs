@@ -336,7 +336,7 @@ fn minimal_campaign_plans_faults_for_every_workload_and_scenario() {
         for number in 0..10 {
             let run = campaign.plan_run(0, number);
             let plan = Plan::generate(vec![], run.seed, run.options).expect(name);
-            let has_random_fault = plan.faults.iter().any(|fault| !fault.is_scheduled);
+            let has_random_fault = plan.faults.iter().any(|fault| fault.table.is_none());
             assert!(has_random_fault, "{name}");
         }
     }

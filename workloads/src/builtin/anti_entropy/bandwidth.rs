@@ -10,6 +10,7 @@ use super::elements::BitSet;
 use super::tracker::{SetBounds, SetTracker};
 use crate::event::{Event, MessageEvent, MessageEventKind};
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 
 /// The size up to which any digest is small. SHA-512 takes 128 hexadecimal digits.
 const SMALL_DIGEST_BYTES: u64 = 256;
@@ -25,7 +26,6 @@ pub(super) struct BandwidthCheck {
     tracker: SetTracker,
     /// The nodes whose `count` has shown that they have every element.
     complete_nodes: BTreeSet<String>,
-    active_faults: BTreeSet<usize>,
     /// The first digest which showed that all nodes are complete, with no fault since.
     in_sync_since: Option<Operation>,
     first_digest_bytes: Option<u64>,
@@ -67,7 +67,7 @@ impl BandwidthCheck {
             });
         }
 
-        if count == self.tracker.attempted.len() && self.active_faults.is_empty() {
+        if count == self.tracker.attempted.len() {
             self.complete_nodes.insert(op.invocation.node.clone());
         }
         if self.complete_nodes.len() == self.node_count && count >= MIN_ELEMENTS {
@@ -176,7 +176,7 @@ impl Monitor for BandwidthCheck {
         "bandwidth"
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
         let count_before = self.tracker.attempted.len();
         let bounds = self.tracker.on_event(event).unwrap_or_default();
         match event {
@@ -188,17 +188,12 @@ impl Monitor for BandwidthCheck {
             {
                 self.on_peer_message(message);
             }
-            Event::Fault(fault) if fault.is_start => {
-                self.active_faults.insert(fault.id);
-            }
-            Event::Fault(fault) => {
-                self.active_faults.remove(&fault.id);
-            }
+
             _ => {}
         }
 
         let has_new_element = self.tracker.attempted.len() > count_before;
-        if has_new_element || !self.active_faults.is_empty() {
+        if has_new_element || faults.is_active() {
             self.complete_nodes.clear();
             self.in_sync_since = None;
         }

@@ -12,6 +12,7 @@ use crate::builtin::final_state::{FinalState, Findings, Version};
 use crate::client::generator::RunSetup;
 use crate::event::Event;
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 
 /// The key of the only set.
 const KEY: &str = "";
@@ -127,7 +128,7 @@ impl Monitor for ConvergenceCheck {
         "convergence"
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
         let Event::Complete(op) = event else {
             self.tracker.on_event(event);
             return;

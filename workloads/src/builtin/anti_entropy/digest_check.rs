@@ -12,6 +12,7 @@ use super::tracker::{SetBounds, SetTracker};
 use crate::builtin::format_range;
 use crate::event::Event;
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 
 /// Checks each digest response against the bounds on the node's set and against earlier digests.
 #[derive(Debug, Default)]
@@ -151,7 +152,7 @@ impl Monitor for DigestCheck {
         "digest"
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
         let bounds = self.tracker.on_event(event);
         if let Event::Complete(op) = event
             && let Some(bounds) = bounds

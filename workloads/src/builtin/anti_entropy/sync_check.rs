@@ -15,6 +15,7 @@ use super::tracker::{SetBounds, SetTracker, known_elements};
 use crate::builtin::format_range;
 use crate::event::Event;
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 
 /// Checks each `digest_sync` response against the bounds on the node's set.
 #[derive(Debug, Default)]
@@ -302,7 +303,7 @@ impl Monitor for SyncCheck {
         }
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
         let bounds = self.tracker.on_event(event);
         if let Event::Complete(op) = event
             && let Some(bounds) = bounds

@@ -1,7 +1,7 @@
 //! Checks for the built-in exercises that need more state than a declarative message rule can keep.
 //!
 //! Each one implements [`ExerciseCheck`]. A generic [`Monitor`] wraps it to pair requests with
-//! responses, parse `init` and track faults.
+//! responses, parse `init` and look up faults.
 
 mod ack_queue;
 mod election;
@@ -19,9 +19,10 @@ use protocol::RawValue;
 use serde_json::Value;
 
 use crate::client::generator::RunSetup;
-use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
+use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::{Monitor, MonitorFactory};
 use crate::rules::RawFields;
+use crate::timeline::FaultTimeline;
 
 /// The exercise monitors, keyed by the names that workload files use.
 pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
@@ -145,11 +146,11 @@ struct CheckContext {
     init: Value,
     /// The pending operations with their request bodies, keyed by history index.
     pending: BTreeMap<u64, PendingOp>,
-    /// Whether the options allow slow or lost messages, or any other fault.
+    /// Whether messages may have been slow or lost since the oldest pending operation began.
     is_unreliable: bool,
-    /// The number of active faults that stop a node's timers or change their speed.
-    timer_faults: usize,
-    /// The time at which a kill, pause or skew fault last started or ended, or a node last became
+    /// Whether an active fault stops a node's timers or changes their speed.
+    has_timer_fault: bool,
+    /// The time at which a kill, pause or skew fault was last active, or a node last became
     /// ready.
     timers_reliable_since_ns: u64,
     /// The number of cases checked, each of which could have failed.
@@ -161,7 +162,7 @@ impl CheckContext {
     /// Returns how much of the interval from `start_ns` to `end_ns` lies after
     /// `timers_reliable_since_ns`. Returns 0 during a fault that affects timers.
     fn reliable_elapsed_ns(&self, start_ns: u64, end_ns: u64) -> u64 {
-        if self.timer_faults > 0 {
+        if self.has_timer_fault {
             return 0;
         }
         end_ns.saturating_sub(start_ns.max(self.timers_reliable_since_ns))
@@ -192,12 +193,21 @@ impl CheckContext {
         self.init[name].as_u64().unwrap_or_default()
     }
 
-    fn on_fault(&mut self, fault: &FaultEvent) {
-        if fault.spec.kind.targets_nodes() {
-            let change = if fault.is_start { 1 } else { -1 };
-            self.timer_faults = self.timer_faults.saturating_add_signed(change);
-            self.timers_reliable_since_ns = fault.time_ns;
+    /// Looks up the faults that can affect the pending operations and the timers of the nodes.
+    fn update_faults(&mut self, faults: &FaultTimeline, now_ns: u64) {
+        let since_ns = match self.pending.values().next() {
+            Some(oldest) => oldest.invocation.time_ns,
+            None => now_ns,
+        };
+        self.is_unreliable =
+            faults.permanent.delays_messages || since_ns < faults.excused_until_ns();
+
+        if self.has_timer_fault {
+            self.timers_reliable_since_ns = now_ns;
         }
+        self.has_timer_fault = faults
+            .since(now_ns)
+            .any(|fault| fault.spec.kind.targets_nodes());
     }
 }
 
@@ -246,13 +256,12 @@ struct ExerciseMonitor<C> {
 }
 
 fn new_monitor<C: ExerciseCheck>(setup: &RunSetup<'_>) -> Box<dyn Monitor> {
-    let options = setup.options;
     Box::new(ExerciseMonitor {
         check: C::default(),
         run: CheckContext {
             nodes: setup.node_ids.to_vec(),
             reader_count: setup.reader_count(),
-            is_unreliable: options.has_faults() || options.loss > 0.0 || options.latency.is_some(),
+
             ..CheckContext::default()
         },
         response: None,
@@ -283,12 +292,13 @@ impl<C: ExerciseCheck> Monitor for ExerciseMonitor<C> {
         C::NAME
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
+        self.run.update_faults(faults, event.time_ns());
         match event {
             Event::Invoke(op) => self.on_invoke(op),
             Event::Complete(op) => self.on_complete(op),
             Event::Message(message) => self.on_message(message),
-            Event::Fault(fault) => self.run.on_fault(fault),
+            Event::Fault(_) => {}
             Event::Node(event) => match event.kind {
                 NodeEventKind::Killed => self.check.on_kill(&event.node),
                 NodeEventKind::Ready => self.run.timers_reliable_since_ns = event.time_ns,

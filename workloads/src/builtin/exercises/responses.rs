@@ -191,36 +191,38 @@ impl ExerciseCheck for KeyDistributionCheck {
 /// At least one in this many transactions must commit.
 const MAX_TXNS_PER_COMMIT: u64 = 20;
 
-/// Checks that `two-phase-commit` does not abort nearly all transactions in a run without faults.
+/// Checks that `two-phase-commit` does not abort nearly all transactions while there are no faults.
 #[derive(Default)]
 pub(super) struct CommitRateCheck {
-    commit_count: u64,
+    /// The number of aborts that no fault excuses.
+    abort_count: u64,
 }
 
 impl ExerciseCheck for CommitRateCheck {
     const NAME: &str = "commits";
     const PASS_SUMMARY: &str = "Enough transactions committed.";
-    const UNTESTED_REASON: &str = "no transaction completed";
+    const UNTESTED_REASON: &str = "no transaction committed";
 
     fn on_complete(&mut self, call: &CompletedOp<'_>, run: &mut CheckContext) {
         if !call.op.is_ok() {
             return;
         }
 
-        run.tested += 1;
         if call.response["outcome"] == "commit" {
-            self.commit_count += 1;
+            run.tested += 1;
+        } else if !run.is_unreliable {
+            self.abort_count += 1;
         }
     }
 
     fn finish(&mut self, run: &mut CheckContext) {
-        let commits = self.commit_count;
-        let total = run.tested;
-        if commits < total / MAX_TXNS_PER_COMMIT && !run.is_unreliable {
+        let commits = run.tested;
+        let total = commits + self.abort_count;
+        if commits < total / MAX_TXNS_PER_COMMIT {
             run.anomalies.push_with(|| {
                 rule_anomaly(format!(
-                    "Too many aborts: {commits} of {total} transactions committed in a run without \
-                     faults, expected at least one in {MAX_TXNS_PER_COMMIT}."
+                    "Too many aborts: {commits} of {total} transactions committed with no fault \
+                     active, expected at least one in {MAX_TXNS_PER_COMMIT}."
                 ))
             });
         }

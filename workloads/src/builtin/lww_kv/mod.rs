@@ -16,13 +16,8 @@ use crate::monitor::MonitorFactory;
 
 /// The monitors of this workload, keyed by the names that workload files use.
 pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
-    ("lww-kv/register", |setup| {
-        let has_skew = setup
-            .options
-            .nemesis
-            .iter()
-            .any(|fault| fault.definition().skews_clocks);
-        Box::new(register::RegisterCheck::new(has_skew))
+    ("lww-kv/register", |_| {
+        Box::<register::RegisterCheck>::default()
     }),
     ("lww-kv/updated", |setup| {
         let checks_ties = setup.options.is_check_enabled(ties::NAME);

@@ -1,4 +1,4 @@
-//! The rule that a later write wins, as long as no clock is skewed.
+//! The rule that a later write wins, unless a clock has recently been skewed.
 //!
 //! A write must not get a lower timestamp than an earlier write of the same key at the same node.
 //! Clocks of different nodes differ slightly, and a clock may count whole seconds, so a strictly
@@ -15,6 +15,7 @@ use super::entry::Timestamp;
 use super::write_tracker::{WriteId, merge_entries, response_entry};
 use crate::builtin::op_fields::op_key;
 use crate::event::Event;
+use crate::timeline::FaultTimeline;
 
 /// Maximum assumed difference between any two clocks, including their granularity. Writes that are
 /// further apart must get strictly increasing timestamps.
@@ -33,6 +34,8 @@ struct Write {
     ts: Timestamp,
     start_ns: u64,
     end_ns: u64,
+    /// Whether a skewed clock allows an earlier write to win.
+    may_lose: bool,
     /// Index of the write with the greatest timestamp in the key's list, up to and including this
     /// write.
     max_ts_index: usize,
@@ -51,28 +54,28 @@ pub(super) struct OverwriteChecker {
 
 impl OverwriteChecker {
     /// Records an event and returns the anomaly that it reveals, if any.
-    pub(super) fn on_event(&mut self, event: &Event) -> Option<Anomaly> {
+    pub(super) fn on_event(&mut self, event: &Event, faults: &FaultTimeline) -> Option<Anomaly> {
         match event {
             Event::Invoke(op) if op.f == "kv_merge" => {
                 for (key, entry) in merge_entries(op) {
                     self.offered.insert(offer_id(&op.node, key, entry.value()));
                 }
             }
-            Event::Complete(op) => return self.on_complete(op),
+            Event::Complete(op) => return self.on_complete(op, faults),
             Event::Message(message) => self.has_peer_messages |= message.is_internal,
             _ => {}
         }
         None
     }
 
-    fn on_complete(&mut self, op: &Operation) -> Option<Anomaly> {
+    fn on_complete(&mut self, op: &Operation, faults: &FaultTimeline) -> Option<Anomaly> {
         if !op.is_ok() {
             return None;
         }
 
         let entry = response_entry(op)?;
         match op.invocation.f.as_str() {
-            "write" => self.check_write(op, entry.ts),
+            "write" => self.check_write(op, entry.ts, faults),
             "kv_read" => self.check_read(op, entry.value(), &entry.ts),
             _ => None,
         }
@@ -80,7 +83,12 @@ impl OverwriteChecker {
 
     /// Compares a write with the previous write on its node, and with all writes that completed
     /// more than the clock tolerance before it.
-    fn check_write(&mut self, op: &Operation, ts: Timestamp) -> Option<Anomaly> {
+    fn check_write(
+        &mut self,
+        op: &Operation,
+        ts: Timestamp,
+        faults: &FaultTimeline,
+    ) -> Option<Anomaly> {
         let key = op_key(&op.invocation);
         let writes = self.writes.entry(key.to_owned()).or_default();
         let max_ts_index = match writes.last() {
@@ -88,6 +96,10 @@ impl OverwriteChecker {
             _ => writes.len(),
         };
 
+        // The grace period is longer than any skew, so it outlasts timestamps from the future.
+        let may_lose = faults
+            .excuses(op.invocation.time_ns)
+            .any(|fault| fault.spec.kind.definition().skews_clocks);
         let write = Write {
             op: op.invocation.index,
             node: op.invocation.node.clone(),
@@ -95,13 +107,15 @@ impl OverwriteChecker {
             ts,
             start_ns: op.invocation.time_ns,
             end_ns: op.completion.time_ns,
+            may_lose,
             max_ts_index,
         };
 
         let anomaly = find_earlier_winner(writes, &write).map(|earlier| {
             let summary = format!(
                 "Later write lost on key {key:?}: {}. The later write should have a higher \
-                 timestamp because no clock was skewed. Stamp each write with the current time.",
+                 timestamp because no clock was skewed then. Stamp each write with the current \
+                 time.",
                 describe_writes(earlier, &write),
             );
             lost_overwrite_anomaly(summary, op, &[earlier.op])
@@ -125,7 +139,7 @@ impl OverwriteChecker {
         let earlier = local_writes
             .take_while(|write| write.ts == later.ts && write.ts == *ts)
             .find(|write| write.value == *value)?;
-        if later.start_ns <= earlier.end_ns + TIE_WINDOW_NS {
+        if later.may_lose || later.start_ns <= earlier.end_ns + TIE_WINDOW_NS {
             return None;
         }
 
@@ -141,6 +155,10 @@ impl OverwriteChecker {
 
 /// Finds one of `writes` that `write` must replace, but whose timestamp is too high for that.
 fn find_earlier_winner<'a>(writes: &'a [Write], write: &Write) -> Option<&'a Write> {
+    if write.may_lose {
+        return None;
+    }
+
     let older_by = |gap_ns: u64| {
         let count = writes.partition_point(|other| other.end_ns + gap_ns < write.start_ns);
         &writes[..count]

@@ -14,6 +14,7 @@ use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, error_code, op_key};
 use crate::builtin::restarts::Restarts;
 use crate::event::Event;
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 
 /// Error codes that say nothing about the key: timeout (0) and temporarily unavailable (11).
 const UNAVAILABLE_CODES: &[i64] = &[0, 11];
@@ -23,9 +24,7 @@ const UNAVAILABLE_CODES: &[i64] = &[0, 11];
 pub(super) struct RegisterCheck {
     tracker: WriteTracker,
     restarts: Restarts,
-    /// The check that later writes win. `None` if clocks are skewed, because a later write may then
-    /// lose.
-    overwrites: Option<OverwriteChecker>,
+    overwrites: OverwriteChecker,
     anomalies: AnomalyCollector,
     reads: u64,
 }
@@ -35,16 +34,14 @@ impl Monitor for RegisterCheck {
         "register"
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
         match event {
             Event::Invoke(op) => self.on_invoke(op),
             Event::Complete(op) => self.on_complete(op),
             _ => self.restarts.on_event(event),
         }
 
-        if let Some(overwrites) = &mut self.overwrites
-            && let Some(anomaly) = overwrites.on_event(event)
-        {
+        if let Some(anomaly) = self.overwrites.on_event(event, faults) {
             self.anomalies.push(anomaly);
         }
     }
@@ -90,13 +87,6 @@ impl Monitor for RegisterCheck {
 }
 
 impl RegisterCheck {
-    pub(super) fn new(has_skew: bool) -> Self {
-        Self {
-            overwrites: (!has_skew).then(OverwriteChecker::default),
-            ..Self::default()
-        }
-    }
-
     fn check_ok_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
         let key = op_key(&op.invocation);
         let is_written = !self.tracker.register_mut(key).is_unwritten();

@@ -35,6 +35,7 @@ use crate::client::generator::RunSetup;
 use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::{Monitor, MonitorFactory, MonitorSettings};
 use crate::rules::RawFields;
+use crate::timeline::FaultTimeline;
 use coverage::Coverage;
 use message::{InvalidField, LogPosition, Message};
 use rules::Rules;
@@ -330,7 +331,7 @@ impl Monitor for RaftMonitor<'_> {
         NAME
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
         match event {
             Event::Message(message) if message.kind != MessageEventKind::Drop => {
                 self.on_message(message);

@@ -182,7 +182,7 @@ fn later_write_gets_a_later_timestamp_unless_clocks_are_skewed() {
     assert_outcomes(REGISTER, prefix, &cases);
 
     let allowed = cases.map(|(script, _)| (script, Pass));
-    assert_outcomes(REGISTER, &format!("skewed; {prefix}"), &allowed);
+    assert_outcomes(REGISTER, &format!("skew; {prefix}"), &allowed);
 }
 
 #[test]

@@ -14,9 +14,8 @@
 //! | `init {rate=2}` | The body of `init`. |
 //! | `wait 60` | Advances the clock by 60 ms. Every step also takes 1 ms. |
 //! | `final` | Starts the final phase. |
-//! | `partition`, `heal` | Starts or ends a fault, without affecting any message. |
+//! | `partition`, `skew`, `heal` | Starts or ends a fault, without affecting any other step. |
 //! | `without ties` | Disables another check for the whole run. |
-//! | `skewed` | Allows clock skew for the whole run. |
 
 use std::sync::Arc;
 
@@ -28,6 +27,7 @@ use serde_json::{Value, json};
 use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind};
 use crate::fault::{Fault, FaultSpec};
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 use crate::{OpOutcome, OpRecorder, RunOptions, RunSetup};
 
 const NODE_IDS: [&str; 2] = ["n0", "n1"];
@@ -108,8 +108,6 @@ fn parse_options(steps: &[&str]) -> RunOptions {
     for &step in steps {
         if let Some(check) = step.strip_prefix("without ") {
             options.without.push(check.to_owned());
-        } else if step == "skewed" {
-            options.nemesis.push(Fault::Skew);
         }
     }
     options
@@ -146,6 +144,7 @@ fn op_error(code: Option<i64>) -> OpError {
 /// The state of a script while it runs. Every operation has its own client.
 struct Run {
     monitor: Box<dyn Monitor>,
+    faults: FaultTimeline,
     recorder: OpRecorder,
     /// The operations that have not completed, with their clients.
     pending: Vec<(usize, Invocation)>,
@@ -159,6 +158,7 @@ impl Run {
     fn new(monitor: Box<dyn Monitor>, client_count: usize) -> Self {
         Self {
             monitor,
+            faults: FaultTimeline::default(),
             recorder: OpRecorder::new(client_count),
             pending: Vec::new(),
             marked_ops: Vec::new(),
@@ -177,11 +177,15 @@ impl Run {
         }
 
         match word {
-            "" | "without" | "skewed" => {}
+            "" | "without" => {}
             "final" => self.is_final = true,
             "wait" => self.time_ns += rest.parse::<u64>().expect(rest) * NANOS_PER_MILLI,
-            "partition" => self.set_partitioned(true),
-            "heal" => self.set_partitioned(false),
+            "partition" => self.set_fault(Fault::Partition, true),
+            "skew" => self.set_fault(Fault::Skew, true),
+            "heal" => {
+                let latest = self.faults.windows().last().expect("a fault has started");
+                self.set_fault(latest.spec.kind, false);
+            }
             "init" => {
                 self.send("c0", "n0", &parse_value(rest));
             }
@@ -206,17 +210,15 @@ impl Run {
         }
     }
 
-    fn set_partitioned(&mut self, is_start: bool) {
-        let spec = FaultSpec {
-            kind: Fault::Partition,
-            nodes: Vec::new(),
-            effect: None,
-            process: None,
-            selection: None,
-            is_final: false,
-        };
+    fn emit(&mut self, event: &Event) {
+        self.faults.on_event(event);
+        self.monitor.on_event(event, &self.faults);
+    }
 
-        self.monitor.on_event(&Event::Fault(FaultEvent {
+    fn set_fault(&mut self, kind: Fault, is_start: bool) {
+        let spec = FaultSpec::new(kind, Vec::new());
+
+        self.emit(&Event::Fault(FaultEvent {
             time_ns: self.time_ns,
             id: 0,
             is_start,
@@ -271,7 +273,7 @@ impl Run {
             is_final: self.is_final,
         };
 
-        self.monitor.on_event(&Event::Invoke(Box::new(op.clone())));
+        self.emit(&Event::Invoke(Box::new(op.clone())));
         let mut body = op.value.as_object().cloned().unwrap_or_default();
         body.insert("type".to_owned(), f.into());
         self.send("c1", node, &body.into());
@@ -282,7 +284,7 @@ impl Run {
         let op = self
             .recorder
             .complete(client, op, outcome, id, self.time_ns);
-        self.monitor.on_event(&Event::Complete(Box::new(op)));
+        self.emit(&Event::Complete(Box::new(op)));
     }
 
     /// Sends and delivers a message, and returns its ID.
@@ -290,7 +292,7 @@ impl Run {
         let id = self.next_message_id;
         self.next_message_id += 1;
         for kind in [MessageEventKind::Send, MessageEventKind::Deliver] {
-            self.monitor.on_event(&Event::Message(MessageEvent {
+            self.emit(&Event::Message(MessageEvent {
                 time_ns: self.time_ns,
                 id,
                 kind,

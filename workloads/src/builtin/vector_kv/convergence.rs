@@ -15,6 +15,7 @@ use crate::builtin::final_state::{FinalState, Findings, Version};
 use crate::builtin::op_fields::op_key;
 use crate::event::Event;
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 
 /// The greatest clock entry that the model accepts. Only a faulty node returns a greater one.
 const MAX_CLOCK_ENTRY: u64 = (1 << 62) - 1;
@@ -73,7 +74,7 @@ impl Monitor for ConvergenceCheck {
         "convergence"
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
         match event {
             Event::Invoke(op) => self.on_invoke(op),
             Event::Complete(op) => self.on_complete(op),

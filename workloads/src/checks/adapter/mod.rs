@@ -3,7 +3,7 @@
 //! A history is evidence about a server only if the adapters that recorded it work. If they do not,
 //! or if the cluster never formed, the run is `unknown` and the other checks are discarded.
 //!
-//! - `faults`: the faults that were injected, and the operations that they affected.
+//! - `faults`: the operations that faults affected.
 //! - `outcomes`: finds mistakes of the adapter in the outcomes of its operations.
 
 mod faults;
@@ -13,34 +13,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::Verdict;
 use checker::formatting::{format_list, pluralize};
-use checker::history::Operation;
 use checker::report::{CheckCategory, CheckResult, Evidence, Step};
 
 use crate::event::{
     Event, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, ProblemCategory,
 };
 use crate::rules::RawFields;
+use crate::timeline::FaultTimeline;
 use crate::workload::scenario::{Layout, Scenario};
-use faults::FaultLog;
+use faults::OpTimes;
 use outcomes::Outcomes;
 
 /// The name of the check that is `unknown` if the test is broken.
 const SETUP: &str = "setup";
 /// Maximum number of leaders that the summary lists.
 const MAX_LISTED_LEADERS: usize = 8;
-/// The codes of `key-does-not-exist`, `key-already-exists` and `precondition-failed`.
-const REFUSAL_CODES: [i64; 3] = [20, 21, 22];
-
-/// Returns whether an operation that went through an adapter shows that the server works: it
-/// succeeded, or was refused because of the data. Any other error may be the driver's own.
-#[must_use]
-pub fn has_server_response(op: &Operation) -> bool {
-    let Some(error) = &op.completion.error else {
-        return true;
-    };
-    error.code.is_some_and(|code| REFUSAL_CODES.contains(&code)) || error.name == "refused"
-}
-
 /// Observes the adapters and the faults of a run. Takes `O(log n)` time per event.
 pub(super) struct AdapterMonitor {
     has_prepare_steps: bool,
@@ -55,7 +42,7 @@ pub(super) struct AdapterMonitor {
     failure: Option<String>,
     has_formed: bool,
     outcomes: Outcomes,
-    faults: FaultLog,
+    op_times: OpTimes,
     leaders: Vec<String>,
     replacements: u64,
 }
@@ -79,7 +66,7 @@ impl AdapterMonitor {
             failure: None,
             has_formed: false,
             outcomes: Outcomes::new(scenario),
-            faults: FaultLog::default(),
+            op_times: OpTimes::default(),
             leaders: Vec::new(),
             replacements: 0,
         })
@@ -87,19 +74,19 @@ impl AdapterMonitor {
 
     /// Handles an event. Returns false if it is a failure of the test, which no other check may
     /// attribute to the server.
-    pub(super) fn on_event(&mut self, event: &Event) -> bool {
+    pub(super) fn on_event(&mut self, event: &Event, faults: &FaultTimeline) -> bool {
         match event {
             Event::Complete(op) => {
-                let is_healthy = self.faults.on_complete(op);
+                let is_healthy = self.op_times.on_complete(op, faults);
                 let has_server_data = self.responder_data_ns > Some(op.invocation.time_ns);
                 self.outcomes.record(op, is_healthy, has_server_data);
             }
-            Event::Fault(fault) => self.faults.on_fault(fault),
+
             Event::Message(message) if message.kind == MessageEventKind::Deliver => {
                 self.on_delivery(message);
             }
             Event::Node(node) => return self.on_node_event(node),
-            Event::Invoke(_) | Event::Message(_) => {}
+            Event::Invoke(_) | Event::Fault(_) | Event::Message(_) => {}
         }
         true
     }
@@ -187,7 +174,7 @@ impl AdapterMonitor {
         result.summary = sentences.join(" ") + &self.outcomes.describe_errors();
 
         result = result
-            .with_stat("ok_during_faults", self.faults.ok_during_faults)
+            .with_stat("ok_during_faults", self.op_times.ok_during_faults)
             .with_stat("adapter_restarts", self.replacements);
         if !self.leaders.is_empty() {
             result = result.with_stat("leader_changes", self.leaders.len() - 1);
@@ -213,7 +200,12 @@ impl AdapterMonitor {
     }
 
     /// Adds the results of this monitor and `coverage` to those of the other checks.
-    pub(super) fn complete(self, results: &mut Vec<CheckResult>, coverage: Option<CheckResult>) {
+    pub(super) fn complete(
+        self,
+        results: &mut Vec<CheckResult>,
+        coverage: Option<CheckResult>,
+        faults: &FaultTimeline,
+    ) {
         if let Some(failure) = self.find_failure(results) {
             // A crash of the server is certain, and may be the reason why the adapter failed.
             results.retain(|check| {
@@ -227,7 +219,7 @@ impl AdapterMonitor {
         }
 
         for anomaly in results.iter_mut().flat_map(|check| &mut check.anomalies) {
-            if let Some(text) = self.faults.describe_between(&anomaly.ops) {
+            if let Some(text) = self.op_times.describe_between(&anomaly.ops, faults) {
                 anomaly.steps.push(Step { text, edge: None });
             }
         }

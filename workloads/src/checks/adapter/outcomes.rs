@@ -6,8 +6,8 @@ use checker::formatting::format_list;
 use checker::history::{OpError, Operation};
 use serde_json::Value;
 
-use super::has_server_response;
 use crate::client::operations::RequiredOp;
+use crate::timeline::has_server_response;
 use crate::workload::NOT_SUPPORTED;
 use crate::workload::scenario::Scenario;
 

@@ -18,6 +18,7 @@ use crate::checks::maelstrom;
 use crate::event::Event;
 use crate::monitor::Monitor;
 use crate::options::{Availability, RunOptions};
+use crate::timeline::FaultTimeline;
 use crate::workload::{AvailabilityRule, TXN_CONFLICT, Workload};
 use scope::{AvailabilityScope, FaultState};
 use tally::RequestTally;
@@ -44,7 +45,7 @@ pub(super) fn new_monitor(workload: &Workload, options: &RunOptions) -> Option<B
         })),
         None if rule.threshold == 0.0 => None,
         None => Some(Box::new(PerKindMonitor {
-            scope: AvailabilityScope::new(&rule, options),
+            scope: AvailabilityScope::new(&rule),
             rule,
             is_lenient: options.lenient,
             is_maelstrom_workload: workload.is_from_maelstrom(),
@@ -91,7 +92,7 @@ struct Outage {
 }
 
 impl PerKindMonitor {
-    fn record(&mut self, op: &Operation) {
+    fn record(&mut self, op: &Operation, faults: &FaultTimeline) {
         // The `crash` and `protocol` checks report lost nodes and malformed replies. An interrupted
         // request is not the node's fault.
         let is_reported_elsewhere = match error_name(op) {
@@ -113,7 +114,7 @@ impl PerKindMonitor {
             outage.has_served = true;
         }
 
-        let Some(fault_state) = self.scope.classify(op, is_completed) else {
+        let Some(fault_state) = self.scope.classify(op, is_completed, faults) else {
             return;
         };
 
@@ -226,12 +227,11 @@ impl Monitor for PerKindMonitor {
         CheckCategory::Performance
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
         match event {
             Event::Invoke(op) => self.scope.on_invoke(op),
-            Event::Complete(op) => self.record(op),
-            Event::Fault(fault) => self.scope.on_fault(fault),
-            Event::Message(_) | Event::Node(_) => {}
+            Event::Complete(op) => self.record(op, faults),
+            Event::Fault(_) | Event::Message(_) | Event::Node(_) => {}
         }
     }
 

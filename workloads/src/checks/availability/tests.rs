@@ -48,11 +48,21 @@ impl TestRun {
     /// Checks 2,000 requests of one kind. Request `n` goes to node `n % 3` and gets `error(n)`.
     fn check(&self, kind: &str, error: impl Fn(u64) -> Option<i64>) -> CheckResult {
         let mut check = new_monitor(&self.workload, &self.options).expect("a check");
+        let scenario = crate::scenario_of(&self.workload);
+        let layout = scenario
+            .layout(&self.options)
+            .expect("the options are valid");
+        let mut faults = FaultTimeline::new(&self.options, layout.disk_users());
+        let mut emit = |event: &Event| {
+            faults.on_event(event);
+            check.on_event(event, &faults);
+        };
+
         for n in 0..2000 {
             if let Some((fault, from, to)) = self.fault
                 && (n == from || n == to)
             {
-                check.on_event(&Event::Fault(FaultEvent {
+                emit(&Event::Fault(FaultEvent {
                     time_ns: n * STEP_NS,
                     id: 0,
                     is_start: n == from,
@@ -60,8 +70,8 @@ impl TestRun {
                 }));
             }
             let op = operation(n, kind, error(n));
-            check.on_event(&Event::Invoke(Box::new(op.invocation.clone())));
-            check.on_event(&Event::Complete(Box::new(op)));
+            emit(&Event::Invoke(Box::new(op.invocation.clone())));
+            emit(&Event::Complete(Box::new(op)));
         }
         check.finish()
     }
@@ -139,7 +149,7 @@ fn hung_node_fails_despite_few_requests() {
                 continue;
             }
             let op = operation(n, "generate", timeouts.contains(&n).then_some(TIMEOUT));
-            check.on_event(&Event::Complete(Box::new(op)));
+            check.on_event(&Event::Complete(Box::new(op)), &FaultTimeline::default());
         }
         assert_eq!(check.finish().verdict == Verdict::Valid, is_valid);
     }

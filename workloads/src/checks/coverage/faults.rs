@@ -10,6 +10,7 @@ use crate::event::{Event, FaultEvent, MessageEvent, MessageNote, NodeEvent, Node
 use crate::fault::{FailureMode, Fault, FaultEffect, FaultSpec, LinkFault};
 use crate::options::RunOptions;
 use crate::rules::RawFields;
+use crate::timeline::PermanentFaults;
 use crate::workload::scenario::{Layout, Scenario, TaskPhase, Transport, built_in};
 
 /// The faults of a run, as far as they could affect its result.
@@ -56,7 +57,12 @@ struct FaultClass {
 }
 
 impl FaultCoverage {
-    pub(super) fn new(scenario: &Scenario, options: &RunOptions, layout: &Layout) -> Self {
+    pub(super) fn new(
+        scenario: &Scenario,
+        options: &RunOptions,
+        layout: &Layout,
+        permanent: PermanentFaults,
+    ) -> Self {
         let mut tasks = BTreeSet::new();
         let mut nodes = BTreeMap::new();
         for (index, id) in layout.ids.iter().enumerate() {
@@ -77,10 +83,10 @@ impl FaultCoverage {
         };
 
         let mut overlapping = BTreeMap::new();
-        if options.loss > 0.0 {
+        if permanent.loses_messages {
             overlapping.insert(permanent_fault(Fault::Loss), 1);
         }
-        if options.duplicate > 0.0 {
+        if permanent.duplicates_messages {
             overlapping.insert(permanent_fault(Fault::Duplicate), 1);
         }
 

@@ -16,6 +16,7 @@ use protocol::Service;
 use super::Stats;
 use crate::event::{Event, NodeEventKind};
 use crate::options::RunOptions;
+use crate::timeline::PermanentFaults;
 use crate::workload::scenario::{Layout, Scenario};
 use crate::workload::{AvailabilityRule, NOT_SUPPORTED, TXN_CONFLICT};
 use faults::FaultCoverage;
@@ -55,7 +56,12 @@ pub(super) struct Coverage<'a> {
 }
 
 impl<'a> Coverage<'a> {
-    pub(super) fn new(scenario: &'a Scenario, options: &RunOptions, layout: &Layout) -> Self {
+    pub(super) fn new(
+        scenario: &'a Scenario,
+        options: &RunOptions,
+        layout: &Layout,
+        permanent: PermanentFaults,
+    ) -> Self {
         let mut unsent_words = BTreeSet::new();
         for process in &scenario.processes {
             for word in &process.randomize {
@@ -64,15 +70,15 @@ impl<'a> Coverage<'a> {
         }
 
         Self {
-            faults: FaultCoverage::new(scenario, options, layout),
+            faults: FaultCoverage::new(scenario, options, layout, permanent),
             // With `power_at_sync = 0`, syncs are only counted.
             needs_faults: !options.nemesis.is_empty()
                 || options.power_at_sync > Some(0)
-                || options.loss > 0.0
-                || options.duplicate > 0.0,
+                || permanent.loses_messages
+                || permanent.duplicates_messages,
             omissions: describe_omissions(scenario, options, layout),
             lacks_replicas: lacks_replicas(scenario, layout),
-            lacks_service_request: options.service_failure > 0.0,
+            lacks_service_request: permanent.fails_services,
             is_main_phase: false,
             idle_checks: Vec::new(),
             event_count: 0,

@@ -6,10 +6,11 @@ use checker::formatting::{format_list, format_seconds, format_truncated_list, pl
 
 use super::Explanation;
 use super::drops::DroppedMessages;
-use super::log::{LoggedFault, LoggedOp};
+use super::log::LoggedOp;
 use super::timeline::{PeerMessage, Timeline};
 use crate::event::{DropReason, MessageEvent};
 use crate::fault::Drops;
+use crate::timeline::FaultWindow;
 
 /// Maximum number of nodes or kills listed in a sentence.
 const MAX_LISTED: usize = 4;
@@ -67,8 +68,8 @@ pub(super) fn describe_drops(
 }
 
 /// Returns whether a fault was active at the time of a drop, and drops such messages.
-fn could_cause(fault: &LoggedFault, drop: &MessageEvent) -> bool {
-    let spec = &fault.start.spec;
+fn could_cause(fault: &FaultWindow, drop: &MessageEvent) -> bool {
+    let spec = &fault.spec;
     let is_random_loss = drop.note == Some(DropReason::RandomLoss.into());
     let applies = match spec.kind.definition().drops {
         Drops::Nothing => false,
@@ -77,19 +78,19 @@ fn could_cause(fault: &LoggedFault, drop: &MessageEvent) -> bool {
         Drops::ToTargets => !is_random_loss && spec.nodes.iter().any(|id| **id == *drop.dest),
     };
 
-    let window_ns = fault.start.time_ns..=fault.end_ns.unwrap_or(u64::MAX);
+    let window_ns = fault.start_ns..=fault.end_ns.unwrap_or(u64::MAX);
     applies && window_ns.contains(&drop.time_ns)
 }
 
 /// Describes the faults that were active when `messages` were dropped and could have caused the
 /// drops.
 fn describe_active_faults(timeline: &Timeline<'_>, messages: &[&PeerMessage<'_>]) -> String {
-    let faults = &timeline.log.faults;
+    let faults = timeline.faults;
     let drops: Vec<&MessageEvent> = messages
         .iter()
         .filter_map(|message| message.drop_event())
         .collect();
-    let causes: Vec<&LoggedFault> = faults
+    let causes: Vec<&FaultWindow> = faults
         .iter()
         .filter(|fault| drops.iter().any(|drop| could_cause(fault, drop)))
         .collect();
@@ -105,15 +106,15 @@ fn describe_active_faults(timeline: &Timeline<'_>, messages: &[&PeerMessage<'_>]
         && let [fault] = causes[..]
         && let Some(end_ns) = fault.end_ns
     {
-        let spec = &fault.start.spec;
-        let start = format_seconds(fault.start.time_ns);
+        let spec = &fault.spec;
+        let start = format_seconds(fault.start_ns);
         let end = format_seconds(end_ns);
         return format!(" during the fault \"{spec}\" ({start} to {end})");
     }
 
     let mut kinds: Vec<String> = causes
         .iter()
-        .map(|fault| fault.start.spec.kind.as_str().to_owned())
+        .map(|fault| fault.spec.kind.as_str().to_owned())
         .collect();
     kinds.sort();
     kinds.dedup();

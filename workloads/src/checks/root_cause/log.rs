@@ -6,13 +6,13 @@ use checker::history::Operation;
 use checker::{EventKind, ModelKind, canonical_json, json_integer};
 use protocol::Service;
 
-use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
+use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::workload::GuaranteeSpec;
 
 /// Maximum size of a log. The anomalies of a longer run are not explained.
 const MAX_BYTES: usize = 48 << 20;
 
-/// The message events, kills, operations and faults of a run. Message bodies are shared with the
+/// The message events, kills and operations of a run. Message bodies are shared with the
 /// router, not copied.
 pub(super) struct EventLog {
     pub(super) nodes: Vec<String>,
@@ -22,7 +22,7 @@ pub(super) struct EventLog {
     pub(super) steps: Vec<Step>,
     /// The operations, in completion order.
     pub(super) ops: Vec<LoggedOp>,
-    pub(super) faults: Vec<LoggedFault>,
+
     functions: Vec<(String, String)>,
     bytes: usize,
 }
@@ -36,12 +36,6 @@ pub(super) enum Step {
     Peer(MessageEvent),
     /// The node with this name was killed at this time, in nanoseconds.
     Kill(Arc<str>, u64),
-}
-
-/// A fault, with its end time if it has ended.
-pub(super) struct LoggedFault {
-    pub(super) start: FaultEvent,
-    pub(super) end_ns: Option<u64>,
 }
 
 /// A completed add or read.
@@ -74,7 +68,7 @@ impl EventLog {
             is_complete: true,
             steps: Vec::new(),
             ops: Vec::new(),
-            faults: Vec::new(),
+
             functions: spec.functions.clone(),
             bytes: 0,
         }
@@ -94,12 +88,12 @@ impl EventLog {
                     self.ops.push(logged_op);
                 }
             }
-            Event::Fault(fault) => self.on_fault(fault),
+
             Event::Node(node) if matches!(node.kind, NodeEventKind::Killed) => {
                 self.steps
                     .push(Step::Kill(Arc::clone(&node.node), node.time_ns));
             }
-            Event::Node(_) | Event::Invoke(_) => {}
+            Event::Fault(_) | Event::Node(_) | Event::Invoke(_) => {}
         }
 
         let entry_bytes =
@@ -108,25 +102,6 @@ impl EventLog {
             self.is_complete = false;
             self.steps = Vec::new();
             self.ops = Vec::new();
-        }
-    }
-
-    /// Records the start or the end of a fault.
-    fn on_fault(&mut self, event: &FaultEvent) {
-        if event.is_start {
-            self.faults.push(LoggedFault {
-                start: event.clone(),
-                end_ns: None,
-            });
-            return;
-        }
-
-        let active_fault = self
-            .faults
-            .iter_mut()
-            .find(|fault| fault.end_ns.is_none() && fault.start.id == event.id);
-        if let Some(fault) = active_fault {
-            fault.end_ns = Some(event.time_ns);
         }
     }
 

@@ -25,6 +25,7 @@ use checker::{Level, ModelKind};
 
 use crate::client::generator::RunSetup;
 use crate::event::Event;
+use crate::timeline::FaultTimeline;
 use crate::workload::{CheckKind, Workload};
 use contents::MessagesByUpdate;
 use log::{Action, EventLog};
@@ -73,7 +74,7 @@ impl CauseAnalyzer {
     }
 
     /// Appends the likely cause to each anomaly of the counter or set check.
-    pub(super) fn explain(&self, checks: &mut [CheckResult]) {
+    pub(super) fn explain(&self, checks: &mut [CheckResult], faults: &FaultTimeline) {
         let Some(check) = checks
             .iter_mut()
             .find(|check| check.name == self.check_name)
@@ -85,7 +86,7 @@ impl CauseAnalyzer {
             return;
         }
 
-        let timeline = Timeline::new(&self.log);
+        let timeline = Timeline::new(&self.log, faults.windows());
         let fits = strategy::fit_strategies(&timeline);
         let updates = check
             .anomalies

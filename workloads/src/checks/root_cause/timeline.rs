@@ -9,6 +9,7 @@ use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use super::log::{Action, EventLog, LoggedOp, Step};
 use crate::event::{MessageEvent, MessageEventKind};
+use crate::timeline::FaultWindow;
 
 /// An event of the run. Nodes, updates and messages are indices into the lists of the [`Timeline`].
 #[derive(Clone, Copy)]
@@ -80,6 +81,7 @@ impl PeerMessage<'_> {
 /// The events of a run in order, with the updates and inter-node messages that they refer to.
 pub(super) struct Timeline<'a> {
     pub(super) log: &'a EventLog,
+    pub(super) faults: &'a [FaultWindow],
     pub(super) events: Vec<TimelineEvent>,
     pub(super) updates: Vec<Update<'a>>,
     /// The inter-node messages, sorted by ID.
@@ -90,9 +92,10 @@ pub(super) struct Timeline<'a> {
 }
 
 impl<'a> Timeline<'a> {
-    pub(super) fn new(log: &'a EventLog) -> Self {
+    pub(super) fn new(log: &'a EventLog, faults: &'a [FaultWindow]) -> Self {
         let mut timeline = Self {
             log,
+            faults,
             events: Vec::new(),
             updates: Vec::new(),
             messages: Vec::new(),

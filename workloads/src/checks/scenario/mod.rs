@@ -9,6 +9,7 @@ use checker::formatting::{format_list, format_seconds};
 use checker::report::{Anomaly, CheckResult, Evidence, Score, Step};
 
 use crate::event::{CheckEvent, CheckFailure, Event, NodeEvent, NodeEventKind};
+use crate::timeline::{FaultTimeline, FaultWindow};
 use crate::workload::scenario::{Check, CheckTarget, Scenario, TaskPhase};
 
 /// Maximum number of faults that the failure of a task lists.
@@ -21,8 +22,6 @@ pub(super) struct ScenarioResults<'a> {
     /// A sentence for each word that `randomize` has replaced.
     replacements: Vec<String>,
     runs: BTreeMap<Arc<str>, ProcessRuns>,
-    /// A description of each fault that has started, if the scenario has tests.
-    faults: Vec<String>,
 }
 
 /// The outcome of a check, with the process that the check is about.
@@ -46,34 +45,28 @@ impl<'a> ScenarioResults<'a> {
             outcomes: Vec::new(),
             replacements: Vec::new(),
             runs: BTreeMap::new(),
-            faults: Vec::new(),
         }
     }
 
-    pub(super) fn on_event(&mut self, event: &Event) {
-        match event {
-            Event::Fault(fault) if fault.is_start && self.scenario.has_phase(TaskPhase::Test) => {
-                let time = format_seconds(fault.time_ns);
-                self.faults.push(format!("\"{}\" at {time}", fault.spec));
-            }
-            Event::Node(event) => self.on_node_event(event),
-            _ => {}
+    pub(super) fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
+        if let Event::Node(event) = event {
+            self.on_node_event(event, faults);
         }
     }
 
     /// Records the starts, exits, checks and replaced words of a process.
-    fn on_node_event(&mut self, event: &NodeEvent) {
+    fn on_node_event(&mut self, event: &NodeEvent, faults: &FaultTimeline) {
         match &event.kind {
             NodeEventKind::Starting(count) => {
                 let runs = ProcessRuns {
                     starts: *count,
-                    earlier_faults: self.faults.len(),
+                    earlier_faults: faults.windows().len(),
                 };
                 self.runs.insert(event.node.clone(), runs);
             }
             NodeEventKind::Exited(_) | NodeEventKind::Problem(_) => {
                 let runs = self.runs.entry(event.node.clone()).or_default();
-                runs.earlier_faults = self.faults.len();
+                runs.earlier_faults = faults.windows().len();
             }
             NodeEventKind::Checked(check) => self.outcomes.push(Outcome {
                 event: CheckEvent::clone(check),
@@ -88,7 +81,7 @@ impl<'a> ScenarioResults<'a> {
     }
 
     /// Returns the results of the `[[check]]` tables.
-    pub(super) fn results(&self) -> Vec<CheckResult> {
+    pub(super) fn results(&self, faults: &FaultTimeline) -> Vec<CheckResult> {
         let mut results = Vec::new();
         for (index, check) in self.scenario.checks.iter().enumerate() {
             let outcome = self
@@ -96,7 +89,7 @@ impl<'a> ScenarioResults<'a> {
                 .iter()
                 .find(|outcome| outcome.event.index == index);
             let mut result = match outcome {
-                Some(outcome) => self.to_result(check, outcome),
+                Some(outcome) => self.to_result(check, outcome, faults),
                 None => {
                     CheckResult::unknown(&check.name, "The run was stopped before this check ran.")
                 }
@@ -112,7 +105,7 @@ impl<'a> ScenarioResults<'a> {
     }
 
     /// Returns the result of a check that has run, without its score.
-    fn to_result(&self, check: &Check, outcome: &Outcome) -> CheckResult {
+    fn to_result(&self, check: &Check, outcome: &Outcome, faults: &FaultTimeline) -> CheckResult {
         match &outcome.event.failure {
             None => CheckResult::from_evidence(
                 &check.name,
@@ -133,7 +126,7 @@ impl<'a> ScenarioResults<'a> {
                 let summary = &describe::describe_failure(self.scenario, check, process, failure);
                 let mut anomaly = Anomaly::new(failure.kind(), summary);
                 if let CheckTarget::Exit(_) = check.target {
-                    for text in self.describe_task(process) {
+                    for text in self.describe_task(process, faults) {
                         anomaly.steps.push(Step { text, edge: None });
                     }
                 }
@@ -143,7 +136,7 @@ impl<'a> ScenarioResults<'a> {
     }
 
     /// Describes the circumstances in which a task failed.
-    fn describe_task(&self, task: &str) -> Vec<String> {
+    fn describe_task(&self, task: &str, faults: &FaultTimeline) -> Vec<String> {
         let runs = self.runs.get(task).copied().unwrap_or_default();
         let mut sentences = Vec::new();
         if runs.starts > 1 {
@@ -153,12 +146,8 @@ impl<'a> ScenarioResults<'a> {
             ));
         }
 
-        let count = runs.earlier_faults;
-        let faults = format_list(&self.faults[count.saturating_sub(MAX_LISTED_FAULTS)..count]);
-        if count > MAX_LISTED_FAULTS {
-            sentences.push(format!("The last of {count} earlier faults: {faults}."));
-        } else if count > 0 {
-            sentences.push(format!("Earlier faults: {faults}."));
+        if runs.earlier_faults > 0 && self.scenario.has_phase(TaskPhase::Test) {
+            sentences.push(describe_faults(&faults.windows()[..runs.earlier_faults]));
         }
 
         if runs.starts > 0 {
@@ -183,6 +172,22 @@ impl<'a> ScenarioResults<'a> {
                 anomaly.steps.push(Step { text, edge: None });
             }
         }
+    }
+}
+
+/// Lists the last few of the faults before a task failed.
+fn describe_faults(faults: &[FaultWindow]) -> String {
+    let count = faults.len();
+    let descriptions: Vec<String> = faults[count.saturating_sub(MAX_LISTED_FAULTS)..]
+        .iter()
+        .map(|fault| format!("\"{}\" at {}", fault.spec, format_seconds(fault.start_ns)))
+        .collect();
+
+    let list = format_list(&descriptions);
+    if count > MAX_LISTED_FAULTS {
+        format!("The last of {count} earlier faults: {list}.")
+    } else {
+        format!("Earlier faults: {list}.")
     }
 }
 

@@ -23,6 +23,7 @@ use rustc_hash::FxHashMap;
 
 use crate::event::{Event, MessageEvent, MessageEventKind};
 use crate::monitor::Monitor;
+use crate::timeline::FaultTimeline;
 use crate::workload::{CheckKind, Workload};
 use clocks::ClockTracker;
 use flows::{DataFlow, FlowRole, visit_scalars, workload_flows};
@@ -323,7 +324,7 @@ impl Monitor<SideChannelResult> for SideChannelMonitor {
         CheckCategory::SideChannel
     }
 
-    fn on_event(&mut self, event: &Event) {
+    fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
         match event {
             Event::Invoke(op) => self.on_invoke(op),
             Event::Complete(op) => self.on_complete(op),

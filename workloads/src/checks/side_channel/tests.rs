@@ -38,7 +38,7 @@ fn invocation(f: &str, node: usize, value: Value) -> Invocation {
 impl SideChannelMonitor {
     /// Feeds a message event to the monitor. Its `src` is always n0, whichever node wrote it.
     fn feed_message(&mut self, step: MessageEventKind, id: usize, writer: usize, dest: &str) {
-        self.on_event(&Event::Message(MessageEvent {
+        self.on_message(&MessageEvent {
             time_ns: 0,
             id: id as u64,
             kind: step,
@@ -47,7 +47,7 @@ impl SideChannelMonitor {
             is_internal: true,
             body: Arc::from(RawValue::NULL.to_owned()),
             note: Some(MessageNote::WrittenBy(format!("n{writer}").into())),
-        }));
+        });
     }
 
     /// Feeds a response with this value to the monitor, and returns whether it reports an anomaly.
@@ -188,7 +188,7 @@ fn thin_air_read_makes_result_uncertain() {
 fn transmit(monitor: &mut SideChannelMonitor, id: u64, src: &str, dest: &str, key: &str) {
     let body = serde_json::value::to_raw_value(&json!({ "key": key })).unwrap();
     for kind in [MessageEventKind::Send, MessageEventKind::Deliver] {
-        monitor.on_event(&Event::Message(MessageEvent {
+        monitor.on_message(&MessageEvent {
             time_ns: 0,
             id,
             kind,
@@ -197,7 +197,7 @@ fn transmit(monitor: &mut SideChannelMonitor, id: u64, src: &str, dest: &str, ke
             is_internal: true,
             body: Arc::from(body.clone()),
             note: None,
-        }));
+        });
     }
 }
 

@@ -1,0 +1,179 @@
+//! The faults of a run over time.
+//!
+//! A check that excuses some behavior because of a fault asks the [`FaultTimeline`], and never the
+//! options. Scheduled and random faults therefore excuse the same behavior, and only while they are
+//! active and for [`GRACE_NS`] afterwards.
+//!
+//! - `damage`: the nodes whose disks have failed, and their outages.
+//! - `service`: tells from an operation whether its node is in service.
+
+mod damage;
+mod service;
+#[cfg(test)]
+mod tests;
+
+use crate::event::{Event, FaultEvent};
+use crate::fault::FaultSpec;
+use crate::options::RunOptions;
+pub use damage::DiskDamage;
+pub(crate) use damage::DiskUser;
+pub use service::has_server_response;
+
+/// The time that nodes get after a fault, to elect a leader or to catch up.
+pub const GRACE_NS: u64 = 10_000_000_000;
+
+/// The faults that have affected a run so far. Uses memory linear in their number.
+#[derive(Debug, Default)]
+pub struct FaultTimeline {
+    /// The conditions that last for the whole run.
+    pub(crate) permanent: PermanentFaults,
+    now_ns: u64,
+    /// All faults, in the order of their starts.
+    windows: Vec<FaultWindow>,
+    /// The indices of the active faults in `windows`.
+    active: Vec<usize>,
+    /// The indices of the other faults, in the order of their ends.
+    healed: Vec<usize>,
+    disks: DiskDamage,
+}
+
+/// The conditions of the network and the services that have neither a start nor an end.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) struct PermanentFaults {
+    pub(crate) loses_messages: bool,
+    pub(crate) duplicates_messages: bool,
+    pub(crate) delays_messages: bool,
+    pub(crate) fails_services: bool,
+}
+
+/// One occurrence of a fault. Its times count from the start of the run.
+#[derive(Debug)]
+pub(crate) struct FaultWindow {
+    id: usize,
+    pub(crate) spec: FaultSpec,
+    pub(crate) start_ns: u64,
+    /// `None` while the fault is active.
+    pub(crate) end_ns: Option<u64>,
+}
+
+impl FaultWindow {
+    /// Returns whether the fault was active at any time in this closed interval.
+    pub(crate) fn overlaps(&self, from_ns: u64, to_ns: u64) -> bool {
+        self.start_ns <= to_ns && self.end_ns.is_none_or(|end_ns| end_ns >= from_ns)
+    }
+
+    /// Returns whether the fault hit the processes, the clocks or the disk of `node`.
+    pub(crate) fn targets(&self, node: &str) -> bool {
+        self.spec.kind.targets_nodes() && self.spec.nodes.iter().any(|target| target == node)
+    }
+}
+
+impl FaultTimeline {
+    /// Creates the timeline for the start of a run. `disk_users` lists all of its processes.
+    pub(crate) fn new(options: &RunOptions, disk_users: Vec<DiskUser>) -> Self {
+        Self {
+            permanent: PermanentFaults {
+                loses_messages: options.loss > 0.0,
+                duplicates_messages: options.duplicate > 0.0,
+                delays_messages: options.latency.is_some_and(|latency_ms| latency_ms > 0.0),
+                fails_services: options.service_failure > 0.0,
+            },
+            disks: DiskDamage::new(disk_users),
+            ..Self::default()
+        }
+    }
+
+    /// Advances the timeline to `event`. Call this before any check sees the event.
+    pub(crate) fn on_event(&mut self, event: &Event) {
+        self.now_ns = event.time_ns();
+        self.disks.on_event(event);
+        match event {
+            Event::Fault(fault) if fault.is_start => self.on_start(fault),
+            Event::Fault(fault) => self.on_end(fault),
+            _ => {}
+        }
+    }
+
+    fn on_start(&mut self, fault: &FaultEvent) {
+        self.active.push(self.windows.len());
+        self.windows.push(FaultWindow {
+            id: fault.id,
+            spec: FaultSpec::clone(&fault.spec),
+            start_ns: fault.time_ns,
+            end_ns: None,
+        });
+    }
+
+    fn on_end(&mut self, fault: &FaultEvent) {
+        let position = self
+            .active
+            .iter()
+            .position(|&index| self.windows[index].id == fault.id);
+        // The start is missing only if a recorded journal was edited.
+        let Some(position) = position else { return };
+
+        let index = self.active.remove(position);
+        self.windows[index].end_ns = Some(fault.time_ns);
+        self.healed.push(index);
+    }
+
+    /// Returns the damage that disk faults have done.
+    #[must_use]
+    pub fn disks(&self) -> &DiskDamage {
+        &self.disks
+    }
+
+    /// Returns all faults that have started, in that order.
+    pub(crate) fn windows(&self) -> &[FaultWindow] {
+        &self.windows
+    }
+
+    /// Returns the time for which a fault has been active.
+    pub(crate) fn duration_ns(&self, window: &FaultWindow) -> u64 {
+        window
+            .end_ns
+            .unwrap_or(self.now_ns)
+            .saturating_sub(window.start_ns)
+    }
+
+    /// Returns whether any fault is active.
+    pub(crate) fn is_active(&self) -> bool {
+        !self.active.is_empty()
+    }
+
+    /// Iterates over the faults that have been active at any time after `time_ns`, starting with
+    /// those that still are. Takes constant time per fault.
+    pub(crate) fn since(&self, time_ns: u64) -> impl Iterator<Item = &FaultWindow> {
+        self.active
+            .iter()
+            .chain(self.healed.iter().rev())
+            .map(|&index| &self.windows[index])
+            .take_while(move |window| window.end_ns.is_none_or(|end_ns| end_ns > time_ns))
+    }
+
+    /// Iterates over the faults that can excuse something that began at `time_ns` and ends now.
+    pub(crate) fn excuses(&self, time_ns: u64) -> impl Iterator<Item = &FaultWindow> {
+        self.since(time_ns.saturating_sub(GRACE_NS))
+    }
+
+    /// Returns the latest time at which a fault was active, or a damaged node was out of service.
+    pub(crate) fn last_fault_ns(&self) -> Option<u64> {
+        if self.is_active() {
+            return Some(self.now_ns);
+        }
+        let healed_ns = self
+            .healed
+            .last()
+            .and_then(|&index| self.windows[index].end_ns);
+        healed_ns.max(self.disks.last_outage_ns(self.now_ns))
+    }
+
+    /// Returns the time until which faults can delay or fail any work, or 0 if there were none.
+    pub(crate) fn excused_until_ns(&self) -> u64 {
+        if self.permanent.loses_messages {
+            return u64::MAX;
+        }
+        self.last_fault_ns()
+            .map_or(0, |last_ns| last_ns.saturating_add(GRACE_NS))
+    }
+}
