@@ -7,6 +7,7 @@
 //
 // - `formatting`, `budget`, `delta_debug`: text helpers, resource limits and minimization.
 // - `level`: consistency and isolation levels.
+// - `interface`: the functions of the built-in models.
 // - `history`: histories and their file formats.
 // - `report`: verdicts, anomalies, the catalogue of their kinds, and statistics.
 // - `linearizability`: the search, and the parts of a check that all models share.
@@ -29,6 +30,8 @@ pub mod formatting;
 mod guarantee;
 #[doc(hidden)]
 pub mod history;
+#[doc(hidden)]
+pub mod interface;
 mod level;
 #[doc(hidden)]
 pub mod linearizability;

@@ -2,6 +2,7 @@
 //! that they return.
 
 use checker::history::{History, Op, ValueTable};
+use checker::interface::{Function, Interface};
 use checker::linearizability::search::{SearchResult, search, verify};
 use checker::linearizability::{
     FastPathResult, Object, ObjectOp, OpSink, ParseOpError, check_linearizability,
@@ -33,7 +34,7 @@ impl FuzzCase {
             // Only `read` needs the state of the whole set. Otherwise each element is checked
             // separately.
             ModelKind::Set | ModelKind::OrSet
-                if history.functions.iter().any(|name| **name == *"read") =>
+                if history.has_function(Interface::Set, Function::Read) =>
             {
                 self.cross_check_object(history, WholeSets::default())
             }

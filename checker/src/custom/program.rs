@@ -67,6 +67,12 @@ struct Init {
     uses_process: bool,
 }
 
+impl Init {
+    fn is_read_only(&self, function: &str) -> bool {
+        self.read_only.iter().any(|name| name == function)
+    }
+}
+
 /// The response to `step`.
 #[derive(Deserialize)]
 struct Successors {
@@ -118,7 +124,7 @@ impl ProgramModel {
         } else if !history.ops.iter().any(|op| op.outcome == EventKind::Ok) {
             report.checked_ops = 0;
         }
-        report
+        report.with_read_only(history, |name| self.init.is_read_only(name))
     }
 
     /// Returns the state after each operation of `order`, a linearization of a single key.
@@ -312,7 +318,7 @@ impl Object for Session<'_> {
     ) -> Result<(), ParseOpError> {
         let init = &self.model.init;
         let function = history.function_name(recorded);
-        let is_read_only = init.read_only.iter().any(|name| name == function);
+        let is_read_only = init.is_read_only(function);
         let result = match recorded.outcome {
             EventKind::Ok => Some(recorded.response),
             EventKind::Info if !is_read_only => None,

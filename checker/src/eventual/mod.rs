@@ -17,6 +17,7 @@ pub(super) mod views;
 use serde_json::Value;
 
 use crate::history::{History, Op, Val, json_integer};
+use crate::interface::Interface;
 use crate::linearizability::by_key::{KeyOps, OpsByKey};
 use crate::report::{Anomaly, AnomalyKind, Report, UnsupportedOp};
 
@@ -64,15 +65,6 @@ pub(super) fn check_each_key(
     Ok(merged)
 }
 
-/// Returns the function name of an operation, with aliases resolved.
-pub(crate) fn canonical_function<'a>(history: &'a History, op: &Op) -> &'a str {
-    match &*history.functions[usize::from(op.function)] {
-        "broadcast" => "add",
-        "r" => "read",
-        other => other,
-    }
-}
-
 /// Parses a value as an integer, including one that is too large to be stored inline.
 pub(crate) fn parse_integer(history: &History, value: Val) -> Option<i128> {
     if let Some(integer) = value.as_integer() {
@@ -100,4 +92,9 @@ pub(crate) fn unsupported_op(op: &Op, message: &str) -> UnsupportedOp {
         line: op.call_line,
         message: message.to_owned(),
     }
+}
+
+/// Returns the error for an operation whose function `interface` does not have.
+pub(crate) fn unknown_function(interface: Interface, history: &History, op: &Op) -> UnsupportedOp {
+    unsupported_op(op, &history.describe_unknown(interface, op))
 }

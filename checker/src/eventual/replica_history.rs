@@ -1,7 +1,8 @@
 //! An index of the operations on one object's replicas, for the eventual consistency checkers.
 
-use super::{canonical_function, new_violation};
+use super::new_violation;
 use crate::history::{EventKind, History, Op, Replicas};
+use crate::interface::Interface;
 use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report};
 
 /// The history of one replicated object, split into updates and reads. Operations are identified by
@@ -20,8 +21,8 @@ pub(crate) struct ReplicaHistory<'a> {
 
 impl<'a> ReplicaHistory<'a> {
     /// Indexes a history in `O(n)` for `n` operations.
-    pub(crate) fn new(history: &'a History) -> Self {
-        let is_read = |op: &Op| canonical_function(history, op) == "read";
+    pub(crate) fn new(interface: Interface, history: &'a History) -> Self {
+        let is_read = |op: &Op| history.is_read(interface, op);
         let replicas = Replicas::from_history(history, is_read);
 
         let mut updates = Vec::new();

@@ -11,6 +11,7 @@
 use crate::budget::Budget;
 use crate::formatting::format_list;
 use crate::history::{History, NEVER, Op, Replicas, assign_positions};
+use crate::interface::{Function, Interface};
 use crate::linearizability::by_key::{OpsByKey, parse_parts};
 use crate::linearizability::engine::find_violation;
 use crate::linearizability::is_linearizable::is_linearizable;
@@ -39,7 +40,12 @@ pub(crate) fn check_node_views<O: Object>(
     history: &History,
     budget: &Budget<'_>,
 ) -> Result<Report, UnsupportedOp> {
-    let is_read = |op: &Op| matches!(super::canonical_function(history, op), "read" | "contains");
+    let is_read = |op: &Op| {
+        matches!(
+            history.function(Interface::Set, op),
+            Some(Function::Read | Function::Contains)
+        )
+    };
     let views = NodeViews {
         object,
         visibility,

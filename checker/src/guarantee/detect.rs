@@ -4,8 +4,24 @@ use std::collections::BTreeSet;
 
 use super::Guarantee;
 use crate::history::{EventKind, History, MicroFunction};
+use crate::interface::{Function, Interface};
 use crate::level::Level;
 use crate::models::ModelKind;
+
+/// The sets of functions that indicate a model.
+const SIGNATURES: [(ModelKind, &[Function]); 8] = [
+    (ModelKind::Register, &[Function::Read, Function::Write]),
+    (ModelKind::CasRegister, &[Function::Read, Function::Cas]),
+    (
+        ModelKind::CasRegister,
+        &[Function::Read, Function::Write, Function::Cas],
+    ),
+    (ModelKind::GSet, &[Function::Read, Function::Add]),
+    (ModelKind::Counter, &[Function::Read, Function::Add]),
+    (ModelKind::Bank, &[Function::Read, Function::Transfer]),
+    (ModelKind::Mutex, &[Function::Acquire, Function::Release]),
+    (ModelKind::UniqueIds, &[Function::Generate]),
+];
 
 impl Guarantee {
     /// Returns the guarantee that a history is evidently about, or `None` if several are plausible.
@@ -46,7 +62,7 @@ fn detect_transactions(history: &History) -> Option<ModelKind> {
 
     if has_list_reads {
         Some(ModelKind::ListAppend)
-    } else if history.functions.iter().any(|name| &**name == "txn") {
+    } else if history.has_function(Interface::Transactions, Function::Txn) {
         Some(ModelKind::RwRegister)
     } else {
         None
@@ -54,28 +70,40 @@ fn detect_transactions(history: &History) -> Option<ModelKind> {
 }
 
 fn detect_object(history: &History) -> Option<ModelKind> {
-    let functions: BTreeSet<&str> = history.functions.iter().map(|name| &**name).collect();
-    if functions.contains("poll") && (functions.contains("send") || functions.contains("txn")) {
+    let has_kafka_function = |function| history.has_function(Interface::Kafka, function);
+    let has_sends = has_kafka_function(Function::Append) || has_kafka_function(Function::Txn);
+    if has_sends && has_kafka_function(Function::Poll) {
         return Some(ModelKind::Kafka);
     }
 
-    let sorted_functions: Vec<&str> = functions.into_iter().collect();
-    match sorted_functions[..] {
-        ["read", "write"] | ["r", "w"] => Some(ModelKind::Register),
-        ["cas", "read"] | ["cas", "read", "write"] => Some(ModelKind::CasRegister),
-        ["broadcast", "read"] => Some(ModelKind::GSet),
-        ["add", "read"] => detect_set_or_counter(history),
-        ["read", "transfer"] => Some(ModelKind::Bank),
-        ["acquire", "release"] => Some(ModelKind::Mutex),
-        ["generate"] => Some(ModelKind::UniqueIds),
+    let mut models = Vec::new();
+    for (model, functions) in SIGNATURES {
+        if has_exactly(history, model.interface(), functions) {
+            models.push(model);
+        }
+    }
+    match models[..] {
+        [model] => Some(model),
+        [ModelKind::GSet, ModelKind::Counter] => detect_set_or_counter(history),
         _ => None,
     }
+}
+
+/// Returns whether a history has all of `functions`, under any names, and no others.
+fn has_exactly(history: &History, interface: Interface, functions: &[Function]) -> bool {
+    let actual: BTreeSet<_> = history
+        .functions
+        .iter()
+        .map(|name| interface.function(name))
+        .collect();
+    let expected: BTreeSet<_> = functions.iter().copied().map(Some).collect();
+    actual == expected
 }
 
 /// Distinguishes a set from a counter by the first read that returned a list or an integer.
 fn detect_set_or_counter(history: &History) -> Option<ModelKind> {
     for op in &history.ops {
-        if history.function_name(op) != "read" {
+        if !history.is_read(Interface::Counter, op) {
             continue;
         }
         if op.outcome == EventKind::Ok && op.response.as_integer().is_some() {

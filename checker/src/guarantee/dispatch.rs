@@ -4,6 +4,7 @@ use super::duplicates::report_duplicate;
 use crate::budget::Budget;
 use crate::eventual::check_each_key;
 use crate::history::History;
+use crate::interface::{Function, Interface};
 use crate::linearizability::engine::check_linearizability;
 use crate::linearizability::object::Object;
 use crate::linearizability::states::format_states;
@@ -127,12 +128,13 @@ impl ModelKind {
             }
         };
 
-        match self {
+        let report = match self {
             Self::GSet | Self::Set | Self::OrSet => {
-                result.or_else(|error| report_duplicate(history, error))
+                result.or_else(|error| report_duplicate(history, error))?
             }
-            _ => result,
-        }
+            _ => result?,
+        };
+        Ok(report.with_interface(self.interface(), history))
     }
 }
 
@@ -196,14 +198,14 @@ fn check_set(
     budget: &Budget<'_>,
     with_linearizations: bool,
 ) -> Result<Report, UnsupportedOp> {
-    let has = |name: &str| history.functions.iter().any(|function| **function == *name);
-    if !has("read") {
+    if !history.has_function(Interface::Set, Function::Read) {
         return check_linearizability(&Sets::default(), history, budget, with_linearizations);
     }
 
-    let is_grow_only = !["insert", "remove", "delete", "contains"]
-        .into_iter()
-        .any(has);
+    let is_grow_only = history
+        .functions
+        .iter()
+        .all(|name| Interface::GrowOnlySet.function(name).is_some());
     if is_grow_only {
         let report = check_linearizability(
             &GrowOnlySets::default(),

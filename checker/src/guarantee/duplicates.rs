@@ -4,6 +4,7 @@ use rustc_hash::FxHashSet;
 
 use crate::eventual::new_violation;
 use crate::history::{History, Val};
+use crate::interface::Interface;
 use crate::report::{AnomalyKind, Report, UnsupportedOp};
 
 /// Turns the error for an operation that a set model could not parse into an anomaly, if it is a
@@ -19,7 +20,7 @@ pub(super) fn report_duplicate(
 ) -> Result<Report, UnsupportedOp> {
     for (index, op) in (0..).zip(&history.ops) {
         if op.call_line == error.line
-            && matches!(history.function_name(op), "read" | "r")
+            && history.is_read(Interface::Set, op)
             && let Some(items) = history.values.list_items(op.response)
             && let Some(element) = find_duplicate(items)
         {

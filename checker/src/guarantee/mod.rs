@@ -173,7 +173,7 @@ impl Guarantee {
         }
 
         let report = self.check_weaker_level(settings, history, budget)?;
-        Ok(Report { level, ..report })
+        Ok(Report { level, ..report }.with_interface(model.interface(), history))
     }
 
     /// Checks a supported level that is neither linearizability nor an isolation level.

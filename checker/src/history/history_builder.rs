@@ -2,9 +2,10 @@
 
 use rustc_hash::FxHashMap;
 
-use super::{CommonFunction, Endpoint, History, Op, Origin, Val};
+use super::{Endpoint, History, Op, Origin, Val};
 use crate::history::event_kind::EventKind;
 use crate::history::timed_op::NEVER;
+use crate::interface::Meanings;
 
 /// An event of a recorded history.
 #[derive(Debug, Clone, Copy)]
@@ -57,8 +58,6 @@ pub struct HistoryBuilder {
     /// For each process, the index of its pending operation in `history.ops`, if any.
     pending: Vec<Option<u32>>,
     functions: FxHashMap<Box<str>, u16>,
-    /// The parsed name of each function, by function index.
-    common_functions: Vec<CommonFunction>,
     /// The position of the next event, which is the number of events added so far.
     pub(super) position: u32,
 }
@@ -155,7 +154,6 @@ impl HistoryBuilder {
         self.history.ops.push(Op {
             process,
             function,
-            common_function: self.common_functions[usize::from(function)],
             outcome: EventKind::Info,
             key: event.key,
             argument: event.value,
@@ -236,7 +234,7 @@ impl HistoryBuilder {
 
         let index = u16::try_from(functions.len()).map_err(|_| EventError::TooManyFunctions)?;
         self.history.functions.push(name.into());
-        self.common_functions.push(CommonFunction::from_name(name));
+        self.history.meanings.push(Meanings::from_name(name));
         self.functions.insert(name.into(), index);
         Ok(index)
     }
@@ -324,19 +322,5 @@ mod tests {
         let expected = (0..=u16::MAX).chain(0..=u16::MAX);
         assert!(history.ops.iter().map(|op| op.function).eq(expected));
         assert!(history.functions.iter().map(|name| &**name).eq(&names));
-    }
-
-    #[test]
-    fn recognizes_common_functions_and_aliases() {
-        use CommonFunction::{Cas, Other, Read, Write};
-
-        let mut builder = HistoryBuilder::default();
-        let names = ["read", "r", "write", "w", "cas", "c", "Read", ""];
-        for (process, name) in (0..).zip(names) {
-            push_invocation(&mut builder, process, name).expect("the invocation is valid");
-        }
-        let history = builder.finish();
-        let common: Vec<CommonFunction> = history.ops.iter().map(|op| op.common_function).collect();
-        assert_eq!(common, [Read, Read, Write, Write, Cas, Other, Other, Other]);
     }
 }

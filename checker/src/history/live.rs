@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::origin::means_empty;
+use super::origin::{is_dequeue, means_empty};
 use super::{Event, EventError, HistoryBuilder, Origin, Val};
 use crate::history::event_kind::EventKind;
 use crate::history::operation::{Invocation, Operation};
@@ -84,6 +84,6 @@ fn is_unavailable(op: &Operation) -> bool {
     let Some(error) = &op.completion.error else {
         return false;
     };
-    let is_failed_dequeue = op.is_fail() && op.invocation.f == "dequeue";
+    let is_failed_dequeue = op.is_fail() && is_dequeue(&op.invocation.f);
     is_failed_dequeue && !means_empty(&error.name) && !means_empty(&error.text)
 }

@@ -35,6 +35,8 @@ mod value;
 
 use rustc_hash::FxHashMap;
 
+use crate::interface::{Declaration, Function, Interface, Meanings};
+
 pub use canonical::{canonical_json, json_integer};
 pub use event_kind::EventKind;
 pub use faults::FaultIntervals;
@@ -72,6 +74,8 @@ pub struct History {
     pub values: ValueTable,
     /// The distinct function names.
     pub functions: Vec<Box<str>>,
+    /// The meanings of each of `functions`.
+    pub(crate) meanings: Vec<Meanings>,
     /// The distinct process names.
     pub processes: Vec<Val>,
     /// The intervals in which faults were active.
@@ -139,6 +143,38 @@ impl History {
         &self.functions[usize::from(op.function)]
     }
 
+    /// Returns the declaration of an operation's function, if `interface` has that function.
+    #[inline]
+    pub(crate) fn declaration(&self, interface: Interface, op: &Op) -> Option<Declaration> {
+        self.meanings[usize::from(op.function)].get(interface)
+    }
+
+    /// Returns the function of an operation, if `interface` has it.
+    #[inline]
+    #[must_use]
+    pub fn function(&self, interface: Interface, op: &Op) -> Option<Function> {
+        Some(self.declaration(interface, op)?.function)
+    }
+
+    /// Returns whether an operation is a read of the whole state.
+    #[must_use]
+    pub fn is_read(&self, interface: Interface, op: &Op) -> bool {
+        self.function(interface, op) == Some(Function::Read)
+    }
+
+    /// Returns whether the history mentions `function` under any of its names.
+    #[must_use]
+    pub fn has_function(&self, interface: Interface, function: Function) -> bool {
+        self.functions
+            .iter()
+            .any(|name| interface.function(name) == Some(function))
+    }
+
+    /// Returns the error message for an operation whose function `interface` does not have.
+    pub(crate) fn describe_unknown(&self, interface: Interface, op: &Op) -> String {
+        interface.describe_unknown(self.function_name(op))
+    }
+
     /// Returns the prefix of the history that ends just before `line`. Operations that are pending
     /// at that point become indeterminate.
     #[must_use]
@@ -168,6 +204,7 @@ impl History {
         let mut part = Self {
             values: self.values.clone(),
             functions: self.functions.clone(),
+            meanings: self.meanings.clone(),
             processes: self.processes.clone(),
             faults: self.faults.clone(),
             numbering: self.numbering.clone(),
@@ -211,8 +248,6 @@ pub struct Op {
     pub function: u16,
     /// The type of completion: `Ok`, `Fail` or `Info`.
     pub outcome: EventKind,
-    /// The pre-parsed function name, which avoids string comparisons.
-    pub(crate) common_function: CommonFunction,
     /// The 1-based input line of the invocation.
     pub call_line: u32,
     /// The 1-based input line of the completion, or 0 if there is none.
@@ -221,27 +256,6 @@ pub struct Op {
     pub call_ns: u64,
     /// The completion time in nanoseconds, or the invocation time if it was not recorded.
     pub ret_ns: u64,
-}
-
-/// A frequently used function name, parsed once per history instead of once per operation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum CommonFunction {
-    Read,
-    Write,
-    Cas,
-    /// Any other function. Callers must compare its name.
-    Other,
-}
-
-impl CommonFunction {
-    fn from_name(function: &str) -> Self {
-        match function {
-            "read" | "r" => Self::Read,
-            "write" | "w" => Self::Write,
-            "cas" => Self::Cas,
-            _ => Self::Other,
-        }
-    }
 }
 
 impl Op {

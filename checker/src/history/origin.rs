@@ -4,6 +4,7 @@ use rustc_hash::FxHashMap;
 
 use super::{History, Op, Val, ValueTable};
 use crate::history::timed_op::NEVER;
+use crate::interface::{Function, Interface};
 
 /// The node and phase of an operation, if they were recorded.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -16,6 +17,11 @@ pub struct Origin {
     pub commit_ts: Val,
     /// Whether a dequeue failed for a reason other than an empty queue.
     pub is_unavailable: bool,
+}
+
+/// Returns whether a queue would treat the function `name` as a dequeue.
+pub(super) fn is_dequeue(name: &str) -> bool {
+    Interface::Container.function(name) == Some(Function::Take)
 }
 
 /// Returns whether the error of a failed dequeue, in any notation, allows that the queue was empty.

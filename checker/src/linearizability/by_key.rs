@@ -9,6 +9,7 @@ use std::borrow::Cow;
 use std::hint::black_box;
 
 use crate::history::{History, KeyGroups, Op};
+use crate::interface::Interface;
 use crate::linearizability::object::{Object, ObjectOp, ParseOpError};
 use crate::linearizability::subhistory::Subhistories;
 use crate::report::UnsupportedOp;
@@ -126,9 +127,9 @@ pub(crate) fn parse_into<O: Object>(
 fn unsupported_op(history: &History, recorded: &Op, error: &ParseOpError) -> UnsupportedOp {
     const NO_TRANSACTIONS: &str = "this model does not support transactions (`txn`). Use the \
                                    list-append or rw-register model";
-    let message = match history.function_name(recorded) {
-        "txn" => NO_TRANSACTIONS.to_owned(),
-        _ => error.to_string(),
+    let message = match history.function(Interface::Transactions, recorded) {
+        Some(_) => NO_TRANSACTIONS.to_owned(),
+        None => error.to_string(),
     };
     UnsupportedOp {
         line: recorded.call_line,

@@ -2,7 +2,8 @@
 
 use rustc_hash::FxHashMap;
 
-use crate::history::{EventKind, Op, TimedOp, Val};
+use crate::history::{EventKind, History, Op, TimedOp, Val};
+use crate::interface::{Function, Interface};
 
 /// The operations on one object, in invocation order.
 #[derive(Debug)]
@@ -86,6 +87,13 @@ pub struct OpSink<'a, O> {
 }
 
 impl<O> OpSink<'_, O> {
+    /// Looks up the function of the recorded operation.
+    #[inline(always)]
+    pub fn resolve(&mut self, interface: Interface, history: &History) -> Option<Function> {
+        let declaration = history.declaration(interface, self.recorded)?;
+        Some(declaration.function)
+    }
+
     /// Adds an operation that took effect or may have taken effect.
     #[inline(always)]
     pub fn push(&mut self, op: O) {

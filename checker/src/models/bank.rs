@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::Settings;
-use crate::eventual::{new_violation, unsupported_op};
+use crate::eventual::{new_violation, unknown_function, unsupported_op};
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Val, json_integer};
+use crate::interface::{Function, Interface};
 use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
 
 /// The balance of each account, or `None` if it is null.
@@ -164,8 +165,8 @@ impl<'a> Bank<'a> {
         let mut reads = Vec::new();
         let mut transfers = Vec::new();
         for (index, op) in (0..).zip(&history.ops) {
-            match history.function_name(op) {
-                "read" if op.outcome == EventKind::Ok => {
+            match history.function(Interface::Bank, op) {
+                Some(Function::Read) if op.outcome == EventKind::Ok => {
                     let Some(balances) = parse_balances(history, op.response) else {
                         let message =
                             "a bank read must return a map from accounts to integer balances";
@@ -176,12 +177,9 @@ impl<'a> Bank<'a> {
                         balances,
                     });
                 }
-                "read" => {}
-                "transfer" => transfers.push(parse_transfer(history, op)?),
-                _ => {
-                    let message = "unknown bank function (expected transfer or read)";
-                    return Err(unsupported_op(op, message));
-                }
+                Some(Function::Read) => {}
+                Some(Function::Transfer) => transfers.push(parse_transfer(history, op)?),
+                _ => return Err(unknown_function(Interface::Bank, history, op)),
             }
         }
         transfers.retain(|transfer| transfer.op.outcome != EventKind::Fail);

@@ -4,6 +4,7 @@ use strum::{EnumString, IntoStaticStr, VariantArray};
 
 use super::FailedCas;
 use crate::history::Val;
+use crate::interface::Interface;
 use crate::level::Level;
 
 /// A built-in model that histories can be checked against.
@@ -109,6 +110,32 @@ impl Default for Settings {
 }
 
 impl ModelKind {
+    /// Returns the functions of this model.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn interface(self) -> Interface {
+        match self {
+            Self::Register | Self::CasRegister | Self::Kv => Interface::Register,
+            Self::MvRegister | Self::LwwRegister => Interface::VersionedRegister,
+            Self::Counter => Interface::Counter,
+            Self::GSet => Interface::GrowOnlySet,
+            Self::Set | Self::OrSet => Interface::Set,
+            Self::Queue | Self::FifoQueue | Self::Stack | Self::PriorityQueue => {
+                Interface::Container
+            }
+            Self::Deque => Interface::Deque,
+            Self::Mutex | Self::Semaphore | Self::ReentrantMutex | Self::CountingSemaphore => {
+                Interface::Lock
+            }
+            Self::Log => Interface::Log,
+            Self::Text => Interface::Text,
+            Self::ListAppend | Self::RwRegister => Interface::Transactions,
+            Self::Bank => Interface::Bank,
+            Self::Kafka => Interface::Kafka,
+            Self::UniqueIds => Interface::IdGenerator,
+        }
+    }
+
     /// Returns whether [`Settings::initial`] applies to this model.
     #[must_use]
     pub fn has_initial_value(self) -> bool {

@@ -2,8 +2,9 @@
 
 use rustc_hash::FxHashMap;
 
-use crate::eventual::{new_violation, unsupported_op};
+use crate::eventual::{new_violation, unknown_function};
 use crate::history::{EventKind, History};
+use crate::interface::{Function, Interface};
 use crate::report::{AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
 
 /// Checks a history of `generate`, in `O(n)` for n operations.
@@ -15,11 +16,8 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     let mut first_ops = FxHashMap::default();
     let mut violations = AnomalyCollector::new();
     for (index, op) in (0..).zip(&history.ops) {
-        if history.function_name(op) != "generate" {
-            return Err(unsupported_op(
-                op,
-                "unknown ID generator function (expected generate)",
-            ));
+        if history.function(Interface::IdGenerator, op) != Some(Function::Generate) {
+            return Err(unknown_function(Interface::IdGenerator, history, op));
         }
         if op.outcome != EventKind::Ok {
             continue;

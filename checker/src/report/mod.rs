@@ -39,7 +39,8 @@ use serde_json::Value;
 
 use crate::budget::Exhausted;
 use crate::formatting::pluralize;
-use crate::history::{CommonFunction, History, Val};
+use crate::history::{History, Val};
+use crate::interface::{Interface, StateAccess};
 use crate::level::Level;
 
 /// An operation that the model does not support.
@@ -99,6 +100,9 @@ pub struct Report {
     pub notes: Vec<String>,
     /// Statistics that do not affect the verdict, by name.
     pub stats: BTreeMap<&'static str, Value>,
+    /// The functions that the model declares as read-only, as indices into
+    /// [`History::functions`].
+    pub read_only_functions: Vec<usize>,
 }
 
 impl Report {
@@ -109,6 +113,27 @@ impl Report {
             violations: violations.into_vec(),
             ..Self::default()
         }
+    }
+
+    /// Records which functions of `history` are read-only in `interface`.
+    pub(crate) fn with_interface(self, interface: Interface, history: &History) -> Self {
+        self.with_read_only(history, |name| {
+            interface
+                .declaration(name)
+                .is_some_and(|declaration| declaration.access == StateAccess::ReadOnly)
+        })
+    }
+
+    /// Records the functions of `history` that satisfy `is_read_only`.
+    pub(crate) fn with_read_only(
+        mut self,
+        history: &History,
+        is_read_only: impl Fn(&str) -> bool,
+    ) -> Self {
+        self.read_only_functions = (0..history.functions.len())
+            .filter(|&index| is_read_only(&history.functions[index]))
+            .collect();
+        self
     }
 
     /// Returns the overall verdict. A history with no checked operations is unknown.
@@ -191,7 +216,7 @@ impl Report {
         let anomalies: Vec<Anomaly> = self
             .violations
             .into_iter()
-            .map(|anomaly| to_run_anomaly(anomaly, history))
+            .map(|anomaly| to_run_anomaly(anomaly, history, &self.read_only_functions))
             .collect();
         let count = self.violation_count.max(anomalies.len() as u64);
         let mut result = match verdict {
@@ -227,9 +252,9 @@ impl std::fmt::Display for Report {
 
 /// Converts an anomaly to the form used in the results of a run. Fills in `nodes`, and replaces
 /// each operation index with the index of its invocation event.
-fn to_run_anomaly(mut anomaly: Anomaly<u32>, history: &History) -> Anomaly {
+fn to_run_anomaly(mut anomaly: Anomaly<u32>, history: &History, read_only: &[usize]) -> Anomaly {
     // Blame the nodes that served the reads. If there are no reads, list all nodes involved.
-    let is_read = |op: &u32| history.ops[*op as usize].common_function == CommonFunction::Read;
+    let is_read = |op: &u32| read_only.contains(&history.ops[*op as usize].function.into());
     let has_read = anomaly.ops.iter().any(is_read);
     for op in anomaly.ops.iter().filter(|op| !has_read || is_read(op)) {
         let node = history.values.display(history.origin(*op).node);

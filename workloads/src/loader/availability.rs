@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use checker::interface::Function;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -81,13 +82,13 @@ fn default_refusals(op: &OpDef) -> Vec<i64> {
     const KEY_ALREADY_EXISTS: i64 = 21;
     const PRECONDITION_FAILED: i64 = 22;
 
-    match op.function.map(|function| function.f) {
+    match op.meaning() {
         // Unconditional updates cannot be refused.
-        Some("add" | "write" | "put" | "append" | "enqueue" | "push" | "insert") => Vec::new(),
-        Some("read" | "get") if !op.has_key() => Vec::new(),
-        Some("read" | "get" | "poll") => vec![KEY_DOES_NOT_EXIST],
-        Some("cas") => vec![KEY_DOES_NOT_EXIST, PRECONDITION_FAILED],
-        Some("txn") => vec![TXN_CONFLICT],
+        Some(Function::Add | Function::Write | Function::Append) => Vec::new(),
+        Some(Function::Read) if !op.has_key() => Vec::new(),
+        Some(Function::Read | Function::Poll) => vec![KEY_DOES_NOT_EXIST],
+        Some(Function::Cas) => vec![KEY_DOES_NOT_EXIST, PRECONDITION_FAILED],
+        Some(Function::Txn) => vec![TXN_CONFLICT],
         _ => vec![
             KEY_DOES_NOT_EXIST,
             KEY_ALREADY_EXISTS,

@@ -13,6 +13,7 @@
 use super::error::format_excerpt;
 use crate::history::event_kind::EventKind;
 use crate::history::{Event, HistoryBuilder, Origin, ParsedHistory, ReadError, Val, ValueTable};
+use crate::interface::{Function, Interface};
 
 /// Parses a history from an ASCII diagram.
 ///
@@ -56,9 +57,10 @@ struct Mark<'a> {
 impl Mark<'_> {
     fn add_to(&self, builder: &mut HistoryBuilder) -> Result<(), ReadError> {
         let values = builder.values_mut();
+        let is_read = Interface::Register.function(self.function) == Some(Function::Read);
         let (argument_json, response_json) = match self.value.split_once('=') {
             Some(sides) => sides,
-            None if self.function == "read" => ("", self.value),
+            None if is_read => ("", self.value),
             None => (self.value, self.value),
         };
         let argument = self.intern(argument_json, values)?;

@@ -4,11 +4,9 @@ use std::borrow::Cow;
 
 use super::error::{LineError, explain_value_error};
 use super::tokens::{FieldValue, Tokens};
-use crate::history::origin::means_empty;
+use crate::history::origin::{is_dequeue, means_empty};
 use crate::history::{Event, EventKind, HistoryBuilder, MicroOp, Origin, Val};
-
-/// The function name of a transaction.
-const TXN: &str = "txn";
+use crate::interface::TXN_NAME;
 
 /// A parsed event whose values are not interned yet.
 pub(super) struct ParsedEvent<'a> {
@@ -48,11 +46,12 @@ impl Default for ParsedEvent<'_> {
 impl ParsedEvent<'_> {
     /// Returns whether this is a dequeue that failed for a reason other than an empty queue.
     fn is_unavailable(&self) -> bool {
-        if self.kind != EventKind::Fail || self.f.as_deref() != Some("dequeue") {
+        let Some(error) = self.error else {
             return false;
-        }
-        self.error
-            .is_some_and(|error| !means_empty(&String::from_utf8_lossy(error)))
+        };
+        let is_failed_dequeue =
+            self.kind == EventKind::Fail && self.f.as_deref().is_some_and(is_dequeue);
+        is_failed_dequeue && !means_empty(&String::from_utf8_lossy(error))
     }
 }
 
@@ -98,7 +97,7 @@ impl EventSink {
             return Ok(());
         }
 
-        let function = event.f.as_deref().unwrap_or(TXN);
+        let function = event.f.as_deref().unwrap_or(TXN_NAME);
         let value = match self.store_transaction(event, tokens, function, process) {
             Some(transaction) => transaction,
             None => intern(self, event.value)?,
@@ -145,7 +144,7 @@ impl EventSink {
         function: &str,
         process: Val,
     ) -> Option<Val> {
-        if function != TXN {
+        if function != TXN_NAME {
             return None;
         }
         tokens.read_micro_ops(event.value, self.builder.values_mut(), &mut self.micro_ops)?;

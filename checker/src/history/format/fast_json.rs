@@ -11,6 +11,7 @@ use super::event::ParsedEvent;
 use super::tokens::{FieldValue, Token, Tokens};
 use crate::history::Val;
 use crate::history::event_kind::EventKind;
+use crate::history::origin::is_dequeue;
 
 /// The largest number of decimal digits that always fits in a [`Val`].
 const MAX_DIGITS: usize = 18;
@@ -64,7 +65,7 @@ pub(super) fn parse_line_fast<'a>(
     cursor.expect("}")?;
 
     // Only the general parser reads the reason why a dequeue failed.
-    let needs_error = fields.kind == Some(EventKind::Fail) && fields.f == Some("dequeue");
+    let needs_error = fields.kind == Some(EventKind::Fail) && fields.f.is_some_and(is_dequeue);
     if needs_error || !cursor.rest.is_empty() {
         return None;
     }

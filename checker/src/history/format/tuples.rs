@@ -1,7 +1,8 @@
 //! Supports multi-key histories whose values are `[key value]` tuples, as written by
 //! `jepsen.independent`.
 
-use crate::history::{CommonFunction, EventKind, History, KeyIndex, Val};
+use crate::history::{EventKind, History, KeyIndex, Val};
+use crate::interface::{Function, Interface};
 
 /// The error for a value that is not a `[key, value]` pair.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,7 +47,8 @@ impl History {
                 return false;
             }
 
-            has_placeholder |= argument == Val::NULL && op.common_function != CommonFunction::Cas;
+            let is_cas = self.function(Interface::Register, op) == Some(Function::Cas);
+            has_placeholder |= argument == Val::NULL && !is_cas;
         }
         has_placeholder
     }

@@ -3,9 +3,10 @@
 
 use rustc_hash::FxHashMap;
 
-use crate::eventual::{new_violation, unsupported_op};
+use crate::eventual::{new_violation, unknown_function, unsupported_op};
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Val};
+use crate::interface::{Function, Interface};
 use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
 
 /// The operations on one value.
@@ -90,10 +91,12 @@ fn describe_missing(count: usize) -> String {
 
 impl Queue {
     fn push(&mut self, history: &History, index: u32, op: &Op) -> Result<(), UnsupportedOp> {
-        let function = history.function_name(op);
+        let Some(function) = history.function(Interface::Container, op) else {
+            return Err(unknown_function(Interface::Container, history, op));
+        };
         let returned = match (function, op.outcome) {
-            ("enqueue" | "drain", EventKind::Fail) => return Ok(()),
-            ("enqueue", outcome) => {
+            (Function::Add | Function::Drain, EventKind::Fail) => return Ok(()),
+            (Function::Add, outcome) => {
                 let tally = self.tallies.entry(op.argument).or_default();
                 tally.first_attempt.get_or_insert(op.call);
                 if outcome == EventKind::Ok {
@@ -102,26 +105,32 @@ impl Queue {
                 }
                 return Ok(());
             }
-            ("dequeue" | "drain", EventKind::Info) => {
-                let count = if function == "drain" { usize::MAX } else { 1 };
+            (Function::Take | Function::Drain, EventKind::Info) => {
+                let count = if function == Function::Drain {
+                    usize::MAX
+                } else {
+                    1
+                };
                 self.unknown_removals = self.unknown_removals.saturating_add(count);
                 return Ok(());
             }
-            ("dequeue", _) if history.origin(index).is_unavailable => return Ok(()),
+            (Function::Take, _) if history.origin(index).is_unavailable => return Ok(()),
             // Jepsen's clients report an empty queue as a failed dequeue.
-            ("dequeue", outcome) if outcome == EventKind::Fail || op.response == Val::NULL => &[],
-            ("dequeue", _) => std::slice::from_ref(&op.response),
-            ("drain", _) => history
+            (Function::Take, outcome) if outcome == EventKind::Fail || op.response == Val::NULL => {
+                &[]
+            }
+            (Function::Take, _) => std::slice::from_ref(&op.response),
+            (Function::Drain, _) => history
                 .values
                 .collection_items(op.response)
                 .ok_or_else(|| unsupported_op(op, "a drain must return a list"))?,
             _ => {
-                let message = "unknown queue function (expected enqueue, dequeue or drain)";
+                let message = "at-least-once supports only enqueue, dequeue and drain";
                 return Err(unsupported_op(op, message));
             }
         };
 
-        let is_drained = function == "drain" || returned.is_empty();
+        let is_drained = function == Function::Drain || returned.is_empty();
         self.drain = is_drained.then_some(index);
         for value in returned {
             self.tallies.entry(*value).or_default().dequeues += 1;

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::history::{EventKind, History, Op, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Model, Role};
@@ -102,17 +103,12 @@ impl Object for Deques {
             EventKind::Ok => DequeOp::Pop(side, Some(recorded.response)),
             _ => DequeOp::PopUnknown(side),
         };
-        let op = match history.function_name(recorded) {
-            "push_front" => DequeOp::Push(DequeEnd::Front, recorded.argument),
-            "push_back" => DequeOp::Push(DequeEnd::Back, recorded.argument),
-            "pop_front" => pop(DequeEnd::Front),
-            "pop_back" => pop(DequeEnd::Back),
-            other => {
-                return Err(ParseOpError(format!(
-                    "unknown deque function `{other}` (expected push_front, push_back, pop_front \
-                     or pop_back)"
-                )));
-            }
+        let op = match sink.resolve(Interface::Deque, history) {
+            Some(Function::PushFront) => DequeOp::Push(DequeEnd::Front, recorded.argument),
+            Some(Function::PushBack) => DequeOp::Push(DequeEnd::Back, recorded.argument),
+            Some(Function::PopFront) => pop(DequeEnd::Front),
+            Some(Function::PopBack) => pop(DequeEnd::Back),
+            _ => return Err(history.describe_unknown(Interface::Deque, recorded).into()),
         };
         sink.push_by_outcome(op);
         Ok(())

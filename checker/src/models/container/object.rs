@@ -8,6 +8,7 @@ use super::explain::{
 };
 use super::{excess_removals, value_counts};
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{Object, ParseOpError};
@@ -118,24 +119,25 @@ impl Object for Containers {
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), ParseOpError> {
-        match history.function_name(recorded) {
-            "enqueue" | "push" | "insert" | "put" | "add" | "offer" => {
+        match sink.resolve(Interface::Container, history) {
+            Some(Function::Add) => {
                 sink.push_by_outcome(ModelOp::Put(
                     self.validate_value(history, recorded.argument)?,
                 ));
             }
-            "dequeue" | "pop" | "take" | "poll" | "remove" => {
+            Some(Function::Take) => {
                 self.parse_removal(history, recorded, sink)?;
             }
-            "drain" => self.parse_drain(history, recorded, sink)?,
-            "peek" | "top" if recorded.outcome == EventKind::Ok => {
+            Some(Function::Drain) => self.parse_drain(history, recorded, sink)?,
+            Some(Function::Peek) if recorded.outcome == EventKind::Ok => {
                 sink.push(match recorded.response {
                     Val::NULL => ModelOp::ObserveEmpty,
                     value => ModelOp::Peek(self.validate_value(history, value)?),
                 });
             }
-            "peek" | "top" => {}
-            other => {
+            Some(Function::Peek) => {}
+            _ => {
+                let other = history.function_name(recorded);
                 let Verbs { put, take } = self.function_names();
                 let noun = self.type_name();
                 return Err(ParseOpError(format!(

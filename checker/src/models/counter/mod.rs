@@ -6,8 +6,8 @@ mod fast_path;
 pub(super) mod object;
 pub(super) mod spec;
 
-use crate::eventual::canonical_function;
 use crate::history::{EventKind, History};
+use crate::interface::Interface;
 use crate::report::Report;
 
 /// The number of adds beyond which a witness omits them.
@@ -47,7 +47,7 @@ pub(crate) fn with_adds(mut report: Report, history: &History) -> Report {
             .zip(&history.ops)
             .take_while(|(_, op)| op.call < last.ret)
             .filter(|(_, op)| op.key == last.key && op.outcome != EventKind::Fail)
-            .filter(|(_, op)| canonical_function(history, op) != "read")
+            .filter(|(_, op)| !history.is_read(Interface::Counter, op))
             .map(|(index, _)| index);
         let has_too_many = adds.clone().nth(MAX_WITNESS_ADDS).is_some();
         if !has_too_many {

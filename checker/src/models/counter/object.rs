@@ -3,6 +3,7 @@
 use super::Totals;
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{Object, ParseOpError};
@@ -43,26 +44,29 @@ impl Object for Counters {
         recorded: &Op,
         sink: &mut OpSink<'_, CounterOp>,
     ) -> Result<(), ParseOpError> {
-        let name = history.function_name(recorded);
-        match name {
-            "read" | "r" => {
+        match sink.resolve(Interface::Counter, history) {
+            Some(Function::Read) => {
                 if recorded.outcome == EventKind::Ok {
                     let total = Self::parse_integer(history, recorded.response)?;
                     sink.push(CounterOp::Read(total));
                 }
             }
-            "add" | "inc" | "dec" => {
+            Some(function @ (Function::Add | Function::Subtract)) => {
                 let number = match recorded.argument {
                     Val::NULL => 1,
                     value => Self::parse_integer(history, value)?,
                 };
-                let number = if name == "dec" { -number } else { number };
+                let number = if function == Function::Subtract {
+                    -number
+                } else {
+                    number
+                };
                 sink.push_by_outcome(CounterOp::Add(number));
             }
-            other => {
-                return Err(ParseOpError(format!(
-                    "unknown counter function `{other}` (expected add or read)"
-                )));
+            _ => {
+                return Err(history
+                    .describe_unknown(Interface::Counter, recorded)
+                    .into());
             }
         }
         Ok(())

@@ -3,6 +3,7 @@
 use rustc_hash::FxHashSet;
 
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{Object, ParseOpError};
@@ -39,16 +40,16 @@ impl Object for GrowOnlySets {
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), ParseOpError> {
-        match history.function_name(recorded) {
-            "add" | "broadcast" => sink.push_by_outcome(ModelOp::Add(recorded.argument)),
-            "read" | "r" if recorded.outcome == EventKind::Ok => {
+        match sink.resolve(Interface::GrowOnlySet, history) {
+            Some(Function::Add) => sink.push_by_outcome(ModelOp::Add(recorded.argument)),
+            Some(Function::Read) if recorded.outcome == EventKind::Ok => {
                 sink.push(ModelOp::Read(parse_set(history, recorded.response)?));
             }
-            "read" | "r" => {}
-            other => {
-                return Err(ParseOpError(format!(
-                    "unknown grow-only set function `{other}` (expected add or read)"
-                )));
+            Some(Function::Read) => {}
+            _ => {
+                return Err(history
+                    .describe_unknown(Interface::GrowOnlySet, recorded)
+                    .into());
             }
         }
         Ok(())

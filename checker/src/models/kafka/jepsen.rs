@@ -7,15 +7,11 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::{KeyLog, Witness};
-use crate::eventual::unsupported_op;
+use crate::eventual::{unknown_function, unsupported_op};
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Val, canonical_json};
+use crate::interface::{Function, Interface};
 use crate::report::{Anomaly, AnomalyCollector, Coverage, Report, UnsupportedOp};
-
-/// The functions of Jepsen's clients that transfer messages.
-const TRANSFER_FUNCTIONS: [&str; 3] = ["send", "poll", "txn"];
-/// The functions of Jepsen's clients that transfer no messages.
-const CONTROL_FUNCTIONS: [&str; 4] = ["assign", "subscribe", "crash", "debug-topic-partitions"];
 
 const EXPECTED: &str = "expected a list of [:send key value] with unique values, and of [:poll]. \
     They complete as [:send key [offset value]] and [:poll {key [[offset value] ...]}]";
@@ -45,20 +41,19 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     let mut logs = Logs::default();
     for (index, is_completion) in history.events() {
         let op = &history.ops[index as usize];
-        let function = history.function_name(op);
-        let is_transfer = TRANSFER_FUNCTIONS.contains(&function);
-        if !is_transfer && !CONTROL_FUNCTIONS.contains(&function) {
-            let message = "unknown kafka function (expected send, poll, txn, assign or subscribe)";
-            return Err(unsupported_op(op, message));
-        }
+        let Some(function) = history.function(Interface::Kafka, op) else {
+            return Err(unknown_function(Interface::Kafka, history, op));
+        };
+        let is_transfer = matches!(function, Function::Append | Function::Poll | Function::Txn);
 
         let consumer = logs.consumers.entry(op.process).or_default();
         match function {
-            "subscribe" => consumer.is_subscribed = true,
-            "assign" => consumer.is_subscribed = false,
+            Function::Subscribe => consumer.is_subscribed = true,
+            Function::Assign => consumer.is_subscribed = false,
             _ => {}
         }
-        let keeps_cursors = function == "send" || (is_transfer && op.outcome == EventKind::Ok);
+        let keeps_cursors =
+            function == Function::Append || (is_transfer && op.outcome == EventKind::Ok);
         if !keeps_cursors {
             consumer.cursors.clear();
         }
@@ -118,13 +113,13 @@ impl Logs {
         let payload = if is_ok { op.response } else { op.argument };
         for step in parse_steps(history, payload)? {
             let (keyword, arguments) = step.split_first()?;
-            let function = keyword.as_str()?.trim_start_matches(':');
-            match (function, arguments) {
-                ("send", [key, value]) => self.push_send(op, key, value, witness)?,
-                ("poll", [result]) if is_ok && !result.is_null() => {
+            let name = keyword.as_str()?.trim_start_matches(':');
+            match (Interface::Kafka.function(name)?, arguments) {
+                (Function::Append, [key, value]) => self.push_send(op, key, value, witness)?,
+                (Function::Poll, [result]) if is_ok && !result.is_null() => {
                     self.push_poll(op.process, result, witness?)?;
                 }
-                ("poll", [] | [_]) => {}
+                (Function::Poll, [] | [_]) => {}
                 _ => return None,
             }
         }
@@ -244,7 +239,7 @@ impl Logs {
             None
         };
         let mut notes = Vec::new();
-        if history.functions.iter().any(|name| &**name == "txn") {
+        if history.has_function(Interface::Kafka, Function::Txn) {
             notes.push("Transaction isolation was not checked.".to_owned());
         }
 
@@ -268,12 +263,13 @@ impl Logs {
 
 /// Adds the previous poll of each process to the witness, because it shows where the next starts.
 fn with_context(anomaly: Anomaly<u32>, history: &History) -> Anomaly<u32> {
+    let is_send = |op: &Op| history.function(Interface::Kafka, op) == Some(Function::Append);
     let mut witness = anomaly.ops.clone();
     for &index in &anomaly.ops {
         let process = history.ops[index as usize].process;
         let previous = history.ops[..index as usize]
             .iter()
-            .rposition(|op| op.process == process && history.function_name(op) != "send");
+            .rposition(|op| op.process == process && !is_send(op));
         if let Some(previous) = previous {
             witness.push(previous as u32);
         }

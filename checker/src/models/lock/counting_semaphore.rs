@@ -2,6 +2,7 @@
 
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::Model;
 use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
@@ -69,14 +70,10 @@ impl Object for CountingSemaphores {
         recorded: &Op,
         sink: &mut OpSink<'_, SemaphoreOp>,
     ) -> Result<(), ParseOpError> {
-        let op = match history.function_name(recorded) {
-            "acquire" => SemaphoreOp::Acquire,
-            "release" => SemaphoreOp::Release,
-            other => {
-                return Err(ParseOpError(format!(
-                    "unknown semaphore function `{other}` (expected acquire or release)"
-                )));
-            }
+        let op = match sink.resolve(Interface::Lock, history) {
+            Some(Function::Acquire) => SemaphoreOp::Acquire,
+            Some(Function::Release) => SemaphoreOp::Release,
+            _ => return Err(history.describe_unknown(Interface::Lock, recorded).into()),
         };
         // A `false` response means that the operation had no effect.
         match recorded.outcome {

@@ -2,6 +2,7 @@
 
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::explainer::{Explainer, Explanation, capitalize};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{Object, ParseOpError};
@@ -100,18 +101,13 @@ impl Object for Locks {
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), ParseOpError> {
         let process = recorded.process;
-        let op = match history.function_name(recorded) {
-            "acquire" | "lock" => {
+        let op = match sink.resolve(Interface::Lock, history) {
+            Some(Function::Acquire) => {
                 let token = parse_fencing_token(history, recorded)?;
                 ModelOp::Acquire { process, token }
             }
-            "release" | "unlock" => ModelOp::Release { process },
-            other => {
-                let noun = self.type_name();
-                return Err(ParseOpError(format!(
-                    "unknown {noun} function `{other}` (expected acquire or release)"
-                )));
-            }
+            Some(Function::Release) => ModelOp::Release { process },
+            _ => return Err(history.describe_unknown(Interface::Lock, recorded).into()),
         };
 
         // A `false` response means that the operation had no effect.

@@ -3,6 +3,7 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{Object, ParseOpError};
@@ -38,7 +39,7 @@ impl Logs {
     /// treated as echoes if they all equal their values, and they are either impossible as offsets
     /// or an unlikely coincidence.
     pub(crate) fn from_history(history: &History) -> Self {
-        let is_append = |op: &&Op| matches!(history.function_name(op), "append" | "send");
+        let is_append = |op: &&Op| history.function(Interface::Log, op) == Some(Function::Append);
         let appends: Vec<&Op> = history.ops.iter().filter(is_append).collect();
         let has_own_response = |op: &&Op| has_response(op) && op.response != op.argument;
         let has_offsets = appends.iter().any(has_own_response) || are_plausible_offsets(&appends);
@@ -118,15 +119,15 @@ impl Object for Logs {
     ) -> Result<(), ParseOpError> {
         let is_ok = recorded.outcome == EventKind::Ok;
         let format_value = |value| history.values.display(value);
-        match history.function_name(recorded) {
-            "append" | "send" => {
+        match sink.resolve(Interface::Log, history) {
+            Some(Function::Append) => {
                 sink.push_by_outcome(ModelOp::Append {
                     value: recorded.argument,
                     offset: self.parse_append_offset(history, recorded)?,
                 });
             }
-            "read" | "poll" if !is_ok => {}
-            "read" => {
+            Some(Function::Read | Function::Poll) if !is_ok => {}
+            Some(Function::Read) => {
                 let Some(values) = history.values.collection_items(recorded.response) else {
                     let response = format_value(recorded.response);
                     return Err(ParseOpError(format!(
@@ -135,7 +136,7 @@ impl Object for Logs {
                 };
                 sink.push(ModelOp::Read(values.into()));
             }
-            "poll" => {
+            Some(Function::Poll) => {
                 let Some(offset) = to_offset(recorded.argument) else {
                     let argument = format_value(recorded.argument);
                     return Err(ParseOpError(format!(
@@ -145,11 +146,7 @@ impl Object for Logs {
                 let value = (recorded.response != Val::NULL).then_some(recorded.response);
                 sink.push(ModelOp::Poll { offset, value });
             }
-            other => {
-                return Err(ParseOpError(format!(
-                    "unknown log function `{other}` (expected append, read or poll)"
-                )));
-            }
+            _ => return Err(history.describe_unknown(Interface::Log, recorded).into()),
         }
         Ok(())
     }

@@ -9,8 +9,9 @@
 use std::collections::BTreeMap;
 
 use crate::eventual::replica_history::ReplicaHistory;
-use crate::eventual::{canonical_function, new_violation, unsupported_op};
+use crate::eventual::{new_violation, unsupported_op};
 use crate::history::{EventKind, History, Op, Val};
+use crate::interface::Function;
 use crate::models::kind::ModelKind;
 use crate::models::versioned::mv_register::VectorClock;
 use crate::models::{as_pair, parse_clocked, parse_timestamped};
@@ -80,7 +81,7 @@ pub(crate) fn check(
     let is_read_only = history
         .functions
         .iter()
-        .all(|function| matches!(&**function, "read" | "r"));
+        .all(|name| model.interface().function(name) == Some(Function::Read));
     let is_digest = model.is_plain_register() && is_read_only;
     // If the initial value is written explicitly, a read may return it after any other value.
     let rewrites_initial = checker
@@ -128,17 +129,18 @@ fn unstamped_version(value: Val) -> Version {
 /// Parses the version that a write or compare-and-set wrote. If the argument is `[value, null]`,
 /// the node chooses the stamp and returns it in the response.
 fn parse_written_version(history: &History, model: ModelKind, op: &Op) -> Result<Version, String> {
-    let function = canonical_function(history, op);
+    let function = history.function(model.interface(), op);
     match (function, as_pair(history, op.argument)) {
-        ("cas", Some([_, to])) if model.is_plain_register() => Ok(unstamped_version(to)),
-        ("write", Some([value, Val::NULL])) if !model.is_plain_register() => match op.outcome {
-            EventKind::Ok => parse_version(history, model, op.response),
-            _ => Ok(unstamped_version(value)),
-        },
-        ("write" | "w", _) => parse_version(history, model, op.argument),
-        (other, _) => Err(format!(
-            "unknown register function `{other}` (expected write or read)"
-        )),
+        (Some(Function::Cas), Some([_, to])) => Ok(unstamped_version(to)),
+        (Some(Function::Write), Some([value, Val::NULL])) if !model.is_plain_register() => {
+            match op.outcome {
+                EventKind::Ok => parse_version(history, model, op.response),
+                _ => Ok(unstamped_version(value)),
+            }
+        }
+        (Some(Function::Write), _) => parse_version(history, model, op.argument),
+        (Some(Function::Cas), None) => Err("the value of a cas must be [from, to]".to_owned()),
+        _ => Err(history.describe_unknown(model.interface(), op)),
     }
 }
 
@@ -170,7 +172,7 @@ impl<'a> RegisterChecker<'a> {
         model: ModelKind,
         initial: Val,
     ) -> Result<Self, UnsupportedOp> {
-        let replicas = ReplicaHistory::new(history);
+        let replicas = ReplicaHistory::new(model.interface(), history);
         let mut versions = vec![Vec::new(); history.ops.len()];
         let mut writes = BTreeMap::new();
         for &update in &replicas.updates {

@@ -4,7 +4,8 @@
 use std::slice::from_ref;
 
 use super::stale_reads;
-use crate::history::{CommonFunction, EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{Object, ParseOpError};
@@ -61,10 +62,10 @@ impl Registers {
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), ParseOpError> {
-        if recorded.common_function != CommonFunction::Cas {
-            return Err(ParseOpError(unknown_function_error(
-                history.function_name(recorded),
-            )));
+        if history.function(Interface::Register, recorded) != Some(Function::Cas) {
+            return Err(history
+                .describe_unknown(Interface::Register, recorded)
+                .into());
         }
         if !self.has_cas {
             return Err(ParseOpError(
@@ -110,10 +111,6 @@ impl Registers {
     }
 }
 
-fn unknown_function_error(function: &str) -> String {
-    format!("unknown register function `{function}` (expected read, write or cas)")
-}
-
 impl Object for Registers {
     type Model = Register<Val>;
 
@@ -132,8 +129,9 @@ impl Object for Registers {
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), ParseOpError> {
         // The mix of reads and writes is unpredictable, so choose between them without a branch.
-        let is_read = recorded.common_function == CommonFunction::Read;
-        if !is_read && recorded.common_function != CommonFunction::Write {
+        let function = sink.resolve(Interface::Register, history);
+        let is_read = function == Some(Function::Read);
+        if !is_read && function != Some(Function::Write) {
             return self.parse_cas_or_unknown(history, recorded, sink);
         }
 

@@ -10,8 +10,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::eventual::replica_history::ReplicaHistory;
-use crate::eventual::{canonical_function, new_violation, unsupported_op};
+use crate::eventual::{new_violation, unsupported_op};
 use crate::history::{History, Val};
+use crate::interface::{Function, Interface};
 use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
 
 /// The rule for resolving an add and a removal that have not observed each other.
@@ -45,7 +46,7 @@ struct SetChecker<'a> {
 /// Fails if a function is unknown or a read does not return a list.
 pub(crate) fn check(history: &History, policy: ConflictPolicy) -> Result<Report, UnsupportedOp> {
     let mut violations = AnomalyCollector::new();
-    let replicas = ReplicaHistory::new(history);
+    let replicas = ReplicaHistory::new(Interface::Set, history);
     let checker = SetChecker {
         elements: group_updates(&replicas)?,
         read_results: parse_reads(&replicas, &mut violations)?,
@@ -81,9 +82,9 @@ fn group_updates(
     for &update in &replicas.updates {
         let op = replicas.op(update);
         let element = elements.entry(op.argument).or_default();
-        match canonical_function(replicas.history, op) {
-            "add" | "insert" => element.adds.push(update),
-            "remove" | "delete" => element.removals.push(update),
+        match replicas.history.function(Interface::Set, op) {
+            Some(Function::Add) => element.adds.push(update),
+            Some(Function::Remove) => element.removals.push(update),
             _ => {
                 let message = "unknown replicated set function (expected add, remove or read)";
                 return Err(unsupported_op(op, message));

@@ -5,6 +5,7 @@ use std::slice::from_ref;
 
 use super::object::{parse_element_op, requires_presence};
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::Witness;
 use crate::linearizability::object::{Object, ParseOpError};
@@ -40,13 +41,13 @@ impl Object for WholeSets {
         recorded: &Op,
         sink: &mut OpSink<'_, WholeOp>,
     ) -> Result<(), ParseOpError> {
-        match history.function_name(recorded) {
-            "read" if recorded.outcome == EventKind::Ok => {
+        match sink.resolve(Interface::Set, history) {
+            Some(Function::Read) if recorded.outcome == EventKind::Ok => {
                 sink.push(WholeOp::Read(parse_set(history, recorded.response)?));
             }
-            "read" => {}
+            Some(Function::Read) => {}
             _ => {
-                if let Some(op) = parse_element_op(history, recorded)? {
+                if let Some(op) = parse_element_op(history, recorded, sink)? {
                     sink.push_by_outcome(WholeOp::Element(recorded.argument, op));
                 }
             }

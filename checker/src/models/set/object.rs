@@ -1,6 +1,7 @@
 //! Sets with single-element operations. Each element is checked as an independent object.
 
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::Model;
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
@@ -31,7 +32,7 @@ impl Object for Sets {
         recorded: &Op,
         sink: &mut OpSink<'_, SetOp>,
     ) -> Result<(), ParseOpError> {
-        let Some(op) = parse_element_op(history, recorded)? else {
+        let Some(op) = parse_element_op(history, recorded, sink)? else {
             return Ok(());
         };
         let element = recorded.argument;
@@ -150,25 +151,27 @@ fn explain_seen_after_removal(explainer: &Explainer<'_, SetOp>, ops: &[u32]) -> 
 /// # Errors
 ///
 /// Fails if the function is unknown, or if `contains` did not return a boolean.
-pub(super) fn parse_element_op(history: &History, recorded: &Op) -> Result<Option<SetOp>, String> {
-    match history.function_name(recorded) {
-        "add" | "insert" => Ok(Some(SetOp::Add {
+pub(super) fn parse_element_op<O>(
+    history: &History,
+    recorded: &Op,
+    sink: &mut OpSink<'_, O>,
+) -> Result<Option<SetOp>, String> {
+    match sink.resolve(Interface::Set, history) {
+        Some(Function::Add) => Ok(Some(SetOp::Add {
             was_new: parse_changed_flag(recorded),
         })),
-        "remove" | "delete" => Ok(Some(SetOp::Remove {
+        Some(Function::Remove) => Ok(Some(SetOp::Remove {
             was_present: parse_changed_flag(recorded),
         })),
-        "contains" if recorded.outcome != EventKind::Ok => Ok(None),
-        "contains" => match as_bool(recorded.response) {
+        Some(Function::Contains) if recorded.outcome != EventKind::Ok => Ok(None),
+        Some(Function::Contains) => match as_bool(recorded.response) {
             Some(is_present) => Ok(Some(SetOp::Contains(is_present))),
             None => Err(format!(
                 "`contains` must return true or false, got {}",
                 history.values.display(recorded.response)
             )),
         },
-        other => Err(format!(
-            "unknown set function `{other}` (expected add, remove, contains or read)"
-        )),
+        _ => Err(history.describe_unknown(Interface::Set, recorded)),
     }
 }
 

@@ -5,6 +5,7 @@ mod fast_path;
 use std::sync::Arc;
 
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
+use crate::interface::{Function, Interface};
 use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Explainer, Explanation, FastPathResult, Model, Role, Witness};
@@ -102,18 +103,14 @@ impl Object for Strings {
         sink: &mut OpSink<'_, StringOp>,
     ) -> Result<(), ParseOpError> {
         let argument = || parse_string(history, recorded.argument);
-        match history.function_name(recorded) {
-            "put" | "write" => sink.push_by_outcome(StringOp::Put(argument()?)),
-            "append" => sink.push_by_outcome(StringOp::Append(argument()?)),
-            "get" | "read" if recorded.outcome == EventKind::Ok => {
+        match sink.resolve(Interface::Text, history) {
+            Some(Function::Write) => sink.push_by_outcome(StringOp::Put(argument()?)),
+            Some(Function::Append) => sink.push_by_outcome(StringOp::Append(argument()?)),
+            Some(Function::Read) if recorded.outcome == EventKind::Ok => {
                 sink.push(StringOp::Get(parse_string(history, recorded.response)?));
             }
-            "get" | "read" => {}
-            other => {
-                return Err(ParseOpError(format!(
-                    "unknown text function `{other}` (expected put, append or get)"
-                )));
-            }
+            Some(Function::Read) => {}
+            _ => return Err(history.describe_unknown(Interface::Text, recorded).into()),
         }
         Ok(())
     }

@@ -4,6 +4,7 @@
 use serde_json::Value;
 
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable, json_integer};
+use crate::interface::{Function, Interface};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{Object, ParseOpError};
@@ -52,18 +53,20 @@ impl Object for LwwRegisters {
         recorded: &Op,
         sink: &mut OpSink<'_, StampedOp>,
     ) -> Result<(), ParseOpError> {
-        match history.function_name(recorded) {
-            "write" => {
+        match sink.resolve(Interface::VersionedRegister, history) {
+            Some(Function::Write) => {
                 let version = parse_timestamped(history, recorded.argument)?;
                 sink.push_by_outcome(VersionedOp::Write(version));
             }
-            "read" if recorded.outcome != EventKind::Ok => {}
-            "read" if recorded.response == Val::NULL => sink.push(VersionedOp::Read(None)),
-            "read" => {
+            Some(Function::Read) if recorded.outcome != EventKind::Ok => {}
+            Some(Function::Read) if recorded.response == Val::NULL => {
+                sink.push(VersionedOp::Read(None))
+            }
+            Some(Function::Read) => {
                 let version = parse_timestamped(history, recorded.response)?;
                 sink.push(VersionedOp::Read(Some(version)));
             }
-            other => return Err(ParseOpError(unknown_function_error(other))),
+            _ => return Err(unknown_function_error(history, recorded)),
         }
         Ok(())
     }
@@ -142,17 +145,17 @@ impl Object for MvRegisters {
         recorded: &Op,
         sink: &mut OpSink<'_, ClockedOp>,
     ) -> Result<(), ParseOpError> {
-        match history.function_name(recorded) {
-            "write" => {
+        match sink.resolve(Interface::VersionedRegister, history) {
+            Some(Function::Write) => {
                 let version = parse_clocked(history, recorded.argument)?;
                 sink.push_by_outcome(VersionedOp::Write(version));
             }
-            "read" if recorded.outcome != EventKind::Ok => {}
-            "read" => {
+            Some(Function::Read) if recorded.outcome != EventKind::Ok => {}
+            Some(Function::Read) => {
                 let siblings = parse_siblings(history, recorded.response)?;
                 sink.push(VersionedOp::Read(siblings));
             }
-            other => return Err(ParseOpError(unknown_function_error(other))),
+            _ => return Err(unknown_function_error(history, recorded)),
         }
         Ok(())
     }
@@ -266,8 +269,8 @@ fn explain_missed_version(
     (summary, vec![explainer.describe_with_order(earlier, read)])
 }
 
-fn unknown_function_error(function: &str) -> String {
-    format!("unknown versioned register function `{function}` (expected write or read)")
+fn unknown_function_error(history: &History, op: &Op) -> ParseOpError {
+    ParseOpError(history.describe_unknown(Interface::VersionedRegister, op))
 }
 
 /// Returns the items of `value` if it is a list of exactly two.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::ModelKind;
+use checker::interface::Function;
 use serde_json::Value;
 use smol_str::SmolStr;
 
@@ -171,6 +172,11 @@ impl OpDef {
     pub(super) fn shape(&self) -> ValueShape {
         self.function
             .map_or(ValueShape::Any, |function| function.shape)
+    }
+
+    /// Returns the meaning of the operation in its model, if it has a built-in model.
+    pub(crate) fn meaning(&self) -> Option<Function> {
+        Some(self.function?.declaration(self.model?).function)
     }
 
     pub(crate) fn is_function(&self, f: &str) -> bool {

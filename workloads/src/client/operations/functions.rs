@@ -2,6 +2,7 @@
 //! Maelstrom's for the models that it supports.
 
 use checker::ModelKind;
+use checker::interface::{Declaration, Function, StateAccess};
 
 use crate::options::UnknownNameError;
 
@@ -47,20 +48,25 @@ impl ModelFunction {
         }
     }
 
-    /// Returns whether the function reads the state without changing it.
-    pub(super) fn is_read(&self) -> bool {
-        matches!(self.f, "read" | "get" | "poll" | "contains" | "generate")
+    /// Returns the facts that `model` declares about this function, which must be one of its own.
+    pub(crate) fn declaration(&self, model: ModelKind) -> Declaration {
+        model
+            .interface()
+            .declaration(self.f)
+            .expect("a model declares each function that has default messages")
     }
 
-    /// Returns whether the function's results reveal state that can be checked.
-    pub(super) fn observes_state(&self) -> bool {
-        self.is_read() || self.is_destructive_read() || matches!(self.f, "acquire" | "txn")
+    /// Returns whether clients treat the function as a read, because it stores nothing.
+    pub(super) fn is_read(&self, model: ModelKind) -> bool {
+        let Declaration { function, access } = self.declaration(model);
+        access == StateAccess::ReadOnly || function == Function::Generate
     }
 
-    /// Returns whether the function removes the element that it returns. The final phase repeats
-    /// such a function until it returns nothing.
-    pub(super) fn is_destructive_read(&self) -> bool {
-        matches!(self.f, "dequeue" | "pop" | "take")
+    /// Returns whether a workload needs the function in order to observe the state. A
+    /// compare-and-set is optional, because registers also have reads.
+    pub(super) fn is_required_observer(&self, model: ModelKind) -> bool {
+        let Declaration { function, access } = self.declaration(model);
+        access.observes_state() && function != Function::Cas
     }
 }
 
@@ -354,8 +360,11 @@ mod tests {
                     serde_json::from_str::<Value>(text).expect("JSON");
                 }
             }
-            let is_observable = functions.iter().any(ModelFunction::observes_state);
-            assert!(is_observable || functions.is_empty(), "{model:?}");
+            let observer_count = functions
+                .iter()
+                .filter(|function| function.is_required_observer(model))
+                .count();
+            assert!(observer_count > 0 || functions.is_empty(), "{model:?}");
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::ModelKind;
+use checker::interface::Function;
 use serde_json::{Value, json};
 
 use super::definition::{BUILTIN_VARIABLES, FinalMode, OpDef, Operations, Variables, predecessors};
@@ -75,7 +76,7 @@ impl Operations {
         let count = |f| model_ops().filter(|op| op.is_function(f)).count();
         let missing_observer = model_functions(model)
             .iter()
-            .find(|function| function.observes_state() && count(function.f) == 0);
+            .find(|function| function.is_required_observer(model) && count(function.f) == 0);
 
         let cursor = &mut file.cursor("workload");
         if let Some(ModelFunction { f, .. }) = missing_observer {
@@ -245,6 +246,14 @@ impl RawOp {
         let argument = function.map_or("\"{value}\"", |function| function.argument);
         let result = function.map_or(first_captured.as_str(), |function| function.result);
 
+        let (meaning, is_read_only) = match (model, function) {
+            (Some(model), Some(function)) => (
+                Some(function.declaration(model).function),
+                function.is_read(model),
+            ),
+            _ => (None, self.read_only),
+        };
+
         let op = OpDef {
             name: single_line(name),
             f: single_line(recorded_name).into(),
@@ -265,8 +274,8 @@ impl RawOp {
             share: self.share.unwrap_or(1.0),
             resend: self.resend,
             expires_ns: self.expires_ms.map(|ms| ms * 1_000_000),
-            final_mode: self.final_mode(cursor, function),
-            is_read_only: function.map_or(self.read_only, |function| function.is_read()),
+            final_mode: self.final_mode(cursor, meaning),
+            is_read_only,
             is_custom: false,
             is_required: self.required.unwrap_or(self.share != Some(0.0)),
         };
@@ -296,7 +305,7 @@ impl RawOp {
     fn final_mode(
         &self,
         cursor: &mut TableCursor<'_, '_>,
-        function: Option<ModelFunction>,
+        function: Option<Function>,
     ) -> FinalMode {
         match &self.at_the_end {
             Some(Value::Bool(true)) => FinalMode::Once,
@@ -308,8 +317,8 @@ impl RawOp {
                 FinalMode::Drain
             }
             None => match function {
-                Some(function) if matches!(function.f, "read" | "get") => FinalMode::Once,
-                Some(function) if function.is_destructive_read() => FinalMode::Drain,
+                Some(Function::Read) => FinalMode::Once,
+                Some(Function::Take) => FinalMode::Drain,
                 _ => FinalMode::Skip,
             },
         }

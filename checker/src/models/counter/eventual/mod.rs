@@ -25,8 +25,9 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashMap;
 use serde_json::{Map, Number, Value};
 
-use crate::eventual::{canonical_function, new_violation, parse_integer, unsupported_op};
+use crate::eventual::{new_violation, parse_integer, unknown_function};
 use crate::history::{EventKind, History, Op, Replicas, Val};
+use crate::interface::{Function, Interface};
 use crate::report::{
     Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp, not_tested_summary,
 };
@@ -136,7 +137,7 @@ struct FinalRead {
 impl<'a> CounterChecker<'a> {
     fn from_history(history: &'a History) -> Result<Self, UnsupportedOp> {
         let replicas =
-            Replicas::from_history(history, |op| canonical_function(history, op) == "read");
+            Replicas::from_history(history, |op| history.is_read(Interface::Counter, op));
         let mut counter = Self {
             history,
             attempted: DeltaSum::default(),
@@ -160,15 +161,14 @@ impl<'a> CounterChecker<'a> {
 
         for (index, is_completion) in history.events() {
             let op = &history.ops[index as usize];
-            match canonical_function(history, op) {
-                "add" | "inc" | "dec" if is_completion => counter.on_add_complete(index, op),
-                "add" | "inc" | "dec" => counter.on_add_invoke(index, op),
-                "read" if is_completion => counter.on_read_complete(index, op),
-                "read" => counter.on_read_invoke(index),
-                _ => {
-                    let message = "unknown counter function (expected add or read)";
-                    return Err(unsupported_op(op, message));
+            match history.function(Interface::Counter, op) {
+                Some(Function::Add | Function::Subtract) if is_completion => {
+                    counter.on_add_complete(index, op)
                 }
+                Some(Function::Add | Function::Subtract) => counter.on_add_invoke(index, op),
+                Some(Function::Read) if is_completion => counter.on_read_complete(index, op),
+                Some(Function::Read) => counter.on_read_invoke(index),
+                _ => return Err(unknown_function(Interface::Counter, history, op)),
             }
         }
         Ok(counter)
@@ -193,8 +193,8 @@ impl<'a> CounterChecker<'a> {
             Val::NULL => 1,
             argument => parse_integer(self.history, argument)?,
         };
-        match canonical_function(self.history, op) {
-            "dec" => amount.checked_neg(),
+        match self.history.function(Interface::Counter, op) {
+            Some(Function::Subtract) => amount.checked_neg(),
             _ => Some(amount),
         }
     }

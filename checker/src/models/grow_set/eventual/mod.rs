@@ -21,9 +21,10 @@ use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
 
-use crate::eventual::{canonical_function, new_violation, unsupported_op};
+use crate::eventual::{new_violation, unknown_function};
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Replicas, Val};
+use crate::interface::{Function, Interface};
 use crate::report::{
     Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp, not_tested_summary,
 };
@@ -124,7 +125,7 @@ struct FinalRead {
 impl<'a> GrowSetChecker<'a> {
     fn from_history(history: &'a History) -> Result<Self, UnsupportedOp> {
         let replicas =
-            Replicas::from_history(history, |op| canonical_function(history, op) == "read");
+            Replicas::from_history(history, |op| history.is_read(Interface::GrowOnlySet, op));
         let mut set = Self {
             history,
             elements: Vec::new(),
@@ -145,15 +146,12 @@ impl<'a> GrowSetChecker<'a> {
 
         for (index, is_completion) in history.events() {
             let op = &history.ops[index as usize];
-            match canonical_function(history, op) {
-                "add" if is_completion => set.on_add_complete(index, op),
-                "add" => set.on_add_invoke(index, op),
-                "read" if is_completion => set.on_read_complete(index, op),
-                "read" => {}
-                _ => {
-                    let message = "unknown grow-only set function (expected add or read)";
-                    return Err(unsupported_op(op, message));
-                }
+            match history.function(Interface::GrowOnlySet, op) {
+                Some(Function::Add) if is_completion => set.on_add_complete(index, op),
+                Some(Function::Add) => set.on_add_invoke(index, op),
+                Some(Function::Read) if is_completion => set.on_read_complete(index, op),
+                Some(Function::Read) => {}
+                _ => return Err(unknown_function(Interface::GrowOnlySet, history, op)),
             }
         }
         Ok(set)

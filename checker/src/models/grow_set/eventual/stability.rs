@@ -7,8 +7,9 @@
 use std::collections::BTreeMap;
 
 use super::{ElementState, GrowSetChecker};
-use crate::eventual::{canonical_function, new_violation};
+use crate::eventual::new_violation;
 use crate::formatting::pluralize;
+use crate::interface::Interface;
 use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report};
 
 /// A read that missed an element after it was known.
@@ -91,7 +92,7 @@ impl GrowSetChecker<'_> {
     fn lost_violation(&self, element: &ElementState, miss: &Miss) -> Anomaly<u32> {
         let Miss { read, known_by } = *miss;
         let known_op = &self.history.ops[known_by as usize];
-        let is_add = canonical_function(self.history, known_op) == "add";
+        let is_add = !self.history.is_read(Interface::GrowOnlySet, known_op);
         let summary = format!(
             "{} is missing from the last read ({}), although {} had {} it.",
             self.format_value(element.value),

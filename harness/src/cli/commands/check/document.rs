@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use checker::history::{History, Op, Val};
+use checker::interface::{Function, Interface};
 use checker::models::ModelKind;
 use checker::report::{Anomaly, AnomalyKind, Report, Step, UndecidedObject};
 use checker::{EventKind, Verdict};
@@ -142,7 +143,7 @@ fn initial_value_hint(model: &str, history: &History, violation: &Anomaly<u32>) 
 
     let first_op = *violation.ops.first()?;
     let read = &history.ops()[first_op as usize];
-    let is_read = |op: &Op| matches!(&*history.functions[usize::from(op.function)], "read" | "r");
+    let is_read = |op: &Op| history.is_read(Interface::Register, op);
     let is_earlier_update = |op: &Op| {
         !is_read(op) && op.key == read.key && op.outcome == EventKind::Ok && op.ret < read.call
     };
@@ -179,13 +180,15 @@ pub(super) fn label_op(history: &History, index: u32) -> String {
 /// explanation mentions it.
 fn convert_op(history: &History, index: u32, is_referenced: bool, keys: &[Val]) -> WitnessOp {
     let operation = &history.ops()[index as usize];
-    let function = &*history.functions[usize::from(operation.function)];
+    let function = history.function_name(operation);
+    let is_txn = history.function(Interface::Transactions, operation) == Some(Function::Txn);
+    let is_read = history.is_read(Interface::Register, operation);
     let show = |value| history.values.display_payload(value, keys);
     let description = match (operation.argument, operation.response) {
         // The response of a transaction repeats its request.
-        (argument, Val::NULL) if function == "txn" => show(argument),
-        (_, response) if function == "txn" => show(response),
-        (Val::NULL, Val::NULL) if function != "read" => function.to_string(),
+        (argument, Val::NULL) if is_txn => show(argument),
+        (_, response) if is_txn => show(response),
+        (Val::NULL, Val::NULL) if !is_read => function.to_string(),
         (argument, Val::NULL) => format!("{function} {}", show(argument)),
         (Val::NULL, response) => format!("{function} {}", show(response)),
         (argument, response) if argument == response => format!("{function} {}", show(argument)),

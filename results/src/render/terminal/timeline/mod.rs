@@ -12,6 +12,8 @@ pub(super) use ascii::render_ascii;
 
 use std::ops::Range;
 
+use checker::interface::{Function, Interface};
+
 use super::text::display_width;
 use crate::document::WitnessOp;
 use crate::quote::escape_and_truncate_end;
@@ -94,7 +96,7 @@ impl<'a> Timeline<'a> {
     fn lock_intervals(&self) -> Vec<(&'a str, Range<usize>)> {
         let mut intervals = Vec::new();
         for op in &self.ops {
-            if op.f == "acquire"
+            if Interface::Lock.function(&op.f) == Some(Function::Acquire)
                 && !op.has_failed
                 && let Some(end_line) = op.end_line
             {

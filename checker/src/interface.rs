@@ -1,0 +1,304 @@
+//! The functions of the built-in models: their names in histories, and which of them observe state.
+//!
+//! No other code of the checker compares function names. To add an alias, add it to its row.
+
+use strum::{EnumCount, VariantArray};
+
+use StateAccess::{Blind, ReadOnly, ReadWrite};
+
+/// The meaning of an operation, whatever a history calls it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Function {
+    /// Returns the whole state.
+    Read,
+    /// Replaces the state.
+    Write,
+    /// Replaces the state if it has the expected value.
+    Cas,
+    /// Adds an element to a collection, or a number to a counter.
+    Add,
+    /// Subtracts a number from a counter.
+    Subtract,
+    /// Removes a given element.
+    Remove,
+    /// Returns whether an element is present.
+    Contains,
+    /// Removes and returns the next element.
+    Take,
+    /// Returns the next element.
+    Peek,
+    /// Removes and returns all elements.
+    Drain,
+    /// Adds an element at the front.
+    PushFront,
+    /// Adds an element at the back.
+    PushBack,
+    /// Removes and returns the first element.
+    PopFront,
+    /// Removes and returns the last element.
+    PopBack,
+    /// Takes a lock or a permit.
+    Acquire,
+    /// Gives up a lock or a permit.
+    Release,
+    /// Extends a log or a string.
+    Append,
+    /// Returns entries of a log.
+    Poll,
+    /// Runs several micro-operations.
+    Txn,
+    /// Moves money between accounts.
+    Transfer,
+    /// Selects the logs of a consumer.
+    Assign,
+    /// Lets the broker select the logs of a consumer.
+    Subscribe,
+    /// Makes the positions of a consumer unknown.
+    Reset,
+    /// Returns a new ID.
+    Generate,
+}
+
+/// The way in which a function uses the state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StateAccess {
+    /// Observes the state, and never changes it.
+    ReadOnly,
+    /// Observes the state, and may change it.
+    ReadWrite,
+    /// Reveals nothing about the state by succeeding.
+    Blind,
+}
+
+impl StateAccess {
+    /// Returns whether a result can show a violation.
+    #[must_use]
+    pub fn observes_state(self) -> bool {
+        self != Self::Blind
+    }
+}
+
+/// The facts that a model declares about one of its functions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Declaration {
+    /// The meaning of the function.
+    pub function: Function,
+    /// Its use of the state.
+    pub access: StateAccess,
+}
+
+/// A function with its names. The first is the usual name, and the others are aliases.
+pub(crate) struct Row {
+    pub(crate) declaration: Declaration,
+    pub(crate) names: &'static [&'static str],
+}
+
+const fn row(function: Function, access: StateAccess, names: &'static [&'static str]) -> Row {
+    let declaration = Declaration { function, access };
+    Row { declaration, names }
+}
+
+const READ: Row = row(Function::Read, ReadOnly, &["read", "r"]);
+const WRITE: Row = row(Function::Write, Blind, &["write", "w"]);
+const ADD_ELEMENT: Row = row(Function::Add, Blind, &["add", "insert", "broadcast"]);
+const TXN: Row = row(Function::Txn, ReadWrite, &[TXN_NAME]);
+
+/// The function of an event that names none, as in Elle's examples.
+pub(crate) const TXN_NAME: &str = "txn";
+
+const REGISTER: &[Row] = &[READ, WRITE, row(Function::Cas, ReadWrite, &["cas"])];
+const VERSIONED_REGISTER: &[Row] = &[WRITE, READ];
+const COUNTER: &[Row] = &[
+    row(Function::Add, Blind, &["add", "inc"]),
+    row(Function::Subtract, Blind, &["dec"]),
+    READ,
+];
+const GROW_ONLY_SET: &[Row] = &[ADD_ELEMENT, READ];
+const SET: &[Row] = &[
+    ADD_ELEMENT,
+    row(Function::Remove, Blind, &["remove", "delete"]),
+    row(Function::Contains, ReadOnly, &["contains"]),
+    READ,
+];
+const CONTAINER: &[Row] = &[
+    row(
+        Function::Add,
+        Blind,
+        &["enqueue", "push", "insert", "put", "add", "offer"],
+    ),
+    row(
+        Function::Take,
+        ReadWrite,
+        &["dequeue", "pop", "take", "poll", "remove"],
+    ),
+    row(Function::Peek, ReadOnly, &["peek", "top"]),
+    row(Function::Drain, ReadWrite, &["drain"]),
+];
+const DEQUE: &[Row] = &[
+    row(Function::PushFront, Blind, &["push_front"]),
+    row(Function::PushBack, Blind, &["push_back"]),
+    row(Function::PopFront, ReadWrite, &["pop_front"]),
+    row(Function::PopBack, ReadWrite, &["pop_back"]),
+];
+const LOCK: &[Row] = &[
+    row(Function::Acquire, ReadWrite, &["acquire", "lock"]),
+    row(Function::Release, Blind, &["release", "unlock"]),
+];
+const LOG: &[Row] = &[
+    row(Function::Append, Blind, &["append", "send"]),
+    row(Function::Read, ReadOnly, &["read"]),
+    row(Function::Poll, ReadOnly, &["poll"]),
+];
+const TEXT: &[Row] = &[
+    row(Function::Write, Blind, &["put", "write"]),
+    row(Function::Append, Blind, &["append"]),
+    row(Function::Read, ReadOnly, &["get", "read"]),
+];
+const TRANSACTIONS: &[Row] = &[TXN];
+const BANK: &[Row] = &[
+    row(Function::Transfer, Blind, &["transfer"]),
+    row(Function::Read, ReadOnly, &["read"]),
+];
+const KAFKA: &[Row] = &[
+    row(Function::Append, Blind, &["send"]),
+    row(Function::Poll, ReadOnly, &["poll"]),
+    TXN,
+    row(Function::Assign, Blind, &["assign"]),
+    row(Function::Subscribe, Blind, &["subscribe"]),
+    row(Function::Reset, Blind, &["crash", "debug-topic-partitions"]),
+];
+const ID_GENERATOR: &[Row] = &[row(Function::Generate, ReadWrite, &["generate"])];
+
+/// The set of functions that a model has. Related models, such as queues and stacks, share one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumCount, VariantArray)]
+pub enum Interface {
+    /// Plain registers.
+    Register,
+    /// Registers with timestamps or vector clocks.
+    VersionedRegister,
+    /// Counters.
+    Counter,
+    /// Sets without removal.
+    GrowOnlySet,
+    /// Sets with removal.
+    Set,
+    /// Queues, stacks and priority queues.
+    Container,
+    /// Double-ended queues.
+    Deque,
+    /// Mutexes and semaphores.
+    Lock,
+    /// Append-only logs.
+    Log,
+    /// Strings.
+    Text,
+    /// Transactions. Their micro-operations say what they do, so any other name is accepted too.
+    Transactions,
+    /// Bank accounts.
+    Bank,
+    /// Jepsen's Kafka workload.
+    Kafka,
+    /// Generators of unique IDs.
+    IdGenerator,
+}
+
+impl Interface {
+    /// Returns the functions with their names.
+    pub(crate) fn rows(self) -> &'static [Row] {
+        match self {
+            Self::Register => REGISTER,
+            Self::VersionedRegister => VERSIONED_REGISTER,
+            Self::Counter => COUNTER,
+            Self::GrowOnlySet => GROW_ONLY_SET,
+            Self::Set => SET,
+            Self::Container => CONTAINER,
+            Self::Deque => DEQUE,
+            Self::Lock => LOCK,
+            Self::Log => LOG,
+            Self::Text => TEXT,
+            Self::Transactions => TRANSACTIONS,
+            Self::Bank => BANK,
+            Self::Kafka => KAFKA,
+            Self::IdGenerator => ID_GENERATOR,
+        }
+    }
+
+    /// Returns the declaration of the function that has this name or alias.
+    #[must_use]
+    pub fn declaration(self, name: &str) -> Option<Declaration> {
+        let row = self.rows().iter().find(|row| row.names.contains(&name))?;
+        Some(row.declaration)
+    }
+
+    /// Returns the function that has this name or alias.
+    #[must_use]
+    pub fn function(self, name: &str) -> Option<Function> {
+        Some(self.declaration(name)?.function)
+    }
+
+    /// Returns the name of the data type in error messages.
+    fn noun(self) -> &'static str {
+        match self {
+            Self::Register => "register",
+            Self::VersionedRegister => "versioned register",
+            Self::Counter => "counter",
+            Self::GrowOnlySet => "grow-only set",
+            Self::Set => "set",
+            Self::Container => "queue",
+            Self::Deque => "deque",
+            Self::Lock => "lock",
+            Self::Log => "log",
+            Self::Text => "text",
+            Self::Transactions => "transaction",
+            Self::Bank => "bank",
+            Self::Kafka => "kafka",
+            Self::IdGenerator => "ID generator",
+        }
+    }
+
+    /// Returns the error message for a function that the interface does not have.
+    pub(crate) fn describe_unknown(self, name: &str) -> String {
+        let noun = self.noun();
+        let names: Vec<&str> = self.rows().iter().map(|row| row.names[0]).collect();
+        let expected = match &names[..] {
+            [most @ .., last] if !most.is_empty() => format!("{} or {last}", most.join(", ")),
+            _ => names.concat(),
+        };
+        format!("unknown {noun} function `{name}` (expected {expected})")
+    }
+}
+
+/// The meaning of one name in every interface. A history is read before its model is known, and
+/// keeps these so that no check compares strings for each operation.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Meanings([Option<Declaration>; Interface::COUNT]);
+
+impl Meanings {
+    pub(crate) fn from_name(name: &str) -> Self {
+        Self(std::array::from_fn(|index| {
+            Interface::VARIANTS[index].declaration(name)
+        }))
+    }
+
+    #[inline]
+    pub(crate) fn get(&self, interface: Interface) -> Option<Declaration> {
+        self.0[interface as usize]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_name_has_one_meaning_in_an_interface() {
+        for &interface in Interface::VARIANTS {
+            for row in interface.rows() {
+                for name in row.names {
+                    let meaning = Meanings::from_name(name).get(interface);
+                    assert_eq!(meaning, Some(row.declaration), "{interface:?} {name}");
+                }
+            }
+        }
+    }
+}
