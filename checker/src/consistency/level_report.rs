@@ -10,7 +10,7 @@ use crate::history::{History, Val};
 use crate::level::Level;
 use crate::linearizability::explainer::capitalize;
 use crate::models::{FailedCas, Settings};
-use crate::report::{Anomaly, LevelReport, LevelResult, Step, UnsupportedOp};
+use crate::report::{Anomaly, LevelReport, LevelResult, Observations, Step, UnsupportedOp};
 
 /// The step limit for the levels that were not requested, in a small history: about a second. Some
 /// levels are very expensive to decide and are rarely needed.
@@ -75,12 +75,11 @@ pub fn build_level_report(
         .map(|op| (op.call_ns, op.ret_ns))
         .collect();
     let out_of_steps = LevelStatus::Unknown(UnknownReason::Exhausted(Exhausted::Steps));
+    let results = level_results(history, &accesses.op_indices, ops, &report);
     Ok(LevelReport {
-        levels: level_results(history, &accesses.op_indices, ops, &report),
-        strongest: report.strongest(),
         has_step_limited_levels: report.statuses().any(|(_, status)| *status == out_of_steps),
         staleness: measure_staleness(initial, ops, &times).unwrap_or(None),
-        unknown_reason: None,
+        ..LevelReport::from_results(results)
     })
 }
 
@@ -98,25 +97,30 @@ fn level_results(
     ops: &[SessionOp<Val>],
     report: &ConsistencyReport<Val>,
 ) -> Vec<LevelResult> {
+    let observations = count_observations(history, ops);
     let mut results = Vec::new();
     for (level, status) in report.statuses() {
-        let mut result = LevelResult {
-            level,
-            holds: None,
-            violation: None,
-            unknown_reason: None,
-        };
-        match status {
-            LevelStatus::Holds => result.holds = Some(true),
+        results.push(match status {
+            LevelStatus::Holds => LevelResult::unviolated(level, observations),
             LevelStatus::Violated(witness) => {
-                result.holds = Some(false);
-                result.violation = Some(build_violation(history, op_indices, ops, witness));
+                let violation = build_violation(history, op_indices, ops, witness);
+                LevelResult::violated(level, Some(violation))
             }
-            LevelStatus::Unknown(reason) => result.unknown_reason = Some(describe_unknown(*reason)),
-        }
-        results.push(result);
+            LevelStatus::Unknown(reason) => LevelResult::unknown(level, describe_unknown(*reason)),
+        });
     }
     results
+}
+
+/// Counts the completed accesses that read a value.
+fn count_observations(history: &History, ops: &[SessionOp<Val>]) -> Observations {
+    let mut count = 0;
+    let mut has_update = false;
+    for SessionOp { timed, .. } in ops {
+        count += u64::from(timed.op.read_value().is_some() && !timed.is_indeterminate());
+        has_update |= timed.op.written_value().is_some();
+    }
+    Observations::new(history, count, has_update)
 }
 
 fn build_violation(

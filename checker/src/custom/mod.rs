@@ -4,9 +4,11 @@
 //! - `recorder`: records the operations of concurrent threads for such a model.
 //! - `program`: a model in any language, which answers requests in JSON.
 //! - `channel`: the connection to such a program, and its errors.
+//! - `observers`: finds out whether any operation observed the state.
 
 mod channel;
 mod native;
+mod observers;
 mod program;
 mod recorder;
 #[cfg(test)]

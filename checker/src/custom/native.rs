@@ -5,17 +5,22 @@ use std::hash::Hash;
 
 use rustc_hash::FxHashMap;
 
+use super::observers::require_observer;
 use crate::budget::Budget;
 use crate::history::{
     Endpoint, Event, EventKind, History, HistoryBuilder, Op, Origin, TimedOp, Val, ValueTable,
 };
-use crate::linearizability::{Model, Object, OpSink, ParseOpError, check_linearizability};
+use crate::linearizability::{Model, Object, OpSink, ParseOpError, Role, check_linearizability};
 use crate::report::Report;
 
 /// Checks whether `ops` are linearizable with respect to `model`.
 ///
 /// If they are not, the report has one [violation](Report::violations) with a minimal
 /// [witness](crate::Anomaly::witness). Reports identify an operation by its index in `ops`.
+///
+/// The verdict is unknown unless `ops` include an update, and a completed operation that observes
+/// the state. That is a [`Role::Observer`], or an operation that the model rejects in the initial
+/// state or directly after itself.
 ///
 /// The check is NP-complete. It takes time exponential in the number of concurrent operations, in
 /// the worst case, and gives up with an unknown verdict at 1 GiB of memory. Use
@@ -87,6 +92,11 @@ where
     let history = build_history(ops, intern_key);
     let mut report = check_linearizability(&NativeObject { model, ops }, &history, budget, false)
         .expect("`NativeObject` supports every operation");
+    let completed_ops = ops
+        .iter()
+        .filter(|timed| !timed.is_indeterminate())
+        .map(|timed| timed.op.clone());
+    require_observer(&mut report, model, completed_ops);
 
     let index_in_ops = |op: u32| history.ops[op as usize].call_line;
     for violation in &mut report.violations {
@@ -170,7 +180,11 @@ where
         recorded: &Op,
         sink: &mut OpSink<'_, M::Op>,
     ) -> Result<(), ParseOpError> {
-        sink.push(self.ops[recorded.call_line as usize].op.clone());
+        let op = &self.ops[recorded.call_line as usize].op;
+        if self.model.role(op) != Role::Overwrite {
+            sink.mark_as_observation();
+        }
+        sink.push(op.clone());
         Ok(())
     }
 

@@ -15,6 +15,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::channel::{MAX_QUOTED_CHARS, ModelChannel, ModelError, exchange};
+use super::observers::require_observer;
 use crate::budget::{Budget, Exhausted};
 use crate::formatting::truncate;
 use crate::history::{EventKind, History, Op, Val, ValueTable, canonical_json};
@@ -68,6 +69,41 @@ struct Init {
 }
 
 impl Init {
+    /// Converts an operation, unless it carries no information.
+    fn parse(&self, history: &History, recorded: &Op) -> Option<ProgramOp> {
+        let function = history.function_name(recorded);
+        let is_read_only = self.is_read_only(function);
+        let result = match recorded.outcome {
+            EventKind::Ok => Some(recorded.response),
+            EventKind::Info if !is_read_only => None,
+            _ => return None,
+        };
+
+        let values = &history.values;
+        let argument = values.to_json(recorded.argument);
+        let mut fields = format!(r#""f":{},"value":{argument},"#, Value::from(function));
+        match result {
+            Some(result) => fields += &format!(r#""result":{}"#, values.to_json(result)),
+            None => fields += r#""indeterminate":true"#,
+        }
+        if self.uses_process {
+            let process = history.processes[recorded.process as usize];
+            fields += &format!(r#","process":{}"#, values.to_json(process));
+        }
+
+        Some(ProgramOp {
+            fields: fields.into(),
+            function: function.into(),
+            argument: recorded.argument,
+            result,
+            role: if is_read_only {
+                Role::Observer
+            } else {
+                Role::Update
+            },
+        })
+    }
+
     fn is_read_only(&self, function: &str) -> bool {
         self.read_only.iter().any(|name| name == function)
     }
@@ -115,14 +151,21 @@ impl ProgramModel {
         };
         let mut report = check_linearizability(&session, history, &budget, with_linearizations)
             .expect("a session supports every operation");
+        if !has_varying_results(history) {
+            let completed_ops = history
+                .ops
+                .iter()
+                .filter(|op| op.outcome == EventKind::Ok)
+                .filter_map(|op| self.init.parse(history, op));
+            require_observer(&mut report, &session, completed_ops);
+        }
 
         if let Some(reason) = session.failure_reason() {
             report.violations.clear();
             report.undecided.clear();
             report.violation_count = 0;
             report.unknown_reason = Some(reason);
-        } else if !history.ops.iter().any(|op| op.outcome == EventKind::Ok) {
-            report.checked_ops = 0;
+            report.observations = None;
         }
         report.with_read_only(history, |name| self.init.is_read_only(name))
     }
@@ -138,6 +181,23 @@ impl ProgramModel {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Returns whether some function has returned two different results, not counting null and echoes
+/// of the argument. Such results are more than acknowledgements, even if the model has no state.
+fn has_varying_results(history: &History) -> bool {
+    let mut first_results = FxHashMap::default();
+    for op in &history.ops {
+        if op.outcome != EventKind::Ok || op.response == Val::NULL || op.response == op.argument {
+            continue;
+        }
+
+        let first_result = *first_results.entry(op.function).or_insert(op.response);
+        if first_result != op.response {
+            return true;
+        }
+    }
+    false
 }
 
 /// An operation for a program.
@@ -316,38 +376,11 @@ impl Object for Session<'_> {
         recorded: &Op,
         sink: &mut OpSink<'_, ProgramOp>,
     ) -> Result<(), ParseOpError> {
-        let init = &self.model.init;
-        let function = history.function_name(recorded);
-        let is_read_only = init.is_read_only(function);
-        let result = match recorded.outcome {
-            EventKind::Ok => Some(recorded.response),
-            EventKind::Info if !is_read_only => None,
-            _ => return Ok(()),
-        };
-
-        let values = &history.values;
-        let argument = values.to_json(recorded.argument);
-        let mut fields = format!(r#""f":{},"value":{argument},"#, Value::from(function));
-        match result {
-            Some(result) => fields += &format!(r#""result":{}"#, values.to_json(result)),
-            None => fields += r#""indeterminate":true"#,
+        if let Some(op) = self.model.init.parse(history, recorded) {
+            // The program sees every result, and may reject it.
+            sink.mark_as_observation();
+            sink.push(op);
         }
-        if init.uses_process {
-            let process = history.processes[recorded.process as usize];
-            fields += &format!(r#","process":{}"#, values.to_json(process));
-        }
-
-        sink.push(ProgramOp {
-            fields: fields.into(),
-            function: function.into(),
-            argument: recorded.argument,
-            result,
-            role: if is_read_only {
-                Role::Observer
-            } else {
-                Role::Update
-            },
-        });
         Ok(())
     }
 

@@ -33,11 +33,19 @@ fn native_model_agrees_with_brute_force_and_has_a_witness() {
     for_each_case(|seed, random| {
         let ops = counter_history(random);
         let report = check(&Counter, &ops);
-        assert_eq!(
-            report.verdict() == Verdict::Valid,
-            is_linearizable(&Counter, &ops),
-            "seed {seed}"
-        );
+
+        let read_count = ops
+            .iter()
+            .filter(|timed| matches!(timed.op, CounterOp::Read(_)))
+            .count();
+        let expected = if !is_linearizable(&Counter, &ops) {
+            Verdict::Invalid
+        } else if read_count == 0 || read_count == ops.len() {
+            Verdict::Unknown
+        } else {
+            Verdict::Valid
+        };
+        assert_eq!(report.verdict(), expected, "seed {seed}");
         for violation in &report.violations {
             let witness: Vec<_> = violation
                 .witness
@@ -181,4 +189,27 @@ fn exhausted_budget_is_unknown() {
     let report =
         Budget::DEFAULT.with_step_limit(1_500, |budget| model.check(&stale_read(), budget, false));
     assert_eq!(report.verdict(), Verdict::Unknown);
+}
+
+#[test]
+fn program_needs_an_observation_under_any_name() {
+    for (diagram, expected) in [
+        ("0: |- write 1 -| |- read 1 -|", Verdict::Valid),
+        ("0: |- write 1 -| |- fetch = 1 -|", Verdict::Valid),
+        ("0: |- write 1 -| |- read -x", Verdict::Unknown),
+        ("0: |- write 1 -| |- fetch --...", Verdict::Unknown),
+        (
+            "0: |- write 1 = true -| |- write 2 = true -|",
+            Verdict::Unknown,
+        ),
+        ("0: |- write 1 -x |- read null -|", Verdict::Unknown),
+    ] {
+        let model = ProgramModel::new(Box::new(Scripted(|request| Ok(register(&request)))))
+            .expect("init succeeds");
+        let (history, _) = read_diagram(diagram);
+
+        let report = model.check(&history, &Budget::DEFAULT, false);
+
+        assert_eq!(report.verdict(), expected, "{diagram}");
+    }
 }

@@ -19,7 +19,7 @@ use serde_json::Value;
 use crate::history::{History, Op, Val, json_integer};
 use crate::interface::Interface;
 use crate::linearizability::by_key::{KeyOps, OpsByKey};
-use crate::report::{Anomaly, AnomalyKind, Report, UnsupportedOp};
+use crate::report::{Anomaly, AnomalyKind, Observations, Report, UnsupportedOp};
 
 /// Runs a single-object check on the operations of each key, and merges the reports. With several
 /// keys, only the first violation of each is kept.
@@ -51,6 +51,11 @@ pub(super) fn check_each_key(
         merged.noun = report.noun;
         merged.object_count += 1;
         merged.checked_ops += report.checked_ops;
+        merged.observations = merged
+            .observations
+            .into_iter()
+            .chain(report.observations)
+            .reduce(Observations::merge);
         merged.violation_count += report.violation_count;
         merged.unknown_reason = merged.unknown_reason.or(report.unknown_reason);
         if let Some(first) = report.violations.into_iter().next() {

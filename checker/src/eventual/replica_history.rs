@@ -3,7 +3,7 @@
 use super::new_violation;
 use crate::history::{EventKind, History, Op, Replicas};
 use crate::interface::Interface;
-use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Observations, Report};
 
 /// The history of one replicated object, split into updates and reads. Operations are identified by
 /// their indices in the history.
@@ -66,7 +66,8 @@ impl<'a> ReplicaHistory<'a> {
 
     /// Returns whether `first` precedes `second` and both ran on the same node.
     pub(crate) fn precedes_locally(&self, first: u32, second: u32) -> bool {
-        self.precedes(first, second) && self.node_name(first) == self.node_name(second)
+        let replica = |op: u32| self.replicas.replica_by_op[op as usize];
+        self.precedes(first, second) && replica(first) == replica(second)
     }
 
     /// Returns the last read that precedes `op` on the same node.
@@ -88,10 +89,11 @@ impl<'a> ReplicaHistory<'a> {
 
     /// Builds a report from `violations`, and adds a `diverged` violation if two final reads
     /// observed different states. `state` maps the index of a read to the state that it observed.
-    /// `noun` names the data type in messages.
+    /// `noun` names the data type in messages. `has_update` is whether the state may have changed.
     pub(crate) fn build_report<S: PartialEq>(
         &self,
         noun: &'static str,
+        has_update: bool,
         mut violations: AnomalyCollector<Anomaly<u32>>,
         state: impl Fn(u32) -> S,
     ) -> Report {
@@ -113,6 +115,11 @@ impl<'a> ReplicaHistory<'a> {
             noun,
             object_count: 1,
             checked_ops: self.updates.len() + self.reads.len(),
+            observations: Some(Observations::new(
+                self.history,
+                self.reads.len() as u64,
+                has_update,
+            )),
             unknown_reason: self
                 .final_reads
                 .is_empty()

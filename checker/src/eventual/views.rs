@@ -18,7 +18,7 @@ use crate::linearizability::is_linearizable::is_linearizable;
 use crate::linearizability::object::{Object, ObjectOp};
 use crate::linearizability::subhistory::Subhistory;
 use crate::linearizability::{Model, Role};
-use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp};
 
 /// The point at which a node's own acknowledged updates must be visible on that node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,10 +57,12 @@ pub(crate) fn check_node_views<O: Object>(
     let mut undecided = Vec::new();
     let mut object_count = 0;
     let mut checked_ops = 0;
+    let mut observation_count = 0;
     for key_ops in OpsByKey::new(history).groups() {
         for part in parse_parts(object, history, key_ops)?.all {
             object_count += 1;
             checked_ops += part.ops.len();
+            observation_count += part.observation_count;
             if let Some(divergence) = views.find_divergence(&part) {
                 anomalies.push_with(|| divergence);
             }
@@ -92,6 +94,7 @@ pub(crate) fn check_node_views<O: Object>(
         noun: object.type_name(),
         object_count,
         checked_ops,
+        observations: Some(Observations::new(history, observation_count, true)),
         unknown_reason,
         ..Report::from_violations(anomalies)
     })
@@ -153,6 +156,7 @@ impl<O: Object> NodeViews<'_, O> {
             ops: assign_positions(intervals),
             op_indices,
             failed: Vec::new(),
+            observation_count: 0,
         }
     }
 

@@ -293,7 +293,7 @@ proptest! {
 
         let has_update = steps
             .iter()
-            .any(|(_, action)| matches!(action, SetAction::Add(_) | SetAction::Remove(_)));
+            .any(|(_, action)| matches!(action, SetAction::Add(_)));
         let expected = if has_update { Verdict::Valid } else { Verdict::Unknown };
         prop_assert_eq!(result.verdict, expected, "{}", result.summary);
     }

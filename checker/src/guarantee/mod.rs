@@ -10,12 +10,13 @@ mod eventual_tests;
 #[cfg(test)]
 mod invariant_tests;
 #[cfg(test)]
+mod metamorphic_tests;
+#[cfg(test)]
 pub(crate) mod model_tests;
 #[cfg(test)]
 mod prefix_tests;
 #[cfg(test)]
 mod properties;
-mod vacuity;
 
 use crate::budget::Budget;
 use crate::consistency::build_level_report;
@@ -138,20 +139,6 @@ impl Guarantee {
         history: &History,
         budget: &Budget<'_>,
     ) -> Result<Report, UnsupportedOp> {
-        let mut report = self.dispatch(settings, history, budget)?;
-        if let Some(reason) = vacuity::find_reason(self.model, self.level, settings, history) {
-            report.unknown_reason = Some(format!("Nothing was checked: {reason}."));
-            report.is_untested = true;
-        }
-        Ok(report)
-    }
-
-    fn dispatch(
-        self,
-        settings: &Settings,
-        history: &History,
-        budget: &Budget<'_>,
-    ) -> Result<Report, UnsupportedOp> {
         let Self { model, level } = self;
         if !Self::supported_levels(model).contains(&level) {
             let reason = format!(
@@ -246,15 +233,12 @@ impl Guarantee {
 
         let mut results = Vec::with_capacity(levels.len());
         for &level in levels {
-            let report = if level == self.level {
-                Ok(Report {
-                    violations: vec![violation.clone()],
-                    ..Report::default()
-                })
+            if level == self.level {
+                results.push(LevelResult::violated(level, Some(violation.clone())));
             } else {
-                Self { level, ..self }.check(settings, history, budget)
-            };
-            results.push(LevelResult::from_check(level, report));
+                let report = Self { level, ..self }.check(settings, history, budget);
+                results.push(LevelResult::from_check(level, report));
+            }
         }
         Some(LevelReport::from_results(results))
     }

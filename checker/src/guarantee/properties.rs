@@ -340,8 +340,10 @@ fn assert_properties<O: Object + Copy>(kind: ObjectKind, object: O) {
                 && !has_indirect_effect
                 && has_unique_value(&events, &events[invocation])
             {
+                // Without its only update, a valid history becomes unknown.
                 assert_eq!(
-                    reduced_verdict, verdict,
+                    reduced_verdict == Verdict::Invalid,
+                    verdict == Verdict::Invalid,
                     "seed {seed}: {invocation} was never observed"
                 );
             }

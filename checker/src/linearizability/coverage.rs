@@ -1,6 +1,7 @@
 //! Computes the coverage statistics that depend on the model.
 
 use super::model::{Model, Role};
+use super::object::{Object, ObjectOp};
 use crate::history::TimedOp;
 use crate::report::Coverage;
 
@@ -25,4 +26,23 @@ impl Coverage {
         }
         coverage
     }
+}
+
+/// Returns whether the object can have left its initial state. Writes of the initial value and
+/// removals from an empty collection do not achieve that. Stops at the first update that does.
+pub(super) fn has_update<O: Object>(object: &O, ops: &[TimedOp<ObjectOp<O>>]) -> bool {
+    let model = object.model();
+    let mut updates = ops
+        .iter()
+        .filter(|timed| model.role(&timed.op) != Role::Observer);
+    if O::IS_CUSTOM {
+        // A custom model may check results without keeping any state.
+        return updates.next().is_some();
+    }
+
+    let initial = model.initial();
+    updates.any(|timed| {
+        let mut next_states = model.step(&initial, &timed.op).into_iter();
+        next_states.any(|next| next != initial)
+    })
 }

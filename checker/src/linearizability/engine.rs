@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use rayon::prelude::*;
 
+use super::coverage::has_update;
 use super::evidence::EvidenceBuilder;
 use super::is_linearizable::run_prechecks;
 use super::minimize::minimize;
@@ -17,7 +18,7 @@ use crate::history::{History, Val};
 use crate::linearizability::by_key::{KeyOps, OpsByKey, parse_parts};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::search::{SearchProgress, SearchResult, search};
-use crate::report::{Anomaly, Coverage, Report, UndecidedObject, UnsupportedOp};
+use crate::report::{Anomaly, Coverage, Observations, Report, UndecidedObject, UnsupportedOp};
 
 /// Maximum number of steps for minimizing the witnesses of all violations, about half a second.
 const MAX_EXPLAIN_STEPS: u64 = 50_000_000;
@@ -98,6 +99,8 @@ fn check_part<'a, O: Object>(
         method,
         wants_more,
         checked_ops: part.ops.len(),
+        observation_count: part.observation_count,
+        has_update: has_update(object, &part.ops),
         coverage: Coverage::from_ops(object.model(), &part.ops),
         outcome,
     }
@@ -217,6 +220,8 @@ struct PartResult<'a> {
     /// Whether the search stopped only because its round was over.
     wants_more: bool,
     checked_ops: usize,
+    observation_count: u64,
+    has_update: bool,
     coverage: Coverage,
     outcome: PartOutcome<'a>,
 }
@@ -262,11 +267,17 @@ fn build_report(
     }
 
     let mut violations = Vec::new();
+    let mut observation_count = 0;
+    let mut has_update = false;
     for key_result in results {
         for part_result in key_result? {
+            observation_count += part_result.observation_count;
+            has_update |= part_result.has_update;
             report.add_result(part_result, &mut violations);
         }
     }
+
+    report.observations = Some(Observations::new(history, observation_count, has_update));
     report.violations = explain_all(&violations, budget);
     report.violation_count = report.violations.len() as u64;
     Ok(report)

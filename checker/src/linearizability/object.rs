@@ -33,7 +33,8 @@ pub trait Object: Sync {
 
     /// Parses a recorded operation and adds the resulting model operations to `sink`. Most
     /// operations yield exactly one. An operation that carries no information yields none, and a
-    /// drain yields several.
+    /// drain yields several. Look up the function with [`OpSink::resolve`], or nothing counts as
+    /// an observation.
     ///
     /// # Errors
     ///

@@ -16,6 +16,8 @@ pub(crate) struct Subhistory<O> {
     pub(crate) op_indices: Vec<u32>,
     /// Operations that certainly had no effect, with their indices in the history.
     pub(crate) failed: Vec<(u32, O)>,
+    /// The number of `ops` that completed and observed the state.
+    pub(crate) observation_count: u64,
 }
 
 /// The subhistories of a history, in order of first appearance.
@@ -53,6 +55,7 @@ impl<O> Subhistories<O> {
             subhistories: self,
             op_index,
             recorded,
+            observes_state: false,
         }
     }
 
@@ -72,6 +75,7 @@ impl<O> Subhistories<O> {
                 ops: Vec::with_capacity(capacity),
                 op_indices: Vec::with_capacity(capacity),
                 failed: Vec::new(),
+                observation_count: 0,
             });
         }
         index
@@ -84,14 +88,24 @@ pub struct OpSink<'a, O> {
     subhistories: &'a mut Subhistories<O>,
     op_index: u32,
     recorded: &'a Op,
+    /// Whether the operation counts as an observation, provided that it has completed.
+    observes_state: bool,
 }
 
 impl<O> OpSink<'_, O> {
-    /// Looks up the function of the recorded operation.
+    /// Looks up the function of the recorded operation. Its declaration determines whether the
+    /// operations that are added afterwards count as observations.
     #[inline(always)]
     pub fn resolve(&mut self, interface: Interface, history: &History) -> Option<Function> {
         let declaration = history.declaration(interface, self.recorded)?;
+        self.observes_state = declaration.access.observes_state();
         Some(declaration.function)
+    }
+
+    /// Counts the operations that are added afterwards as observations. This is for custom models,
+    /// and for a blind function that has returned an optional result, such as an offset.
+    pub fn mark_as_observation(&mut self) {
+        self.observes_state = true;
     }
 
     /// Adds an operation that took effect or may have taken effect.
@@ -106,7 +120,12 @@ impl<O> OpSink<'_, O> {
     pub fn push_for_element(&mut self, element: Val, op: O) {
         let op_index = self.op_index;
         let recorded = self.recorded;
+        // Branchless, because the mix of reads and updates is unpredictable.
+        let is_complete = !recorded.is_indeterminate();
+        let is_observation = self.observes_state & is_complete;
+
         let subhistory = self.subhistory_mut(element);
+        subhistory.observation_count += u64::from(is_observation);
         subhistory.op_indices.push(op_index);
         subhistory.ops.push(TimedOp {
             call: recorded.call,

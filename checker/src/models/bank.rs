@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rustc_hash::FxHashSet;
 use serde_json::Value;
 
 use super::Settings;
@@ -12,7 +13,7 @@ use crate::eventual::{new_violation, unknown_function, unsupported_op};
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Val, json_integer};
 use crate::interface::{Function, Interface};
-use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp};
 
 /// The balance of each account, or `None` if it is null.
 type Balances = BTreeMap<String, Option<i128>>;
@@ -69,6 +70,7 @@ pub(crate) fn check(history: &History, settings: &Settings) -> Result<Report, Un
         noun: "bank",
         object_count: 1,
         checked_ops: bank.reads.len() + bank.transfers.len(),
+        observations: Some(bank.observations(initial_total)),
         unknown_reason: unknown_reason.map(str::to_owned),
         valid_summary: Some(format!(
             "The balances have the same total in every read ({}, {}).",
@@ -192,6 +194,29 @@ impl<'a> Bank<'a> {
             reads,
             transfers,
         })
+    }
+
+    /// Returns the reads whose total was compared with another.
+    fn observations(&self, initial_total: Option<i128>) -> Observations {
+        let count = self.count_relevant_reads();
+        let has_update = self.transfers.iter().any(|transfer| transfer.amount != 0);
+        let observations = Observations::new(self.history, count, has_update);
+        match (count, initial_total) {
+            (0, _) => observations.without_results("no read returned an account of any transfer"),
+            (1, None) => observations.without_results("a single read needs the initial total"),
+            _ => observations,
+        }
+    }
+
+    /// Counts the reads that returned an account of some transfer.
+    fn count_relevant_reads(&self) -> u64 {
+        let mut accounts = FxHashSet::default();
+        for transfer in &self.transfers {
+            accounts.extend([&transfer.from, &transfer.to]);
+        }
+
+        let is_relevant = |read: &&Read| read.balances.keys().any(|name| accounts.contains(name));
+        self.reads.iter().filter(is_relevant).count() as u64
     }
 
     /// Returns the first read with a trustworthy total: one that no transfer can have changed,

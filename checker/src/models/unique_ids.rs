@@ -3,9 +3,9 @@
 use rustc_hash::FxHashMap;
 
 use crate::eventual::{new_violation, unknown_function};
-use crate::history::{EventKind, History};
+use crate::history::{EventKind, History, Val};
 use crate::interface::{Function, Interface};
-use crate::report::{AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
+use crate::report::{AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp};
 
 /// Checks a history of `generate`, in `O(n)` for n operations.
 ///
@@ -36,10 +36,17 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     }
 
     let acknowledged = first_ops.len() + violations.count() as usize;
+    let id_count = acknowledged - usize::from(first_ops.contains_key(&Val::NULL));
+    let mut observations = Observations::new(history, id_count as u64, true);
+    if id_count < 2 {
+        observations = observations.without_results("fewer than two IDs were returned");
+    }
+
     Ok(Report {
         noun: "generator",
         object_count: 1,
         checked_ops: acknowledged,
+        observations: Some(observations),
         valid_summary: Some(format!("Every ID was unique ({acknowledged} checked).")),
         stats: [
             ("acknowledged", acknowledged.into()),

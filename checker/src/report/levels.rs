@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Anomaly, Report, UnsupportedOp, Verdict};
+use super::{Anomaly, Evidence, Observations, Report, UnsupportedOp, Verdict};
 use crate::level::Level;
 
 /// The results for all consistency levels.
@@ -22,11 +22,14 @@ pub struct LevelReport {
 
 /// The result for one consistency level.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct LevelResult {
     /// The consistency level that was checked.
     pub level: Level,
     /// Whether the history satisfies the level, or `None` if that is unknown.
     pub holds: Option<bool>,
+    /// The results that were examined, if the history satisfies the level.
+    pub evidence: Option<Evidence>,
     /// The violation, if the history does not satisfy the level.
     pub violation: Option<Anomaly<u32>>,
     /// The reason why the result is unknown, if it is.
@@ -34,22 +37,52 @@ pub struct LevelResult {
 }
 
 impl LevelResult {
-    /// Summarizes the result of checking a history at one level.
-    pub(crate) fn from_check(level: Level, result: Result<Report, UnsupportedOp>) -> Self {
-        let report = result.unwrap_or_else(|error| Report {
-            unknown_reason: Some(error.to_string()),
-            ..Report::default()
-        });
-        let holds = match report.verdict() {
-            Verdict::Valid => Some(true),
-            Verdict::Invalid => Some(false),
-            Verdict::Unknown => None,
-        };
+    /// Creates the result for a level that nothing violates. It holds only if there is evidence.
+    pub(crate) fn unviolated(level: Level, observations: Observations) -> Self {
+        match observations.evidence() {
+            Ok(evidence) => Self {
+                level,
+                holds: Some(true),
+                evidence: Some(evidence),
+                violation: None,
+                unknown_reason: None,
+            },
+            Err(missing) => Self::unknown(level, missing.reason()),
+        }
+    }
+
+    /// Creates the result for a level that does not hold.
+    pub(crate) fn violated(level: Level, violation: Option<Anomaly<u32>>) -> Self {
         Self {
             level,
-            holds,
-            unknown_reason: holds.is_none().then(|| report.summary()),
-            violation: report.violations.into_iter().next(),
+            holds: Some(false),
+            evidence: None,
+            violation,
+            unknown_reason: None,
+        }
+    }
+
+    /// Creates the result for a level that could not be decided.
+    pub(crate) fn unknown(level: Level, reason: impl Into<String>) -> Self {
+        Self {
+            level,
+            holds: None,
+            evidence: None,
+            violation: None,
+            unknown_reason: Some(reason.into()),
+        }
+    }
+
+    /// Summarizes the result of checking a history at one level.
+    pub(crate) fn from_check(level: Level, result: Result<Report, UnsupportedOp>) -> Self {
+        let report = match result {
+            Ok(report) => report,
+            Err(error) => return Self::unknown(level, error.to_string()),
+        };
+        match (report.verdict(), report.observations) {
+            (Verdict::Valid, Some(observations)) => Self::unviolated(level, observations),
+            (Verdict::Invalid, _) => Self::violated(level, report.violations.into_iter().next()),
+            _ => Self::unknown(level, report.summary()),
         }
     }
 }
@@ -104,7 +137,7 @@ impl LevelReport {
         let result = self.level(level);
         let holds = result.and_then(|result| result.holds);
         let violation = result.and_then(|result| result.violation.clone());
-        let is_undecided = holds.is_none() && linearizable.checked_ops > 0;
+        let is_undecided = holds.is_none() && linearizable.evidence().is_some();
         let unknown_reason = is_undecided.then(|| self.explain_unknown(level));
         Report {
             object_count: 1,

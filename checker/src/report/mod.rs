@@ -18,6 +18,7 @@ mod dot;
 mod evidence;
 mod kind;
 mod levels;
+mod observations;
 mod stats;
 mod verdict;
 
@@ -30,6 +31,8 @@ pub use dot::to_dot;
 pub use evidence::Evidence;
 pub use kind::{AnomalyCategory, AnomalyKind};
 pub use levels::{LevelReport, LevelResult, Quantiles, Staleness};
+use observations::Missing;
+pub use observations::Observations;
 pub use stats::{LatencyMs, MessageCounts, OpCounts};
 pub use verdict::Verdict;
 
@@ -92,8 +95,8 @@ pub struct Report {
     pub levels: Option<LevelReport>,
     /// The reason why the verdict is unknown even though no object is invalid or undecided.
     pub unknown_reason: Option<String>,
-    /// Whether that reason is that no result in the history could have shown a violation.
-    pub is_untested: bool,
+    /// The results that the check examined, or `None` if it could not examine the history.
+    pub observations: Option<Observations>,
     /// A more specific summary that replaces the default one if the history is valid.
     pub valid_summary: Option<String>,
     /// Sentences about how the history was checked, such as how much of it could be inferred.
@@ -136,18 +139,37 @@ impl Report {
         self
     }
 
-    /// Returns the overall verdict. A history with no checked operations is unknown.
+    /// Returns the number of examined results that could have shown a violation, or `None` if the
+    /// history tests nothing. A valid report always has evidence.
+    #[must_use]
+    pub fn evidence(&self) -> Option<Evidence> {
+        self.observations?.evidence().ok()
+    }
+
+    /// Withdraws the examined results, which show nothing for `reason`.
+    pub(crate) fn discard_results(&mut self, reason: &'static str) {
+        if let Some(observations) = &mut self.observations {
+            *observations = observations.without_results(reason);
+        }
+    }
+
+    /// Returns the thing that the history lacks, if it was examined and tests nothing.
+    fn missing(&self) -> Option<Missing> {
+        self.observations?.evidence().err()
+    }
+
+    /// Returns the overall verdict. Without [evidence](Self::evidence), it is never valid.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
         if !self.violations.is_empty() {
-            Verdict::Invalid
-        } else if !self.undecided.is_empty()
-            || self.unknown_reason.is_some()
-            || self.checked_ops == 0
-        {
-            Verdict::Unknown
-        } else {
+            return Verdict::Invalid;
+        }
+
+        let is_decided = self.undecided.is_empty() && self.unknown_reason.is_none();
+        if is_decided && self.evidence().is_some() {
             Verdict::Valid
+        } else {
+            Verdict::Unknown
         }
     }
 
@@ -157,10 +179,19 @@ impl Report {
         let verdict = self.verdict();
         let specific_summary = match verdict {
             Verdict::Valid => self.valid_summary.clone(),
-            Verdict::Unknown => self.unknown_reason.clone(),
+            Verdict::Unknown => self.explain_unknown(),
             Verdict::Invalid => None,
         };
         specific_summary.unwrap_or_else(|| self.default_summary(verdict))
+    }
+
+    /// Returns the most basic reason for an unknown verdict, apart from an exhausted budget.
+    fn explain_unknown(&self) -> Option<String> {
+        match (self.missing(), &self.unknown_reason) {
+            // A checker knows best which kind of result it needs.
+            (None, _) | (Some(Missing::Observation(_)), Some(_)) => self.unknown_reason.clone(),
+            (Some(missing), _) => Some(format!("Nothing was checked: {}.", missing.reason())),
+        }
     }
 
     /// Returns the summary for a check that has supplied none.
@@ -185,7 +216,7 @@ impl Report {
                 let verb = if invalid == 1 { "is" } else { "are" };
                 format!("{invalid} of {all} {verb} not {level}.")
             }
-            Verdict::Unknown if self.checked_ops == 0 => {
+            Verdict::Unknown if self.observations.is_none() => {
                 "Nothing was checked: no operation completed with a usable result.".to_owned()
             }
             Verdict::Unknown if objects == 1 => {
@@ -213,6 +244,7 @@ impl Report {
             summary.push_str(note);
         }
 
+        let is_untested = self.missing().is_some();
         let anomalies: Vec<Anomaly> = self
             .violations
             .into_iter()
@@ -220,7 +252,7 @@ impl Report {
             .collect();
         let count = self.violation_count.max(anomalies.len() as u64);
         let mut result = match verdict {
-            Verdict::Unknown if self.is_untested => CheckResult::untested(name, summary),
+            Verdict::Unknown if is_untested => CheckResult::untested(name, summary),
             Verdict::Unknown => CheckResult::unknown(name, summary),
             _ => AnomalyCollector::from_sample(anomalies, count)
                 .into_result(name, &summary, evidence),

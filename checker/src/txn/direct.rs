@@ -133,6 +133,7 @@ impl Scanner<'_, '_> {
                     version: NONE,
                 };
                 self.scan_read(read, micro_op.value);
+                self.txns.read_count += 1;
             } else {
                 state.writes.push(micro_op.value);
             }

@@ -45,10 +45,10 @@ mod visibility;
 
 use crate::budget::Budget;
 use crate::formatting::pluralize;
-use crate::history::{EventKind, History, MicroOp};
+use crate::history::{EventKind, History};
 use crate::level::Level;
 use crate::models::{ModelKind, Settings};
-use crate::report::{LevelReport, LevelResult, Report, UnsupportedOp};
+use crate::report::{LevelReport, LevelResult, Observations, Report, UnsupportedOp};
 use analysis::Analysis;
 use findings::Findings;
 use graph::DependencyGraph;
@@ -90,11 +90,12 @@ pub(super) fn check(
 fn build_report(analysis: &Analysis<'_>, level: Level) -> Report {
     let txns = analysis.txns;
     let name = level.as_str();
-    let committed_txns = || (0..txns.len()).filter(|txn| txns.op(*txn).outcome == EventKind::Ok);
-    let committed_count = committed_txns().count();
-    let has_reads = committed_txns().any(|txn| txns.micro_ops(txn).iter().any(MicroOp::is_read));
+    let committed_count = (0..txns.len())
+        .filter(|txn| txns.op(*txn).outcome == EventKind::Ok)
+        .count();
+    let observations = statistics::observations(txns);
 
-    let unknown_reason = match holds(analysis, level, has_reads) {
+    let unknown_reason = match holds(analysis, level) {
         Err(reason) if committed_count > 0 => Some(format!(
             "Could not determine whether the history satisfies {name}: {reason}."
         )),
@@ -114,9 +115,10 @@ fn build_report(analysis: &Analysis<'_>, level: Level) -> Report {
         noun: "store",
         object_count: 1,
         checked_ops: committed_count,
+        observations: Some(observations),
         coverage: statistics::coverage(txns),
         level,
-        levels: Some(build_level_report(analysis, has_reads)),
+        levels: Some(build_level_report(analysis, observations)),
         unknown_reason,
         valid_summary: Some(valid_summary),
         notes: inference.describe(txns).into_iter().collect(),
@@ -127,16 +129,16 @@ fn build_report(analysis: &Analysis<'_>, level: Level) -> Report {
 }
 
 /// Collects the results of all isolation levels, strongest first.
-fn build_level_report(analysis: &Analysis<'_>, has_reads: bool) -> LevelReport {
+fn build_level_report(analysis: &Analysis<'_>, observations: Observations) -> LevelReport {
     let mut results = Vec::with_capacity(Level::ISOLATION.len());
     for &level in Level::ISOLATION.iter().rev() {
-        let result = holds(analysis, level, has_reads);
-        let violations = analysis.findings.forbidden_by(level).into_vec();
-        results.push(LevelResult {
-            level,
-            holds: result.ok(),
-            violation: violations.into_iter().next(),
-            unknown_reason: result.err().map(str::to_owned),
+        results.push(match holds(analysis, level) {
+            Ok(true) => LevelResult::unviolated(level, observations),
+            Ok(false) => {
+                let violations = analysis.findings.forbidden_by(level).into_vec();
+                LevelResult::violated(level, violations.into_iter().next())
+            }
+            Err(reason) => LevelResult::unknown(level, reason),
         });
     }
 
@@ -147,11 +149,11 @@ fn build_level_report(analysis: &Analysis<'_>, has_reads: bool) -> LevelReport {
 }
 
 /// Like [`Analysis::holds`], but a level is unknown if the history shows too little to test it.
-fn holds(analysis: &Analysis<'_>, level: Level, has_reads: bool) -> Result<bool, &'static str> {
+fn holds(analysis: &Analysis<'_>, level: Level) -> Result<bool, &'static str> {
     if !analysis.holds(level)? {
         return Ok(false);
     }
-    if !has_reads {
+    if analysis.txns.read_count == 0 {
         return Err("no committed transaction read anything");
     }
     if analysis.txns.history.has_only_completions && level.implies(Level::StrongReadUncommitted) {

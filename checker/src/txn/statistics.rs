@@ -5,7 +5,7 @@ use super::transactions::Transactions;
 use super::versions::VersionOrder;
 use crate::formatting::pluralize;
 use crate::history::{EventKind, NEVER};
-use crate::report::Coverage;
+use crate::report::{Coverage, Observations};
 
 /// The number of committed versions, and of those whose predecessor is known without a search.
 pub(super) struct Inference {
@@ -109,4 +109,13 @@ pub(super) fn coverage(txns: &Transactions<'_>) -> Coverage {
         exposed_reads,
         ..Coverage::of_single_object(txns.history)
     }
+}
+
+/// Returns the reads of committed transactions, and whether any value may have been stored.
+pub(super) fn observations(txns: &Transactions<'_>) -> Observations {
+    let has_update = txns
+        .writes
+        .iter()
+        .any(|write| txns.op(write.txn).outcome != EventKind::Fail && !txns.is_delete(write.value));
+    Observations::new(txns.history, txns.read_count, has_update)
 }

@@ -97,6 +97,8 @@ pub(super) struct Transactions<'a> {
     /// of that value.
     pub(super) ambiguous_reads: Vec<Read>,
     pub(super) updates: Vec<Update>,
+    /// The number of reads that were examined, including internal ones.
+    pub(super) read_count: u64,
     /// For each transaction, whether it committed. An indeterminate transaction counts exactly if
     /// one of its writes was observed, because leaving out the others only removes constraints.
     pub(super) is_committed: Vec<bool>,
@@ -142,6 +144,7 @@ impl<'a> Transactions<'a> {
             reads: Vec::new(),
             ambiguous_reads: Vec::new(),
             updates: Vec::new(),
+            read_count: 0,
             is_committed,
             lists: Vec::new(),
         };

@@ -232,7 +232,8 @@ fn linearizable_history_passes() {
     insta::assert_snapshot!(strip_timing(&report), @r"
     PASS: The history is linearizable.
 
-    No operations were concurrent, so this history is unlikely to reveal bugs.
+    Examined 2 results. No operations were concurrent, so this history is unlikely
+    to reveal bugs.
     ");
 }
 

@@ -1,7 +1,7 @@
 //! `splitbrain/check/1`: the result of checking a recorded history.
 
 use checker::Verdict;
-use checker::report::{AnomalyKind, Edge};
+use checker::report::{AnomalyKind, Edge, Evidence};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -25,6 +25,9 @@ pub struct CheckDocument {
     pub operations: u64,
     /// The number of operations that were checked.
     pub judged: u64,
+    /// The examined results that could have shown a violation. Present if the verdict is valid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub evidence: Option<Evidence>,
     /// The number of independent objects, such as keys, in the history.
     pub objects: u64,
     /// The number of objects decided by each checking method.

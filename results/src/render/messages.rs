@@ -254,10 +254,14 @@ pub(super) fn describe_undecided(undecided: &UndecidedObject) -> String {
     text
 }
 
-/// Describes the coverage of a valid history: concurrency, faults, and reads that could have been
-/// stale.
+/// Describes the coverage of a valid history: its evidence, concurrency, faults, and reads that
+/// could have been stale.
 pub(super) fn describe_coverage(check: &CheckDocument) -> String {
     let coverage = check.coverage;
+    let evidence = match &check.evidence {
+        Some(evidence) => format!("Examined {evidence}. "),
+        None => String::new(),
+    };
     let faults = match coverage.during_faults {
         None => String::new(),
         Some(0) => " No operation overlapped a fault.".to_owned(),
@@ -269,13 +273,13 @@ pub(super) fn describe_coverage(check: &CheckDocument) -> String {
 
     if coverage.overlapping == 0 {
         return format!(
-            "No operations were concurrent, so this history is unlikely to reveal \
+            "{evidence}No operations were concurrent, so this history is unlikely to reveal \
             bugs.{faults}"
         );
     }
     format!(
-        "Coverage: {} of {} operations were concurrent (up to {} at once), {} could have revealed \
-         a stale value, and {} had an unknown outcome.{faults}",
+        "{evidence}Coverage: {} of {} operations were concurrent (up to {} at once), {} could have \
+         revealed a stale value, and {} had an unknown outcome.{faults}",
         coverage.overlapping,
         check.judged,
         coverage.most_open,

@@ -7,7 +7,7 @@ use crate::eventual::{new_violation, unknown_function, unsupported_op};
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Val};
 use crate::interface::{Function, Interface};
-use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp};
 
 /// The operations on one value.
 #[derive(Default)]
@@ -61,10 +61,16 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     } else {
         None
     };
+    let has_enqueue = queue
+        .tallies
+        .values()
+        .any(|tally| tally.first_attempt.is_some());
+    let observations = Observations::new(history, queue.removed.len() as u64, has_enqueue);
     Ok(Report {
         noun: "queue",
         object_count: 1,
         checked_ops: history.ops.len(),
+        observations: Some(observations),
         unknown_reason,
         valid_summary: Some(format!(
             "Every acknowledged value was dequeued ({}, {}).",

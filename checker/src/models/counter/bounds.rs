@@ -7,7 +7,7 @@ use crate::eventual::new_violation;
 use crate::formatting::pluralize;
 use crate::history::History;
 use crate::linearizability::by_key::{KeyOps, parse_parts};
-use crate::report::{AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
+use crate::report::{AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp};
 
 /// Checks the history of one counter, in `O(n log n)` for n operations. A read must include the
 /// adds that completed before it started, and may include any that started before it completed.
@@ -18,19 +18,24 @@ use crate::report::{AnomalyCollector, AnomalyKind, Report, UnsupportedOp};
 pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
     let all = KeyOps::All(history.ops.len() as u32);
     let Some(part) = parse_parts(&Counters::default(), history, all)?.all.pop() else {
-        return Ok(Report::default());
+        return Ok(Report {
+            noun: "counter",
+            observations: Some(Observations::new(history, 0, false)),
+            ..Report::default()
+        });
     };
 
     let adds = part.ops.iter().filter_map(|timed| match timed.op {
         CounterOp::Add(delta) => Some((timed, i128::from(delta))),
         CounterOp::Read(_) => None,
     });
+    let has_update = adds.clone().any(|(_, delta)| delta != 0);
     // An increment raises the upper bound when it starts, and the lower one when it completes.
     let started = RunningTotals::new(adds.clone().map(|(timed, delta)| (timed.call, delta)));
     let completed = RunningTotals::new(adds.map(|(timed, delta)| (timed.ret, delta)));
 
     let mut violations = AnomalyCollector::new();
-    let mut reads = 0_usize;
+    let mut reads = 0_u64;
     for (timed, index) in part.ops.iter().zip(&part.op_indices) {
         let CounterOp::Read(value) = timed.op else {
             continue;
@@ -60,6 +65,7 @@ pub(crate) fn check(history: &History) -> Result<Report, UnsupportedOp> {
         noun: "counter",
         object_count: 1,
         checked_ops: part.ops.len(),
+        observations: Some(Observations::new(history, reads, has_update)),
         unknown_reason: (reads == 0).then(|| "Nothing was checked: no read succeeded.".to_owned()),
         valid_summary: Some(format!(
             "Every read is within its bounds ({}).",

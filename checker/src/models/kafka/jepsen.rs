@@ -11,7 +11,7 @@ use crate::eventual::{unknown_function, unsupported_op};
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Val, canonical_json};
 use crate::interface::{Function, Interface};
-use crate::report::{Anomaly, AnomalyCollector, Coverage, Report, UnsupportedOp};
+use crate::report::{Anomaly, AnomalyCollector, Coverage, Observations, Report, UnsupportedOp};
 
 const EXPECTED: &str = "expected a list of [:send key value] with unique values, and of [:poll]. \
     They complete as [:send key [offset value]] and [:poll {key [[offset value] ...]}]";
@@ -243,11 +243,14 @@ impl Logs {
             notes.push("Transaction isolation was not checked.".to_owned());
         }
 
+        let has_send = !self.logs.is_empty();
+        let observations = Observations::new(history, self.polled_count as u64, has_send);
         Report {
             noun: "log",
             coverage: Coverage::of_single_object(history),
             object_count: 1,
             checked_ops: history.ops.len(),
+            observations: Some(observations),
             unknown_reason: unknown_reason.map(str::to_owned),
             valid_summary: Some(format!(
                 "Polls returned {} in order, each at one offset.",

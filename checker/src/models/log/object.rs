@@ -121,9 +121,13 @@ impl Object for Logs {
         let format_value = |value| history.values.display(value);
         match sink.resolve(Interface::Log, history) {
             Some(Function::Append) => {
+                let offset = self.parse_append_offset(history, recorded)?;
+                if offset.is_some() {
+                    sink.mark_as_observation();
+                }
                 sink.push_by_outcome(ModelOp::Append {
                     value: recorded.argument,
-                    offset: self.parse_append_offset(history, recorded)?,
+                    offset,
                 });
             }
             Some(Function::Read | Function::Poll) if !is_ok => {}

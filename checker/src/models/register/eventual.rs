@@ -100,7 +100,26 @@ pub(crate) fn check(
             }
         }
     }
-    Ok(replicas.build_report("register", violations, |read| checker.op_versions(read)))
+
+    let has_update = if is_digest {
+        // The updates are not in the history, so only a final read can show that there were any.
+        replicas
+            .final_reads
+            .iter()
+            .any(|&read| replicas.op(read).response != initial)
+    } else {
+        checker
+            .writes
+            .keys()
+            .any(|version| *version != unstamped_version(initial))
+    };
+    let mut report = replicas.build_report("register", has_update, violations, |read| {
+        checker.op_versions(read)
+    });
+    if is_digest && replicas.final_reads.len() == 1 {
+        report.discard_results("agreement needs final reads from two nodes");
+    }
+    Ok(report)
 }
 
 fn parse_version(history: &History, model: ModelKind, raw: Val) -> Result<Version, String> {

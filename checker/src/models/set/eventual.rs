@@ -68,10 +68,14 @@ pub(crate) fn check(history: &History, policy: ConflictPolicy) -> Result<Report,
         }
     }
 
+    let has_add = checker
+        .elements
+        .values()
+        .any(|element| !element.adds.is_empty());
     let read_result = |read: u32| &checker.read_results[&read];
     Ok(checker
         .replicas
-        .build_report("set", violations, read_result))
+        .build_report("set", has_add, violations, read_result))
 }
 
 /// Groups the adds and removals by element.

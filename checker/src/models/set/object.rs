@@ -156,12 +156,18 @@ pub(super) fn parse_element_op<O>(
     recorded: &Op,
     sink: &mut OpSink<'_, O>,
 ) -> Result<Option<SetOp>, String> {
-    match sink.resolve(Interface::Set, history) {
+    let function = sink.resolve(Interface::Set, history);
+    let changed_flag = parse_changed_flag(recorded);
+    if changed_flag.is_some() {
+        sink.mark_as_observation();
+    }
+
+    match function {
         Some(Function::Add) => Ok(Some(SetOp::Add {
-            was_new: parse_changed_flag(recorded),
+            was_new: changed_flag,
         })),
         Some(Function::Remove) => Ok(Some(SetOp::Remove {
-            was_present: parse_changed_flag(recorded),
+            was_present: changed_flag,
         })),
         Some(Function::Contains) if recorded.outcome != EventKind::Ok => Ok(None),
         Some(Function::Contains) => match as_bool(recorded.response) {

@@ -83,9 +83,13 @@ fn indeterminate_updates_are_checked_and_reads_ignored() {
         assert_eq!(report.checked_ops, expected_ops, "{model:?}: {diagram}");
     }
 
-    let null_read = "0: |- read null -|";
-    assert_eq!(verdict(ModelKind::MvRegister, null_read), Verdict::Valid);
-    assert_eq!(verdict(ModelKind::LwwRegister, null_read), Verdict::Valid);
+    for (model, version) in [
+        (ModelKind::MvRegister, "[1,[1]]"),
+        (ModelKind::LwwRegister, "[1,1]"),
+    ] {
+        let null_read = format!("0: |- read null -|  |- write {version} -|");
+        assert_eq!(verdict(model, &null_read), Verdict::Valid);
+    }
 
     let drained = "0: |- enqueue 1 -|  |- drain -x  |- drain [1] -|";
     assert_eq!(verdict(ModelKind::Queue, drained), Verdict::Valid);
@@ -201,11 +205,14 @@ fn set_update_responses_are_checked() {
             Verdict::Invalid
         );
         // A response that echoes the element does not say whether the element was new.
-        assert_eq!(verdict_for("|- add 5 -|  |- add 5 -|"), Verdict::Valid);
+        assert_eq!(
+            verdict_for("|- add 5 = true -|  |- add 5 -|"),
+            Verdict::Valid
+        );
     }
 
     assert_eq!(
-        set_verdict("0: |- add true -|  |- add true -|"),
+        set_verdict("0: |- add true -|  |- add true -|  |- read [true] -|"),
         Verdict::Valid
     );
     assert_eq!(
@@ -236,7 +243,7 @@ fn echoed_argument_is_ignored() {
     );
     let echoes = "0: |- acquire 3 -|  |- release -|  |- acquire 2 -|";
     assert_eq!(verdict(ModelKind::Mutex, echoes), Verdict::Valid);
-    let echoes = "0: |- append 1 -|  |- append 2 -|";
+    let echoes = "0: |- append 1 -|  |- append 2 -|  |- read [1,2] -|";
     assert_eq!(verdict(ModelKind::Log, echoes), Verdict::Valid);
 
     // Some responses differ from their arguments, so all responses are offsets, not echoes.

@@ -149,6 +149,11 @@ fn compare_with_oracle(model: ModelKind, has_deletes: bool) -> BTreeSet<AnomalyK
             .filter(|txn| txn.outcome == EventKind::Ok)
             .flat_map(|txn| &txn.steps)
             .any(|step| matches!(step, Step::Read(..)));
+        let has_writes = txns
+            .iter()
+            .filter(|txn| txn.outcome != EventKind::Fail)
+            .flat_map(|txn| &txn.steps)
+            .any(|step| matches!(step, Step::Write(_, value) if store::visible(*value).is_some()));
 
         for result in &report.levels.as_ref().expect("the levels").levels {
             let level = result.level;
@@ -157,6 +162,7 @@ fn compare_with_oracle(model: ModelKind, has_deletes: bool) -> BTreeSet<AnomalyK
             }
 
             let may_be_unknown = !has_reads
+                || !has_writes
                 || level == Level::CursorStability
                 || (has_deletes && !level.implies(Level::SnapshotIsolation));
             let agrees = match result.holds {

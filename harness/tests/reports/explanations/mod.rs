@@ -135,7 +135,7 @@ fn failed_write_is_not_blamed_for_earlier_read() {
     env.assert_prints(
         &format!("splitbrain {check} --initial 0"),
         3,
-        "UNKNOWN: Nothing was checked: no update succeeded.",
+        "UNKNOWN: Nothing was checked: no update succeeded in changing the state.",
     );
 }
 

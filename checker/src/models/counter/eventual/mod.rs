@@ -29,7 +29,7 @@ use crate::eventual::{new_violation, parse_integer, unknown_function};
 use crate::history::{EventKind, History, Op, Replicas, Val};
 use crate::interface::{Function, Interface};
 use crate::report::{
-    Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp, not_tested_summary,
+    Anomaly, AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp, not_tested_summary,
 };
 use lower_bounds::{LowerBound, LowerBounds, ObservedRead};
 use subset_sums::SubsetSums;
@@ -368,11 +368,14 @@ impl<'a> CounterChecker<'a> {
             None
         };
 
+        let has_update = self.attempted != DeltaSum::default();
+        let observations = Observations::new(self.history, self.reads, has_update);
         let sum = self.acknowledged.sum();
         Report {
             noun: "counter",
             object_count: 1,
             checked_ops: self.history.ops.len(),
+            observations: (self.non_integer_count == 0).then_some(observations),
             unknown_reason: unknown_reason.map(str::to_owned),
             valid_summary: Some(format!(
                 "All nodes converged on a correct total (acknowledged adds sum to {sum})."

@@ -26,7 +26,7 @@ use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Replicas, Val};
 use crate::interface::{Function, Interface};
 use crate::report::{
-    Anomaly, AnomalyCollector, AnomalyKind, Report, UnsupportedOp, not_tested_summary,
+    Anomaly, AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp, not_tested_summary,
 };
 
 /// Maximum number of distinct never-added elements to track, which bounds memory use.
@@ -323,6 +323,12 @@ impl<'a> GrowSetChecker<'a> {
         new_violation(AnomalyKind::LostElement, summary, [earlier_read, read])
     }
 
+    /// Returns the reads that were examined, unless some could not be.
+    fn observations(&self) -> Option<Observations> {
+        let has_add = self.elements.iter().any(|element| element.attempts > 0);
+        (self.non_list_reads == 0).then(|| Observations::new(self.history, self.reads, has_add))
+    }
+
     fn into_report(mut self) -> Report {
         let violations = self
             .find_lost_elements()
@@ -366,6 +372,7 @@ impl<'a> GrowSetChecker<'a> {
             noun: "set",
             object_count: 1,
             checked_ops: self.history.ops.len(),
+            observations: self.observations(),
             unknown_reason: unknown_reason.map(str::to_owned),
             valid_summary: Some(format!(
                 "All nodes converged on the same set, including {}.",

@@ -78,6 +78,7 @@ impl GrowSetChecker<'_> {
             noun: "set",
             object_count: 1,
             checked_ops: self.history.ops.len(),
+            observations: self.observations(),
             unknown_reason: unknown_reason.map(str::to_owned),
             valid_summary: Some(format!(
                 "No element was lost ({}).",

@@ -51,6 +51,9 @@ pub(super) fn build_document(
         level: report.level.as_str().to_owned(),
         operations: history.ops().len() as u64,
         judged: report.checked_ops as u64,
+        evidence: report
+            .evidence()
+            .filter(|_| report.verdict() == Verdict::Valid),
         objects: report.object_count as u64,
         methods,
         coverage: check::Coverage {
@@ -79,8 +82,17 @@ pub(super) fn mark_truncated(document: &mut CheckDocument, truncation: Truncatio
     document.broken_off = Some(truncation.reason);
     if document.verdict == Verdict::Valid {
         document.verdict = Verdict::Unknown;
+        document.evidence = None;
         let summary = document.summary.trim_end_matches('.');
         document.summary = format!("{summary} up to line {}.", truncation.line - 1);
+    }
+
+    document.strongest.clear();
+    for row in &mut document.levels {
+        if row.verdict == Verdict::Valid {
+            row.verdict = Verdict::Unknown;
+            row.reason = format!("undecided: holds up to line {}", truncation.line - 1);
+        }
     }
 }
 

@@ -189,6 +189,7 @@ fn page(ops: Vec<WitnessOp>, text: &str) -> String {
             level: "linearizable".to_owned(),
             operations: 10_000,
             judged: 10_000,
+            evidence: None,
             objects: 1,
             methods: [].into(),
             coverage: check::Coverage::default(),
