@@ -1,6 +1,8 @@
 //! Tests that `check` applies or refuses each flag, and does not pass a history that shows nothing.
 
-use super::{check, check_exits};
+use serde_json::Value;
+
+use super::{VALID_OPS, check, check_exits, history};
 
 /// Checks sequential operations in EDN, and returns the exit code. Each is a function, an argument
 /// and the fields of its completion.
@@ -130,4 +132,33 @@ fn bank_total_in_quotes_is_not_ignored() {
     assert_eq!(exit_code(&ops, "--model bank --initial 9"), 0);
     assert_eq!(exit_code(&ops, "--model bank --initial 10"), 1);
     assert_eq!(exit_code(&ops, "--model bank --initial \"10\""), 3);
+}
+
+#[test]
+fn events_are_never_skipped_silently() {
+    let valid = "{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f :write}
+                 {:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value 1}";
+    let wrong = "{:process 1 :type :invoke :f :read} {:process 1 :type :ok :f :read :value 2}";
+    let anonymous = wrong.replace(":process 1", ":process nil");
+
+    check_exits(&format!("[{valid}] ; a comment"), &[], 0);
+    check_exits(&format!("[{valid}]\n[{wrong}]"), &[], 65);
+    check_exits(&format!("{valid}\n{anonymous}"), &[], 65);
+}
+
+#[test]
+fn only_a_complete_file_has_evidence_and_levels_that_hold() {
+    let document = |text: &str, exit_code| -> Value {
+        let output = check_exits(text, &["--level", "causal", "--format", "json"], exit_code);
+        serde_json::from_str(&output.stdout).expect("JSON")
+    };
+
+    let complete = document(&history(VALID_OPS), 0);
+    assert_eq!(complete["evidence"]["count"], 1);
+    assert_eq!(complete["levels"][0]["verdict"], "valid");
+
+    let truncated = document(&(history(VALID_OPS) + "{\"process\":"), 65);
+    assert_eq!(truncated["evidence"], Value::Null);
+    assert_eq!(truncated["strongest"], Value::Null);
+    assert_eq!(truncated["levels"][0]["verdict"], "unknown");
 }

@@ -55,6 +55,10 @@ fractured-read.edn --level cursor-stability,read-atomic | 1 | satisfies cursor-s
 dequeue-refused.edn --model total-queue | 3 | UNKNOWN
 no-read-succeeds.edn | 3 | no read succeeded
 no-write-commits.edn | 3 | no update succeeded
+no-reads.jsonl | 3 | no read succeeded
+empty-bank.jsonl | 3 | no read returned an account
+logs-one-after-another.jsonl --model register --stop-on-violation | 1 | `time` runs backwards
+queue-at-least-once.edn --model total-queue --stop-on-violation | 2 | does not apply
 consistent-view-undecided.edn --level consistent-view | 0 | satisfies consistent-view
 text-lost-append.edn --model text | 1 | \"l.\" is missing
 causal-violation.edn --level causal | 1 | op 9 missed a write of op 1
@@ -183,4 +187,19 @@ fn hard_searches_end() {
     let stale_read =
         "sed 1,10d revisions-stale-read.jsonl | splitbrain check - --model ./revisions.py";
     env.assert_prints(stale_read, 1, "FAIL\nthese 3 operations");
+}
+
+#[test]
+fn name_of_the_file_changes_no_verdict() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+
+    for (file, verdict) in [("no-reads.jsonl", "unknown"), ("bank.edn", "invalid")] {
+        for name in ["history.edn", "counter.jsonl", "verdict.json"] {
+            env.assert_succeeds(&format!("cp $FIXTURES/histories/{file} {name}"));
+            let document = env.run_json(&format!("check {name}"));
+            assert_eq!(document["verdict"], verdict, "{file} as {name}");
+        }
+    }
 }

@@ -67,7 +67,7 @@ pub(super) struct EventSink {
 }
 
 impl EventSink {
-    /// Adds an event, whose source is `text`. Skips it if its process is null.
+    /// Adds an event, whose source is `text`. Skips an `info` event whose process is null.
     ///
     /// A transaction may omit `process` and `f`, as Elle's examples do.
     ///
@@ -94,7 +94,11 @@ impl EventSink {
         };
         let process = intern(self, event.process.unwrap_or(FieldValue::NULL))?;
         if process == Val::NULL && event.process.is_some() {
-            return Ok(());
+            if event.kind == EventKind::Info {
+                return Ok(());
+            }
+            let message = "The `process` of this event is null, expected a number or a name.";
+            return Err(LineError::new(text, message));
         }
 
         let function = event.f.as_deref().unwrap_or(TXN_NAME);

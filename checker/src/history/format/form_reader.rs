@@ -71,10 +71,9 @@ impl FormReader {
         }
     }
 
-    /// Returns whether further input is ignored, after an error or the end of an EDN vector.
+    /// Returns whether further input is ignored, because of an error.
     pub(super) fn is_done(&self) -> bool {
-        let is_edn_closed = !self.state.is_json && self.state.outer_list == OuterList::Closed;
-        self.error.is_some() || is_edn_closed
+        self.error.is_some()
     }
 
     /// Returns the value table, so that callers can intern more values.
@@ -211,10 +210,7 @@ impl<'a> Scanner<'a> {
         let first = self.lexer.next()?;
         self.state.outer_list = match (self.state.outer_list, first) {
             (OuterList::Unknown, Lexeme::Open(b'[' | b'(')) => OuterList::Open,
-            (OuterList::Open, Lexeme::Close(b']' | b')')) => {
-                batch.is_last = !self.state.is_json;
-                OuterList::Closed
-            }
+            (OuterList::Open, Lexeme::Close(b']' | b')')) => OuterList::Closed,
             (OuterList::Closed, _) => {
                 return Err(SyntaxError::Invalid(
                     "Expected the end of the file after the array.",

@@ -129,8 +129,7 @@ impl HistoryReader {
         }
     }
 
-    /// Returns whether further input is ignored, because of an error or because the history has
-    /// ended.
+    /// Returns whether further input is ignored, because of an error.
     #[must_use]
     pub fn is_done(&self) -> bool {
         match self {

@@ -162,6 +162,7 @@ impl CheckArgs {
         let is_bank = model == Some(ModelKind::Bank);
         let is_transactional = model.is_some_and(ModelKind::is_transactional);
         let has_order = level == Some(Level::Linearizable) && !is_transactional;
+        let has_default_level = is_built_in && level == model.map(ModelKind::default_level);
         let has_initial = model.is_some_and(ModelKind::has_initial_value);
         let has_permits = model.is_some_and(ModelKind::has_permits);
         let has_cas = matches!(model, Some(ModelKind::CasRegister | ModelKind::Kv));
@@ -181,7 +182,11 @@ impl CheckArgs {
                 self.failed_cas_found_another,
                 has_cas,
             ),
-            ("--stop-on-violation", self.stop_on_violation, is_built_in),
+            (
+                "--stop-on-violation",
+                self.stop_on_violation,
+                has_default_level,
+            ),
             ("--permits", self.permits.is_some(), has_permits),
             ("--timeout", self.timeout.is_some(), is_file),
             ("--memory-limit", has_memory_limit, is_file),

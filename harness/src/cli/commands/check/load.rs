@@ -69,7 +69,7 @@ pub(super) fn load(
         notes,
     };
 
-    if online_model.is_none() {
+    if loaded.violation.is_none() {
         loaded.split_tuples(args);
         loaded.restore_time_order(args);
     }
@@ -83,7 +83,7 @@ pub(super) fn load(
     Ok(loaded)
 }
 
-/// Returns a note for each optional field that the JSON lines in `head` lack, although they have
+/// Returns a note for each field that the JSON lines in `head` lack, although they have
 /// one with a similar name. Other tools add fields of their own, so this cannot be an error.
 fn describe_misnamed_fields(head: &[u8]) -> Vec<String> {
     let mut names = BTreeSet::new();
@@ -94,7 +94,12 @@ fn describe_misnamed_fields(head: &[u8]) -> Vec<String> {
     }
 
     let mut notes = Vec::new();
-    for (field, synonym) in [("key", "k"), ("time", "ts"), ("final", "last")] {
+    for (field, synonym) in [
+        ("key", "k"),
+        ("time", "ts"),
+        ("final", "last"),
+        ("value", "val"),
+    ] {
         let is_present = names
             .iter()
             .any(|name| name.trim_end_matches('?').eq_ignore_ascii_case(field));

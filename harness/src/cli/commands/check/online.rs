@@ -12,9 +12,9 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use checker::history::{History, HistoryReader, ParsedHistory};
+use checker::history::{History, HistoryReader, ParsedHistory, ReadError};
 use checker::models::ModelKind;
-use checker::report::{Anomaly, Report};
+use checker::report::{Anomaly, Report, UnsupportedOp};
 
 use super::args::CheckArgs;
 use super::{CheckLimits, build_settings, input};
@@ -86,7 +86,7 @@ struct StreamChecker<'a> {
     has_unchecked_input: bool,
     next_idle_check: Instant,
     violation: Option<Anomaly<u32>>,
-    has_unsupported_op: bool,
+    unsupported_op: Option<UnsupportedOp>,
 }
 
 impl<'a> StreamChecker<'a> {
@@ -100,13 +100,13 @@ impl<'a> StreamChecker<'a> {
             has_unchecked_input: false,
             next_idle_check: Instant::now(),
             violation: None,
-            has_unsupported_op: false,
+            unsupported_op: None,
         }
     }
 
     /// Returns whether further input would make no difference.
     fn is_done(&self) -> bool {
-        self.violation.is_some() || self.has_unsupported_op || self.reader.is_done()
+        self.violation.is_some() || self.unsupported_op.is_some() || self.reader.is_done()
     }
 
     fn time_until_idle_check(&self) -> Duration {
@@ -151,7 +151,7 @@ impl<'a> StreamChecker<'a> {
         match result {
             Ok(violation) => self.violation = violation,
             // The final check reports it, after checking the operations before it.
-            Err(_) => self.has_unsupported_op = true,
+            Err(error) => self.unsupported_op = Some(error),
         }
         Ok(())
     }
@@ -161,6 +161,14 @@ impl<'a> StreamChecker<'a> {
         if self.violation.is_some() {
             // Stopping at a violation can leave a partial last line.
             error = None;
+        } else if let Some(UnsupportedOp { line, message }) = self.unsupported_op {
+            // The rest of the input was not read, even if the final check supports the operation.
+            error = Some(ReadError {
+                line,
+                column: None,
+                excerpt: String::new(),
+                message,
+            });
         }
         ReadOutcome {
             parsed: (history, error),
