@@ -82,6 +82,9 @@ pub async fn calibrate(
         if let Some(error) = verdict.error {
             return Err(CalibrationError::Incomplete(error));
         }
+        if verdict.machine_failed {
+            return Err(CalibrationError::Incomplete(verdict.summary));
+        }
 
         let timing = calibrator.finish();
         if timing.is_some() || !is_complete {

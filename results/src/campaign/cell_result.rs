@@ -24,6 +24,9 @@ pub struct CellResult {
     pub invalid: usize,
     /// The number of inconclusive runs.
     pub unknown: usize,
+    /// The number of inconclusive runs that the machine may have spoiled, for example by killing
+    /// their worker. The cell cannot pass until they have been repeated.
+    pub machine_failed: usize,
     /// The number of runs that exercised too little, if enough others make up for them. Otherwise
     /// such runs count as inconclusive.
     pub untested: usize,
@@ -55,15 +58,18 @@ impl CellResult {
         let count = |verdict| counted.iter().filter(|run| run.verdict == verdict).count();
         let invalid = count(Verdict::Invalid);
         let unknown = count(Verdict::Unknown);
+        let untested = runs.len() - counted.len();
+        let machine_failed = runs.iter().filter(|run| run.machine_failed).count();
 
         // Another shard may have the runs with faults.
         let lacks_faults = cell.has_faults
             && manifest.shard == Shard::WHOLE
             && runs.iter().all(|run| run.faults.is_empty());
         let not_done = missing_runs(manifest, cell_index, &runs);
-        let is_partial = runs.len() == unknown || !not_done.is_empty() || lacks_faults;
+        let is_partial =
+            runs.len() == unknown || machine_failed > 0 || !not_done.is_empty() || lacks_faults;
 
-        let allowed = allowed_failures(manifest, &cell, runs.len());
+        let allowed = allowed_failures(manifest, &cell, runs.len(), untested);
         let verdict = if invalid > allowed {
             Verdict::Invalid
         } else if invalid + unknown > allowed || is_partial {
@@ -78,7 +84,8 @@ impl CellResult {
             runs: runs.len(),
             invalid,
             unknown,
-            untested: runs.len() - counted.len(),
+            machine_failed,
+            untested,
             lacks_faults: lacks_faults && !runs.is_empty(),
             unsatisfied: unsatisfied_assertions(&runs),
             flaky: runs.iter().filter(|run| run.flaky).count(),
@@ -203,8 +210,13 @@ fn missing_runs(manifest: &Manifest, cell_index: usize, runs: &[&RunRecord]) -> 
     ranges
 }
 
-/// Returns the number of runs of `cell` that may fail.
-fn allowed_failures(manifest: &Manifest, cell: &Cell, completed_runs: usize) -> usize {
+/// Returns the number of runs of `cell` that may fail. Runs that tested nothing excuse no failure.
+fn allowed_failures(
+    manifest: &Manifest,
+    cell: &Cell,
+    completed_runs: usize,
+    untested_runs: usize,
+) -> usize {
     const ROUNDING_TOLERANCE: f64 = 1e-9;
 
     // Apply `max_failure_rate` to all planned runs, so that a shard fails only if the whole
@@ -214,5 +226,5 @@ fn allowed_failures(manifest: &Manifest, cell: &Cell, completed_runs: usize) -> 
     } else {
         cell.planned as usize
     };
-    (cell.max_failure_rate * total as f64 + ROUNDING_TOLERANCE) as usize
+    (cell.max_failure_rate * (total - untested_runs) as f64 + ROUNDING_TOLERANCE) as usize
 }

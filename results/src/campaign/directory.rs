@@ -6,6 +6,8 @@ use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
+
 use super::changes::Changes;
 use super::document::CampaignDocument;
 use super::records::{Manifest, Records, RunRecord};
@@ -28,6 +30,16 @@ pub const CAMPAIGN_FILE: &str = "campaign.json";
 const CHANGES_FILE: &str = "changes.json";
 /// The name of the directory that contains the run directories, each named after its run ID.
 pub const RUNS_DIR: &str = "runs";
+
+/// The contents of [`MANIFEST_FILE`].
+#[derive(Serialize, Deserialize)]
+struct StoredManifest {
+    #[serde(flatten)]
+    manifest: Manifest,
+    /// The number of records when the file was written. With a time budget, nothing else reveals
+    /// that some were lost.
+    record_count: usize,
+}
 
 /// A handle to the campaign directory at the given path.
 #[derive(Debug, Clone, Copy)]
@@ -52,16 +64,24 @@ impl CampaignDir<'_> {
     ///
     /// Fails if the manifest is missing or invalid.
     pub fn read_manifest(self) -> Result<Manifest, RunDirError> {
-        let path = self.0.join(MANIFEST_FILE);
-        let manifest: Manifest = read_json(&path)?;
-        manifest.validate().map_err(|reason| RunDirError::Parse {
-            path,
-            source: serde::de::Error::custom(reason),
-        })?;
-        Ok(manifest)
+        Ok(self.read_stored_manifest()?.manifest)
     }
 
-    /// Reads the manifest and the run records, skipping truncated or malformed lines.
+    fn read_stored_manifest(self) -> Result<StoredManifest, RunDirError> {
+        let path = self.0.join(MANIFEST_FILE);
+        let stored: StoredManifest = read_json(&path)?;
+        stored
+            .manifest
+            .validate()
+            .map_err(|reason| RunDirError::Parse {
+                path,
+                source: serde::de::Error::custom(reason),
+            })?;
+        Ok(stored)
+    }
+
+    /// Reads the manifest and the run records, skipping truncated or malformed lines. A campaign
+    /// that has lost records counts as unfinished.
     ///
     /// # Errors
     ///
@@ -70,17 +90,22 @@ impl CampaignDir<'_> {
     /// writes to it.
     pub fn read(self) -> Result<Records, RunDirError> {
         resolve_subdir(self.0, RUNS_DIR)?;
+        let stored = self.read_stored_manifest()?;
         let mut records = Records {
-            manifest: self.read_manifest()?,
+            manifest: stored.manifest,
             runs: BTreeMap::new(),
         };
         let path = self.0.join(RECORDS_FILE);
-        match read_runs(&path, &mut records) {
-            Err(error) if error.kind() != ErrorKind::NotFound => {
-                Err(RunDirError::read(&path)(error))
-            }
-            _ => Ok(records),
+        if let Err(error) = read_runs(&path, &mut records)
+            && error.kind() != ErrorKind::NotFound
+        {
+            return Err(RunDirError::read(&path)(error));
         }
+
+        if records.runs.len() < stored.record_count {
+            records.manifest.ended.clear();
+        }
+        Ok(records)
     }
 
     /// Writes the manifest, the records sorted by cell and run number, and the campaign's verdict.
@@ -90,7 +115,11 @@ impl CampaignDir<'_> {
     ///
     /// Fails if a file cannot be written.
     pub fn write(self, records: &Records) -> Result<CampaignDocument, RunDirError> {
-        write_json(&self.0.join(MANIFEST_FILE), &records.manifest)?;
+        let stored = StoredManifest {
+            manifest: records.manifest.clone(),
+            record_count: records.runs.len(),
+        };
+        write_json(&self.0.join(MANIFEST_FILE), &stored)?;
 
         let mut lines = Vec::new();
         for record in records.runs.values() {

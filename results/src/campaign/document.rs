@@ -156,6 +156,8 @@ fn incomplete_reason(
         Some("The campaign is incomplete. Run the same command to resume it.".to_owned())
     } else if !missing.is_empty() {
         Some(describe_missing_shards(&missing))
+    } else if cells.iter().any(|cell| cell.machine_failed > 0) {
+        Some("Some runs could not finish. To repeat them, resume with --out DIR.".to_owned())
     } else if cells.iter().any(|cell| cell.lacks_faults) {
         Some("No run enabled the requested faults. Use more seeds, or swarm = false.".to_owned())
     } else if has_undecided_control || cells.iter().any(lacks_runs) {
@@ -214,7 +216,7 @@ fn control_behaves(cells: &[&CellResult], must_fail: bool) -> Option<bool> {
 
     let is_complete = cells
         .iter()
-        .all(|result| result.runs == result.cell.planned as usize);
+        .all(|result| result.runs == result.cell.planned as usize && result.machine_failed == 0);
     if !is_complete {
         return None;
     }

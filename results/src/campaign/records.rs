@@ -241,8 +241,7 @@ impl Manifest {
     }
 }
 
-/// The result of one campaign run. When two records describe the same run, the greater one by `Ord`
-/// is kept, which is the one with the worse verdict.
+/// The result of one campaign run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RunRecord {
     /// The index of the run's cell in the manifest.
@@ -284,6 +283,13 @@ pub struct RunRecord {
 }
 
 impl RunRecord {
+    /// Returns whether this record replaces `other`, which describes the same run. A run that the
+    /// machine has spoiled yields to any other. Otherwise the worse verdict is kept.
+    #[must_use]
+    pub fn outranks(&self, other: &Self) -> bool {
+        (!self.machine_failed, self) > (!other.machine_failed, other)
+    }
+
     /// Returns the kind and the summary of each anomaly. For a run that has none but did not pass,
     /// returns its cause instead.
     pub fn findings(&self) -> impl Iterator<Item = (&String, &String)> {
@@ -303,8 +309,8 @@ pub struct Records {
 }
 
 impl Records {
-    /// Inserts a record. Ignores it if its ID is not hexadecimal, the run was not planned, or a
-    /// greater record for the run exists (see `RunRecord`).
+    /// Inserts a record. Ignores it if its ID is not hexadecimal, the run was not planned, or it
+    /// does not [outrank](RunRecord::outranks) the existing record of the run.
     pub fn insert(&mut self, record: RunRecord) {
         // The ID is used as a directory name, and records from other machines are untrusted.
         let is_valid_id =
@@ -316,7 +322,11 @@ impl Records {
         }
 
         let key = (record.cell, record.number);
-        if self.runs.get(&key).is_none_or(|known| *known < record) {
+        if self
+            .runs
+            .get(&key)
+            .is_none_or(|known| record.outranks(known))
+        {
             self.runs.insert(key, record);
         }
     }

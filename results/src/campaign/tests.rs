@@ -7,8 +7,8 @@ use super::records::SelectedRuns;
 use super::*;
 
 /// Builds records for three cells: a program under test, a known-bad control and a known-good
-/// control. Each character is a run: `v` for valid, `u` for unknown, `i` for invalid and `-` for
-/// missing.
+/// control. Each character is a run: `v` for valid, `u` for unknown, `i` for invalid, `d` for a
+/// worker that died and `-` for missing.
 pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
     let cell = |program: &str, control| Cell {
         program: program.to_owned(),
@@ -41,7 +41,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
         for (number, letter) in (0..).zip(letters.chars()) {
             let verdict = match letter {
                 'v' => Valid,
-                'u' => Unknown,
+                'u' | 'd' => Unknown,
                 'i' => Invalid,
                 _ => continue,
             };
@@ -50,6 +50,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
                 number,
                 id: format!("{cell}{number}"),
                 verdict,
+                machine_failed: letter == 'd',
                 cause: "lost-add".to_owned(),
                 ..RunRecord::default()
             });
@@ -73,6 +74,8 @@ fn misbehaving_control_makes_verdict_unknown() {
         (["vivv", "vvuv", "vvvv"], Unknown),
         (["vivv", "iiii", "vivv"], Unknown),
         (["vvvv", "iiii", "uuuu"], Unknown),
+        (["vvvv", "iiii", "vddd"], Unknown),
+        (["vivv", "dddd", "vvvv"], Invalid),
     ] {
         assert_eq!(verdict(&sample_records(runs)), expected, "{runs:?}");
     }
@@ -84,6 +87,8 @@ fn verdict_respects_failure_rate_and_time_budget() {
         ("vivv", false, Valid),
         ("viiv", false, Invalid),
         ("viuv", false, Unknown),
+        ("vdvv", false, Unknown),
+        ("vvd-", true, Unknown),
         ("vv--", true, Valid),
         ("vi--", true, Invalid),
         ("----", true, Unknown),
@@ -199,7 +204,7 @@ proptest! {
 
     #[test]
     fn merging_is_associative_commutative_and_idempotent(
-        runs in prop::array::uniform3("[vui-]{4}"),
+        runs in prop::array::uniform3("[vuid-]{4}"),
     ) {
         let a = finished_shard("1/3", &runs[0]);
         let b = finished_shard("2/3", &runs[1]);
@@ -230,4 +235,35 @@ fn coverage_is_judged_over_the_runs_with_faults() {
         }
         assert_eq!(verdict(&records), expected, "{runs}");
     }
+}
+
+#[test]
+fn untested_runs_excuse_no_failure() {
+    let mut records = sample_records(["uiuu", "iiii", "vvvv"]);
+    records.manifest.cells[0].max_failure_rate = 0.25;
+    for run in records.runs.values_mut() {
+        run.untested = run.verdict == Unknown;
+    }
+    assert_eq!(verdict(&records), Invalid);
+}
+
+#[test]
+fn repeated_run_replaces_one_whose_worker_died() {
+    let repeated = finished_shard("1/1", "vuiv");
+    assert_eq!(merge(&finished_shard("1/1", "dddd"), &repeated), repeated);
+}
+
+#[test]
+fn timed_campaign_that_lost_a_record_does_not_pass() {
+    let temp_dir = tempfile::tempdir().expect("create a temporary directory");
+    let dir = CampaignDir(temp_dir.path());
+    let mut records = sample_records(["iv--", "iiii", "vvvv"]);
+    records.manifest.is_timed = true;
+    dir.write(&records).expect("written");
+
+    let file = temp_dir.path().join(RECORDS_FILE);
+    let text = std::fs::read_to_string(&file).expect("read");
+    std::fs::write(&file, &text[1..]).expect("written");
+
+    assert_eq!(verdict(&dir.read().expect("read")), Unknown);
 }

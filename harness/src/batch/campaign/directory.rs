@@ -57,7 +57,10 @@ pub(crate) fn merge(
     for (shard_dir, run) in runs {
         let key = (run.cell, run.number);
         let is_merged = merged.runs.get(&key) == Some(&run);
-        let outranks_existing = existing.runs.get(&key).is_none_or(|earlier| *earlier < run);
+        let outranks_existing = existing
+            .runs
+            .get(&key)
+            .is_none_or(|earlier| run.outranks(earlier));
         if is_merged && outranks_existing {
             let shrunk_id = format!("{}-shrunk", run.id);
             link_run_files(&shard_dir.run_path(&run.id), &dir.run_path(&run.id))?;

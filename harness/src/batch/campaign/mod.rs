@@ -64,9 +64,10 @@ pub(crate) fn run(
     let lock = DirLock::acquire(&path)?;
 
     let mut records = directory::load_existing_records(dir, manifest)?;
-    records.runs.retain(|_, run| !run.machine_failed);
+    records.manifest.ended.clear();
     if !records.runs.is_empty() {
-        let completed = pluralize(records.runs.len(), "run");
+        let kept_runs = records.runs.values().filter(|run| !run.machine_failed);
+        let completed = pluralize(kept_runs.count(), "run");
         executor.reporter.info(&format!(
             "Resuming {} ({completed} already completed).",
             path.display()
@@ -108,8 +109,8 @@ pub(crate) fn run(
     Ok((outcome, lock))
 }
 
-/// Schedules the runs of this shard that have no record yet. Cells of the campaign matrix that had
-/// a failing run in the previous campaign get priority.
+/// Schedules the runs of this shard that have no record yet, or that the machine has spoiled.
+/// Cells that had a failing run in the previous campaign get priority.
 fn build_schedule(
     plan: &CampaignPlan,
     previous: Option<&Path>,
@@ -124,7 +125,8 @@ fn build_schedule(
 
     let manifest = &records.manifest;
     let is_due = |cell, number| {
-        manifest.shard.contains(cell, number) && !records.runs.contains_key(&(cell, number))
+        let record = records.runs.get(&(cell, number));
+        manifest.shard.contains(cell, number) && record.is_none_or(|run| run.machine_failed)
     };
     let has_failed_before = |cell: usize| {
         previous_results
@@ -181,8 +183,8 @@ fn calibrate(
     Ok(())
 }
 
-/// The runs that have no record yet. A run that a signal stops gets none, so it is retried when the
-/// campaign resumes.
+/// The runs that are due. Each one that starts gets a record, unless a signal or an error leaves
+/// the whole campaign unfinished.
 struct RunBatch<'a> {
     request: &'a CampaignRequest<'a>,
     dir: CampaignDir<'a>,
@@ -262,24 +264,26 @@ impl Batch for RunBatch<'_> {
 
         let seed = results::seed::display(&planned.seed);
         let name = format!("{}, {}, seed {seed}", cell.program, cell.label());
-        match result {
+        let record = match result {
+            Ok(record) => record,
             // The other runs would not start either.
             Err(WorkerError::Io(error)) => return Err(error.into()),
-            Err(error) => self
-                .progress
-                .println(&format!("Could not run {name}: {error}")),
-            Ok(record) => {
-                self.dir.append(&record)?;
-                (self.request.log)("run", json!({"cell": cell, "run": record}))?;
-                let verdict = if cell.control.is_some() {
-                    Verdict::Valid
-                } else {
-                    record.verdict
-                };
-                self.progress.on_job_finished(&name, verdict);
-                self.records.insert(record);
+            Err(error) => {
+                self.progress
+                    .println(&format!("Could not run {name}: {error}"));
+                tasks::record_worker_failure(planned, &error)
             }
-        }
+        };
+
+        self.dir.append(&record)?;
+        (self.request.log)("run", json!({"cell": cell, "run": record}))?;
+        let verdict = if cell.control.is_some() {
+            Verdict::Valid
+        } else {
+            record.verdict
+        };
+        self.progress.on_job_finished(&name, verdict);
+        self.records.insert(record);
         Ok(())
     }
 }

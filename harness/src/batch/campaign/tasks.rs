@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use checker::Verdict;
 use results::campaign::RunRecord;
+use results::document::MACHINE_OR_PROGRAM;
 use results::outcome::CommandOutcome;
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{
@@ -19,7 +20,7 @@ use workloads::random::Seed;
 
 use crate::batch::MAX_SUMMARY_CHARS;
 use crate::batch::error::FatalError;
-use crate::batch::executor::{Executor, Task};
+use crate::batch::executor::{Executor, Task, WorkerError};
 use crate::batch::rerun::SearchLimits;
 use crate::batch::rerun::shrink::shrink;
 use crate::program::Program;
@@ -77,16 +78,13 @@ impl Task for RunTask {
     /// Executes the run. An unexpected failure is rerun once to detect flakiness.
     fn execute(self, dir: &Path, executor: &mut Executor) -> Result<RunRecord, FatalError> {
         let dir = dir.join(&self.record.id);
-        let mut run = self.run_or_reuse(&dir, executor)?;
-        if run.machine_failed {
-            run = self.run_or_reuse(&dir, executor)?;
-        }
+        let mut run = self.run_with_retry(&dir, executor)?;
 
         let is_unexpected = run.verdict == Verdict::Invalid && !self.must_fail && !run.interrupted;
         let mut flaky = false;
         if is_unexpected {
             let rerun_dir = dir.with_extension("again");
-            flaky = self.run_or_reuse(&rerun_dir, executor)?.verdict != Verdict::Invalid;
+            flaky = self.run_with_retry(&rerun_dir, executor)?.verdict != Verdict::Invalid;
             remove_tree(&rerun_dir)?;
         }
 
@@ -112,6 +110,19 @@ impl Task for RunTask {
 }
 
 impl RunTask {
+    /// Like [`Self::run_or_reuse`], but tries once more if the machine fails.
+    fn run_with_retry(
+        &self,
+        dir: &Path,
+        executor: &mut Executor,
+    ) -> Result<VerdictDocument, FatalError> {
+        let run = self.run_or_reuse(dir, executor)?;
+        if run.machine_failed {
+            return self.run_or_reuse(dir, executor);
+        }
+        Ok(run)
+    }
+
     /// Executes the run in `dir`, or reuses the verdict of a run that finished there before the
     /// campaign was killed.
     fn run_or_reuse(
@@ -138,6 +149,17 @@ impl RunTask {
             verify: false,
         };
         Ok(executor.block_on(async |stop| run::run(&request, &mut |_| {}, stop).await)?)
+    }
+}
+
+/// Completes the record of a run whose worker returned no result.
+pub(super) fn record_worker_failure(planned: RunRecord, error: &WorkerError) -> RunRecord {
+    RunRecord {
+        verdict: Verdict::Unknown,
+        machine_failed: true,
+        cause: MACHINE_OR_PROGRAM.to_owned(),
+        summary: escape_and_truncate_end(&error.to_string(), MAX_SUMMARY_CHARS),
+        ..planned
     }
 }
 
