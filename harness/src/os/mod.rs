@@ -7,12 +7,12 @@
 
 mod child;
 
-use std::fs;
 use std::os::unix::process::CommandExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
+use std::{fs, io};
 
 use nix::sys::signal::{SigHandler, Signal, killpg};
 use nix::unistd::Pid;
@@ -85,6 +85,16 @@ fn read_resident_bytes(thread_dir: &Path) -> Option<u64> {
 pub(crate) fn dir_entries(dir: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
     let entries = fs::read_dir(dir).into_iter().flatten();
     entries.filter_map(Result::ok)
+}
+
+/// Returns the sorted paths of all entries of `dir`, or the first error.
+pub(crate) fn list_dir(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut paths = Vec::new();
+    for entry in fs::read_dir(dir)? {
+        paths.push(entry?.path());
+    }
+    paths.sort_unstable();
+    Ok(paths)
 }
 
 /// Returns the memory of this machine or container in bytes, if it is known.

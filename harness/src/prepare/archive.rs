@@ -1,14 +1,15 @@
 //! Reads uploads, including zip and tar archives, and passes their entries to a [`Stager`].
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, BufReader, Read, Seek};
+use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use results::run_dir::open_regular_file;
 use tar::EntryType;
 
-use super::stage::{Stager, invalid_data};
+use super::stage::{Stager, invalid_data, name_collision};
 use super::upload::{Upload, decode_name, walk};
 
 /// The extensions of archives. The last ones are recognized only to give a clear error.
@@ -117,7 +118,38 @@ fn unpack_zip(file: File, stager: &mut Stager) -> io::Result<()> {
         };
         stager.tolerate(&name, result)?;
     }
-    Ok(())
+
+    let directory_start = archive.central_directory_start();
+    let mut reader = archive.into_inner();
+    reader.seek(SeekFrom::Start(directory_start))?;
+    reject_shadowed_entries(&mut reader, stager)
+}
+
+/// Rejects different files of the same name, of which `ZipArchive` silently keeps the last.
+/// `directory` is at the start of the central directory (APPNOTE.TXT, section 4.3.12).
+fn reject_shadowed_entries(directory: &mut BufReader<File>, stager: &mut Stager) -> io::Result<()> {
+    let mut checksums = BTreeMap::new();
+    loop {
+        let mut header = [0; 46];
+        directory.read_exact(&mut header[..4])?;
+        if !header.starts_with(b"PK\x01\x02") {
+            return Ok(());
+        }
+        directory.read_exact(&mut header[4..])?;
+
+        let field = |offset: usize| u16::from_le_bytes([header[offset], header[offset + 1]]);
+        let checksum = [field(16), field(18)];
+        let mut name = vec![0; field(28).into()];
+        let extra_and_comment_bytes = i64::from(field(30)) + i64::from(field(32));
+        directory.read_exact(&mut name)?;
+        directory.seek_relative(extra_and_comment_bytes)?;
+
+        let earlier = checksums.insert(name.clone(), checksum);
+        if earlier.is_some_and(|earlier| earlier != checksum) {
+            let name = String::from_utf8_lossy(&name);
+            stager.tolerate(&name, Err(name_collision(&name)))?;
+        }
+    }
 }
 
 fn unpack_tar(stream: &mut dyn Read, stager: &mut Stager) -> io::Result<()> {
@@ -144,7 +176,10 @@ fn unpack_tar(stream: &mut dyn Read, stager: &mut Stager) -> io::Result<()> {
             EntryType::Directory => stager.add_dir(&name),
             EntryType::Symlink => stager.add_link(&name, target),
             EntryType::Link => stager.add_hard_link(&name, &decode_name(target.as_os_str())),
-            EntryType::Regular => stager.add_file(&name, entry.header().mode()?, entry),
+            EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse => {
+                stager.add_file(&name, entry.header().mode()?, entry)
+            }
+            EntryType::XGlobalHeader => continue,
             _ => Ok(()),
         };
         stager.tolerate(&name, result)?;

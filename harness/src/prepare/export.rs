@@ -1,23 +1,24 @@
 //! Unpacks the archive of a whole class. A bad entry spoils only the submission that it belongs to.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use results::run_dir::remove_tree;
 
 use super::nesting::only_subdirectory;
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload};
+use crate::os::list_dir;
 
 /// The limits of an export, as a multiple of those of one submission.
 const LIMIT_FACTOR: usize = 16;
 
 /// An unpacked archive of a class.
 pub(crate) struct Export {
-    /// The directory that contains the submissions.
-    pub(crate) dir: PathBuf,
-    /// The entries of `dir` that are incomplete, with the reason.
+    /// The files and folders of the class. Every entry of the archive belongs to one of them.
+    pub(crate) paths: Vec<PathBuf>,
+    /// The `paths` that are incomplete, with the reason.
     pub(crate) damage: BTreeMap<PathBuf, String>,
 }
 
@@ -37,6 +38,7 @@ impl Export {
         stager.rejected = Some(BTreeMap::new());
         stager.add_upload(&Upload::new(archive))?;
         let rejected = stager.rejected.take().unwrap_or_default();
+        let prefixes = std::mem::take(&mut stager.prefixes);
         stager.finish()?;
 
         let dir = only_subdirectory(to).unwrap_or(to.to_owned());
@@ -45,13 +47,26 @@ impl Export {
             let Some(submission) = find_owner(&name, to, &dir) else {
                 return Err(error);
             };
-            // The student must be listed even if this was their only file.
-            if !submission.exists() {
-                fs::create_dir(&submission)?;
-            }
             damage.insert(submission, error.to_string());
         }
-        Ok(Self { dir, damage })
+        for prefix in prefixes {
+            if let Some(submission) = find_owner(&prefix, to, &dir)
+                && !submission.try_exists()?
+            {
+                let reason = "it is a link or a special file, or has a reserved name";
+                damage.entry(submission).or_insert(reason.to_owned());
+            }
+        }
+
+        // A student must be listed even if none of their files could be unpacked.
+        let mut paths: BTreeSet<PathBuf> = damage.keys().cloned().collect();
+        paths.extend(list_dir(to)?);
+        paths.extend(list_dir(&dir)?);
+        paths.remove(&dir);
+        Ok(Self {
+            paths: paths.into_iter().collect(),
+            damage,
+        })
     }
 }
 

@@ -21,7 +21,7 @@ fn significant_entries(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns whether `path` is a file for people, such as a report.
-fn is_document(path: &Path) -> bool {
+pub(super) fn is_document(path: &Path) -> bool {
     path.is_file()
         && !path.ends_with("CMakeLists.txt")
         && !path.ends_with("requirements.txt")

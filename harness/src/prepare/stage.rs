@@ -1,7 +1,7 @@
 //! Writes a safe copy of untrusted files. Directories and archives both go through [`Stager`], so
 //! the same limits and repairs apply to them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read};
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -11,6 +11,7 @@ use results::run_dir::open_regular_file;
 use results::untrusted::UntrustedDir;
 
 use super::language::has_extension;
+use super::nesting::is_document;
 use super::upload::is_clutter;
 
 /// Maximum length of a path inside a submission, in bytes.
@@ -30,6 +31,8 @@ pub(super) struct Stager {
     links: Vec<Link>,
     /// The errors of single entries by name, or `None` if the first one ends the copy.
     pub(super) rejected: Option<BTreeMap<String, io::Error>>,
+    /// The first two components of every entry's name. Collected only together with `rejected`.
+    pub(super) prefixes: BTreeSet<String>,
 }
 
 /// A symbolic link that has not been created yet.
@@ -50,6 +53,7 @@ impl Stager {
             remaining_entries: entries,
             links: Vec::new(),
             rejected: None,
+            prefixes: BTreeSet::new(),
         })
     }
 
@@ -57,11 +61,14 @@ impl Stager {
     pub(super) fn tolerate(&mut self, name: &str, result: io::Result<()>) -> io::Result<()> {
         use io::ErrorKind::{QuotaExceeded, StorageFull};
 
-        let Err(error) = result else {
-            return Ok(());
-        };
         let Some(rejected) = &mut self.rejected else {
-            return Err(error);
+            return result;
+        };
+        let Err(error) = result else {
+            let parts = name.split(['/', '\\']).filter(|part| *part != ".");
+            let prefix = parts.take(2).collect::<Vec<_>>().join("/");
+            let is_new = self.prefixes.insert(prefix);
+            return self.spend_entries(usize::from(is_new));
         };
         if matches!(error.kind(), QuotaExceeded | StorageFull) {
             return Err(error);
@@ -113,10 +120,18 @@ impl Stager {
     }
 
     /// Adds a regular file. Only the owner's execute bit of `mode` is kept.
+    ///
+    /// Fails if it replaces a different file, because either could be the one to grade. Documents
+    /// are exempt.
     pub(super) fn add_file(&mut self, name: &str, mode: u32, data: impl Read) -> io::Result<()> {
         let Some(path) = self.resolve(name)? else {
             return Ok(());
         };
+        let mut replaced_hash = None;
+        if path.try_exists()? && !is_document(&path) {
+            replaced_hash = Some(hash_file(&path)?);
+        }
+
         let mut limited = data.take(self.remaining_bytes + 1);
         let bytes = io::copy(&mut limited, &mut File::create(&path)?)?;
         if bytes > self.remaining_bytes {
@@ -127,6 +142,12 @@ impl Stager {
 
         // Archives from Windows have no permissions, so recognize programs by their contents.
         let is_program = repair_program(&path, bytes)?;
+        if let Some(hash) = replaced_hash
+            && hash != hash_file(&path)?
+        {
+            return Err(name_collision(name));
+        }
+
         let is_executable = is_program || mode & 0o100 != 0;
         let mode = if is_executable { 0o755 } else { 0o644 };
         fs::set_permissions(&path, Permissions::from_mode(mode))
@@ -188,6 +209,15 @@ impl Stager {
 
 pub(super) fn invalid_data(message: String) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, message)
+}
+
+pub(super) fn name_collision(name: &str) -> io::Error {
+    invalid_data(format!("two different files are named `{name}`"))
+}
+
+fn hash_file(path: &Path) -> io::Result<blake3::Hash> {
+    let file = File::open(path)?;
+    Ok(blake3::Hasher::new().update_reader(file)?.finalize())
 }
 
 fn quota_exceeded(message: String) -> io::Error {

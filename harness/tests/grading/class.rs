@@ -1,5 +1,6 @@
 //! End-to-end tests of grading a class, including the Gradescope and GitHub Classroom integrations.
 
+use serde_json::{Value, json};
 use support::host;
 use support::test_env::TestEnv;
 
@@ -98,4 +99,58 @@ fn github_action_blocks_workflow_command_injection() {
         "{output}"
     );
     assert!(env.stdout("cat summary").contains("0 of 100 points"));
+}
+
+/// Writes `class.zip`, whose entries have the given names and different contents.
+const WRITE_EXPORT: &str = "
+import sys, zipfile
+with zipfile.ZipFile('class.zip', 'w') as archive:
+    for number, name in enumerate(sys.argv[1:]):
+        archive.writestr('export/' + name, str(number))
+    archive.writestr('outside.pdf', '')";
+
+#[test]
+fn every_submitted_file_is_accounted_for() {
+    let Some(env) = TestEnv::new() else { return };
+    env.write("export.py", WRITE_EXPORT);
+    env.assert_succeeds(
+        "python3 export.py .hidden runs/a twice twice \
+         al_12345 al_12345_6001_a al_12345_6002_b bo_12346_6003_a bo_12346_6004_a-1 \
+         echo_20260301_0915_a echo_20260301_1740_b echo_20260301_1741_c",
+    );
+
+    let class = env.run_json("grade echo --all class.zip");
+
+    let submissions = class["submissions"].as_array().expect("submissions");
+    let rows: Value = submissions
+        .iter()
+        .map(|row| {
+            json!([
+                row["name"],
+                row["grade"]["items"][0]["cause"],
+                row["merged"]
+            ])
+        })
+        .collect();
+    let expected = json!([
+        ["al_12345", "no-program", null],
+        [
+            "al_12345~",
+            "no-program",
+            ["al_12345_6001_a", "al_12345_6002_b"]
+        ],
+        [
+            "bo_12346",
+            "unreadable",
+            ["bo_12346_6003_a", "bo_12346_6004_a-1"]
+        ],
+        ["echo_20260301_0915_a", "no-program", null],
+        ["echo_20260301_1740_b", "no-program", null],
+        ["echo_20260301_1741_c", "no-program", null],
+        ["outside.pdf", "no-program", null],
+        ["runs", "unreadable", null],
+        ["twice", "unreadable", null],
+    ]);
+    assert_eq!(rows, expected);
+    assert_eq!(class["ignored"], json!([".hidden"]));
 }

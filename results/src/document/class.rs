@@ -24,13 +24,19 @@ pub struct ClassDocument {
     pub settings_hash: String,
     /// The submissions, sorted by name.
     pub submissions: Vec<Submission>,
+    /// The entries of the submissions directory that belong to no submission, such as hidden files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ignored: Vec<String>,
 }
 
-/// One entry of the submissions directory.
+/// The files of one student, and their grade.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Submission {
     /// The name of the submission's file or directory.
     pub name: String,
+    /// The entries of the submissions directory that were combined, if there are several.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub merged: Vec<String>,
     /// The submission's grade. It lists every item, even if none could be run.
     pub grade: GradeDocument,
 }
@@ -123,11 +129,30 @@ impl ClassDocument {
         text
     }
 
+    /// Returns sentences that name every file that is not a submission of its own.
+    #[must_use]
+    pub fn roster_notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        for Submission { name, merged, .. } in &self.submissions {
+            if !merged.is_empty() {
+                notes.push(format!(
+                    "Warning: merged {} into the submission {name}. If they are from different \
+                     students, rename them.",
+                    merged.join(", ")
+                ));
+            }
+        }
+        if !self.ignored.is_empty() {
+            notes.push(format!("Ignored: {}.", self.ignored.join(", ")));
+        }
+        notes
+    }
+
     /// Groups the graded submissions by failure cause, most common cause first.
     #[must_use]
     pub fn failure_groups(&self) -> Vec<FailureGroup<'_>> {
         let mut by_cause: BTreeMap<&str, FailureGroup<'_>> = BTreeMap::new();
-        for Submission { name, grade } in self.graded() {
+        for Submission { name, grade, .. } in self.graded() {
             for item in grade.leaves() {
                 if item.verdict == Verdict::Valid {
                     continue;

@@ -77,14 +77,17 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             .or_else(|| stored_results().find(has_same_settings));
         let dir = result_dir(out, &format!("class-{suite}"), request.target.seed)?;
 
+        let lock = DirLock::acquire(&dir)?;
+        let roster = request.load_roster(&dir)?;
         let mut grader = Self {
-            _lock: DirLock::acquire(&dir)?,
-            roster: request.load_roster(&dir)?,
+            _lock: lock,
+            roster: roster.entries,
             class: ClassDocument {
                 schema: ClassDocument::SCHEMA.to_owned(),
                 suite: suite.clone(),
                 settings_hash,
                 submissions: Vec::new(),
+                ignored: roster.ignored,
             },
             inputs_hashes: Vec::new(),
             pending: Vec::new(),
@@ -113,6 +116,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             let inputs_hash = hash(&format!("{settings} {own_settings:?} {files}"));
             let mut submission = Submission {
                 name: entry.name.clone(),
+                merged: entry.merged.clone(),
                 grade: placeholder_grade(suite, Verdict::Unknown, "not-run", "not run yet"),
             };
 
@@ -235,7 +239,7 @@ impl<S> GradeListener for GradeWriter<'_, '_, S> {
             ..grade
         };
 
-        let Submission { name, grade } = submission;
+        let Submission { name, grade, .. } = submission;
         if let Err(error) = write_grade_file(&dir, grade) {
             self.progress
                 .println(&format!("The grade of {name} was not saved: {error}"));

@@ -8,12 +8,13 @@ use serde_json::json;
 use workloads::suite::{ItemKind, Suite};
 
 use super::dry_run::{SubmissionPlan, plan_all};
-use super::roster::{self, RosterEntry};
+use super::roster::{self, Roster};
 use super::submission::Layout;
 use crate::batch::error::FatalError;
 use crate::batch::executor::LimitFlags;
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::batch::store::DEFAULT_STORE_DIR;
+use crate::os::list_dir;
 use crate::prepare::{Export, hash_sources, is_archive};
 use crate::program::Program;
 
@@ -45,7 +46,7 @@ impl<S: SuiteSource> ClassRequest<S> {
         // Report missing submissions with the same error as a real run.
         self.location()?;
         let roster = self.load_roster(scratch.path())?;
-        Ok(plan_all(&roster, &layout, &self.suite)?)
+        Ok(plan_all(&roster.entries, &layout, &self.suite)?)
     }
 
     /// Validates the suite once, so that its errors are not repeated for every submission. Returns
@@ -70,7 +71,7 @@ impl<S: SuiteSource> ClassRequest<S> {
     }
 
     /// Lists the submissions. If they are in an archive, first unpacks it below `dir`.
-    pub(super) fn load_roster(&self, dir: &Path) -> Result<Vec<RosterEntry>, FatalError> {
+    pub(super) fn load_roster(&self, dir: &Path) -> Result<Roster, FatalError> {
         let mut excluded = self.report_files.clone();
         if let Some(file) = &self.overrides {
             excluded.push(file.clone());
@@ -84,29 +85,34 @@ impl<S: SuiteSource> ClassRequest<S> {
             if suite_file.is_file() {
                 excluded.push(suite_file);
             }
-            roster::list(&self.submissions, &excluded, &self.target.build)?
+            let paths = list_dir(&self.submissions).map_err(|error| {
+                let dir = self.submissions.display();
+                let message = format!("cannot read the --all directory {dir}: {error}");
+                FatalError::new(Exit::NoInput, message)
+            })?;
+            Roster::new(&paths, &excluded, &self.target.build)
         };
+        if roster.entries.is_empty() {
+            let message = format!("no submissions found in {}", self.submissions.display());
+            return Err(FatalError::new(Exit::NothingToRun, message));
+        }
 
         if let Some(file) = &self.overrides {
-            roster::apply_overrides(&mut roster, file)?;
+            roster::apply_overrides(&mut roster.entries, file)?;
         }
         Ok(roster)
     }
 
     /// Unpacks the archive of all submissions below `dir`, and lists them.
-    fn list_archive(
-        &self,
-        dir: &Path,
-        excluded: &[PathBuf],
-    ) -> Result<Vec<RosterEntry>, FatalError> {
+    fn list_archive(&self, dir: &Path, excluded: &[PathBuf]) -> Result<Roster, FatalError> {
         let archive = &self.submissions;
         let mut export = Export::unpack(archive, &dir.join(EXPORT_DIR)).map_err(|error| {
             let message = format!("cannot unpack {}: {error}", archive.display());
             FatalError::new(Exit::BadData, message)
         })?;
 
-        let mut roster = roster::list(&export.dir, excluded, &self.target.build)?;
-        for entry in &mut roster {
+        let mut roster = Roster::new(&export.paths, excluded, &self.target.build);
+        for entry in &mut roster.entries {
             for upload in &mut entry.uploads {
                 upload.damage = export.damage.remove(upload.path());
             }

@@ -1,6 +1,6 @@
 //! Lists the submissions of a class, and applies the teacher's overrides.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use regex::Regex;
@@ -20,19 +20,34 @@ const NOT_SUBMISSIONS: [&str; 5] = [
     "submission_metadata.yml",
 ];
 
-/// The names that Canvas, Moodle and Blackboard give to uploaded files. The first group identifies
-/// the student. The other groups, joined, are the name under which the student uploaded the file.
+/// The names that Moodle, Blackboard and Canvas give to uploaded files, the most distinctive first.
+/// The first group identifies the student. The other groups, joined, are the name under which the
+/// student uploaded the file.
 const EXPORTED_NAMES: [&str; 3] = [
-    r"^([^_\d]+(?:_LATE|_late)?_\d{5,})_\d{4,}_(.+?)(?:-\d+)?((?:\.tar)?\.\w+)?$",
     r"^(.+_\d+)_assignsubmission_(?:file|onlinetext)_?(.*)$",
     r"^(.+_attempt_\d{4}(?:-\d\d){5})_?(.*)$",
+    r"^([^_\d]+(?:_LATE|_late)?_[1-9]\d{4,})_[1-9]\d{3,}_(.+?)(?:-\d+)?((?:\.tar)?\.\w+)?$",
 ];
+
+/// A name with a date and a time of day where Canvas has the IDs of the student and the file.
+const TIMESTAMPED_NAME: &str = r"^\D+_20\d\d[01]\d[0-3]\d_[0-2]\d(?:[0-5]\d){1,2}_";
+
+/// The files of a class. Each is either part of exactly one entry, or ignored.
+#[derive(Default)]
+pub(super) struct Roster {
+    /// The submissions, sorted by their names, which are unique.
+    pub(super) entries: Vec<RosterEntry>,
+    /// The names of the files that are not submissions.
+    pub(super) ignored: Vec<String>,
+}
 
 /// One student's files, and the options for building them.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct RosterEntry {
     /// The name of the file or folder. For several files of one student, it is their common prefix.
     pub(super) name: String,
+    /// The names of the files, if there are several.
+    pub(super) merged: Vec<String>,
     pub(super) uploads: Vec<Upload>,
     pub(super) options: BuildOptions,
     /// Arguments for this program only.
@@ -49,86 +64,87 @@ struct Override {
     args: Vec<String>,
 }
 
-/// Returns the submissions in `dir`, sorted by name. Skips hidden files, and any entry that
-/// contains one of the `excluded` paths, such as the results directory or the CSV file.
-pub(super) fn list(
-    dir: &Path,
-    excluded: &[PathBuf],
-    options: &BuildOptions,
-) -> Result<Vec<RosterEntry>, FatalError> {
-    let entries = dir.read_dir().map_err(|error| {
-        let message = format!("cannot read the --all directory {}: {error}", dir.display());
-        FatalError::new(Exit::NoInput, message)
-    })?;
-    let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
-    paths.retain(|path| !excluded.iter().any(|other| contains(path, other)));
-    paths.sort_unstable();
-
-    let mut roster = Vec::new();
-    for (student, files) in group_by_student(&paths) {
-        let name = match &files[..] {
-            [only_file] => only_file.name.clone(),
-            _ => student,
-        };
-        roster.push(RosterEntry {
-            name,
-            uploads: files.into_iter().map(|file| file.upload).collect(),
-            options: options.clone(),
-            args: Vec::new(),
-        });
-    }
-    roster.sort_by(|left, right| left.name.cmp(&right.name));
-
-    if roster.is_empty() {
-        let message = format!("no submissions found in {}", dir.display());
-        return Err(FatalError::new(Exit::NothingToRun, message));
-    }
-    Ok(roster)
-}
-
-/// A file or folder in the directory of a class.
-struct StudentFile {
-    /// The name in that directory, which may differ from that of the upload.
-    name: String,
-    upload: Upload,
-}
-
-/// Returns the files of each student. Skips the paths that are not submissions.
-fn group_by_student(paths: &[PathBuf]) -> BTreeMap<String, Vec<StudentFile>> {
-    let patterns = EXPORTED_NAMES.map(|pattern| Regex::new(pattern).expect("the pattern is valid"));
-    let mut groups: BTreeMap<String, Vec<StudentFile>> = BTreeMap::new();
-    for path in paths {
-        let mut name = decode_name(path.file_name().unwrap_or_default());
-        if name.starts_with('.') || NOT_SUBMISSIONS.contains(&name.as_str()) {
-            continue;
+impl Roster {
+    /// Assigns `paths` to submissions. Ignores hidden files, and any entry that contains one of the
+    /// `excluded` paths, such as the results directory or the CSV file.
+    pub(super) fn new(paths: &[PathBuf], excluded: &[PathBuf], options: &BuildOptions) -> Self {
+        let mut roster = Self::default();
+        let mut submitted = Vec::new();
+        for path in paths {
+            let name = file_name(path);
+            let is_excluded = excluded.iter().any(|other| contains(path, other));
+            if is_excluded || name.starts_with('.') || NOT_SUBMISSIONS.contains(&name.as_str()) {
+                roster.ignored.push(name);
+            } else {
+                submitted.push(path.as_path());
+            }
         }
 
-        let student;
-        let uploaded_name;
-        if let Some(captures) = patterns.iter().find_map(|pattern| pattern.captures(&name)) {
-            student = captures[1].to_owned();
-            uploaded_name = captures
+        let mut used_names = BTreeSet::new();
+        for (owner, uploads) in group_by_owner(&submitted) {
+            let mut files: Vec<String> = uploads
                 .iter()
-                .skip(2)
-                .flatten()
-                .map(|part| part.as_str())
+                .map(|upload| file_name(upload.path()))
                 .collect();
-        } else {
-            uploaded_name = name.clone();
-            // The UTF-8 and the Latin-1 spelling of a name are different submissions.
-            while groups.contains_key(&name) {
+            let mut name = match owner {
+                Owner::Student(student) if files.len() > 1 => student,
+                _ => files.remove(0),
+            };
+            // For example, the UTF-8 and the Latin-1 spelling of a name are different submissions.
+            while used_names.contains(&name) {
                 name.push('~');
             }
-            student = name.clone();
-        }
+            used_names.insert(name.clone());
 
-        let upload = Upload::with_name(path, uploaded_name);
-        groups
-            .entry(student)
-            .or_default()
-            .push(StudentFile { name, upload });
+            roster.entries.push(RosterEntry {
+                name,
+                merged: files,
+                uploads,
+                options: options.clone(),
+                args: Vec::new(),
+            });
+        }
+        roster
+            .entries
+            .sort_by(|left, right| left.name.cmp(&right.name));
+        roster
+    }
+}
+
+/// The author of a file, as far as its name reveals.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Owner<'a> {
+    /// The name identifies nobody, so this file is a submission of its own.
+    Unknown(&'a Path),
+    /// The prefix that a learning management system gives to all files of one student.
+    Student(String),
+}
+
+/// Returns the files of each submission, with the names under which they were uploaded.
+fn group_by_owner<'a>(paths: &[&'a Path]) -> BTreeMap<Owner<'a>, Vec<Upload>> {
+    let compile = |pattern| Regex::new(pattern).expect("the pattern is valid");
+    let patterns = EXPORTED_NAMES.map(compile);
+    let timestamped = compile(TIMESTAMPED_NAME);
+
+    let mut groups: BTreeMap<Owner<'a>, Vec<Upload>> = BTreeMap::new();
+    for path in paths {
+        let name = file_name(path);
+        if !timestamped.is_match(&name)
+            && let Some(captures) = patterns.iter().find_map(|pattern| pattern.captures(&name))
+        {
+            let owner = Owner::Student(captures[1].to_owned());
+            let parts = captures.iter().skip(2).flatten();
+            let upload = Upload::with_name(path, parts.map(|part| part.as_str()).collect());
+            groups.entry(owner).or_default().push(upload);
+        } else {
+            groups.insert(Owner::Unknown(path), vec![Upload::with_name(path, name)]);
+        }
     }
     groups
+}
+
+fn file_name(path: &Path) -> String {
+    decode_name(path.file_name().unwrap_or_default())
 }
 
 /// Returns whether `path`, which need not exist yet, is `entry` or lies inside it.
@@ -181,7 +197,8 @@ mod tests {
     use super::*;
 
     fn list_names(dir: &Path, excluded: &[PathBuf]) -> Vec<String> {
-        let roster = list(dir, excluded, &BuildOptions::default()).expect("a class");
+        let paths = crate::os::list_dir(dir).expect("a class");
+        let roster = Roster::new(&paths, excluded, &BuildOptions::default());
         let describe = |entry: &RosterEntry| {
             let files: Vec<&str> = entry
                 .uploads
@@ -190,7 +207,7 @@ mod tests {
                 .collect();
             format!("{}: {}", entry.name, files.join(" "))
         };
-        roster.iter().map(describe).collect()
+        roster.entries.iter().map(describe).collect()
     }
 
     #[test]

@@ -44,6 +44,7 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
             }
             @if !groups.is_empty() { h2 #mistakes { "Common mistakes" } }
             div.charts { @for group in &groups { (mistake_card(class, group, links)) } }
+            @for note in class.roster_notes() { p { (note) } }
         }
         (table_script())
     };

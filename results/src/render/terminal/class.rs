@@ -26,6 +26,9 @@ const MAX_NOTE_CHARS: usize = 220;
 #[must_use]
 pub fn class_report(class: &ClassDocument, style: Style) -> String {
     let mut sections = Vec::new();
+    for note in class.roster_notes() {
+        sections.push(wrap_to_terminal(&note, style));
+    }
     for group in class.failure_groups().iter().take(MAX_LISTED) {
         sections.push(render_failure_group(group, style));
     }
