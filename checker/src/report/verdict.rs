@@ -35,10 +35,10 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Returns the most severe of the verdicts, or `Valid` if there are none.
+    /// Returns the most severe of the verdicts, or `Unknown` if there are none.
     #[must_use]
     pub fn merge(verdicts: impl IntoIterator<Item = Self>) -> Self {
-        verdicts.into_iter().max().unwrap_or_default()
+        verdicts.into_iter().max().unwrap_or(Self::Unknown)
     }
 
     /// Returns the human-readable label: `PASS`, `UNKNOWN` or `FAIL`.
@@ -72,6 +72,6 @@ mod tests {
     fn invalid_dominates_unknown_dominates_valid() {
         assert_eq!(Verdict::merge([Valid, Unknown, Valid]), Unknown);
         assert_eq!(Verdict::merge([Unknown, Invalid, Valid]), Invalid);
-        assert_eq!(Verdict::merge([]), Valid);
+        assert_eq!(Verdict::merge([]), Unknown);
     }
 }

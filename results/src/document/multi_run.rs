@@ -15,6 +15,8 @@ pub struct MultiRunDocument {
     pub verdict: Verdict,
     /// The seeds of the runs that did not pass, in the format that `--seed` accepts.
     pub failed: Vec<String>,
+    /// The number of requested runs that were not started.
+    pub not_run: usize,
     /// The runs, in order of execution.
     pub runs: Vec<VerdictDocument>,
 }
@@ -23,13 +25,21 @@ impl MultiRunDocument {
     /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/tests/1";
 
-    /// Creates a document that combines the verdicts of `runs`.
+    /// Creates a document that combines the verdicts of `runs`. It passes only if all `planned`
+    /// runs did.
     #[must_use]
-    pub fn new(runs: Vec<VerdictDocument>) -> Self {
+    pub fn new(runs: Vec<VerdictDocument>, planned: usize) -> Self {
+        let not_run = planned - runs.len();
+        let mut verdict = Verdict::merge(runs.iter().map(|run| run.verdict));
+        if not_run > 0 {
+            verdict = verdict.max(Verdict::Unknown);
+        }
+
         let failed = runs.iter().filter(|run| run.verdict != Verdict::Valid);
         Self {
             schema: Self::SCHEMA.to_owned(),
-            verdict: Verdict::merge(runs.iter().map(|run| run.verdict)),
+            verdict,
+            not_run,
             failed: failed.map(|run| run.seed.clone()).collect(),
             runs,
         }

@@ -14,7 +14,8 @@ pub struct SuiteCheckDocument {
     /// The name of the suite.
     pub suite: String,
     /// Valid if the correct program passes and every variant has the expected result or an
-    /// exception, which is a reason recorded in the suite or workload file.
+    /// exception, which is a reason recorded in the suite or workload file. At least one variant
+    /// must be applicable.
     pub verdict: Verdict,
     /// The seeds with which every program was graded.
     pub seeds: Vec<String>,
@@ -160,11 +161,14 @@ impl SuiteCheckDocument {
             .collect();
 
         let item_verdicts = items.iter().map(|item| item.right);
-        let variant_verdicts = variants.iter().map(|variant| variant.outcome.verdict());
+        let variant_verdicts = variants
+            .iter()
+            .filter(|variant| variant.outcome != VariantOutcome::NotApplicable)
+            .map(|variant| variant.outcome.verdict());
         Self {
             schema: "splitbrain/suite-check/1",
             suite: suite.to_owned(),
-            verdict: Verdict::merge(item_verdicts.chain(variant_verdicts)),
+            verdict: Verdict::merge(item_verdicts).max(Verdict::merge(variant_verdicts)),
             seeds: Vec::new(),
             record: String::new(),
             exhaustive: false,

@@ -389,14 +389,14 @@ impl<'a> Grader<'a> {
                 self.looping_programs.push(request.program);
             }
             // After an infinite loop the item has failed, and each further seed costs seconds.
-            if self.interrupted || has_looped {
+            if self.interrupted || (has_looped && run_item.expect != Verdict::Invalid) {
                 break;
             }
         }
 
         ItemResult {
             time_s: start_time.elapsed().as_secs_f64(),
-            ..points::score_runs(item, run_item.expect, runs)
+            ..points::score_runs(item, run_item.expect, runs, seeds.len())
         }
     }
 

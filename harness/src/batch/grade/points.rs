@@ -143,16 +143,24 @@ struct RunScore<'a> {
     run: Option<&'a VerdictDocument>,
 }
 
-/// Scores a run item. It passes only if every run has the expected verdict. Otherwise it earns the
-/// partial credit of its worst run.
+/// Scores a run item. It passes only if all `planned` runs have the expected verdict. Otherwise it
+/// earns the partial credit of its worst run.
 pub(super) fn score_runs(
     item: &Item,
     expect: Verdict,
     runs: Vec<Result<VerdictDocument, String>>,
+    planned: usize,
 ) -> ItemResult {
     let Some(worst) = worst_run(&runs, expect) else {
         return unknown_result(item, "no runs were executed".to_owned());
     };
+    if worst.verdict == Verdict::Valid && runs.len() < planned {
+        return unknown_result(
+            item,
+            format!("stopped after {} of {planned} runs", runs.len()),
+        );
+    }
+
     let mut row = base_result(item, worst.verdict);
     row.note = worst.note;
 

@@ -82,7 +82,7 @@ fn all_runs_must_have_expected_verdict() {
             .iter()
             .map(|verdict| Ok(document(check, *verdict)))
             .collect();
-        let row = points::score_runs(&item(), expect, runs);
+        let row = points::score_runs(&item(), expect, runs, run_verdicts.len());
 
         assert_eq!(row.verdict, item_verdict, "{row:?}");
         assert_eq!(row.points, item_points, "{row:?}");
@@ -102,7 +102,7 @@ fn untriggered_fault_scores_no_points() {
         });
         run.verdict = if faults.is_empty() { Valid } else { Unknown };
         run.checks.extend_from_slice(faults);
-        points::score_runs(&item(), Valid, vec![Ok(run)]).points
+        points::score_runs(&item(), Valid, vec![Ok(run)], 1).points
     };
 
     assert_eq!(points(&[]), 7);
@@ -111,9 +111,16 @@ fn untriggered_fault_scores_no_points() {
 }
 
 #[test]
+fn item_with_outstanding_seeds_does_not_pass() {
+    let runs = vec![Ok(document("counter", Verdict::Invalid))];
+    let row = points::score_runs(&item(), Verdict::Invalid, runs, 2);
+    assert_eq!(row.verdict, Verdict::Unknown);
+}
+
+#[test]
 fn run_error_gives_unknown_verdict() {
     let runs = vec![Err("no such workload".to_owned())];
-    let row = points::score_runs(&item(), Verdict::Valid, runs);
+    let row = points::score_runs(&item(), Verdict::Valid, runs, 1);
     assert_eq!(row.verdict, Verdict::Unknown);
     insta::assert_snapshot!(row.note, @"could not be run: no such workload");
 }

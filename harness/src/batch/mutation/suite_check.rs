@@ -20,6 +20,8 @@ pub(crate) struct SuiteCheck<'a> {
     pub(crate) broken: Vec<(&'a str, GradeRequest)>,
     /// The variants of the correct program to grade.
     pub(crate) variants: Vec<Variant>,
+    /// The variants that the user has named, which must not be left out.
+    pub(crate) named_variants: &'a [String],
     /// Whether to also grade the bugs that the workload files list.
     pub(crate) includes_bugs: bool,
     /// Whether to stop grading a mutant at its first failed item.
@@ -101,8 +103,15 @@ impl SuiteCheck<'_> {
     fn collect_mutants(&self, baselines: &[Baseline]) -> Result<Vec<Mutant>, FatalError> {
         let mut mutants = Vec::new();
         for variant in &self.variants {
+            let name = variant.as_str();
             if let Some(mutant) = derive_mutant(*variant, baselines)? {
                 mutants.push(mutant);
+            } else if self.named_variants.iter().any(|named| named == name) {
+                let reason = "no item of this suite supports it";
+                return Err(FatalError::ignored_flag(
+                    &format!("--variant {name}"),
+                    reason,
+                ));
             }
         }
         for (name, request) in &self.broken {

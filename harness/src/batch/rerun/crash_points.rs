@@ -30,6 +30,9 @@ pub(crate) fn sweep(
 
     let sync_count = baseline.stats.syncs.unwrap_or(0);
     let mut sweep = CrashPointSweep::new(sync_count, max_points);
+    // The stored run must not pass if this process dies during the sweep.
+    save_with_check(baseline.clone(), &sweep)?;
+
     let mut progress = executor.reporter.progress("crash points");
     progress.set_total(sweep.point_count() as usize, None);
     let mut batch = SweepBatch {
@@ -55,6 +58,14 @@ pub(crate) fn sweep(
         }
     }
 
+    save_with_check(verdict, &sweep)
+}
+
+/// Adds the current result of the sweep to a run, and saves its verdict.
+fn save_with_check(
+    verdict: VerdictDocument,
+    sweep: &CrashPointSweep,
+) -> Result<VerdictDocument, FatalError> {
     let verdict = run::with_check(verdict, sweep.to_check());
     RunDir::open(Path::new(&verdict.run_dir))?.write_verdict(&verdict)?;
     Ok(verdict)

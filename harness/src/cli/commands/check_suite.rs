@@ -144,6 +144,7 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, FatalE
             .copied()
             .filter(|variant| args.is_selected(*variant))
             .collect(),
+        named_variants: &args.variant,
         includes_bugs: !args.has_selection(),
         fail_fast: args.fail_fast,
         seeds: (0..args.seeds)

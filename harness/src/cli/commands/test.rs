@@ -150,7 +150,8 @@ fn run_seeds(
             let max_points = max_points.unwrap_or(u64::MAX);
             verdict = crash_points::sweep(&request, verdict, max_points, &mut executor)?;
         }
-        print_result(&verdict, args, output)?;
+        let is_decisive = verdict.verdict != Verdict::Valid || number + 1 == args.test_count;
+        print_result(&verdict, is_decisive, args, output)?;
         exit = match executor.signal_exit() {
             Some(signal_exit) => signal_exit,
             None if verdict.error.is_some() && verdict.verdict != Verdict::Invalid => Exit::Io,
@@ -163,7 +164,8 @@ fn run_seeds(
     }
 
     if args.test_count > 1 {
-        print_summary(&MultiRunDocument::new(verdicts), args, output)?;
+        let tests = MultiRunDocument::new(verdicts, args.test_count as usize);
+        print_summary(&tests, args, output)?;
     }
     Ok(exit)
 }
@@ -191,8 +193,11 @@ fn print_summary(
     output.print(&format!("\n{summary}.\n"))
 }
 
+/// Prints one run. Exports it only if it `is_decisive` for the whole command, so that no report
+/// passes while runs are outstanding.
 fn print_result(
     verdict: &VerdictDocument,
+    is_decisive: bool,
     args: &TestArgs,
     output: &Output,
 ) -> Result<(), FatalError> {
@@ -210,7 +215,12 @@ fn print_result(
         }
     }
 
-    args.program.reports.publish(
+    let reports = if is_decisive {
+        &args.program.reports
+    } else {
+        &args.program.reports.only_events()
+    };
+    reports.publish(
         &CommandOutcome::from_run(verdict),
         args.program.format,
         output,

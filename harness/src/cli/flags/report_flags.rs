@@ -24,7 +24,7 @@ use crate::run::report::{render_html, save_grade, save_html};
 const MAX_SUMMARY_BYTES: u64 = 1 << 20;
 
 /// Report export options. With `test --test-count`, the reports describe the last run.
-#[derive(Debug, Clone, Args)]
+#[derive(Debug, Clone, Default, Args)]
 pub(crate) struct ReportFlags {
     /// Write a copy of the HTML report.
     #[arg(long, value_name = "FILE")]
@@ -72,6 +72,14 @@ fn append_to_file(path: &Path, text: &str) -> Result<(), FatalError> {
 }
 
 impl ReportFlags {
+    /// Returns these flags without the reports that describe a final result.
+    pub(crate) fn only_events(&self) -> Self {
+        Self {
+            events: self.events.clone(),
+            ..Self::default()
+        }
+    }
+
     /// Returns whether any flag requests a report file that can hold only one result.
     pub(crate) fn has_report_files(&self) -> bool {
         !self.report_files().is_empty()

@@ -70,9 +70,14 @@ impl TestReport {
         text
     }
 
-    /// Renders the two notices from which GitHub Classroom reads the score.
+    /// Renders the two notices from which GitHub Classroom reads the score, or an error if there is
+    /// no score.
     #[must_use]
     pub fn to_classroom(&self) -> String {
+        if self.not_graded {
+            return workflow_command("error", "Not graded", "The autograder could not finish.");
+        }
+
         let points = self.points();
         let max_points = self.max_points();
         let summary = format!("Points {points}/{max_points}");

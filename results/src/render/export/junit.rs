@@ -29,8 +29,11 @@ pub fn run_to_junit(run: &VerdictDocument) -> Result<String, SerializeError> {
     for check in &run.checks {
         suite.add_test_case(check_case(check, run));
     }
-    if let Some(error) = &run.error {
-        let status = status(Verdict::Unknown, error, "harness", error);
+
+    // A run that stopped early does not pass, even if all of its checks do.
+    if run.error.is_some() || !run.is_complete() {
+        let reason = run.error.as_ref().unwrap_or(&run.summary);
+        let status = status(Verdict::Unknown, reason, "harness", reason);
         suite.add_test_case(TestCase::new("harness", status));
     }
     serialize_suite(suite)
@@ -88,7 +91,8 @@ fn check_case(check: &CheckResult, run: &VerdictDocument) -> TestCase {
         .anomalies
         .first()
         .map_or("undecided", |anomaly| anomaly.kind.as_str());
-    let status = status(check.verdict, &check.summary, kind, &text);
+    // A violation does not count if the machine may have caused it.
+    let status = status(check.verdict.min(run.verdict), &check.summary, kind, &text);
     let mut case = TestCase::new(check.name.as_str(), status);
     case.set_classname(run.workload.as_str());
     case
@@ -176,6 +180,17 @@ mod tests {
     #[test]
     fn renders_grade() {
         insta::assert_snapshot!(grade_to_junit(&fixtures::grade()).expect("XML"));
+    }
+
+    #[test]
+    fn run_that_the_machine_stopped_neither_passes_nor_fails() {
+        let mut run = fixtures::invalid_verdict();
+        run.verdict = Verdict::Unknown;
+        run.limit = Some("the disk is full".to_owned());
+        assert!(!run_to_junit(&run).expect("XML").contains("<failure"));
+
+        run.checks.retain(|check| check.verdict == Verdict::Valid);
+        assert!(run_to_junit(&run).expect("XML").contains("<error"));
     }
 
     #[test]

@@ -35,6 +35,8 @@ pub struct TestReport {
     pub cases: Vec<ReportCase>,
     /// The IDs of the suite's items. Set only for a class.
     pub(super) item_ids: Option<Vec<String>>,
+    /// Whether this is a grade without a score.
+    pub(super) not_graded: bool,
 }
 
 /// One test case of a report.
@@ -247,13 +249,16 @@ impl TestReport {
             summary: summary.to_owned(),
             cases,
             item_ids: None,
+            not_graded: false,
         }
     }
 
     fn from_run(run: &VerdictDocument) -> Self {
+        // A violation does not count if the machine may have caused it.
         let cases = run.checks.iter().map(|check| ReportCase {
             time_s: run.stats.wall_s / run.checks.len() as f64,
-            ..ReportCase::new(&check.name, check.verdict, &check.summary).with_evidence(Some(run))
+            ..ReportCase::new(&check.name, check.verdict.min(run.verdict), &check.summary)
+                .with_evidence(Some(run))
         });
         Self::new(&run.workload, run.verdict, &run.summary, cases.collect())
     }
@@ -262,12 +267,11 @@ impl TestReport {
     #[must_use]
     pub fn from_grade(grade: &GradeDocument) -> Self {
         let summary = format!("{} of {} points.", grade.points, grade.max_points);
-        Self::new(
-            &grade.suite,
-            grade.verdict,
-            &summary,
-            grade.items.iter().map(ReportCase::from_item).collect(),
-        )
+        let cases = grade.items.iter().map(ReportCase::from_item).collect();
+        Self {
+            not_graded: grade.score().is_none(),
+            ..Self::new(&grade.suite, grade.verdict, &summary, cases)
+        }
     }
 
     fn from_class(class: &ClassDocument) -> Self {

@@ -125,6 +125,10 @@ fn findings(check: &SuiteCheckDocument) -> Vec<String> {
         }
     }
 
+    let is_applicable = |variant: &VariantResult| variant.outcome != VariantOutcome::NotApplicable;
+    if !check.variants.iter().any(is_applicable) {
+        lines.push("The suite was not checked, because no variant applies to it.".to_owned());
+    }
     if check.verdict == Verdict::Valid {
         lines.push(
             "PASS: every variant has the expected result or a documented exception.".to_owned(),
