@@ -435,3 +435,29 @@ fn untrusted_shard_cannot_escape_its_directory() {
         "rm c/results.jsonl; mkfifo c/results.jsonl; timeout 60 splitbrain campaign --merge c";
     env.assert_prints(piped, 65, "not a regular file");
 }
+
+#[test]
+fn timed_campaign_does_not_pass_until_dead_runs_are_repeated() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    env.write("state/armed", "");
+    env.write(
+        "killer/node.sh",
+        "#!/bin/sh\nrm \"${0%/*}/../state/armed\" && kill -9 $PPID\nexec splitbrain node echo",
+    );
+    env.write(
+        "c.toml",
+        "campaign = { name = 'c', minutes = 9, seeds = 2, vary = false, must_fail = 'dead' }
+        run = [{ workload = 'echo', node_count = 1, rate = 100, time_limit = 0.2, nemesis = [] }]
+        program = [{ name = 'p', bin = 'killer/node.sh' }, { name = 'dead', bin = 'false' }]",
+    );
+    let args = "campaign c.toml --time real --sandbox off --jobs 1 --out c";
+
+    let campaign = env.run_json(args);
+    assert_eq!(campaign["verdict"], "unknown");
+    assert_eq!(campaign["cells"][0]["runs"], 2);
+    assert_eq!(campaign["cells"][0]["machine_failed"], 1);
+
+    assert_eq!(env.run_json(args)["verdict"], "valid");
+}

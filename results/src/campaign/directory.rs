@@ -31,11 +31,12 @@ const CHANGES_FILE: &str = "changes.json";
 /// The name of the directory that contains the run directories, each named after its run ID.
 pub const RUNS_DIR: &str = "runs";
 
-/// The contents of [`MANIFEST_FILE`].
+/// The contents of [`MANIFEST_FILE`]. It is read in two parts, because a flattened field cannot be
+/// deserialized if it has a float and `serde_json` uses arbitrary precision.
 #[derive(Serialize, Deserialize)]
-struct StoredManifest {
+struct StoredManifest<M> {
     #[serde(flatten)]
-    manifest: Manifest,
+    manifest: M,
     /// The number of records when the file was written. With a time budget, nothing else reveals
     /// that some were lost.
     record_count: usize,
@@ -64,20 +65,13 @@ impl CampaignDir<'_> {
     ///
     /// Fails if the manifest is missing or invalid.
     pub fn read_manifest(self) -> Result<Manifest, RunDirError> {
-        Ok(self.read_stored_manifest()?.manifest)
-    }
-
-    fn read_stored_manifest(self) -> Result<StoredManifest, RunDirError> {
         let path = self.0.join(MANIFEST_FILE);
-        let stored: StoredManifest = read_json(&path)?;
-        stored
-            .manifest
-            .validate()
-            .map_err(|reason| RunDirError::Parse {
-                path,
-                source: serde::de::Error::custom(reason),
-            })?;
-        Ok(stored)
+        let manifest: Manifest = read_json(&path)?;
+        manifest.validate().map_err(|reason| RunDirError::Parse {
+            path,
+            source: serde::de::Error::custom(reason),
+        })?;
+        Ok(manifest)
     }
 
     /// Reads the manifest and the run records, skipping truncated or malformed lines. A campaign
@@ -90,9 +84,9 @@ impl CampaignDir<'_> {
     /// writes to it.
     pub fn read(self) -> Result<Records, RunDirError> {
         resolve_subdir(self.0, RUNS_DIR)?;
-        let stored = self.read_stored_manifest()?;
+        let stored: StoredManifest<()> = read_json(&self.0.join(MANIFEST_FILE))?;
         let mut records = Records {
-            manifest: stored.manifest,
+            manifest: self.read_manifest()?,
             runs: BTreeMap::new(),
         };
         let path = self.0.join(RECORDS_FILE);
@@ -116,7 +110,7 @@ impl CampaignDir<'_> {
     /// Fails if a file cannot be written.
     pub fn write(self, records: &Records) -> Result<CampaignDocument, RunDirError> {
         let stored = StoredManifest {
-            manifest: records.manifest.clone(),
+            manifest: &records.manifest,
             record_count: records.runs.len(),
         };
         write_json(&self.0.join(MANIFEST_FILE), &stored)?;
