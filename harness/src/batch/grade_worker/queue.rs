@@ -122,16 +122,29 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
                 self.pending.push_front(index);
                 return Ok(());
             }
+            // Even if every item has a result, only a worker can complete the grade.
+            (Err(error), None) if !self.is_retrying && is_worth_retrying(&aborted_by(&error)) => {
+                self.retry_later(index);
+                return Ok(());
+            }
             (Err(error), None) => task.grade_without_worker(self.suite, &aborted_by(&error)),
         };
 
         if grade.is_worth_retrying() && !grade.interrupted && !self.is_retrying {
-            task.steps.retain(|_, outcome| !is_worth_retrying(outcome));
-            self.retries.push_back(index);
+            self.retry_later(index);
             return Ok(());
         }
         task.steps.clear();
         self.listener.on_grade(index, grade)
+    }
+}
+
+impl<S, P> GradeQueue<'_, S, P> {
+    /// Queues a task again, and forgets the steps that the machine may have spoiled.
+    fn retry_later(&mut self, index: usize) {
+        let steps = &mut self.tasks[index].steps;
+        steps.retain(|_, outcome| !is_worth_retrying(outcome));
+        self.retries.push_back(index);
     }
 }
 
