@@ -4,7 +4,7 @@
 //! enforce. A [`Sandbox`] prepares everything in advance, because only raw system calls are safe
 //! between fork and exec. See `docs/concepts/sandbox.md` for the guarantees of each layer.
 //!
-//! - `view`: the readable and writable paths.
+//! - `view`: the readable and writable paths. [`lookup`]: finds out which paths exist.
 //! - `mounts`, `ruleset`: the view as a mount namespace and as a Landlock ruleset.
 //! - `namespaces`: namespace creation, and the helper processes for a PID namespace.
 //! - `filter`: seccomp filters. `limits`: resource limits and capabilities.
@@ -48,6 +48,8 @@ cfg_if::cfg_if! {
         pub use unsupported::{IS_SUPPORTED, Sandbox};
     }
 }
+
+pub mod lookup;
 
 use std::path::PathBuf;
 

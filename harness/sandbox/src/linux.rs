@@ -11,7 +11,9 @@ use std::sync::OnceLock;
 
 use crate::layers::LANDLOCK_ABI_REFER;
 use crate::user::UserNamespace;
-use crate::{ForkResult, Layers, Policy, View, filter, limits, mounts, namespaces, ruleset, sys};
+use crate::{
+    ForkResult, Layers, Policy, View, filter, limits, lookup, mounts, namespaces, ruleset, sys,
+};
 
 /// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
 pub const IS_SUPPORTED: bool = true;
@@ -35,13 +37,14 @@ impl Sandbox {
     /// Prepares a sandbox that enforces `policy` with the given layers.
     ///
     /// # Errors
-    /// Fails if the kernel rejects the ruleset, or seccompiler does not support the architecture.
+    /// Fails if the kernel rejects the ruleset, seccompiler does not support the architecture, or
+    /// a failed [`lookup`] may have left the view incomplete.
     pub fn new(policy: &Policy, layers: Layers) -> io::Result<Self> {
         let needs_user_namespace =
             policy.is_unprivileged && !policy.is_traced && (crate::is_root() || !layers.namespaces);
         let denies_tmp = !layers.namespaces && layers.landlock_abi > 0;
 
-        Ok(Self {
+        let sandbox = Self {
             namespaces: layers
                 .namespaces
                 .then(|| namespaces::Namespaces::new(policy.has_network)),
@@ -55,7 +58,9 @@ impl Sandbox {
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
             tmp_entries: denies_tmp.then(|| policy.view.entries_of("/tmp".as_ref())),
             allows_unix_sockets: layers.isolates_named_sockets(policy.has_network),
-        })
+        };
+        lookup::check()?;
+        Ok(sandbox)
     }
 
     /// Prepares a sandbox that only drops capabilities and applies [`Policy::is_unprivileged`].
@@ -80,7 +85,7 @@ impl Sandbox {
     /// has a parent as in [`Self::wrap_command`], and none of its descendants outlives that parent.
     ///
     /// # Errors
-    /// Fails if the kernel rejects the ruleset, or the current directory is unknown.
+    /// Fails like [`Self::new`], or if the current directory is unknown.
     pub fn wrap_supervisor(
         command: &mut Command,
         mut view: View,
@@ -96,6 +101,8 @@ impl Sandbox {
             .then(|| mounts::MountPlan::for_supervisor(&view));
         let namespaces = namespaces::Namespaces::new(true);
         let ruleset = ruleset::Ruleset::for_supervisor(&view, layers).map_err(io::Error::other)?;
+        lookup::check()?;
+
         let enter = move || {
             if let Some(mounts) = &mounts {
                 // SAFETY: this runs in a forked child, which then only confines itself and execs.
@@ -237,9 +244,10 @@ impl Layers {
             ..with_seccomp
         };
 
+        // Try twice, so that a momentary lack of resources does not weaken the sandbox.
         [with_namespaces, with_seccomp, landlock_only]
             .into_iter()
-            .find(|layers| layers.is_usable())
+            .find(|layers| (0..2).any(|_| layers.is_usable()))
             .unwrap_or_default()
     }
 
@@ -275,7 +283,8 @@ impl Layers {
 }
 
 fn kernel_version() -> Vec<u32> {
-    let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+    let path = Path::new("/proc/sys/kernel/osrelease");
+    let release = lookup::ok(path, std::fs::read_to_string(path)).unwrap_or_default();
     release
         .split(['.', '-'])
         .map_while(|part| part.parse().ok())

@@ -8,7 +8,7 @@ use std::path::Path;
 use libc::{MS_BIND, MS_NODEV, MS_NOSUID, MS_PRIVATE, MS_REC};
 
 use crate::limits::MAX_PROCESSES;
-use crate::{Access, Layers, View, path_to_cstring, sys};
+use crate::{Access, Layers, View, lookup, path_to_cstring, sys};
 
 /// Staging directory for the new root. It is safe to cover because no bind mount uses it as source.
 const STAGING_DIR: &str = "/proc";
@@ -53,7 +53,7 @@ fn placeholder_steps(view: &View) -> BTreeMap<&Path, Vec<MountStep>> {
     }
 
     for (path, _) in view.mount_points() {
-        let step = if path.is_dir() {
+        let step = if lookup::is_dir(path) {
             MountStep::CreateDir
         } else {
             MountStep::CreateFile
@@ -125,7 +125,7 @@ impl MountPlan {
                 }
                 Access::Write => steps.push(MountStep::Bind(path_to_cstring(path))),
                 Access::Private => steps.push(MountStep::Mount(c"tmpfs", PRIVATE_TMPFS_OPTIONS)),
-                Access::Hidden if path.is_dir() => {
+                Access::Hidden if lookup::is_dir(path) => {
                     steps.push(MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS));
                     read_only_mounts.push(path);
                 }

@@ -2,17 +2,19 @@
 //! mounts, which still allow writing to FIFOs and sockets.
 
 use std::ffi::CString;
+use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use landlock::{
-    ABI, Access as _, AccessFs, RulesetAttr, RulesetCreatedAttr, RulesetError, Scope,
-    path_beneath_rules,
+    ABI, Access as _, AccessFs, BitFlags, PathBeneath, RulesetAttr, RulesetCreatedAttr,
+    RulesetError, Scope,
 };
 
 use crate::view::dir_entries;
-use crate::{Access, Layers, Policy, View, path_to_cstring, sys};
+use crate::{Access, Layers, Policy, View, lookup, path_to_cstring, sys};
 
 /// The newest tested Landlock ABI. Older kernels enforce the subset that they support.
 const MAX_ABI: ABI = ABI::V9;
@@ -91,7 +93,7 @@ impl Ruleset {
             rules = rules
                 .add_rules(path_beneath_rules(readable, AccessFs::from_read(abi)))?
                 .add_rules(path_beneath_rules(
-                    paths_with(Access::Read).filter(|path| path.is_dir()),
+                    paths_with(Access::Read).filter(|path| lookup::is_dir(path)),
                     AccessFs::ReadDir,
                 ))?
                 .add_rules(path_beneath_rules(listable, AccessFs::ReadDir))?
@@ -121,6 +123,26 @@ impl Ruleset {
         }
         sys::landlock_restrict_self(self.fd.as_fd())
     }
+}
+
+/// Returns a rule for each of `paths` that exists. The function of this name in the `landlock`
+/// crate ignores all errors.
+fn path_beneath_rules(
+    paths: impl IntoIterator<Item = impl AsRef<Path>>,
+    access: impl Into<BitFlags<AccessFs>>,
+) -> impl Iterator<Item = Result<PathBeneath<File>, RulesetError>> {
+    let dir_access = access.into();
+    let file_access = dir_access & AccessFs::from_file(MAX_ABI);
+    let mut options = File::options();
+    options.read(true).custom_flags(libc::O_PATH);
+
+    paths.into_iter().filter_map(move |path| {
+        let path = path.as_ref();
+        let file = lookup::ok(path, options.open(path))?;
+        let is_dir = lookup::ok(path, file.metadata())?.is_dir();
+        let access = if is_dir { dir_access } else { file_access };
+        Some(Ok(PathBeneath::new(file, access)))
+    })
 }
 
 /// Returns the largest subtrees of `tree` that contain no hidden path. Landlock has no deny rules.

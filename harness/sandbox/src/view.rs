@@ -6,6 +6,8 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
+use crate::lookup;
+
 /// System directories that programs and their runtimes need to read.
 const SYSTEM_DIRS: &[&str] = &[
     "/bin",
@@ -90,11 +92,11 @@ impl View {
     /// Recursively hides the entries of `dir` that are not world-readable.
     fn hide_unreadable(&mut self, dir: &Path) {
         for entry in dir_entries(dir) {
-            match entry.metadata() {
-                Ok(file) if file.mode() & OTHERS_READ == 0 => {
+            match lookup::ok(dir, entry.metadata()) {
+                Some(file) if file.mode() & OTHERS_READ == 0 => {
                     self.set_access(Access::Hidden, [entry.path()]);
                 }
-                Ok(file) if file.is_dir() => self.hide_unreadable(&entry.path()),
+                Some(file) if file.is_dir() => self.hide_unreadable(&entry.path()),
                 _ => {}
             }
         }
@@ -117,12 +119,12 @@ impl View {
             return;
         };
         // The sandbox sets up `/proc` separately.
-        if !path.exists() || path.starts_with("/proc") {
+        if !lookup::exists(&path) || path.starts_with("/proc") {
             return;
         }
 
         let real_path = match access {
-            Access::Hidden => path.canonicalize().ok(),
+            Access::Hidden => lookup::canonicalize(&path),
             _ => self.resolve(&path, MAX_SYMLINKS),
         };
         if let Some(real_path) = real_path {
@@ -133,7 +135,7 @@ impl View {
     /// Makes an absolute path readable. If it is a symbolic link, its target keeps its access
     /// level.
     pub fn expose_without_following(&mut self, path: &Path) {
-        let Ok(target) = path.read_link() else {
+        let Some(target) = lookup::read_link(path) else {
             self.set_access(Access::Read, [path]);
             return;
         };
@@ -149,7 +151,7 @@ impl View {
 
     /// Shows the hidden entries of `dir` as empty directories.
     pub fn show_names(&mut self, dir: &Path) {
-        if dir.is_dir()
+        if lookup::is_dir(dir)
             && let Some(dir) = self.resolve(dir, MAX_SYMLINKS)
         {
             self.traversed_dirs
@@ -161,14 +163,14 @@ impl View {
     /// Makes the symbolic links in the listed paths below `dir` fail with `ELOOP`. This needs
     /// namespaces.
     pub fn disable_links_below(&mut self, dir: &Path) {
-        if let Ok(dir) = dir.canonicalize() {
+        if let Some(dir) = lookup::canonicalize(dir) {
             self.link_free_dirs.push(dir);
         }
     }
 
     /// Forgets which paths in and below `dir` were hidden.
     pub fn reveal_below(&mut self, dir: &Path) {
-        if let Ok(dir) = dir.canonicalize() {
+        if let Some(dir) = lookup::canonicalize(dir) {
             self.access_by_path
                 .retain(|path, access| *access != Access::Hidden || !path.starts_with(&dir));
         }
@@ -184,7 +186,7 @@ impl View {
             let next = current.join(part);
             if part == Component::ParentDir {
                 current.pop();
-            } else if let Ok(target) = next.read_link() {
+            } else if let Some(target) = lookup::read_link(&next) {
                 current = self.resolve(&current.join(&target), links_left.checked_sub(1)?)?;
                 self.symlinks.insert(next, target);
             } else {
@@ -234,12 +236,9 @@ impl Access {
     }
 }
 
-/// Returns the entries of `dir`, skipping symbolic links and ignoring errors.
+/// Returns the entries of `dir`, skipping symbolic links.
 pub(crate) fn dir_entries(dir: &Path) -> impl Iterator<Item = fs::DirEntry> {
-    let entries = fs::read_dir(dir).into_iter().flatten();
-    entries
-        .filter_map(Result::ok)
-        .filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()))
+    lookup::dir_entries(dir).filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()))
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Resolves `--bin`, building the program if necessary.
 
 use results::Exit;
+use sandbox::lookup;
 
 use super::FatalError;
 use crate::batch::executor::build_runtime;
@@ -13,6 +14,7 @@ pub(crate) fn prepare(given: Program, exercise: &str) -> Result<Program, FatalEr
     let name = given.bin.display().to_string();
     let options = BuildOptions::default();
     let result = build_runtime()?.block_on(prepare_program(given, exercise, &options));
+    lookup::check()?;
 
     result.map_err(|error| {
         let details = match error.kind {

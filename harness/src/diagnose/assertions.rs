@@ -10,6 +10,7 @@ use std::io::{self, BufRead, BufReader, Read, Seek};
 use std::path::{Path, PathBuf};
 
 use checker::formatting::truncate;
+use sandbox::lookup;
 use serde::Deserialize;
 use serde_json::Value;
 use workloads::event::{AssertionState, SelfReport};
@@ -132,7 +133,10 @@ impl AssertionFile {
         let mut reports = Vec::new();
         match self.read_lines(&mut reports) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return reports,
-            Err(error) => self.report_first_error(&error, &mut reports),
+            Err(error) => {
+                lookup::record(&self.path, &error);
+                self.report_first_error(&error, &mut reports);
+            }
             Ok(()) => {}
         }
 

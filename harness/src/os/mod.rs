@@ -16,6 +16,7 @@ use std::{fs, io};
 
 use nix::sys::signal::{SigHandler, Signal, killpg};
 use nix::unistd::Pid;
+pub(crate) use sandbox::lookup::dir_entries;
 
 cfg_if::cfg_if! {
     if #[cfg(all(target_os = "linux", not(feature = "portable")))] {
@@ -79,12 +80,6 @@ fn read_resident_bytes(thread_dir: &Path) -> Option<u64> {
     let anonymous_bytes = parse_kib_field(&status, "RssAnon:")?;
     let shared_bytes = parse_kib_field(&status, "RssShmem:")?;
     Some(anonymous_bytes + shared_bytes)
-}
-
-/// Returns the entries of `dir`, and ignores all errors.
-pub(crate) fn dir_entries(dir: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
-    let entries = fs::read_dir(dir).into_iter().flatten();
-    entries.filter_map(Result::ok)
 }
 
 /// Returns the sorted paths of all entries of `dir`, or the first error.

@@ -7,6 +7,7 @@ use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use results::run_dir::open_regular_file;
+use sandbox::lookup;
 use tar::EntryType;
 
 use super::stage::{Stager, invalid_data, name_collision};
@@ -44,10 +45,10 @@ impl Stager {
         }
 
         let root = upload.path();
-        if is_archive(Path::new(&upload.name)) && !root.is_dir() {
+        if is_archive(Path::new(&upload.name)) && !lookup::is_dir(root) {
             return unpack(root, self);
         }
-        if root.is_symlink() || !root.is_dir() {
+        if lookup::is_symlink(root) || !lookup::is_dir(root) {
             return self.copy_file(&upload.name, root);
         }
 

@@ -3,6 +3,7 @@
 use checker::Verdict;
 use results::document::{MACHINE_FAILED, MACHINE_OR_PROGRAM, NOT_ATTEMPTED};
 use results::quote::escape_and_truncate_middle;
+use sandbox::lookup;
 
 /// Maximum length of a message, which may quote file names and compiler output.
 const MAX_MESSAGE_CHARS: usize = 400;
@@ -41,6 +42,12 @@ pub enum PrepareErrorKind {
 }
 
 impl PrepareError {
+    /// Fails if a file may have been overlooked because the machine failed.
+    pub(crate) fn check_lookups() -> Result<(), Self> {
+        lookup::check()
+            .map_err(|error| Self::new(PrepareErrorKind::MachineFailed, error.to_string()))
+    }
+
     pub(crate) fn not_attempted(reason: &str) -> Self {
         Self::new(
             PrepareErrorKind::NotAttempted,

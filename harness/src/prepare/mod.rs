@@ -60,6 +60,7 @@ use project::Project;
 pub use project_file::{PROJECT_FILE, ProjectFile};
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
+use sandbox::lookup;
 pub(crate) use upload::compiled_sources;
 pub use upload::{Upload, decode_name, hash_sources, hash_uploads};
 pub use workspace::Workspace;
@@ -68,7 +69,7 @@ pub use workspace::Workspace;
 #[must_use]
 pub fn is_project(given: &Program) -> bool {
     let path = given.to_absolute(Path::new(".")).bin;
-    path.is_dir() || (is_archive(&path) && path.exists())
+    lookup::is_dir(&path) || (is_archive(&path) && lookup::exists(&path))
 }
 
 /// Returns the files and directories that [`prepare_program`] may copy for the absolute path `bin`.
@@ -200,8 +201,8 @@ async fn build(
 
 /// Returns the recipe for the project in `dir` if it needs neither a build nor a repaired copy.
 fn run_in_place(dir: &Path, exercise: &str, options: &BuildOptions) -> Option<Recipe> {
-    let is_automatic = options.is_automatic() && !dir.join(PROJECT_FILE).exists();
-    if !is_automatic || !dir.is_dir() || is_shared(dir) {
+    let is_automatic = options.is_automatic() && !lookup::exists(dir.join(PROJECT_FILE));
+    if !is_automatic || !lookup::is_dir(dir) || is_shared(dir) {
         return None;
     }
     let project = Project::scan(dir);

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use sandbox::lookup;
+
 use super::is_archive;
 use super::language::{Language, has_extension};
 use super::project::{Project, is_part_of_maelstrom, java_package, java_public_class, read_source};
@@ -22,7 +24,7 @@ fn significant_entries(dir: &Path) -> Vec<PathBuf> {
 
 /// Returns whether `path` is a file for people, such as a report.
 pub(super) fn is_document(path: &Path) -> bool {
-    path.is_file()
+    lookup::is_file(path)
         && !path.ends_with("CMakeLists.txt")
         && !path.ends_with("requirements.txt")
         && has_extension(path, &["doc", "docx", "html", "md", "pdf", "txt"])
@@ -30,7 +32,7 @@ pub(super) fn is_document(path: &Path) -> bool {
 
 pub(super) fn only_subdirectory(dir: &Path) -> Option<PathBuf> {
     let [only] = significant_entries(dir).try_into().ok()?;
-    (only.is_dir() && !only.is_symlink()).then_some(only)
+    (lookup::is_dir(&only) && !lookup::is_symlink(&only)).then_some(only)
 }
 
 /// Descends from `dir` while it contains nothing but one folder. Stops at Java and Python packages,
@@ -51,7 +53,7 @@ pub(super) fn step_into(mut dir: PathBuf, expected_dirs: &[String]) -> PathBuf {
 
 /// Returns whether `dir` is a Python package or a directory of a Java package.
 fn is_package(dir: &Path) -> bool {
-    if dir.join("__init__.py").is_file() || dir.join("__main__.py").is_file() {
+    if lookup::is_file(dir.join("__init__.py")) || lookup::is_file(dir.join("__main__.py")) {
         return true;
     }
 
@@ -67,7 +69,7 @@ fn is_package(dir: &Path) -> bool {
 /// Returns the only archive in `dir`, if there are no source files next to it.
 pub(super) fn lone_archive(dir: &Path) -> Option<PathBuf> {
     let mut entries = significant_entries(dir);
-    entries.retain(|path| is_archive(path) && path.is_file());
+    entries.retain(|path| is_archive(path) && lookup::is_file(path));
     let [only] = entries.try_into().ok()?;
     Project::scan(dir).files.is_empty().then_some(only)
 }

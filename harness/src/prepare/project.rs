@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use regex::Regex;
 use results::run_dir::open_regular_file;
 use results::untrusted::UntrustedDir;
+use sandbox::lookup;
 use serde_json::Value;
 use walkdir::DirEntry;
 
@@ -77,7 +78,7 @@ impl Project {
     /// Lists the files below `root`, except hidden ones, third-party packages and Maelstrom's own.
     pub(super) fn scan(root: &Path) -> Self {
         let mut project = Self {
-            root: root.canonicalize().unwrap_or(root.to_owned()),
+            root: lookup::canonicalize(root).unwrap_or(root.to_owned()),
             files: Vec::new(),
             declared: Vec::new(),
             unsupported: None,
@@ -140,13 +141,13 @@ impl Project {
     /// Returns the start of a file, or an empty string if it is not a readable regular file.
     pub(super) fn read(&self, path: &Path) -> String {
         let root = UntrustedDir::open(&self.root);
-        read_text(root.and_then(|root| root.open_file(path, u64::MAX)))
+        read_text(path, root.and_then(|root| root.open_file(path, u64::MAX)))
     }
 
     /// Returns whether a relative path leads to a regular file of the project.
     pub(super) fn is_file(&self, path: &Path) -> bool {
         let metadata = UntrustedDir::open(&self.root).and_then(|root| root.metadata(path));
-        metadata.is_ok_and(|metadata| metadata.is_file())
+        lookup::ok(path, metadata).is_some_and(|metadata| metadata.is_file())
     }
 
     /// Returns the relative path of the nearest ancestor of `file` that contains `manifest`.
@@ -353,7 +354,7 @@ fn captured_stems<'a>(regex: &Regex, text: &'a str) -> BTreeSet<&'a str> {
 /// Returns whether `path` is one of the top entries of a copy of Maelstrom. Students also put their
 /// own programs into that directory.
 pub(super) fn is_part_of_maelstrom(path: &Path) -> bool {
-    let has_sibling = |name| path.with_file_name(name).is_file();
+    let has_sibling = |name| lookup::is_file(path.with_file_name(name));
     match path.file_name().and_then(OsStr::to_str) {
         Some("demo") => {
             let parent_name = path
@@ -386,13 +387,13 @@ pub(super) fn python_top_level_imports(text: &str) -> impl Iterator<Item = &str>
 /// Reads the start of a source file, which need not be UTF-8. A file that cannot be read is empty
 /// here, and the compiler or interpreter reports the error.
 pub(super) fn read_source(path: &Path) -> String {
-    read_text(open_regular_file(path, u64::MAX))
+    read_text(path, open_regular_file(path, u64::MAX))
 }
 
-fn read_text(file: io::Result<File>) -> String {
+fn read_text(path: &Path, file: io::Result<File>) -> String {
     let mut bytes = Vec::new();
-    if let Ok(file) = file {
-        let _ = file.take(MAX_TEXT_BYTES).read_to_end(&mut bytes);
+    if let Some(file) = lookup::ok(path, file) {
+        lookup::ok(path, file.take(MAX_TEXT_BYTES).read_to_end(&mut bytes));
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use sandbox::lookup;
 use walkdir::{DirEntry, WalkDir};
 
 use super::language::{Language, has_extension};
@@ -17,7 +18,7 @@ use crate::sandbox_policy::{is_shared, submission_root};
 /// file has no influence, because it could otherwise select a classmate's files.
 pub(super) fn project_of(file: &Path, language: Language) -> (Vec<Upload>, PathBuf) {
     let parent = file.parent().unwrap_or(file);
-    let dir = parent.canonicalize().unwrap_or(parent.to_owned());
+    let dir = lookup::canonicalize(parent).unwrap_or(parent.to_owned());
     let file = dir.join(file.file_name().unwrap_or_default());
     if let Some(root) = manifest_root(&dir, language) {
         return (vec![Upload::new(root)], relative(&file, root).to_owned());
@@ -30,7 +31,7 @@ pub(super) fn project_of(file: &Path, language: Language) -> (Vec<Upload>, PathB
     let mut uploads = Vec::new();
     for path in paths {
         let name = decode_name(relative(&path, &dir).as_os_str());
-        let real_path = path.canonicalize().unwrap_or(path);
+        let real_path = lookup::canonicalize(&path).unwrap_or(path);
         uploads.push(Upload::with_name(&real_path, name));
     }
     (uploads, relative(&file, &dir).to_owned())
@@ -89,12 +90,12 @@ fn manifest_root(dir: &Path, language: Language) -> Option<&Path> {
         .ancestors()
         .take_while(|dir| dir.starts_with(top) && !is_shared(dir));
     match language {
-        Language::Go => ancestors.find(|dir| dir.join("go.mod").is_file()),
-        Language::Java => ancestors.find(|dir| dir.join("pom.xml").is_file()),
+        Language::Go => ancestors.find(|dir| lookup::is_file(dir.join("go.mod"))),
+        Language::Java => ancestors.find(|dir| lookup::is_file(dir.join("pom.xml"))),
         Language::Rust => {
             let package = ancestors
                 .clone()
-                .find(|dir| dir.join("Cargo.toml").is_file())?;
+                .find(|dir| lookup::is_file(dir.join("Cargo.toml")))?;
             let is_workspace =
                 |dir: &&Path| read_source(&dir.join("Cargo.toml")).contains("[workspace]");
             Some(ancestors.find(is_workspace).unwrap_or(package))

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use results::run_dir::open_regular_file;
 use results::untrusted::UntrustedDir;
+use sandbox::lookup;
 
 use super::language::has_extension;
 use super::nesting::is_document;
@@ -59,8 +60,6 @@ impl Stager {
 
     /// Moves the error of the entry `name` to `rejected`, if further entries can still be added.
     pub(super) fn tolerate(&mut self, name: &str, result: io::Result<()>) -> io::Result<()> {
-        use io::ErrorKind::{QuotaExceeded, StorageFull};
-
         let Some(rejected) = &mut self.rejected else {
             return result;
         };
@@ -70,7 +69,7 @@ impl Stager {
             let is_new = self.prefixes.insert(prefix);
             return self.spend_entries(usize::from(is_new));
         };
-        if matches!(error.kind(), QuotaExceeded | StorageFull) {
+        if error.kind() == io::ErrorKind::QuotaExceeded || lookup::is_machine_failure(&error) {
             return Err(error);
         }
 
@@ -107,7 +106,7 @@ impl Stager {
 
     pub(super) fn add_dir(&mut self, name: &str) -> io::Result<()> {
         match self.resolve(name)? {
-            Some(path) => fs::create_dir_all(path),
+            Some(path) => ensure_dir(&path),
             None => Ok(()),
         }
     }
@@ -175,7 +174,7 @@ impl Stager {
         let path = self.root.join(relative);
         let new_entry_count = path.ancestors().take_while(|dir| !dir.exists()).count();
         self.spend_entries(new_entry_count.max(1))?;
-        fs::create_dir_all(path.parent().unwrap_or(&self.root))?;
+        ensure_dir(path.parent().unwrap_or(&self.root))?;
         Ok(Some(path))
     }
 
@@ -184,7 +183,7 @@ impl Stager {
         let mut created_links = Vec::new();
         for link in &self.links {
             let result = symlink(&link.target, &link.path);
-            if result.is_ok() {
+            if lookup::ok(&link.path, result).is_some() {
                 created_links.push(&link.path);
             }
         }
@@ -193,7 +192,7 @@ impl Stager {
         let root = UntrustedDir::open(&self.root)?;
         let is_inside = |link: &Path| {
             link.strip_prefix(&self.root)
-                .is_ok_and(|name| root.metadata(name).is_ok())
+                .is_ok_and(|name| lookup::ok(link, root.metadata(name)).is_some())
         };
         let bad_links: Vec<_> = created_links
             .into_iter()
@@ -215,6 +214,14 @@ pub(super) fn name_collision(name: &str) -> io::Error {
     invalid_data(format!("two different files are named `{name}`"))
 }
 
+/// Like `create_dir_all`, which reports an I/O error on an existing directory as `AlreadyExists`.
+fn ensure_dir(path: &Path) -> io::Result<()> {
+    if lookup::is_dir(path) {
+        return Ok(());
+    }
+    fs::create_dir_all(path)
+}
+
 fn hash_file(path: &Path) -> io::Result<blake3::Hash> {
     let file = File::open(path)?;
     Ok(blake3::Hasher::new().update_reader(file)?.finalize())
@@ -232,7 +239,7 @@ fn repair_program(path: &Path, bytes: u64) -> io::Result<bool> {
     let is_script = head.starts_with(b"#!") || has_extension(path, &["sh"]);
     if is_script
         && bytes <= MAX_SCRIPT_BYTES
-        && let Ok(text) = fs::read_to_string(path)
+        && let Some(text) = lookup::ok(path, fs::read_to_string(path))
         && text.contains("\r\n")
     {
         fs::write(path, text.replace("\r\n", "\n"))?;

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use results::campaign::RECORDS_FILE;
 use results::outcome::{CLASS_FILE, GRADE_FILE};
 use results::run_dir::{JOURNAL_FILE, open_regular_file};
+use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use walkdir::{DirEntry, WalkDir};
 
@@ -107,6 +108,13 @@ pub(super) fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry
         .filter_entry(move |entry| {
             let relative = entry.path().strip_prefix(root).unwrap_or(entry.path());
             entry.depth() == 0 || (!is_clutter(relative) && !is_result_dir(entry))
+        })
+        .inspect(move |entry| {
+            if let Err(error) = entry
+                && let Some(cause) = error.io_error()
+            {
+                lookup::record(root, cause);
+            }
         })
 }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use results::quote::strip_ansi;
 use results::run_dir::{PROGRAMS_DIR, remove_tree};
+use sandbox::lookup;
 
 use super::build::{BuildCommand, Builder, CacheEntry, Dependencies, shell_program};
 use super::candidates::Candidates;
@@ -117,6 +118,7 @@ impl Workspace {
             workspace
         };
 
+        PrepareError::check_lookups()?;
         entry.save(&workspace.root).map_err(write_error)?;
         workspace.cache_entry = Some(entry);
         Ok(workspace)
@@ -286,7 +288,11 @@ impl Workspace {
             return Ok(());
         };
 
-        let bytes = logs.map(|log| fs::read(log).unwrap_or_default()).concat();
+        let bytes = logs
+            .map(|log| lookup::ok(&log, fs::read(&log)).unwrap_or_default())
+            .concat();
+        PrepareError::check_lookups()?;
+
         let root_prefix = format!("{}/", self.root.display());
         let output = strip_ansi(&String::from_utf8_lossy(&bytes)).replace(&root_prefix, "");
         Err(classify_failure(&error, &output, options.build_limit))
@@ -339,8 +345,12 @@ fn abandon_copy(dir: &Path, error: &CopyError) -> PrepareError {
     let full_disk = StopReason::detect_full_disk(dir);
     let _ = remove_tree(&dir.join(PROGRAMS_DIR));
 
+    let (CopyError::Upload(_, cause) | CopyError::Other(cause)) = error;
     match full_disk {
         Some(failure) => machine_error(&failure),
+        None if lookup::is_machine_failure(cause) => {
+            PrepareError::new(PrepareErrorKind::MachineFailed, error.to_string())
+        }
         None => PrepareError::new(PrepareErrorKind::Unreadable, error.to_string()),
     }
 }

@@ -18,6 +18,8 @@ mod start_error;
 use std::env;
 use std::path::{Path, PathBuf};
 
+use sandbox::lookup;
+
 pub(crate) use executable::is_executable_format;
 pub(crate) use file_head::{HEAD_BYTES, read_head};
 pub use grant::{DerivedArgs, Grant};
@@ -227,7 +229,7 @@ impl Program {
 
         // `main.py` refers to a file in `base`, although a shell would require `./main.py`.
         let (project, _) = split_entry(&file);
-        if self.bin.extension().is_some() || project.exists() {
+        if self.bin.extension().is_some() || lookup::exists(project) {
             normalize(file)
         } else {
             self.bin.clone()
@@ -270,12 +272,12 @@ pub(crate) fn find_in_path(name: &Path, base: &Path) -> Option<PathBuf> {
 /// no entry.
 pub(crate) fn split_entry(path: &Path) -> (&Path, Option<&Path>) {
     if let Some(text) = path.to_str()
-        && !path.exists()
+        && !lookup::exists(path)
     {
         for (separator, _) in text.rmatch_indices('#') {
             let project = Path::new(&text[..separator]);
             let entry = Path::new(&text[separator + 1..]);
-            if project.exists() {
+            if lookup::exists(project) {
                 return (project, Some(entry));
             }
         }
@@ -296,14 +298,18 @@ pub(crate) fn join_entry(project: &Path, entry: &Path) -> PathBuf {
 /// Returns true if `path` is a regular file that the current user may execute.
 fn is_executable_file(path: &Path) -> bool {
     use nix::unistd::{AccessFlags, access};
-    path.is_file() && access(path, AccessFlags::X_OK).is_ok()
+    if !lookup::is_file(path) {
+        return false;
+    }
+    let permission = access(path, AccessFlags::X_OK).map_err(std::io::Error::from);
+    lookup::ok(path, permission).is_some()
 }
 
 fn absolute_arg(arg: &str, base: &Path) -> String {
     let path = base.join(arg);
     let is_explicit_path =
         arg == "." || arg == ".." || arg.starts_with("./") || arg.starts_with("../");
-    let is_existing_path = path.is_file() || (is_explicit_path && path.exists());
+    let is_existing_path = lookup::is_file(&path) || (is_explicit_path && lookup::exists(&path));
     if arg.starts_with('-') || !is_existing_path {
         return arg.to_owned();
     }

@@ -7,6 +7,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use sandbox::lookup;
 use workloads::event::StartError;
 
 use super::executable::{is_executable_format, missing_interpreter, suggest_shebang};
@@ -34,6 +35,7 @@ impl Program {
 }
 
 fn diagnose_metadata_error(file: PathBuf, error: &io::Error) -> StartError {
+    lookup::record(&file, error);
     match error.kind() {
         io::ErrorKind::PermissionDenied => StartError::PermissionDenied {
             directory: inaccessible_ancestor(&file),

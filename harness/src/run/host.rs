@@ -4,6 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 
+use sandbox::lookup;
 use vtime::World;
 use workloads::Event;
 use workloads::scenario::{Layout, ipv4_address};
@@ -81,7 +82,7 @@ impl Host {
         probes: &'a mut virtual_time::Probes,
     ) -> BoxFuture<'a, io::Result<(Vec<NodeReport>, EngineOutcome)>> {
         Box::pin(async move {
-            match self {
+            let result = match self {
                 Self::Virtual(world, work_dirs) => {
                     virtual_time::run(spec, world, work_dirs, sink, &mut stop, probes).await
                 }
@@ -91,7 +92,13 @@ impl Host {
                     kill_strays();
                     result
                 }
+            };
+
+            let is_interrupted = stop.reason.as_ref().is_some_and(StopReason::is_interrupt);
+            if !is_interrupted && let Err(error) = lookup::check() {
+                *stop.reason = Some(StopReason::HostFailure(error.to_string()));
             }
+            result
         })
     }
 

@@ -9,6 +9,8 @@ use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use sandbox::lookup;
+
 use crate::os::dir_entries;
 use crate::program::Program;
 use crate::program::environment::{
@@ -135,7 +137,7 @@ fn inherited_vars() -> EnvVars {
     {
         for (name, relative_dir, marker) in HOME_DEFAULTS {
             let dir = home.join(relative_dir);
-            if dir.join(marker).exists() {
+            if lookup::exists(dir.join(marker)) {
                 vars.insert(name.to_owned(), dir.into());
             }
         }

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use std::{env, fs, io};
 
 use results::untrusted::UntrustedDir;
-use sandbox::{Access, View};
+use sandbox::{Access, View, lookup};
 
 use super::env_vars::runtime_dirs;
 use super::{Settings, Trust, WorkerSettings};
@@ -50,7 +50,7 @@ pub(super) static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
     // A virtual environment links to its interpreter, but the links of a project grant nothing.
     let uv_interpreters = env::home_dir().map(|home| home.join(".local/share/uv/python"));
     view.set_access(Access::Read, uv_interpreters);
-    view.set_access(Access::Read, env::current_exe());
+    view.set_access(Access::Read, lookup::current_exe());
     view
 });
 
@@ -122,7 +122,7 @@ pub(super) fn add_program(view: &mut View, program: &Program) {
 /// Exposes a path that the user named, with the files next to it.
 fn add_named_path(view: &mut View, path: &Path) {
     add_folder(view, path);
-    if let Ok(real) = path.canonicalize()
+    if let Some(real) = lookup::canonicalize(path)
         && real != path
     {
         add_folder(view, &real);
@@ -146,9 +146,9 @@ pub(super) fn is_in_search_path(file: &Path) -> bool {
 /// Exposes a directory or the parent of a file, and the Node.js packages in its ancestors. If the
 /// parent is a shared directory, only files with the same extension are exposed.
 fn add_folder(view: &mut View, path: &Path) {
-    let folder = if path.is_file() {
+    let folder = if lookup::is_file(path) {
         path.parent().unwrap_or(path)
-    } else if path.is_dir() && !is_shared(path) {
+    } else if lookup::is_dir(path) && !is_shared(path) {
         path
     } else {
         return;
@@ -161,7 +161,7 @@ fn add_folder(view: &mut View, path: &Path) {
     } else if let Some(extension) = path.extension() {
         let modules = dir_entries(folder)
             .map(|entry| entry.path())
-            .filter(|file| file.extension() == Some(extension) && !file.is_symlink());
+            .filter(|file| file.extension() == Some(extension) && !lookup::is_symlink(file));
         view.set_access(Access::Read, modules);
     }
     add_node_packages(view, folder);
@@ -172,7 +172,10 @@ pub(super) fn add_node_packages(view: &mut View, folder: &Path) {
     let packages = folder
         .ancestors()
         .flat_map(|dir| ["node_modules", "package.json"].map(|name| dir.join(name)));
-    view.set_access(Access::Read, packages.filter(|path| !path.is_symlink()));
+    view.set_access(
+        Access::Read,
+        packages.filter(|path| !lookup::is_symlink(path)),
+    );
 }
 
 /// Hides the `PRIVATE_ENTRIES` of `dir`. Symlinks and Python virtual environments, which may be
@@ -180,7 +183,7 @@ pub(super) fn add_node_packages(view: &mut View, folder: &Path) {
 fn hide_private_entries(view: &mut View, dir: &Path) {
     for name in PRIVATE_ENTRIES {
         let path = dir.join(name);
-        if !path.is_symlink() && !path.join("pyvenv.cfg").exists() {
+        if !lookup::is_symlink(&path) && !lookup::exists(path.join("pyvenv.cfg")) {
             view.set_access(Access::Hidden, [path]);
         }
     }
@@ -189,7 +192,7 @@ fn hide_private_entries(view: &mut View, dir: &Path) {
 /// Exposes the installation that an interpreter resolves to, and its virtual environment if it has
 /// one. Nothing is exposed unless it looks like a known runtime.
 fn add_interpreter(view: &mut View, interpreter: &Path) {
-    let Ok(real) = interpreter.canonicalize() else {
+    let Some(real) = lookup::canonicalize(interpreter) else {
         return;
     };
     let name = real.file_name().unwrap_or_default().to_string_lossy();
@@ -205,7 +208,7 @@ fn add_interpreter(view: &mut View, interpreter: &Path) {
 
     // The interpreter of a virtual environment is `DIR/bin/python`.
     if let Some(dir) = interpreter.ancestors().nth(2)
-        && dir.join("pyvenv.cfg").exists()
+        && lookup::exists(dir.join("pyvenv.cfg"))
     {
         let parts = ["pyvenv.cfg", "lib", "lib64"].map(|part| dir.join(part));
         view.set_access(
@@ -225,7 +228,7 @@ pub(super) fn installation_root(bin: &Path) -> Option<&Path> {
     let prefix = bin.parent()?;
     let is_marked = INSTALLATION_MARKERS
         .iter()
-        .any(|marker| prefix.join(marker).is_dir());
+        .any(|marker| lookup::is_dir(prefix.join(marker)));
     (is_marked && !is_shared(prefix)).then_some(prefix)
 }
 
@@ -239,7 +242,7 @@ pub(crate) fn is_shared(dir: &Path) -> bool {
 
 /// Returns the canonical form of `path`, or `path` itself if it has none.
 pub(super) fn real_path(path: &Path) -> PathBuf {
-    path.canonicalize().unwrap_or_else(|_| path.to_owned())
+    lookup::canonicalize(path).unwrap_or_else(|| path.to_owned())
 }
 
 /// Returns whether `path` stays beneath `dir` while its symbolic links are resolved. That includes
@@ -250,10 +253,13 @@ pub(crate) fn is_within(path: &Path, dir: &Path) -> bool {
     };
     match UntrustedDir::open(dir).and_then(|dir| dir.metadata(relative)) {
         Ok(_) => true,
-        Err(error) => matches!(
-            error.kind(),
-            io::ErrorKind::NotFound | io::ErrorKind::NotADirectory
-        ),
+        Err(error) => {
+            lookup::record(path, &error);
+            matches!(
+                error.kind(),
+                io::ErrorKind::NotFound | io::ErrorKind::NotADirectory
+            )
+        }
     }
 }
 
@@ -307,10 +313,7 @@ pub(crate) fn create_private_dir(dir: PathBuf) -> io::Result<PathBuf> {
 /// Returns the copy of a submission or of a built project that contains `path`.
 pub(crate) fn submission_root(path: &Path) -> Option<&Path> {
     let is_marked = |dir: &&Path| {
-        dir.is_absolute()
-            && dir
-                .with_added_extension(SUBMISSION_MARKER_EXTENSION)
-                .is_file()
+        dir.is_absolute() && lookup::is_file(dir.with_added_extension(SUBMISSION_MARKER_EXTENSION))
     };
     path.ancestors().filter(is_marked).last()
 }

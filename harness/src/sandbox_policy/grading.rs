@@ -9,6 +9,8 @@
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
+use sandbox::lookup;
+
 use super::WorkerSettings;
 use crate::os;
 use crate::program::environment::env_var;
@@ -77,10 +79,10 @@ pub(super) fn installed_binaries() -> Vec<PathBuf> {
     let mut files: Vec<_> = std::env::split_paths(&path)
         .map(|dir| dir.join("splitbrain"))
         .collect();
-    if let Ok(running_binary) = std::env::current_exe() {
+    if let Some(running_binary) = lookup::current_exe() {
         files.push(running_binary);
     }
 
-    files.retain(|file| file.is_file());
+    files.retain(|file| lookup::is_file(file));
     files
 }

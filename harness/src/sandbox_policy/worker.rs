@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-use sandbox::{Access, Layers, Sandbox};
+use sandbox::{Access, Layers, Sandbox, lookup};
 use serde::{Deserialize, Serialize};
 
 use super::files::{BASE_VIEW, add_node_packages, add_program, is_in_search_path};
@@ -120,15 +120,15 @@ pub(crate) fn find_outward_link(path: &Path) -> Option<&Path> {
         return None;
     }
     path.ancestors()
-        .find(|part| part.is_symlink() && leads_out(part))
+        .find(|part| lookup::is_symlink(part) && leads_out(part))
 }
 
 /// Returns whether `link` has a target that is neither in its directory nor readable anyway.
 fn leads_out(link: &Path) -> bool {
-    let Ok(target) = link.canonicalize() else {
+    let Some(target) = lookup::canonicalize(link) else {
         return false;
     };
-    let Some(Ok(dir)) = link.parent().map(Path::canonicalize) else {
+    let Some(dir) = link.parent().and_then(lookup::canonicalize) else {
         return false;
     };
     !target.starts_with(dir) && BASE_VIEW.access(&target) != Access::Read

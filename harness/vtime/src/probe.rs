@@ -14,8 +14,10 @@ use crate::tracer::World;
 /// [`Error::Unavailable`] when programs cannot be traced at all.
 pub fn probe() -> Result<HostCapabilities, Error> {
     static CACHE: OnceLock<Result<HostCapabilities, Error>> = OnceLock::new();
+    // Try twice, so that a momentary lack of resources does not switch a run to real time.
+    let attempt = || probe_with_program("/bin/true");
     CACHE
-        .get_or_init(|| probe_with_program("/bin/true"))
+        .get_or_init(|| attempt().or_else(|_| attempt()))
         .clone()
 }
 

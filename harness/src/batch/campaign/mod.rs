@@ -22,6 +22,7 @@ use results::campaign::{
 };
 use results::outcome::CommandOutcome;
 use results::run_dir::{DirLock, read_json};
+use sandbox::lookup;
 use serde_json::json;
 use workloads::campaign::{CampaignScheduler, Timing};
 use workloads::resolve_scenario;
@@ -56,6 +57,9 @@ pub(crate) fn run(
     paths: CampaignPaths,
     executor: &mut Executor,
 ) -> Result<(CommandOutcome, DirLock), FatalError> {
+    // A plan that has overlooked a file must not be saved, because no resume would match it.
+    lookup::check()?;
+
     let manifest = &request.manifest;
     let campaign = &request.plan.campaign;
     let out = paths.out.or_else(|| directory::find_unfinished(manifest));

@@ -78,13 +78,17 @@ impl Task for RunTask {
     /// Executes the run. An unexpected failure is rerun once to detect flakiness.
     fn execute(self, dir: &Path, executor: &mut Executor) -> Result<RunRecord, FatalError> {
         let dir = dir.join(&self.record.id);
-        let mut run = self.run_with_retry(&dir, executor)?;
+        let mut run = self.run_or_reuse(&dir, executor)?;
+        if run.machine_failed {
+            run = self.run_or_reuse(&dir, executor)?;
+        }
 
         let is_unexpected = run.verdict == Verdict::Invalid && !self.must_fail && !run.interrupted;
         let mut flaky = false;
         if is_unexpected {
             let rerun_dir = dir.with_extension("again");
-            flaky = self.run_with_retry(&rerun_dir, executor)?.verdict != Verdict::Invalid;
+            let rerun = self.run_or_reuse(&rerun_dir, executor)?;
+            flaky = rerun.verdict != Verdict::Invalid && !rerun.machine_failed;
             remove_tree(&rerun_dir)?;
         }
 
@@ -110,19 +114,6 @@ impl Task for RunTask {
 }
 
 impl RunTask {
-    /// Like [`Self::run_or_reuse`], but tries once more if the machine fails.
-    fn run_with_retry(
-        &self,
-        dir: &Path,
-        executor: &mut Executor,
-    ) -> Result<VerdictDocument, FatalError> {
-        let run = self.run_or_reuse(dir, executor)?;
-        if run.machine_failed {
-            return self.run_or_reuse(dir, executor);
-        }
-        Ok(run)
-    }
-
     /// Executes the run in `dir`, or reuses the verdict of a run that finished there before the
     /// campaign was killed.
     fn run_or_reuse(

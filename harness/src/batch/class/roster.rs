@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use regex::Regex;
 use results::Exit;
+use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use workloads::options::unknown_name_message;
 
@@ -150,13 +151,13 @@ fn file_name(path: &Path) -> String {
 /// Returns whether `path`, which need not exist yet, is `entry` or lies inside it.
 fn contains(entry: &Path, path: &Path) -> bool {
     let path = std::path::absolute(path).unwrap_or(path.to_owned());
-    let Some(real_ancestor) = path.ancestors().find_map(|dir| dir.canonicalize().ok()) else {
+    let Some(real_ancestor) = path.ancestors().find_map(lookup::canonicalize) else {
         return false;
     };
-    let Ok(real_entry) = entry.canonicalize() else {
+    let Some(real_entry) = lookup::canonicalize(entry) else {
         return false;
     };
-    !entry.is_symlink() && real_ancestor.starts_with(real_entry)
+    !lookup::is_symlink(entry) && real_ancestor.starts_with(real_entry)
 }
 
 /// Sets the options of the submissions that the TOML file `file` names.

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use results::document::GradeDocument;
 use results::outcome::STAFF_REPORT_FILE;
 use results::run_dir::{PROGRAMS_DIR, REPORT_FILE, disk_usage, remove_tree, trim_to_size};
+use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use workloads::suite::{Item, Suite};
 
@@ -79,7 +80,10 @@ impl Layout {
 
     /// Returns whether an entry point must be found in the submission at `root`.
     pub(super) fn needs_program(&self, root: &Path) -> bool {
-        let has_expected = self.expected.iter().any(|name| root.join(name).exists());
+        let has_expected = self
+            .expected
+            .iter()
+            .any(|name| lookup::exists(root.join(name)));
         self.requires_program || (self.accepts_program && !has_expected)
     }
 }

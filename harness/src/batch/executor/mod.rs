@@ -23,6 +23,7 @@ use std::path::{Path, PathBuf};
 
 use nix::sys::signal::Signal;
 use results::Exit;
+use sandbox::lookup;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::runtime::Runtime;
@@ -166,6 +167,7 @@ impl Executor {
         let mut has_waited = false;
         loop {
             while pool.len() < self.max_workers && self.signal_exit().is_none() {
+                lookup::check()?;
                 let is_idle = pool.len() == 0;
                 let Some((tag, task)) = batch.next_task(is_idle)? else {
                     break;

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use sandbox::lookup;
 use workloads::suite::{Item, Suite};
 
 use super::GradeRequest;
@@ -52,7 +53,7 @@ impl GradeRequest {
         };
         let has_choices = self.has_challenges()
             || options.has_placeholder()
-            || given.bin.join(PROJECT_FILE).exists();
+            || lookup::exists(given.bin.join(PROJECT_FILE));
         has_placeholder(&given.bin.to_string_lossy()) || (is_project(given) && has_choices)
     }
 
@@ -187,7 +188,7 @@ async fn prepare_with_placeholders(
     for candidate in &candidates {
         let bin = candidate.to_absolute(Path::new(".")).bin;
         let (path, _) = split_entry(&bin);
-        if path.exists() {
+        if lookup::exists(path) {
             return ItemProgram {
                 name: candidate.bin.display().to_string(),
                 program: prepare_program(candidate.clone(), workload, options).await,

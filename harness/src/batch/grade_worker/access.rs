@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use sandbox::lookup;
 use workloads::suite::ItemKind;
 
 use crate::batch::grade::{GradeRequest, GradeTarget};
@@ -87,7 +88,7 @@ fn add_given_program(access: &mut WorkerAccess, mut program: Program) -> Result<
     }
 
     let (path, _) = split_entry(&program.bin);
-    if path.exists() {
+    if lookup::exists(path) {
         let sources = source_paths(path);
         refuse_module_with_suite(path, &sources)?;
         access.readable.extend(sources);
@@ -112,7 +113,7 @@ fn refuse_module_with_suite(file: &Path, sources: &[PathBuf]) -> Result<(), Prep
     let [module] = sources else {
         return Ok(());
     };
-    let Ok(file) = file.canonicalize() else {
+    let Some(file) = lookup::canonicalize(file) else {
         return Ok(());
     };
 

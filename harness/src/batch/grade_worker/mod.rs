@@ -123,7 +123,9 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         deadline::start_step(wall_limit);
         let suite = self.suite.load()?;
         let mut prepared = tokio::select! {
-            prepared = P::prepare(self, &suite, stop.limits) => prepared,
+            prepared = P::prepare(self, &suite, stop.limits) => {
+                PrepareError::check_lookups().and(prepared)
+            }
             cause = stop.cancelled() => {
                 return Err(FatalError::new(Exit::Terminated, cause.to_string()));
             }
@@ -138,7 +140,11 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         };
 
         deadline::start_step(wall_limit.saturating_mul(suite.items.len() as u32));
-        Ok(self.subject.finish(&self.dir, document, prepared.ok()))
+        let document = self.subject.finish(&self.dir, document, prepared.ok());
+        match PrepareError::check_lookups() {
+            Ok(()) => Ok(document),
+            Err(error) => Ok(unprepared_grade(&suite, &error)),
+        }
     }
 
     /// Builds the request for grading `target`, whose programs have been found.

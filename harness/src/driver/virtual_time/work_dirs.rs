@@ -9,7 +9,6 @@ use std::io;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
-use nix::fcntl::{Flock, FlockArg};
 use results::run_dir::{PROGRAMS_DIR, REMOVED_FILE, make_writable, remove_tree, trim_to_size};
 
 use crate::plan::Plan;
@@ -31,7 +30,7 @@ pub(crate) struct WorkDirs {
 /// A directory that no other run uses while this value exists.
 struct Slot {
     path: PathBuf,
-    _lock: Flock<File>,
+    _lock: File,
 }
 
 /// A host's working directory and its final path in the run directory.
@@ -147,8 +146,8 @@ fn lock_user_slot() -> io::Result<Slot> {
 fn lock_free_slot(root: &Path) -> io::Result<Slot> {
     for number in 0..SLOT_COUNT {
         let path = root.join(format!("{number:02}"));
-        let lock_file = File::create(path.with_extension("lock"))?;
-        let Ok(lock) = Flock::lock(lock_file, FlockArg::LockExclusiveNonblock) else {
+        let lock = File::create(path.with_extension("lock"))?;
+        let Ok(()) = lock.try_lock() else {
             continue;
         };
 

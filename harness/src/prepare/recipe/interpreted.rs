@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use sandbox::lookup;
+
 use super::{BuildStep, is_installed, output_dir};
 use crate::prepare::build::Dependencies;
 use crate::prepare::language::{Language, Shebang};
@@ -87,7 +89,7 @@ pub(super) fn python_module(project: &Project, entry: &SourceFile) -> Option<Vec
 fn python_import_base<'a>(project: &Project, entry: &'a SourceFile) -> Option<&'a Path> {
     let has_module = |dir: &Path, name: &str| {
         let path = project.root.join(dir).join(name);
-        path.is_dir() || path.with_extension("py").is_file()
+        lookup::is_dir(&path) || lookup::is_file(path.with_extension("py"))
     };
     let imports: BTreeSet<&str> = python_top_level_imports(&entry.text).collect();
     let outside_imports: Vec<_> = imports
@@ -106,7 +108,7 @@ fn python_import_base<'a>(project: &Project, entry: &'a SourceFile) -> Option<&'
     if !has_relative_import {
         return None;
     }
-    let is_package = |dir: &Path| project.root.join(dir).join("__init__.py").exists();
+    let is_package = |dir: &Path| lookup::exists(project.root.join(dir).join("__init__.py"));
     entry.dir().ancestors().skip(1).find(|dir| !is_package(dir))
 }
 
@@ -149,8 +151,8 @@ pub(super) fn npm_step(project: &Project, entry: &SourceFile) -> Option<BuildSte
         .as_object()
         .is_some_and(|dependencies| !dependencies.is_empty());
     let file = project.root.join(&entry.path);
-    let needs_build = !file.is_file();
-    let needs_packages = has_dependencies && !dir.join("node_modules").is_dir();
+    let needs_build = !lookup::is_file(&file);
+    let needs_packages = has_dependencies && !lookup::is_dir(dir.join("node_modules"));
     if !needs_build && !needs_packages {
         return None;
     }

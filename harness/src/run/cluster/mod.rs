@@ -23,6 +23,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use results::run_dir::PROGRAMS_DIR;
+use sandbox::lookup;
 use workloads::Scenario;
 use workloads::event::{Problem, Symptom};
 use workloads::scenario::Layout;
@@ -232,7 +233,7 @@ impl<'a> Preparation<'a> {
         let mut failures = Vec::new();
         for (index, process) in self.programs.layout.processes.iter().enumerate() {
             if let Some(dir) = &process.dir
-                && !host_dirs[process.host].join(dir).is_dir()
+                && !lookup::is_dir(host_dirs[process.host].join(dir))
             {
                 failures.push((index, Problem::NoProgram, Symptom::NoDirectory(dir.clone())));
             }

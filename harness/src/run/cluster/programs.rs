@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use results::run_dir::PROGRAMS_DIR;
+use sandbox::lookup;
 use workloads::Scenario;
 use workloads::scenario::{FILES_VARIABLE, Layout, Process, Role, Variables};
 
@@ -278,7 +279,7 @@ impl FileResolver<'_> {
         }
 
         let is_input_file = self.input_files.contains_key(word.trim_start_matches("./"));
-        (file.is_file() && !is_input_file).then_some(file)
+        (lookup::is_file(&file) && !is_input_file).then_some(file)
     }
 }
 

@@ -8,6 +8,7 @@ use std::{fs, io};
 
 use results::run_dir::tree_entries;
 use results::untrusted::UntrustedDir;
+use sandbox::lookup;
 use workloads::Scenario;
 use workloads::scenario::CheckTarget;
 
@@ -130,7 +131,7 @@ pub(super) fn stage(
 /// Copies `from`, if there is one. Links to its virtual environments, and returns their paths.
 fn copy_root(from: Option<&Path>, to: &Path) -> io::Result<Vec<PathBuf>> {
     match from {
-        Some(from) => copy_tree_with_links(from, to, |dir| dir.join("pyvenv.cfg").is_file()),
+        Some(from) => copy_tree_with_links(from, to, |dir| lookup::is_file(dir.join("pyvenv.cfg"))),
         None => Ok(Vec::new()),
     }
 }
@@ -163,7 +164,7 @@ pub(super) fn write_files(
         .processes
         .iter()
         .filter_map(|process| process.dir.as_ref())
-        .filter(|dir| root == Root::Project && !to.join(dir).is_dir())
+        .filter(|dir| root == Root::Project && !lookup::is_dir(to.join(dir)))
         .collect();
 
     let handle = UntrustedDir::open(to)?;

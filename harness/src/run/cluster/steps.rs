@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use sandbox::lookup;
 use workloads::random::Seed;
 use workloads::scenario::Layout;
 
@@ -76,7 +77,7 @@ pub(super) fn find_steps(programs: &Programs<'_>, root: Root) -> Vec<Step> {
     // A missing directory is reported by the run.
     if let Some(source) = programs.source_of(root) {
         distinct.retain(|step| match &step.program.dir {
-            Some(dir) => source.join(dir).is_dir(),
+            Some(dir) => lookup::is_dir(source.join(dir)),
             None => true,
         });
     }
