@@ -1,6 +1,8 @@
 //! Tests the effect of each injected fault on real processes.
 
 mod disk;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod injection;
 mod nemesis;
 mod power_loss;
 mod skew;
