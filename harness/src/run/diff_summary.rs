@@ -1,4 +1,4 @@
-//! Summarizes the comparison of two journals, and shortens journal lines for display.
+//! Summarizes the comparison of two runs, and shortens their lines for display.
 
 use super::describe::{DescribedLine, format_seconds};
 use super::journal_diff::Comparison;
@@ -9,7 +9,15 @@ pub(super) fn format_summary(comparison: &Comparison) -> String {
     let divergence = match comparison {
         Comparison::Identical { lines, .. } => {
             let lines = format_thousands(*lines);
-            return format!("A second run produced an identical journal ({lines} lines).");
+            return format!(
+                "A second run produced an identical journal ({lines} lines) and output."
+            );
+        }
+        Comparison::Unconfirmed { lines, discrepancy } => {
+            let lines = format_thousands(*lines);
+            return format!(
+                "The journal of a second run matches ({lines} lines), but {discrepancy}."
+            );
         }
         Comparison::Diverged(divergence) => divergence,
     };
@@ -97,4 +105,13 @@ pub(crate) fn format_thousands(n: u64) -> String {
         text.push(digit);
     }
     text
+}
+
+/// Returns the length of the common prefix of two strings, in characters.
+pub(crate) fn common_prefix_len(first: &str, second: &str) -> usize {
+    first
+        .chars()
+        .zip(second.chars())
+        .take_while(|(left, right)| left == right)
+        .count()
 }

@@ -91,6 +91,7 @@ pub(super) fn complete_run_dir(
     if let Host::Virtual(world, _) = &host
         && let Some(mut environment) = environment
     {
+        environment.document.aliases = world.aliases().real_paths();
         let cluster_dir = program.cluster_dir.as_deref();
         environment::add_opened_files(&mut environment.document, world, spec, cluster_dir);
         if let Err(error) = environment.save(directory) {

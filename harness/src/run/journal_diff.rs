@@ -1,30 +1,50 @@
-//! Compares two journals line by line, and finds the first difference and its context.
+//! Compares two runs line by line, and finds the first difference and its context.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
+use results::RunDir;
 use results::run_dir::{JournalLine, JournalReader, RunDirError};
 use workloads::Event;
 
 use super::describe::DescribedLine;
+use super::log_diff::{Discrepancy, compare_logs};
 
 /// Number of context lines that are kept for each node or client.
 const CONTEXT_LINES: usize = 10;
 
-/// Result of comparing two journals.
+/// Result of comparing two runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Comparison {
-    /// The journals are byte-for-byte identical.
+    /// The journals and the logs are complete and identical.
     Identical {
-        /// Number of lines.
+        /// Number of journal lines.
         lines: u64,
         /// Hash of all lines, `blake3:...`.
         hash: String,
-        /// Whether the first journal was truncated, so that only its lines were compared.
-        truncated: bool,
+    },
+    /// The journals match, but the logs differ or something could not be compared.
+    Unconfirmed {
+        /// Number of journal lines.
+        lines: u64,
+        /// The reason why the runs are not identical.
+        discrepancy: Discrepancy,
     },
     /// The journals differ.
     Diverged(Box<Divergence>),
+}
+
+impl Comparison {
+    /// Returns whether a difference was observed, as opposed to a gap in a recording.
+    pub(crate) fn has_difference(&self) -> bool {
+        match self {
+            Self::Identical { .. } => false,
+            Self::Unconfirmed { discrepancy, .. } => {
+                matches!(discrepancy, Discrepancy::DifferentLog { .. })
+            }
+            Self::Diverged(_) => true,
+        }
+    }
 }
 
 /// The first difference between two journals.
@@ -45,14 +65,29 @@ pub struct Divergence {
     pub context: Vec<String>,
 }
 
-/// Compares two journals line by line, keeping a bounded number of lines in memory.
-///
-/// If the first journal was truncated, only the lines that it contains are compared.
+/// Compares the journals of two runs, and then the `logs` with these relative paths.
 ///
 /// # Errors
 ///
 /// Fails if a journal cannot be read.
-pub fn compare_journals(
+pub fn compare_runs(
+    first: &RunDir,
+    second: &RunDir,
+    logs: &[String],
+) -> Result<Comparison, RunDirError> {
+    let comparison = compare_journals(&mut first.read_journal()?, &mut second.read_journal()?)?;
+    if let Comparison::Identical { lines, .. } = comparison
+        && let Err(discrepancy) = compare_logs(first, second, logs)
+    {
+        return Ok(Comparison::Unconfirmed { lines, discrepancy });
+    }
+    Ok(comparison)
+}
+
+/// Compares two journals line by line, keeping a bounded number of lines in memory.
+///
+/// If the first journal was truncated, only the lines that it contains are compared.
+fn compare_journals(
     first: &mut JournalReader,
     second: &mut JournalReader,
 ) -> Result<Comparison, RunDirError> {
@@ -74,18 +109,17 @@ pub fn compare_journals(
         recent.push(lines, line);
     };
 
-    let truncated = first.is_truncated();
-    if is_second_longer && !truncated {
+    if first.is_truncated() {
+        let discrepancy = Discrepancy::TruncatedJournal;
+        return Ok(Comparison::Unconfirmed { lines, discrepancy });
+    }
+    if is_second_longer {
         // The extra line is still in the reader's buffer.
         return Ok(divergence_at(lines + 1, None, second.last_line(), &recent));
     }
 
     let hash = format!("blake3:{}", hasher.finalize().to_hex());
-    Ok(Comparison::Identical {
-        lines,
-        hash,
-        truncated,
-    })
+    Ok(Comparison::Identical { lines, hash })
 }
 
 fn divergence_at(

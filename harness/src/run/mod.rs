@@ -8,7 +8,7 @@
 //! - `auth_tag`: a keyed hash that shows that the current user has run a program
 //!   before.
 //! - `verify`: checks determinism with a second run.
-//! - `journal_diff`, `diff_summary`, `describe`: compare journals and format their lines.
+//! - `journal_diff`, `log_diff`, `diff_summary`, `describe`: compare runs and format their lines.
 //! - `calibrate`: measures the timing of a program.
 //! - `host`: runs the driver for the selected clock.
 //! - `cluster`: builds and copies the programs of a scenario.
@@ -26,6 +26,7 @@ pub mod environment;
 mod files;
 mod host;
 mod journal_diff;
+mod log_diff;
 pub(crate) mod plan_file;
 mod recheck;
 pub mod recorded_run;
@@ -62,7 +63,9 @@ pub use cluster::{MissingPackages, check_packages};
 pub use command::{grade_command, replay_command, test_command};
 pub use describe::DescribedLine;
 use host::Host;
-pub use journal_diff::{Comparison, Divergence, compare_journals};
+pub use journal_diff::{Comparison, Divergence, compare_runs};
+pub use log_diff::Discrepancy;
+pub(crate) use log_diff::log_paths;
 pub use recheck::recheck;
 pub(crate) use verify::{CRASH_POINTS_CHECK_NAME, is_independent_of_events, with_check};
 

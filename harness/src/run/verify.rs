@@ -1,20 +1,20 @@
-//! Verifies determinism by executing a run a second time and comparing the journals.
+//! Verifies determinism by executing a run a second time and comparing the journals and logs.
 
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use checker::report::{CheckResult, Evidence};
 use results::document::{DeterminismLevel, TimeMode};
-use results::run_dir::{RunDirError, remove_tree};
+use results::run_dir::remove_tree;
 use results::{RunDir, VerdictDocument};
 
 use super::clock::SIMULATION_CHECK_NAME;
 use super::diff_summary::format_summary;
-use super::{ClockMode, RunError, RunLocation, run_plan, test_command};
+use super::{ClockMode, RunError, RunLocation, log_paths, run_plan, test_command};
 use crate::driver::cancellation::Cancellation;
 use crate::plan::Plan;
 use crate::program::Program;
-use crate::run::journal_diff::{Comparison, compare_journals};
+use crate::run::journal_diff::{Comparison, compare_runs};
 
 /// The name of the check that compares a run with its second execution.
 const REPLAY_CHECK_NAME: &str = "replay";
@@ -33,8 +33,8 @@ pub(crate) fn is_independent_of_events(check: &CheckResult) -> bool {
 
 /// Executes `plan` a second time, and adds a `replay` check to the verdict of the first run.
 ///
-/// The check is valid if the journals are identical, and unknown otherwise. No check is added to a
-/// real-time run, which is never deterministic, or if either run stopped early.
+/// The check is valid if the runs are identical, and unknown otherwise. No check is added if the
+/// first run stopped early, because it cannot pass anyway.
 ///
 /// # Errors
 ///
@@ -45,11 +45,15 @@ pub(super) async fn verify_determinism(
     verdict: VerdictDocument,
     stop: &mut Cancellation,
 ) -> Result<VerdictDocument, RunError> {
-    if !verdict.is_complete() || verdict.time_mode == TimeMode::Real {
+    if !verdict.is_complete() {
         return Ok(verdict);
     }
 
     let first = RunDir::open(Path::new(&verdict.run_dir))?;
+    if verdict.time_mode == TimeMode::Real {
+        return save_unverified(&first, verdict, "the run used real time");
+    }
+
     let second = second_run_dir(first.path());
     let second_verdict = run_plan(
         plan,
@@ -60,19 +64,30 @@ pub(super) async fn verify_determinism(
         stop,
     )
     .await?;
-    if !second_verdict.is_complete() {
+    if !second_verdict.is_complete() || second_verdict.error.is_some() {
         remove_second_run(&second);
-        return Ok(verdict);
+        let verdict = VerdictDocument {
+            interrupted: second_verdict.interrupted,
+            machine_failed: verdict.machine_failed || second_verdict.machine_failed,
+            machine_suspected: second_verdict.machine_suspected,
+            ..verdict
+        };
+        let reason = format!("the second run is incomplete ({})", second_verdict.summary);
+        return save_unverified(&first, verdict, &reason);
     }
 
-    let comparison = compare_runs(&first, &RunDir::open(&second)?)?;
-    let is_same = matches!(comparison, Comparison::Identical { .. });
-    if is_same {
+    let comparison = compare_runs(&first, &RunDir::open(&second)?, &log_paths(&plan.layout))?;
+    if matches!(comparison, Comparison::Identical { .. }) {
+        // A check can read files, which are in neither the journal nor the logs.
+        if second_verdict.verdict != verdict.verdict {
+            let reason = format!("the second run, {}, has another verdict", second.display());
+            return save_unverified(&first, verdict, &reason);
+        }
         remove_second_run(&second);
     }
 
     let mut verdict = with_check(verdict, replay_check(&comparison, &second));
-    if !is_same {
+    if comparison.has_difference() {
         verdict.level = verdict.level.min(DeterminismLevel::Virtual);
         verdict
             .level_reasons
@@ -82,6 +97,18 @@ pub(super) async fn verify_determinism(
     }
 
     first.write_verdict(&verdict)?;
+    Ok(verdict)
+}
+
+/// Adds an unknown `replay` check to the verdict of `run`, and writes it.
+fn save_unverified(
+    run: &RunDir,
+    verdict: VerdictDocument,
+    reason: &str,
+) -> Result<VerdictDocument, RunError> {
+    let summary = format!("Determinism was not verified, because {reason}.");
+    let verdict = with_check(verdict, CheckResult::unknown(REPLAY_CHECK_NAME, summary));
+    run.write_verdict(&verdict)?;
     Ok(verdict)
 }
 
@@ -97,10 +124,6 @@ fn remove_second_run(second: &Path) {
     let _ = remove_tree(second);
 }
 
-fn compare_runs(first: &RunDir, second: &RunDir) -> Result<Comparison, RunDirError> {
-    compare_journals(&mut first.read_journal()?, &mut second.read_journal()?)
-}
-
 fn replay_check(comparison: &Comparison, second: &Path) -> CheckResult {
     let summary = format_summary(comparison);
     match comparison {
@@ -108,6 +131,10 @@ fn replay_check(comparison: &Comparison, second: &Path) -> CheckResult {
             let evidence = Evidence::new(*lines, "journal line").ok_or("the journals are empty");
             CheckResult::from_evidence(REPLAY_CHECK_NAME, &summary, evidence)
                 .with_stat("journal_lines", *lines)
+        }
+        Comparison::Unconfirmed { .. } => {
+            let message = format!("{summary} The second run is in {}.", second.display());
+            CheckResult::unknown(REPLAY_CHECK_NAME, message)
         }
         Comparison::Diverged(divergence) => {
             let message = format!("{summary} The second run is in {}.", second.display());
@@ -177,14 +204,13 @@ mod tests {
         let same = Comparison::Identical {
             lines: 1234,
             hash: "blake3:0".to_owned(),
-            truncated: false,
         };
         let check = replay_check(&same, Path::new("x"));
         assert_eq!(check.verdict, Verdict::Valid);
 
         insta::assert_snapshot!(
             check.summary,
-            @"A second run produced an identical journal (1,234 lines)."
+            @"A second run produced an identical journal (1,234 lines) and output."
         );
     }
 }

@@ -8,6 +8,7 @@ mod debug;
 mod environment;
 pub(crate) mod journal;
 mod log;
+mod output;
 mod stop;
 
 use std::fs;
@@ -159,12 +160,9 @@ fn truncated_recording_is_compared_up_to_its_end() {
 
     let output = splitbrain(dir.path(), &["replay", "run"]);
 
-    assert_eq!(output.exit_code, Some(0), "{output}");
+    assert_eq!(output.exit_code, Some(3), "{output}");
     let text = output.stdout;
-    assert!(
-        text.starts_with("The replay is identical up to the point where the recording ends: "),
-        "{text}"
-    );
+    assert!(text.contains("the recording ends early"), "{text}");
 }
 
 #[test]

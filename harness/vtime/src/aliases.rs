@@ -3,6 +3,7 @@
 //! The tracer translates the paths in system calls, as PRoot does, so this needs no mount
 //! namespace. The real paths keep working.
 
+use std::collections::BTreeMap;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
@@ -148,6 +149,16 @@ impl PathAliases {
     #[must_use]
     pub fn visible_path(&self, path: &[u8]) -> Option<Vec<u8>> {
         replace_prefix(&self.to_visible, path)
+    }
+
+    /// Returns the real path behind each name.
+    #[must_use]
+    pub fn real_paths(&self) -> BTreeMap<String, String> {
+        let to_text = |path: &[u8]| String::from_utf8_lossy(path).into_owned();
+        self.to_real
+            .iter()
+            .map(|translation| (to_text(&translation.from), to_text(&translation.to)))
+            .collect()
     }
 
     /// Translates every path in a program's output, such as a stack trace, for the user.

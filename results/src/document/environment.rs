@@ -41,6 +41,9 @@ pub struct EnvironmentDocument {
     pub sources: BTreeMap<String, String>,
     /// The fingerprint of each installed or compiled file that the programs read or executed.
     pub libraries: BTreeMap<String, String>,
+    /// The real path of each directory that has a fixed name in virtual time. Logs have real paths.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub aliases: BTreeMap<String, String>,
     /// The environment variables that were passed to every node.
     pub variables: BTreeMap<String, String>,
     /// The location of the nodes' working directories. Absent in virtual time, where it is fixed.

@@ -356,6 +356,7 @@ pub(crate) fn environment() -> EnvironmentDocument {
             features: owned(&["avx2", "sha_ni"]),
         },
         sources: [("logic.py".to_owned(), "ab".to_owned())].into(),
+        aliases: [].into(),
         libraries: [("/lib/libc.so.6".to_owned(), "ab".to_owned())].into(),
         visible_cpus: 1,
         rights: owned(&["root"]),

@@ -8,7 +8,7 @@ use checker::report::CheckResult;
 use nix::unistd::{AccessFlags, access};
 use results::document::TimeMode;
 use results::outcome::CommandOutcome;
-use results::run_dir::{RunDirError, remove_tree};
+use results::run_dir::remove_tree;
 use results::{RunDir, VerdictDocument};
 
 use super::Rerun;
@@ -17,12 +17,15 @@ use crate::batch::executor::Executor;
 use crate::batch::store::{DEFAULT_STORE_DIR, now};
 use crate::driver::virtual_time::Probes;
 use crate::driver::virtual_time::capture::Capture;
-use crate::explore::replay::{NearbySchedules, ReplayContext, RetestOutcome, is_reproduced};
+use crate::explore::replay::{NearbySchedules, ReplayContext, RetestOutcome, replay_verdict};
 use crate::plan::Plan;
 use crate::program::{Program, program_argv};
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
-use crate::run::{ClockMode, Comparison, RunLocation, is_independent_of_events, replay_command};
+use crate::run::{
+    ClockMode, Comparison, RunLocation, compare_runs, is_independent_of_events, log_paths,
+    replay_command,
+};
 
 /// The result of a replay.
 pub(crate) struct Replay {
@@ -66,9 +69,12 @@ impl Replayer<'_> {
             });
         }
 
-        let comparison = compare_journals(recorded.directory.path(), &dir)?;
-        let mut context = replay_context(recorded, self.program, &RunDir::open(&dir)?, &verdict);
-        let has_diverged = !is_reproduced(&comparison, &context);
+        let replayed = RunDir::open(&dir)?;
+        let logs = log_paths(&recorded.plan.layout);
+        let comparison = compare_runs(&recorded.directory, &replayed, &logs)?;
+        let mut context = replay_context(recorded, self.program, &replayed, &verdict);
+        let reproduction = replay_verdict(&comparison, &context);
+        let has_diverged = reproduction == Verdict::Invalid;
 
         let original = recorded.verdict.as_ref();
         let has_failure_diverged =
@@ -80,7 +86,7 @@ impl Replayer<'_> {
             context.retest = Some(RetestOutcome::from_verdicts(original, &verdict));
         }
 
-        let is_kept = self.finish(&verdict, has_diverged)?;
+        let is_kept = self.finish(&verdict, reproduction != Verdict::Valid)?;
         Ok(Replay {
             verdict,
             is_kept,
@@ -229,13 +235,6 @@ pub(super) fn move_run(from: &Path, to: &Path) -> Result<VerdictDocument, FatalE
     verdict.replay = replay_command(to);
     directory.write_verdict(&verdict)?;
     Ok(verdict)
-}
-
-/// Compares the journals of two run directories.
-pub(super) fn compare_journals(first: &Path, second: &Path) -> Result<Comparison, RunDirError> {
-    let mut first_journal = RunDir::open(first)?.read_journal()?;
-    let mut second_journal = RunDir::open(second)?.read_journal()?;
-    crate::run::compare_journals(&mut first_journal, &mut second_journal)
 }
 
 fn replay_context(

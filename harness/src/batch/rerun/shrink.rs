@@ -8,7 +8,7 @@ use results::outcome::CommandOutcome;
 use results::run_dir::remove_tree;
 use results::{Exit, RunDir, VerdictDocument};
 
-use super::replay::{compare_journals, move_run};
+use super::replay::move_run;
 use super::{Rerun, SearchLimits};
 use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
@@ -21,7 +21,9 @@ use crate::plan::Plan;
 use crate::program::Program;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
-use crate::run::{ClockMode, Comparison, EventCallback, RunLocation, replay_command};
+use crate::run::{
+    ClockMode, Comparison, EventCallback, RunLocation, compare_runs, log_paths, replay_command,
+};
 
 /// The result of shrinking a run.
 pub(crate) struct ShrunkRun {
@@ -74,7 +76,11 @@ pub(crate) fn shrink(
     }
 
     runner.run(shrinker.best(), "verifying", &mut |_| {})?;
-    let comparison = compare_journals(&runner.dirs.best, &runner.dirs.candidate)?;
+    let comparison = compare_runs(
+        &RunDir::open(&runner.dirs.best)?,
+        &RunDir::open(&runner.dirs.candidate)?,
+        &log_paths(&shrinker.best().layout),
+    )?;
     // Best effort: the run is usable without its HTML report.
     let _ = save_html(&CommandOutcome::from_run(&verdict));
     Ok(ShrunkRun {

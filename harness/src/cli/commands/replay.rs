@@ -18,7 +18,7 @@ use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::{DETAIL_INDENT, Output, cannot_create};
 use crate::cli::{FatalError, store};
 use crate::driver::virtual_time::capture::Capture;
-use crate::explore::replay::{format_report, is_reproduced};
+use crate::explore::replay::{format_report, replay_verdict};
 use crate::plan::Plan;
 use crate::program::Program;
 use crate::run::ClockMode;
@@ -127,14 +127,12 @@ fn replay_run(run: &Path, args: &ReplayArgs, output: &Output) -> Result<Exit, Fa
             output.print(&output.render_run_report(&verdict))?;
             Exit::from_verdict(verdict.verdict)
         }
-        Ok((journals, context)) => {
-            output.print(&format_report(&journals, &context))?;
+        Ok((comparison, context)) => {
+            output.print(&format_report(&comparison, &context))?;
             if context.is_program_changed {
                 Exit::from_verdict(verdict.verdict)
-            } else if is_reproduced(&journals, &context) {
-                Exit::Valid
             } else {
-                Exit::Invalid
+                Exit::from_verdict(replay_verdict(&comparison, &context))
             }
         }
     };

@@ -1,5 +1,5 @@
 //! Interprets the outcome of a replay. The `run` module opens the recorded run and compares the two
-//! journals.
+//! runs.
 //!
 //! - `retest`: the outcome of replaying a plan against a program that has changed.
 //! - `report`: formats the outcome, including changes to the environment.
@@ -7,7 +7,7 @@
 mod report;
 mod retest;
 
-pub use report::{ReplayContext, format_report, is_reproduced};
+pub use report::{ReplayContext, format_report, replay_verdict};
 pub use retest::{NearbySchedules, RetestOutcome};
 
 #[cfg(test)]

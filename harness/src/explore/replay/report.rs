@@ -2,9 +2,11 @@
 
 use std::fmt::Write;
 
+use checker::Verdict;
+
 use super::retest::{NearbySchedules, RetestOutcome};
 use crate::run::describe::format_seconds;
-use crate::run::diff_summary::{excerpt, format_thousands};
+use crate::run::diff_summary::{common_prefix_len, excerpt, format_thousands};
 use crate::run::{Comparison, Divergence};
 
 /// Information about the recorded and the replayed run, in addition to their journals.
@@ -32,10 +34,18 @@ impl ReplayContext {
     }
 }
 
-/// Returns true if the replay reproduced both the journal and the verdict of the run.
+/// Returns whether the replay reproduced the run. Another journal or verdict is invalid. Output that
+/// differs or cannot be compared is unknown.
 #[must_use]
-pub fn is_reproduced(comparison: &Comparison, context: &ReplayContext) -> bool {
-    matches!(comparison, Comparison::Identical { .. }) && context.is_same_verdict()
+pub fn replay_verdict(comparison: &Comparison, context: &ReplayContext) -> Verdict {
+    if !context.is_same_verdict() {
+        return Verdict::Invalid;
+    }
+    match comparison {
+        Comparison::Identical { .. } => Verdict::Valid,
+        Comparison::Unconfirmed { .. } => Verdict::Unknown,
+        Comparison::Diverged(_) => Verdict::Invalid,
+    }
 }
 
 /// Formats the outcome of a replay as a multi-line report.
@@ -46,11 +56,14 @@ pub fn format_report(comparison: &Comparison, context: &ReplayContext) -> String
         text += &retest.headline(context.is_program_changed, context.nearby);
     }
     text += &match comparison {
-        Comparison::Identical {
-            lines,
-            hash,
-            truncated,
-        } => format_identical(*lines, hash, *truncated),
+        Comparison::Identical { lines, hash } => {
+            let lines = format_thousands(*lines);
+            format!("The replay is identical: {lines} journal lines, hash {hash}.\n")
+        }
+        Comparison::Unconfirmed { lines, discrepancy } => {
+            let lines = format_thousands(*lines);
+            format!("The journal of the replay matches ({lines} lines), but {discrepancy}.\n")
+        }
         Comparison::Diverged(divergence) => format_divergence(divergence, context.retest.is_some()),
     };
 
@@ -63,21 +76,10 @@ pub fn format_report(comparison: &Comparison, context: &ReplayContext) -> String
             "\nThe verdict differs:\n  recorded  {recorded}\n  replayed  {replayed}\n"
         );
     }
-    if !is_reproduced(comparison, context) || context.is_program_changed {
+    if comparison.has_difference() || !context.is_same_verdict() || context.is_program_changed {
         text += &format_possible_causes(context);
     }
     text
-}
-
-fn format_identical(lines: u64, hash: &str, truncated: bool) -> String {
-    let lines = format_thousands(lines);
-    if truncated {
-        return format!(
-            "The replay is identical up to the point where the recording ends: {lines} journal \
-             lines, hash {hash}.\n"
-        );
-    }
-    format!("The replay is identical: {lines} journal lines, hash {hash}.\n")
 }
 
 fn format_divergence(divergence: &Divergence, is_expected: bool) -> String {
@@ -148,13 +150,4 @@ fn format_possible_causes(context: &ReplayContext) -> String {
         }
     }
     text
-}
-
-/// Returns the length of the common prefix of two strings, in characters.
-fn common_prefix_len(first: &str, second: &str) -> usize {
-    first
-        .chars()
-        .zip(second.chars())
-        .take_while(|(left, right)| left == right)
-        .count()
 }

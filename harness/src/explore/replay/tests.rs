@@ -7,7 +7,7 @@ use workloads::Event;
 use workloads::event::{MessageEvent, MessageEventKind, NodeEvent, NodeEventKind};
 
 use super::*;
-use crate::run::{Comparison, compare_journals};
+use crate::run::{Comparison, Discrepancy};
 
 /// Writes a journal of 30 messages between three nodes, followed by `extra_lines`. The last message
 /// has the body `last`.
@@ -47,9 +47,7 @@ fn write_journal(last: &str, extra_lines: &[Event]) -> (tempfile::TempDir, RunDi
 }
 
 fn compare_runs(recorded: &RunDir, replayed: &RunDir) -> Comparison {
-    let mut first = recorded.read_journal().expect("a journal");
-    let mut second = replayed.read_journal().expect("a journal");
-    compare_journals(&mut first, &mut second).expect("readable")
+    crate::run::compare_runs(recorded, replayed, &[]).expect("readable")
 }
 
 const GOSSIP: &str = r#"{"type":"gossip","ids":[29,30]}"#;
@@ -69,14 +67,7 @@ fn identical_journals_report_file_hash() {
     let comparison = compare_runs(&recorded, &replayed);
     let file = recorded.path().join(results::run_dir::JOURNAL_FILE);
     let hash = results::run_dir::hash_journal(&file).expect("a hash");
-    assert_eq!(
-        comparison,
-        Comparison::Identical {
-            lines: 60,
-            hash,
-            truncated: false
-        }
-    );
+    assert_eq!(comparison, Comparison::Identical { lines: 60, hash });
 
     let text = format_report(&comparison, &ReplayContext::default());
     assert!(
@@ -150,8 +141,8 @@ fn truncated_journal_is_compared_as_prefix() {
     let bytes = std::fs::read(&file).expect("read");
     std::fs::write(&file, &bytes[..bytes.len() - 12]).expect("written");
 
-    let Comparison::Identical { truncated, .. } = compare_runs(&recorded, &replayed) else {
+    let Comparison::Unconfirmed { discrepancy, .. } = compare_runs(&recorded, &replayed) else {
         panic!("the truncated journal should match as a prefix");
     };
-    assert!(truncated);
+    assert_eq!(discrepancy, Discrepancy::TruncatedJournal);
 }

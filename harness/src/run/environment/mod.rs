@@ -81,6 +81,7 @@ pub fn capture(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocu
         program: files::program_files(&program.to_absolute(nodes.directory)),
         sources: files::compiled_files(&program.to_absolute(nodes.directory)),
         libraries: BTreeMap::new(),
+        aliases: BTreeMap::new(),
         parent_dir: None,
         auth_tag: None,
         variables: nodes.variables.clone(),
