@@ -9,6 +9,7 @@
 //! - `deadline`: announces the time limits of a worker to its parent.
 //! - [`program`]: the description of a program, and the checks before it starts.
 //! - `sandbox_policy`: the files, variables and resources that a program gets.
+//! - `fingerprint`: hashes the inputs of a result, to decide whether it can be reused.
 //! - [`diagnose`]: reads stack traces, assertions and the output of tests.
 //! - [`supervisor`]: supervises processes in real time.
 //! - `traced_process`: starts a process in virtual time.
@@ -30,6 +31,7 @@ pub mod diagnose;
 pub mod driver;
 pub mod engine;
 pub mod explore;
+mod fingerprint;
 pub mod os;
 pub mod plan;
 pub mod prepare;

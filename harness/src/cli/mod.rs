@@ -29,6 +29,7 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use results::Exit;
 
 use crate::batch::error::{FatalError, catch_internal};
+use crate::fingerprint::record_output;
 use crate::terminal;
 use args::{Cli, Command};
 
@@ -102,8 +103,30 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalE
     Ok(())
 }
 
+/// Keeps the files to which a command writes its results from counting as inputs.
+fn record_outputs(command: &Command) {
+    let mut files = match command {
+        Command::Test(args) => args.program.reports.files(),
+        Command::Grade(args) => args.program.reports.files(),
+        Command::Campaign(args) => args.reports.files(),
+        Command::Replay(_)
+        | Command::Shrink(_)
+        | Command::Blame(_)
+        | Command::Report(_)
+        | Command::Log(_) => Vec::new(),
+        // The output of a command such as `explain` may become an input.
+        _ => return,
+    };
+
+    files.extend(["/dev/stdout".into(), "/dev/stderr".into()]);
+    for file in &files {
+        record_output(file);
+    }
+}
+
 fn run(cli: &Cli) -> Result<Exit, FatalError> {
     let output = output::Output::new(cli.quiet, cli.verbose);
+    record_outputs(&cli.command);
     init_sandbox(&cli.command, &output)?;
     match &cli.command {
         Command::Test(args) => commands::test::run(args, &output),

@@ -11,7 +11,6 @@ use super::output::Output;
 use super::{FatalError, names};
 use crate::batch::inputs::{self, Fact};
 use crate::custom_model;
-use crate::prepare::{Upload, hash_uploads};
 
 /// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.
 pub(crate) fn find(
@@ -34,8 +33,7 @@ pub(crate) fn find(
 }
 
 /// Replaces the path of the custom model in the text of the workload file `file` by an absolute
-/// one, so that workers and replays find it. Also appends a hash of the model, so that a resumed
-/// campaign or class notices a change.
+/// one, so that workers and replays find it.
 fn resolve_model(mut text: String, file: &Path) -> Result<String, FatalError> {
     let Some((model, span)) = find_model_path(&text) else {
         return Ok(text);
@@ -47,11 +45,10 @@ fn resolve_model(mut text: String, file: &Path) -> Result<String, FatalError> {
             let message = format!("{}: cannot find the model {model}: {error}", file.display());
             FatalError::new(Exit::NoInput, message)
         })?;
-    let hash = hash_uploads(&[Upload::new(&path)]);
     let path = path.to_string_lossy();
     custom_model::approve(&path);
     text.replace_range(span, &serde_json::Value::from(path).to_string());
-    Ok(format!("{text}\n# The hash of the model: {hash}\n"))
+    Ok(text)
 }
 
 /// Finds a workload that is named on the command line.

@@ -13,6 +13,8 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use checker::ProgramModel;
 use workloads::ModelLaunchError;
 
+use crate::fingerprint::Fingerprint;
+use crate::prepare::add_given_program;
 use crate::program::Program;
 use crate::sandbox_policy::state_dir;
 pub(crate) use process::{MODEL_TIMEOUT, start_model};
@@ -27,15 +29,26 @@ pub(crate) type BuiltModels = BTreeMap<String, Result<Program, String>>;
 
 static BUILT: OnceLock<BuiltModels> = OnceLock::new();
 
+/// Returns the absolute paths of the models that this process has approved.
+pub(crate) fn approved_paths() -> BTreeSet<String> {
+    APPROVED
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .clone()
+}
+
+/// Adds the files of the models that this process has approved to `fingerprint`.
+pub(crate) fn add_approved(fingerprint: &mut Fingerprint) {
+    for path in approved_paths() {
+        add_given_program(fingerprint, &Program::new(path, &[]), "model");
+    }
+}
+
 /// Builds the models that this process has approved, once for all of its confined workers.
 pub(crate) fn build_approved() -> &'static BuiltModels {
     BUILT.get_or_init(|| {
-        let paths = APPROVED
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
         let mut models = BuiltModels::new();
-        for path in paths {
+        for path in approved_paths() {
             let built = build_model(path.as_ref()).map_err(|error| error.to_string());
             models.insert(path, built);
         }

@@ -44,6 +44,7 @@ mod workspace;
 
 use std::path::{Path, PathBuf};
 
+use crate::fingerprint::Fingerprint;
 use crate::program::{Program, join_entry, split_entry};
 use crate::sandbox_policy::{is_shared, submission_root};
 pub use archive::is_archive;
@@ -62,7 +63,7 @@ pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
 use sandbox::lookup;
 pub(crate) use upload::compiled_sources;
-pub use upload::{Upload, decode_name, hash_sources, hash_uploads};
+pub use upload::{Upload, decode_name};
 pub use workspace::Workspace;
 
 /// Returns whether the user named a directory or an archive.
@@ -85,6 +86,33 @@ pub(crate) fn source_paths(bin: &Path) -> Vec<PathBuf> {
         }
         _ => vec![path.to_owned()],
     }
+}
+
+/// Adds the files from which [`prepare_program`] makes a program, and those that it may read, to
+/// `fingerprint`.
+pub(crate) fn add_given_program(fingerprint: &mut Fingerprint, given: &Program, exercise: &str) {
+    let mut program = given.to_absolute(Path::new("."));
+    let (path, entry) = split_entry(&program.bin);
+
+    let is_in_place = || run_in_place(path, exercise, &BuildOptions::default()).is_some();
+    let mut uploads = Vec::new();
+    if entry.is_some() || (is_project(&program) && !is_in_place()) {
+        uploads.push(Upload::new(path));
+    } else if let Some(language) = Language::from_extension(path)
+        && language.is_compiled()
+        && path.exists()
+    {
+        (uploads, _) = related_files::project_of(path, language);
+    }
+
+    for upload in &uploads {
+        upload.add_to(fingerprint);
+    }
+    // A program that is built sees only its copy.
+    if !uploads.is_empty() {
+        program.bin.clear();
+    }
+    fingerprint.add_program(&program);
 }
 
 /// Turns the program that the user named into one that can be started. `exercise` is the name of

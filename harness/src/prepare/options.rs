@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::is_archive;
 use super::pattern::{PathPattern, PatternError};
+use crate::fingerprint::Fingerprint;
 use crate::program::{Grant, Program, has_placeholder};
 
 /// Default of `--build-limit`. A Rust program with Tokio needs about 100 s.
@@ -85,6 +86,18 @@ impl BuildOptions {
         match words.as_deref() {
             Some([script, ..]) => Grant::from_user_word(script),
             _ => Vec::new(),
+        }
+    }
+
+    /// Adds the command of `--build`, and the files that it names, to `fingerprint`.
+    pub(crate) fn add_command_to(&self, fingerprint: &mut Fingerprint) {
+        fingerprint.add_value(&self.build);
+        if let Some(command) = &self.build {
+            fingerprint.add_command_text(command);
+            fingerprint.add_program(&Program {
+                grants: self.grants(),
+                ..Program::default()
+            });
         }
     }
 

@@ -1,19 +1,19 @@
 //! The files that make up a submission, before they are copied.
 
 use std::ffi::{OsStr, OsString};
-use std::io;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use results::campaign::RECORDS_FILE;
 use results::outcome::{CLASS_FILE, GRADE_FILE};
-use results::run_dir::{JOURNAL_FILE, open_regular_file};
+use results::run_dir::JOURNAL_FILE;
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use walkdir::{DirEntry, WalkDir};
 
+use super::is_archive;
 use super::language::{Language, has_extension};
+use crate::fingerprint::{Fingerprint, Selection};
 
 /// Maximum total size of a submission's files, after unpacking.
 pub(super) const MAX_BYTES: u64 = 512 << 20;
@@ -66,7 +66,6 @@ impl Upload {
     #[must_use]
     pub fn new(path: &Path) -> Self {
         let real = path.canonicalize().unwrap_or(path.to_owned());
-        // The name is hashed, so `.` must have that of its absolute path.
         let name = path.file_name().or(real.file_name()).unwrap_or_default();
         Self::with_name(&real, decode_name(name))
     }
@@ -87,6 +86,17 @@ impl Upload {
     pub fn path(&self) -> &Path {
         Path::new(&self.path)
     }
+
+    /// Adds the files that staging would copy to `fingerprint`.
+    pub(crate) fn add_to(&self, fingerprint: &mut Fingerprint) {
+        // The name of a directory is not part of the copy.
+        let name = (!self.path().is_dir()).then_some(&self.name);
+        fingerprint.add_value(&(name, &self.damage));
+        fingerprint.add_tree(self.path(), Selection::Staged { is_skipped });
+        if is_archive(self.name.as_ref()) {
+            fingerprint.add_all_toolchains();
+        }
+    }
 }
 
 /// Converts a file name to a string. A name that is not UTF-8 is read as Latin-1.
@@ -106,8 +116,7 @@ pub(super) fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry
         .sort_by_file_name()
         .into_iter()
         .filter_entry(move |entry| {
-            let relative = entry.path().strip_prefix(root).unwrap_or(entry.path());
-            entry.depth() == 0 || (!is_clutter(relative) && !is_result_dir(entry))
+            entry.depth() == 0 || !is_skipped(root, entry.path(), entry.file_type().is_dir())
         })
         .inspect(move |entry| {
             if let Err(error) = entry
@@ -118,8 +127,16 @@ pub(super) fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry
         })
 }
 
-/// Returns whether `entry` is a directory with the results of Splitbrain or Maelstrom.
-fn is_result_dir(entry: &DirEntry) -> bool {
+/// Returns whether an entry below `root` is clutter or a result. Its parents must be neither.
+fn is_skipped(root: &Path, path: &Path, is_dir: bool) -> bool {
+    if !is_dir {
+        return is_clutter(path.file_name().unwrap_or_default().as_ref());
+    }
+    is_clutter(path.strip_prefix(root).unwrap_or(path)) || is_result_dir(path)
+}
+
+/// Returns whether `dir` has the results of Splitbrain or Maelstrom.
+fn is_result_dir(dir: &Path) -> bool {
     let markers = [
         JOURNAL_FILE,
         RECORDS_FILE,
@@ -127,33 +144,16 @@ fn is_result_dir(entry: &DirEntry) -> bool {
         CLASS_FILE,
         "jepsen.log",
     ];
-    entry.file_type().is_dir() && markers.iter().any(|name| entry.path().join(name).exists())
-}
-
-/// Returns a hash of the names, contents and execute permissions of all files.
-#[must_use]
-pub fn hash_uploads(uploads: &[Upload]) -> String {
-    hash_files(uploads, |_| true)
-}
-
-/// Returns a hash of the file at `path`, or of the source files in the directory at `path`. Logs
-/// and reports that are written next to the sources do not change it.
-#[must_use]
-pub fn hash_sources(path: &Path) -> String {
-    let is_source =
-        |entry: &DirEntry| entry.depth() == 0 || Language::from_extension(entry.path()).is_some();
-    let upload = Upload::new(path);
-    hash_files(
-        &[Upload::with_name(upload.path(), String::new())],
-        is_source,
-    )
+    markers.iter().any(|name| lookup::exists(dir.join(name)))
 }
 
 /// Returns the files below `dir` that a compiler reads.
 pub(crate) fn compiled_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
+    let manifests = ["CMakeLists.txt", "Cargo.toml", "Makefile", "pom.xml"];
     let is_compiled = |path: &PathBuf| {
         Language::from_extension(path).is_some_and(Language::is_compiled)
             || has_extension(path, &["h", "hpp", "ts"])
+            || manifests.iter().any(|name| path.ends_with(name))
     };
     walk(dir)
         .take(MAX_ENTRIES)
@@ -161,38 +161,4 @@ pub(crate) fn compiled_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
         .filter(|entry| entry.file_type().is_file())
         .map(DirEntry::into_path)
         .filter(is_compiled)
-}
-
-/// Stops at the limits on size, beyond which the files cannot be staged anyway.
-fn hash_files(uploads: &[Upload], is_included: fn(&DirEntry) -> bool) -> String {
-    let mut hasher = blake3::Hasher::new();
-    let mut remaining_bytes = MAX_BYTES;
-    for upload in uploads {
-        hasher.update(upload.name.as_bytes()).update(b"\0");
-        hasher.update(upload.damage.as_deref().unwrap_or_default().as_bytes());
-
-        let root = upload.path();
-        let entries = walk(root).take(MAX_ENTRIES + 2).flatten();
-        for entry in entries.filter(is_included) {
-            let path = entry.path();
-            let contents = fingerprint(path, remaining_bytes).map_err(|error| error.kind());
-            if let Ok((size_bytes, ..)) = contents {
-                remaining_bytes -= size_bytes;
-            }
-
-            let facts = (path.strip_prefix(root), contents, path.read_link().ok());
-            hasher.update(format!("{facts:?}").as_bytes());
-        }
-    }
-    hasher.finalize().to_hex().to_string()
-}
-
-/// Returns the size, the owner's execute bit and the hash of a regular file. The `Debug` form of
-/// this tuple is hashed.
-fn fingerprint(path: &Path, max_bytes: u64) -> io::Result<(u64, u32, blake3::Hash)> {
-    let file = open_regular_file(path, max_bytes)?;
-    let metadata = file.metadata()?;
-    let execute_bit = metadata.permissions().mode() & 0o100;
-    let hash = blake3::Hasher::new().update_reader(file)?.finalize();
-    Ok((metadata.len(), execute_bit, hash))
 }

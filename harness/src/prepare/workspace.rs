@@ -20,10 +20,11 @@ use super::project::Project;
 use super::project_file::ProjectFile;
 use super::recipe::{BuildStep, OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
 use super::stage::Stager;
-use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, hash_uploads};
+use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload};
 use crate::diagnose::StopReason;
+use crate::fingerprint::Fingerprint;
 use crate::program::{Program, join_entry};
-use crate::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline};
+use crate::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline, format_flags};
 
 /// Maximum number of archives inside each other.
 const MAX_NESTED_ARCHIVES: usize = 3;
@@ -105,10 +106,11 @@ impl Workspace {
         uploads: &[Upload],
         options: &BuildOptions,
     ) -> Result<Self, PrepareError> {
-        let key = (hash_uploads(uploads), &options.build);
+        let key = cache_key(uploads, options);
         let entry = CacheEntry::lock(&key).map_err(write_error)?;
 
         let cached_root = entry.load_or_clear().map_err(write_error)?;
+        let is_cached = cached_root.is_some();
         let mut workspace = if let Some(root) = cached_root {
             let dir = entry.dir.canonicalize().map_err(write_error)?;
             Self::open(dir, root, uploads)?
@@ -119,7 +121,10 @@ impl Workspace {
         };
 
         PrepareError::check_lookups()?;
-        entry.save(&workspace.root).map_err(write_error)?;
+        // After an edit in the meantime, the entry may not have the files that its key stands for.
+        if is_cached || cache_key(uploads, options) == key {
+            entry.save(&workspace.root).map_err(write_error)?;
+        }
         workspace.cache_entry = Some(entry);
         Ok(workspace)
     }
@@ -297,6 +302,19 @@ impl Workspace {
         let output = strip_ansi(&String::from_utf8_lossy(&bytes)).replace(&root_prefix, "");
         Err(classify_failure(&error, &output, options.build_limit))
     }
+}
+
+/// Returns the fingerprint of everything that the builds of `uploads` depend on.
+fn cache_key(uploads: &[Upload], options: &BuildOptions) -> String {
+    let mut fingerprint = Fingerprint::local();
+    fingerprint.add_value(&format_flags());
+    fingerprint.add_environment();
+    options.add_command_to(&mut fingerprint);
+    for upload in uploads {
+        fingerprint.add_value(&builds_offline(upload.path()));
+        upload.add_to(&mut fingerprint);
+    }
+    fingerprint.finish()
 }
 
 /// A failure to copy a program into its workspace.

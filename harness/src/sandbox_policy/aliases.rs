@@ -91,10 +91,13 @@ fn named_paths(program: &Program) -> Vec<PathBuf> {
 
 /// Returns whether a path belongs to the system or to the installation of a runtime.
 pub(crate) fn is_installed(path: &Path) -> bool {
+    is_system_path(path) || path.parent().and_then(installation_root).is_some()
+}
+
+/// Returns whether a path belongs to the operating system.
+pub(crate) fn is_system_path(path: &Path) -> bool {
     let system = [
         "/bin", "/dev", "/etc", "/lib", "/lib64", "/proc", "/sbin", "/sys", "/usr",
     ];
-    let is_system_path =
-        system.iter().any(|dir| path.starts_with(dir)) && !path.starts_with("/usr/src");
-    is_system_path || path.parent().and_then(installation_root).is_some()
+    system.iter().any(|dir| path.starts_with(dir)) && !path.starts_with("/usr/src")
 }

@@ -39,6 +39,10 @@ const LOCATION_VARS: &[&str] = &[
     "RUSTUP_HOME",
     "VIRTUAL_ENV",
 ];
+/// Those of `LOCATION_VARS` that list the user's own modules.
+const MODULE_VARS: [&str; 4] = ["CLASSPATH", "NODE_PATH", "PYTHONPATH", "RUBYLIB"];
+/// Those of `LOCATION_VARS` that give the same executable another runtime.
+const RUNTIME_VARS: [&str; 4] = ["GOROOT", "JAVA_HOME", "LD_LIBRARY_PATH", "PYTHONHOME"];
 /// The other variables that programs inherit.
 const CONFIG_VARS: &[&str] = &[
     "BUNDLE_GEMFILE",
@@ -199,6 +203,35 @@ pub(super) fn runtime_dirs() -> impl Iterator<Item = PathBuf> {
         }
     }
     dirs.into_iter().filter(|dir| dir.is_absolute())
+}
+
+/// Returns the absolute paths in which runtimes look for the user's modules.
+pub(super) fn module_dirs() -> Vec<PathBuf> {
+    let mut dirs = Vec::new();
+    for value in MODULE_VARS.into_iter().filter_map(env_var) {
+        for entry in value.to_string_lossy().split(':') {
+            dirs.push(PathBuf::from(entry.trim_end_matches('*')));
+        }
+    }
+    dirs.retain(|dir| dir.is_absolute());
+    dirs
+}
+
+/// Returns the inherited variables whose values are inputs of a result. The others only locate files,
+/// and differ between equivalent machines.
+pub(crate) fn input_variables() -> EnvVars {
+    let mut vars = inherited_vars();
+    vars.retain(|name, value| {
+        let is_location = value.as_encoded_bytes().starts_with(b"/") || name == "PATH";
+        !is_location || RUNTIME_VARS.contains(&name.as_str())
+    });
+
+    for name in passthrough_names() {
+        if let Some(value) = env::var_os(name) {
+            vars.insert(name.to_owned(), value);
+        }
+    }
+    vars
 }
 
 /// Returns the complete environment of a program, with `HOME` and `TMPDIR` set to `home`.

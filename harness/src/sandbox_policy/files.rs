@@ -4,8 +4,11 @@
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
+use std::time::Duration;
 use std::{env, fs, io};
 
+use nix::unistd::{AccessFlags, access};
+use results::run_dir::remove_tree;
 use results::untrusted::UntrustedDir;
 use sandbox::{Access, View, lookup};
 
@@ -29,6 +32,8 @@ const RUNTIMES: [&str; 7] = [
 const INSTALLATION_MARKERS: [&str; 4] = ["installs", "lib", "libexec", "versions"];
 /// Entries of a program's folder that are hidden because they may contain secrets or results.
 const PRIVATE_ENTRIES: [&str; 5] = [".env", ".envrc", ".git", ".npmrc", "runs"];
+/// The entries of a cache that have not been used for this long are deleted.
+const MAX_CACHE_AGE: Duration = Duration::from_secs(14 * 24 * 3600);
 
 /// The paths that every program can read.
 pub(super) static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
@@ -138,7 +143,7 @@ fn add_named_path(view: &mut View, path: &Path) {
 }
 
 /// Returns whether the directory of `file` is in `PATH`.
-pub(super) fn is_in_search_path(file: &Path) -> bool {
+pub(crate) fn is_in_search_path(file: &Path) -> bool {
     let search_path = env_var("PATH").unwrap_or_default();
     env::split_paths(&search_path).any(|dir| file.parent() == Some(&dir))
 }
@@ -271,6 +276,32 @@ pub(crate) fn state_dir() -> Option<PathBuf> {
 /// Returns the directory for Splitbrain's per-user caches.
 pub(crate) fn cache_dir() -> Option<PathBuf> {
     xdg_dir("XDG_CACHE_HOME", ".cache")
+}
+
+/// Creates the per-user cache `name`, and returns its directory.
+pub(crate) fn user_cache(name: &str) -> io::Result<PathBuf> {
+    if let Some(caches) = cache_dir() {
+        let dir = caches.join(name);
+        let exists = fs::create_dir_all(&dir).is_ok();
+        if exists && access(&dir, AccessFlags::W_OK).is_ok() {
+            return Ok(dir);
+        }
+    }
+
+    // The home directory may be read-only, as in some containers.
+    create_private_dir(work_root().with_extension(name))
+}
+
+/// Deletes the entries of a cache that have not been modified for `MAX_CACHE_AGE`.
+pub(crate) fn evict_unused(cache: &Path) {
+    for entry in dir_entries(cache) {
+        if let Ok(modified_at) = entry.metadata().and_then(|metadata| metadata.modified())
+            && modified_at.elapsed().is_ok_and(|age| age > MAX_CACHE_AGE)
+        {
+            // An entry that cannot be deleted only wastes space.
+            let _ = remove_tree(&entry.path());
+        }
+    }
 }
 
 /// Returns the `splitbrain` subdirectory of the XDG base directory in `variable`. The base defaults

@@ -23,15 +23,16 @@ use serde::{Deserialize, Serialize};
 use workloads::event::SandboxRestriction;
 
 use crate::os;
-pub(crate) use aliases::{is_installed, path_aliases};
+pub(crate) use aliases::{is_installed, is_system_path, path_aliases};
 pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
 pub(crate) use env_vars::{
-    STABLE_CWD_PATH, current_environment, program_environment, recorded_environment,
+    STABLE_CWD_PATH, current_environment, input_variables, program_environment,
+    recorded_environment,
 };
 pub(crate) use factory::SandboxFactory;
 pub(crate) use files::{
-    SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_shared, is_within, state_dir,
-    submission_root, work_root,
+    SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, evict_unused, is_in_search_path,
+    is_shared, is_within, state_dir, submission_root, user_cache, work_root,
 };
 pub(crate) use grading::{Trust, is_started_by_grader};
 pub(crate) use worker::{WorkerAccess, WorkerSettings, find_outward_link};
@@ -126,6 +127,15 @@ fn active_layers() -> Option<Layers> {
 /// Returns the variable names given by `--env`.
 fn env_flag_names() -> &'static [String] {
     SETTINGS.get().map_or(&[], |settings| &settings.flags.env)
+}
+
+/// Returns the paths of `--sandbox-read`, and those in which runtimes look for the user's modules.
+pub(crate) fn extra_input_paths() -> Vec<PathBuf> {
+    let mut paths = env_vars::module_dirs();
+    if let Some(settings) = SETTINGS.get() {
+        paths.extend_from_slice(&settings.flags.sandbox_read);
+    }
+    paths
 }
 
 /// Returns whether the project at `source` is built without a network. That applies to `grade`, and

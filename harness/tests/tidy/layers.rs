@@ -23,7 +23,7 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "harness",
-        "terminal plan engine os deadline program sandbox_policy diagnose supervisor \
+        "terminal plan engine os deadline program sandbox_policy fingerprint diagnose supervisor \
          traced_process prepare custom_model driver run explore batch dashboard cli",
     ),
     (

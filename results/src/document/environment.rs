@@ -60,7 +60,7 @@ pub struct EnvironmentDocument {
 pub struct BuildInfo {
     /// The version number.
     pub version: String,
-    /// The hash of the executable's headers, or an empty string if it could not be read.
+    /// The hash of the executable, or an empty string if it could not be read.
     pub hash: String,
 }
 
@@ -110,10 +110,11 @@ impl EnvironmentDocument {
     pub const SCHEMA: &'static str = "splitbrain/environment/1";
 
     /// Returns whether the contents of the program, its sources or a file argument differ in
-    /// `current`. Interpreters and libraries are ignored.
+    /// `current`. Interpreters and libraries are ignored. An unreadable file counts as changed.
     #[must_use]
     pub fn has_program_changed(&self, current: &Self) -> bool {
-        if self.own_file_hashes() != current.own_file_hashes() {
+        let hashes = self.own_file_hashes();
+        if hashes != current.own_file_hashes() || hashes.contains(&"") {
             return true;
         }
 
@@ -210,6 +211,11 @@ impl ProgramFile {
     }
 }
 
+/// Returns whether a file was readable both times, and had the same contents.
+fn is_same_hash(old: &str, new: &str) -> bool {
+    old == new && !old.is_empty()
+}
+
 fn describe_change(subject: &str, old: &str, new: &str) -> String {
     format!("{subject} changed from {old} to {new}")
 }
@@ -230,7 +236,7 @@ fn file_changes(old: &[ProgramFile], new: &[ProgramFile]) -> Vec<String> {
         let mut new_files = new.iter().filter(|file| file.role == role);
         loop {
             let change = match (old_files.next(), new_files.next()) {
-                (Some(before), Some(after)) if before.hash == after.hash => continue,
+                (Some(before), Some(after)) if is_same_hash(&before.hash, &after.hash) => continue,
                 (Some(before), Some(after)) => describe_file_change(before, after),
                 (Some(before), None) => format!("the {name} {} is no longer used", before.path),
                 (None, Some(after)) => format!("the {name} {} was added", after.path),
@@ -295,7 +301,7 @@ fn compare_files(old: &BTreeMap<String, String>, new: &BTreeMap<String, String>)
     let mut diff = FileDiff::default();
     for (path, old_fingerprint) in old {
         match new.get(path) {
-            Some(fingerprint) if fingerprint == old_fingerprint => {}
+            Some(fingerprint) if is_same_hash(fingerprint, old_fingerprint) => {}
             Some(_) => diff.changed.push(escape_control(path).into_owned()),
             None => diff.removed.push(escape_control(path).into_owned()),
         }
@@ -339,6 +345,15 @@ mod tests {
             fixtures::environment().diff(&fixtures::environment()),
             Vec::<String>::new()
         );
+    }
+
+    #[test]
+    fn unreadable_file_is_never_unchanged() {
+        let mut environment = fixtures::environment();
+        assert!(!environment.has_program_changed(&environment));
+
+        environment.sources.insert("a.py".to_owned(), String::new());
+        assert!(environment.has_program_changed(&environment));
     }
 
     #[test]

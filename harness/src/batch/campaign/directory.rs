@@ -91,8 +91,9 @@ pub(super) fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
 
 fn plan_mismatch_error(dir: &Path, other: &str) -> FatalError {
     let error = format!(
-        "{} has a different plan from {other}: the campaign file, a program, the seed, a limit or \
-         the Splitbrain version differs. No files were changed.",
+        "{} has a different plan from {other}: the campaign file, a program or a file in its \
+         directory, an interpreter, a variable, the seed, a limit or the Splitbrain binary \
+         differs. No files were changed.",
         dir.display()
     );
     FatalError::new(Exit::BadData, error)

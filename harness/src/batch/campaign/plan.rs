@@ -1,18 +1,20 @@
 //! The execution plan of a campaign: its cells, its plan hash and the runs of a shard.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use results::campaign::{Cell, Manifest, Origin, Shard};
-use serde_json::json;
-use workloads::campaign::{Campaign, PlannedRun, ProgramSpec};
+use workloads::campaign::{Campaign, PlannedRun};
 use workloads::resolve_scenario;
 
 use crate::batch::executor::LimitFlags;
 use crate::batch::store::now;
+use crate::custom_model;
+use crate::fingerprint::Fingerprint;
 use crate::plan::{Plan, PlanError};
-use crate::prepare::hash_sources;
-use crate::run::ClockMode;
+use crate::prepare::add_given_program;
+use crate::program::Program;
+use crate::run::{ClockMode, add_scenario};
 
 /// The number of runs of each cell that are listed for a campaign with a time limit.
 const MAX_LISTED_TIMED_RUNS: usize = 20;
@@ -82,7 +84,7 @@ impl CampaignPlan {
     }
 
     /// Builds the manifest for `shard`.
-    pub(crate) fn to_manifest(&self, shard: Shard, limits: &LimitFlags) -> Manifest {
+    pub(crate) fn to_manifest(&self, shard: Shard, inputs: Fingerprint) -> Manifest {
         let cells = self.campaign.cells.iter().map(|cell| Cell {
             program: cell.program.name.clone(),
             workload: cell.options.workload.clone(),
@@ -94,7 +96,7 @@ impl CampaignPlan {
         });
         Manifest {
             name: self.campaign.name.clone(),
-            plan_hash: self.plan_hash(limits),
+            plan_hash: inputs.finish(),
             is_timed: self.campaign.time_limit_minutes.is_some(),
             cells: cells.collect(),
             shard,
@@ -103,66 +105,43 @@ impl CampaignPlan {
         }
     }
 
-    /// Returns the hash that identifies the plan.
-    ///
-    /// It covers the files named in each program's command line, or the sources in its directory,
-    /// so that results from different versions of a program are never mixed. It includes nothing
-    /// else that is specific to this machine.
-    fn plan_hash(&self, limits: &LimitFlags) -> String {
+    /// Returns the fingerprint of everything that the results depend on, so that those of different
+    /// programs are never mixed. `programs` has the unbuilt program of each cell.
+    pub(crate) fn fingerprint(&self, programs: &[Program], limits: &LimitFlags) -> Fingerprint {
         let campaign = &self.campaign;
-        let mut hasher = blake3::Hasher::new();
-        let settings = json!([
-            env!("CARGO_PKG_VERSION"),
-            campaign.name,
+        let mut fingerprint = Fingerprint::portable();
+        fingerprint.add_value(&(
+            &campaign.name,
             campaign.seed,
             campaign.time_limit_minutes.is_some(),
-            self.clock,
-            limits
-        ]);
-        hasher.update(settings.to_string().as_bytes());
+            campaign.shrink_failures,
+            self.clock.is_virtual(),
+            limits,
+        ));
+        fingerprint.add_environment();
+        custom_model::add_approved(&mut fingerprint);
 
-        let mut files = BTreeMap::new();
         for cell in &campaign.cells {
-            self.hash_program_files(&cell.program, &mut files);
-            let cell_settings = json!([
-                cell.identity_key(),
-                cell.program.bin,
-                cell.program.args,
-                cell.planned_runs,
-                cell.program.max_failure_rate
-            ]);
-            hasher.update(cell_settings.to_string().as_bytes());
+            // A workload has the absolute path of its model, which differs between clones.
+            let mut key = cell.identity_key();
+            for (index, path) in custom_model::approved_paths().iter().enumerate() {
+                key = key.replace(path, &index.to_string());
+            }
+            fingerprint.add_value(&(key, &cell.program, cell.planned_runs));
         }
 
-        hasher.update(json!(files).to_string().as_bytes());
-        format!("blake3:{}", hasher.finalize())
-    }
-
-    /// Adds the words of a program's command line to `files`, each with the hash of the file or
-    /// directory that it names.
-    fn hash_program_files<'a>(
-        &self,
-        spec: &'a ProgramSpec,
-        files: &mut BTreeMap<&'a String, Option<String>>,
-    ) {
-        let has_files = !["", "splitbrain"].contains(&spec.bin.as_str());
-        let mut words = Vec::new();
-        if has_files {
-            words.extend(&spec.args);
-            words.push(&spec.bin);
+        let mut known_pairs = BTreeSet::new();
+        for (cell, program) in campaign.cells.iter().zip(programs) {
+            let spec = &cell.program;
+            let is_new =
+                known_pairs.insert((&spec.bin, &spec.args, &spec.dir, &cell.options.workload));
+            if is_new {
+                let scenario = resolve_scenario(&cell.options).expect("the campaign has loaded it");
+                add_given_program(&mut fingerprint, program, &scenario.name);
+                add_scenario(&mut fingerprint, scenario);
+            }
         }
-        if let Some(dir) = &spec.dir {
-            words.push(dir);
-        }
-
-        for word in words {
-            let path_with_entry = self.base_dir.join(word);
-            let (path, _) = crate::program::split_entry(&path_with_entry);
-            let is_program = path.is_file() || (!spec.args.contains(word) && path.is_dir());
-            files
-                .entry(word)
-                .or_insert_with(|| is_program.then(|| hash_sources(path)));
-        }
+        fingerprint
     }
 
     /// Returns the runs of the manifest's shard, each with its cell. For a campaign with a time

@@ -28,7 +28,6 @@ use super::executor::{Executor, ProgressLine, Reporter};
 use super::grade::{GradeRequest, SuiteSource, placeholder_grade};
 use super::grade_worker::{GradeListener, GradeTask, grade_all, suite_access};
 use super::store::{result_dir, stored_results};
-use crate::prepare::hash_uploads;
 pub(crate) use dry_run::SubmissionPlan;
 pub(crate) use request::ClassRequest;
 use roster::RosterEntry;
@@ -62,10 +61,9 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         reporter: &dyn Reporter,
     ) -> Result<Self, FatalError> {
         let (layout, template) = request.validate()?;
-        let settings = request.describe_settings(&template);
         let location = request.location()?;
         let suite = &request.suite.name;
-        let settings_hash = hash(&format!("{location:?} {settings}"));
+        let settings_hash = request.settings_hash(&template, &location);
 
         let has_same_settings = |dir: &PathBuf| {
             read_class_file(dir)
@@ -98,22 +96,17 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             template,
         };
         check_results_dir(&grader.dir)?;
-        grader.pending = grader.restore(&settings, reporter)?;
+        grader.pending = grader.restore(reporter)?;
         Ok(grader)
     }
 
     /// Loads the grades that are still valid, and returns the indices of the other submissions.
-    fn restore(
-        &mut self,
-        settings: &str,
-        reporter: &dyn Reporter,
-    ) -> Result<Vec<usize>, FatalError> {
+    fn restore(&mut self, reporter: &dyn Reporter) -> Result<Vec<usize>, FatalError> {
         let suite = &self.request.suite;
+        let shared_hash = self.request.shared_inputs_hash(&self.template);
         let mut pending = Vec::new();
         for (index, entry) in self.roster.iter().enumerate() {
-            let files = hash_uploads(&entry.uploads);
-            let own_settings = (&entry.options, &entry.args);
-            let inputs_hash = hash(&format!("{settings} {own_settings:?} {files}"));
+            let inputs_hash = self.request.inputs_hash(entry, &shared_hash);
             let mut submission = Submission {
                 name: entry.name.clone(),
                 merged: entry.merged.clone(),
@@ -195,10 +188,6 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             access,
         }
     }
-}
-
-fn hash(text: &str) -> String {
-    format!("blake3:{}", blake3::hash(text.as_bytes()))
 }
 
 /// Refuses to write into anything but the results of `grade --all`.

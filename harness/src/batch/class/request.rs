@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use results::Exit;
 use results::outcome::EXPORT_DIR;
-use serde_json::json;
 use workloads::suite::{ItemKind, Suite};
 
 use super::dry_run::{SubmissionPlan, plan_all};
@@ -13,10 +12,14 @@ use super::submission::Layout;
 use crate::batch::error::FatalError;
 use crate::batch::executor::LimitFlags;
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
+use crate::batch::grade_worker::suite_access;
 use crate::batch::store::DEFAULT_STORE_DIR;
+use crate::custom_model;
+use crate::fingerprint::Fingerprint;
 use crate::os::list_dir;
-use crate::prepare::{Export, hash_sources, is_archive};
+use crate::prepare::{Export, add_given_program, is_archive};
 use crate::program::Program;
+use crate::run::add_scenario;
 
 /// The submissions, the suite and the settings for grading a class.
 pub(crate) struct ClassRequest<S> {
@@ -120,25 +123,72 @@ impl<S: SuiteSource> ClassRequest<S> {
         Ok(roster)
     }
 
-    /// Describes everything that affects the grades of all submissions.
-    pub(super) fn describe_settings(&self, request: &GradeRequest) -> String {
-        let options = json!([
-            env!("CARGO_PKG_VERSION"),
-            // The options of the build are hashed for each submission.
-            (self.target.seed, self.target.clock, self.target.verify),
-            self.limits,
-            self.args
-        ]);
+    /// Returns the fingerprint of the suite and the options, which identifies the results of the
+    /// submissions at `location`.
+    pub(super) fn settings_hash(&self, template: &GradeRequest, location: &Path) -> String {
+        let mut fingerprint = Fingerprint::local();
+        fingerprint.add_value(&location);
+        self.add_settings(&mut fingerprint, template);
+        fingerprint.finish()
+    }
 
-        let mut text = options.to_string();
-        for request in request.with_nested() {
-            text += &format!("{:?}", request.suite.items);
+    fn add_settings(&self, fingerprint: &mut Fingerprint, template: &GradeRequest) {
+        let target = &self.target;
+        fingerprint.add_value(&(target.seed, target.clock.is_virtual(), target.verify));
+        fingerprint.add_value(&(&self.limits, &self.args));
+        for request in template.with_nested() {
+            fingerprint.add_value(&request.suite);
+        }
+    }
+
+    /// Returns the fingerprint of everything that the grades of all submissions depend on.
+    pub(super) fn shared_inputs_hash(&self, template: &GradeRequest) -> String {
+        let mut fingerprint = self.start_fingerprint();
+        self.add_settings(&mut fingerprint, template);
+        fingerprint.add_environment();
+        custom_model::add_approved(&mut fingerprint);
+
+        for program in suite_access(template, &self.target.build, &self.args).programs {
+            add_given_program(&mut fingerprint, &program, &self.suite.name);
+        }
+        for request in template.with_nested() {
             for item in &request.suite.items {
-                if let ItemKind::Transcript(case) = &item.kind {
-                    text.extend(case.peers.values().map(|peer| hash_sources(peer)));
+                if let ItemKind::Run(run) = &item.kind
+                    && let Ok(scenario) = workloads::resolve_scenario(&run.options)
+                {
+                    add_scenario(&mut fingerprint, scenario);
                 }
             }
         }
-        text
+        fingerprint.finish()
+    }
+
+    /// Returns the fingerprint of everything that the grade of one submission depends on.
+    pub(super) fn inputs_hash(&self, entry: &RosterEntry, shared_hash: &str) -> String {
+        let mut options = self.start_fingerprint();
+        options.add_value(&(&entry.options, &entry.args));
+        entry.options.add_command_to(&mut options);
+        options.add_program(&Program::new("", &entry.args).to_absolute(Path::new(".")));
+
+        let mut fingerprint = Fingerprint::local();
+        fingerprint.add_value(&(shared_hash, options.finish()));
+        for upload in &entry.uploads {
+            upload.add_to(&mut fingerprint);
+        }
+        fingerprint.finish()
+    }
+
+    /// Starts a fingerprint of the teacher's files. Those of the students may be next to them.
+    fn start_fingerprint(&self) -> Fingerprint {
+        let mut fingerprint = Fingerprint::portable();
+        for path in self
+            .overrides
+            .iter()
+            .chain(&self.out)
+            .chain([&self.submissions])
+        {
+            fingerprint.exclude(path);
+        }
+        fingerprint
     }
 }

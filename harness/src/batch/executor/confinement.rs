@@ -18,6 +18,7 @@ use crate::batch::inputs::{self, Inputs};
 use crate::custom_model::{self, BuiltModels};
 use crate::driver::WorkDirs;
 use crate::driver::real_time::port_lock_dir;
+use crate::fingerprint::{binary_hash, inherit_binary_hash};
 use crate::os;
 use crate::os::configure_pre_exec;
 use crate::prepare::build::{GoCaches, private_cache};
@@ -64,6 +65,7 @@ pub(super) struct Inheritance {
     settings: WorkerSettings,
     variables: RecordedVariables,
     inputs: Inputs,
+    binary_hash: Option<[u8; blake3::OUT_LEN]>,
     models: BuiltModels,
     key: Option<SecretKey>,
     privileges: Vec<String>,
@@ -73,6 +75,9 @@ impl Inheritance {
     /// Adopts the state in the worker.
     pub(super) fn install(self) {
         self.settings.install();
+        if let Some(hash) = self.binary_hash {
+            inherit_binary_hash(hash.into());
+        }
         environment::restore_environment(&self.variables);
         inputs::inherit(self.inputs);
         custom_model::inherit(self.models);
@@ -152,6 +157,7 @@ impl Confinement {
             settings,
             variables: sandbox_policy::current_environment(),
             inputs: inputs::snapshot(),
+            binary_hash: binary_hash().ok().map(Into::into),
             models,
             key: auth_tag::secret_key(),
             privileges: machine::privileges(),

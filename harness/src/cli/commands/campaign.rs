@@ -100,7 +100,7 @@ pub(crate) struct CampaignArgs {
     pub(crate) limits: LimitFlags,
 
     #[command(flatten)]
-    reports: ReportFlags,
+    pub(crate) reports: ReportFlags,
 
     #[command(flatten)]
     strictness: Strictness,
@@ -121,7 +121,23 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalErr
 
     let shard = resolve_shard(args.shard.as_deref(), output)?;
     let plan = load_plan(args, file)?;
-    let manifest = plan.to_manifest(shard, &args.limits);
+    let programs = match resolve_programs(&plan) {
+        // The runs can be listed on a machine that lacks their programs.
+        Err(_) if args.dry_run => Vec::new(),
+        result => result?,
+    };
+
+    let inputs = plan.fingerprint(&programs, &args.limits);
+    if let Some(error) = inputs.unreadable_input() {
+        if !error.is_permanent() {
+            return Err(FatalError::new(Exit::Io, error.to_string()));
+        }
+        output.info(&format!(
+            "Warning: {error}. This campaign cannot be resumed or merged with other shards."
+        ));
+    }
+
+    let manifest = plan.to_manifest(shard, inputs);
     if args.dry_run {
         print_runs(&plan, &manifest, args.format, output)?;
         return Ok(Exit::Valid);
@@ -132,7 +148,7 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalErr
     }
 
     let request = CampaignRequest {
-        programs: build_programs(&plan)?,
+        programs: build_programs(&plan, programs)?,
         plan,
         manifest,
         fail_fast: args.fail_fast,
@@ -210,18 +226,27 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, FatalErro
     Ok(plan)
 }
 
-/// Finds and builds the program of every cell.
-fn build_programs(plan: &CampaignPlan) -> Result<Vec<Program>, FatalError> {
-    let mut cache = BTreeMap::new();
+/// Finds the program of every cell.
+fn resolve_programs(plan: &CampaignPlan) -> Result<Vec<Program>, FatalError> {
     let mut programs = Vec::new();
     for cell in &plan.campaign.cells {
+        let scenario = resolve_scenario(&cell.options)?;
+        programs.push(resolve_program(&plan.base_dir, &cell.program, scenario)?);
+    }
+    Ok(programs)
+}
+
+/// Builds the `given` program of every cell.
+fn build_programs(plan: &CampaignPlan, given: Vec<Program>) -> Result<Vec<Program>, FatalError> {
+    let mut cache = BTreeMap::new();
+    let mut programs = Vec::new();
+    for (cell, program) in plan.campaign.cells.iter().zip(given) {
         let spec = &cell.program;
         let key = (&spec.bin, &spec.args, &spec.dir, &cell.options.workload);
         let program = match cache.entry(key) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
                 let scenario = resolve_scenario(&cell.options)?;
-                let program = resolve_program(&plan.base_dir, spec, scenario)?;
                 entry.insert(prepare(program, &scenario.name)?)
             }
         };

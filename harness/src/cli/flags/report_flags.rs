@@ -18,6 +18,7 @@ use crate::batch::grade::exit_code;
 use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::output::{Output, cannot_create, write_file};
+use crate::fingerprint::record_output;
 use crate::run::report::{render_html, save_grade, save_html};
 
 /// GitHub's size limit for a step summary. A larger summary is rejected entirely.
@@ -68,7 +69,15 @@ fn append_to_file(path: &Path, text: &str) -> Result<(), FatalError> {
         .append(true)
         .open(path)
         .and_then(|mut file| file.write_all(text.as_bytes()))
-        .map_err(|error| cannot_create(path, &error))
+        .map_err(|error| cannot_create(path, &error))?;
+    record_output(path);
+    Ok(())
+}
+
+fn write_report(path: &Path, text: impl AsRef<[u8]>) -> Result<(), FatalError> {
+    write_file(path, text)?;
+    record_output(path);
+    Ok(())
 }
 
 impl ReportFlags {
@@ -129,7 +138,7 @@ impl ReportFlags {
         grade: &results::GradeDocument,
     ) -> Result<(), FatalError> {
         match &self.gradescope {
-            Some(file) => write_file(file, render::grade_to_gradescope(grade)),
+            Some(file) => write_report(file, render::grade_to_gradescope(grade)),
             None => Ok(()),
         }
     }
@@ -233,10 +242,10 @@ impl ReportFlags {
             results.push(write_junit(file, outcome, report));
         }
         if let Some(file) = &self.markdown {
-            results.push(write_file(file, report.to_markdown(usize::MAX)));
+            results.push(write_report(file, report.to_markdown(usize::MAX)));
         }
         if let Some(file) = &self.csv {
-            results.push(write_file(file, report.to_csv()));
+            results.push(write_report(file, report.to_csv()));
         }
         if let Some(file) = &self.html {
             results.push(write_html(file, outcome));
@@ -259,13 +268,13 @@ fn write_junit(
         ResultDocument::Grade(grade) => render::grade_to_junit(grade)?,
         _ => render::report_to_junit(report)?,
     };
-    write_file(file, xml)
+    write_report(file, xml)
 }
 
 /// Writes a copy of the HTML report, whose links lead to the result directory.
 fn write_html(file: &Path, outcome: &CommandOutcome) -> Result<(), FatalError> {
     let page = render_html(outcome, &link_base(file, &outcome.dir))?;
-    write_file(file, page)
+    write_report(file, page)
 }
 
 /// Writes a Gradescope file to `path`. For a class, `path` is a directory with one file for each
@@ -278,9 +287,9 @@ fn write_gradescope(
     let class = match &outcome.document {
         ResultDocument::Class(class) => class,
         ResultDocument::Grade(grade) => {
-            return write_file(path, render::grade_to_gradescope(grade));
+            return write_report(path, render::grade_to_gradescope(grade));
         }
-        _ => return write_file(path, report.to_gradescope()),
+        _ => return write_report(path, report.to_gradescope()),
     };
 
     std::fs::create_dir_all(path).map_err(|error| {
@@ -293,7 +302,7 @@ fn write_gradescope(
 
     for submission in &class.submissions {
         let file = path.join(format!("{}.json", submission.dir_name()));
-        write_file(&file, render::grade_to_gradescope(&submission.grade))?;
+        write_report(&file, render::grade_to_gradescope(&submission.grade))?;
     }
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! A cache of built programs in `~/.cache/splitbrain/programs`, keyed by a hash of their files.
+//! A cache of built programs in `~/.cache/splitbrain/programs`, keyed by the fingerprint of their
+//! inputs.
 //!
 //! A program never changes once it is built, so editing the sources cannot disturb a campaign
 //! that is running. Its path is stable, so a replay runs the same executable.
@@ -8,24 +9,19 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
-use std::time::Duration;
 
-use nix::unistd::{AccessFlags, access};
 use results::run_dir::{RunDirError, read_json, remove_tree, write_json};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::os::dir_entries;
-use crate::sandbox_policy::{WorkerSettings, cache_dir, create_private_dir, work_root};
+use crate::sandbox_policy::{WorkerSettings, evict_unused, user_cache};
 
-/// Entries that have not been used for this long are deleted.
-const MAX_AGE: Duration = Duration::from_secs(14 * 24 * 3600);
+/// The name of the cache among those of the user.
+const CACHE_NAME: &str = "programs";
 
 /// The file that marks an entry as complete. It holds the summary of its build.
 const SUMMARY_FILE: &str = "summary.json";
-
-/// Part of every key, so that binaries that lay out their entries differently can share a cache.
-const LAYOUT_VERSION: u32 = 2;
 
 /// The start of the name of a cache that belongs to one submission.
 const PRIVATE_PREFIX: &str = "graded-";
@@ -39,12 +35,12 @@ pub(crate) struct CacheEntry {
 }
 
 impl CacheEntry {
-    /// Locks the entry for `key`. Blocks while another process holds it.
-    pub(crate) fn lock(key: &impl Debug) -> io::Result<Self> {
-        let name = entry_name(key);
+    /// Locks the entry for a fingerprint. Blocks while another process holds it.
+    pub(crate) fn lock(fingerprint: &str) -> io::Result<Self> {
+        let name = entry_name(&fingerprint);
         let dir = match WorkerSettings::current() {
             Some(worker) => worker.cache_dir.join(name),
-            None => find_entry(&shared_cache()?, &name),
+            None => find_entry(&user_cache(CACHE_NAME)?, &name),
         };
         let lock = File::create(dir.with_extension("lock"))?;
         // Some file systems do not support locks.
@@ -82,7 +78,7 @@ impl CacheEntry {
 /// Returns a cache for the workers that grade one submission, which `owner` identifies.
 pub(crate) fn private_cache(owner: &impl Debug) -> io::Result<PathBuf> {
     static EVICTION: Once = Once::new();
-    let shared = shared_cache()?;
+    let shared = user_cache(CACHE_NAME)?;
     EVICTION.call_once(|| evict_unused(&shared));
 
     let dir = shared.join(format!("{PRIVATE_PREFIX}{}", entry_name(owner)));
@@ -92,21 +88,8 @@ pub(crate) fn private_cache(owner: &impl Debug) -> io::Result<PathBuf> {
     Ok(dir)
 }
 
-fn shared_cache() -> io::Result<PathBuf> {
-    if let Some(user_cache) = cache_dir() {
-        let dir = user_cache.join("programs");
-        let exists = fs::create_dir_all(&dir).is_ok();
-        if exists && access(&dir, AccessFlags::W_OK).is_ok() {
-            return Ok(dir);
-        }
-    }
-
-    // The home directory may be read-only, as in some containers.
-    create_private_dir(work_root().with_extension("programs"))
-}
-
 fn entry_name(key: &impl Debug) -> String {
-    let key = format!("{:?}", (env!("CARGO_PKG_VERSION"), LAYOUT_VERSION, key));
+    let key = format!("{key:?}");
     blake3::hash(key.as_bytes()).to_hex()[..20].to_owned()
 }
 
@@ -128,16 +111,4 @@ fn find_entry(shared: &Path, name: &str) -> PathBuf {
         }
     }
     own
-}
-
-/// Deletes the entries whose directories have not been modified for `MAX_AGE`.
-fn evict_unused(cache: &Path) {
-    for entry in dir_entries(cache) {
-        if let Ok(modified_at) = entry.metadata().and_then(|metadata| metadata.modified())
-            && modified_at.elapsed().is_ok_and(|age| age > MAX_AGE)
-        {
-            // An entry that cannot be deleted only wastes space.
-            let _ = remove_tree(&entry.path());
-        }
-    }
 }

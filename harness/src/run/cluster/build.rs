@@ -4,15 +4,16 @@
 //! share the result, and a replay runs the same executables. `[[prepare]]` runs in virtual time if
 //! the run does, so that its result is the same in every cache.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 use std::{fs, io};
 
 use results::quote::escape_and_truncate_end;
-use results::run_dir::PROGRAMS_DIR;
+use results::run_dir::{PROGRAMS_DIR, remove_tree};
 use workloads::event::{OutputTail, Symptom};
 
+use super::inputs::cache_key;
 use super::programs::Programs;
 use super::steps::{Step, StepKind, assign_seeds, find_steps};
 use super::{NOMINAL_DURATION_S, Root, staging};
@@ -21,10 +22,9 @@ use crate::driver::cancellation::Cancellation;
 use crate::prepare::build::{
     BuildCommand, Builder, CacheEntry, CommandError, CommandFailure, Dependencies, find_excuse,
 };
-use crate::prepare::{Upload, copy_tree, hash_uploads};
-use crate::program::{Program, program_argv};
+use crate::prepare::copy_tree;
+use crate::program::Program;
 use crate::run::ClockMode;
-use crate::run::environment::VIRTUAL_CLOCK;
 use crate::sandbox_policy::builds_offline;
 
 /// The directory of the logs in a cache entry.
@@ -59,10 +59,13 @@ pub(super) struct BuiltTree {
 }
 
 /// Runs the steps of `root`, unless their result is in the cache. Returns `None` if it has none.
+///
+/// The roots of a run share `project_hash`.
 pub(super) async fn build(
     programs: &Programs<'_>,
     root: Root,
     clock: ClockMode,
+    project_hash: &OnceCell<String>,
     stop: &mut Cancellation,
 ) -> io::Result<Option<BuiltTree>> {
     let mut steps = find_steps(programs, root);
@@ -75,26 +78,36 @@ pub(super) async fn build(
         assign_seeds(&mut steps, &files, programs.project());
     }
 
-    let entry = CacheEntry::lock(&cache_key(source, &steps, &files))?;
+    let key = cache_key(programs, root, &steps, &files, project_hash);
+    let entry = CacheEntry::lock(&key)?;
     let dir = entry.dir.join(PROGRAMS_DIR);
     let logs_dir = entry.dir.join(LOGS_DIR);
     let mut level_reasons = String::new();
     let mut failed_step = None;
     if let Some(cached_reasons) = entry.load_or_clear()? {
         level_reasons = cached_reasons;
+        entry.save(&level_reasons)?;
     } else {
         fs::create_dir_all(&logs_dir)?;
         fs::create_dir_all(&dir)?;
-        if let Some(source) = source {
-            copy_tree(source, &dir)?;
+        if let Some(source) = source
+            && let Err(error) = copy_tree(source, &dir)
+        {
+            // An unreadable project gets a new entry each time.
+            let _ = remove_tree(&entry.dir);
+            return Err(error);
         }
         staging::write_files(programs, root, &files, &dir)?;
 
         let result = run_steps(programs, &steps, &entry.dir, &mut level_reasons, stop).await;
         failed_step = result.err();
-    }
-    if failed_step.is_none() {
-        entry.save(&level_reasons)?;
+
+        // After an edit in the meantime, the entry may not have the files that its key stands for.
+        if failed_step.is_none()
+            && cache_key(programs, root, &steps, &files, &OnceCell::new()) == key
+        {
+            entry.save(&level_reasons)?;
+        }
     }
 
     Ok(Some(BuiltTree {
@@ -118,32 +131,6 @@ fn input_files(programs: &Programs<'_>, root: Root, steps: &[Step]) -> BTreeMap<
     }
     files.retain(|path, _| !staging::is_in_copy(programs.scenario, path));
     files
-}
-
-/// Returns everything that the result of `steps` depends on.
-fn cache_key(source: Option<&Path>, steps: &[Step], files: &BTreeMap<String, String>) -> String {
-    let programs: Vec<_> = steps.iter().map(|step| &step.program).collect();
-
-    // An upgraded server or an edited script invalidates the entry.
-    let versions: Vec<_> = programs
-        .iter()
-        .flat_map(|program| program_argv(program))
-        .map(PathBuf::from)
-        .filter(|path| path.is_absolute())
-        .map(|path| size_and_modification_time(&path))
-        .collect();
-
-    let sources = source.map(|dir| hash_uploads(&[Upload::new(dir)]));
-    let uses_virtual_time = steps.iter().any(|step| step.seed.is_some());
-    let tracer = uses_virtual_time.then(|| (VIRTUAL_CLOCK, vtime::probe()));
-    format!("{:?}", (sources, programs, files, versions, tracer))
-}
-
-/// Returns `None` for anything but a regular file.
-fn size_and_modification_time(path: &Path) -> Option<(u64, SystemTime)> {
-    let metadata = path.metadata().ok().filter(fs::Metadata::is_file)?;
-    let modified_at = metadata.modified().ok()?;
-    Some((metadata.len(), modified_at))
 }
 
 /// Runs `steps` in the cache entry `entry`, until one does not succeed.

@@ -4,6 +4,7 @@
 //! project. Any other host has an empty directory of its own, and may read the project.
 //!
 //! - `steps`, `build`: pass the `build` and `[[prepare]]` commands of a root to the builder.
+//! - `inputs`: the fingerprints that decide whether a result can be reused.
 //! - `programs`: turns the commands of the scenario into programs.
 //! - `go`: builds the program of `go run` in advance.
 //! - `packages`: finds installed programs.
@@ -12,12 +13,14 @@
 
 mod build;
 mod go;
+mod inputs;
 mod packages;
 mod programs;
 mod shipped;
 mod staging;
 mod steps;
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -37,6 +40,7 @@ use crate::engine::Setup;
 use crate::prepare::copy_tree;
 use crate::program::{Grant, Program};
 use build::{BuildError, BuiltTree, FailedStep};
+pub(crate) use inputs::add_scenario;
 pub(crate) use packages::named_programs;
 pub use packages::{MissingPackages, check_packages};
 use programs::Programs;
@@ -104,9 +108,10 @@ impl<'a> Preparation<'a> {
             .map(|host| (Root::of_host(layout, host), None))
             .collect();
 
+        let project_hash = OnceCell::new();
         let mut failed_step = None;
         for (root, tree) in &mut roots {
-            let result = build::build(&programs, *root, clock, stop).await;
+            let result = build::build(&programs, *root, clock, &project_hash, stop).await;
             *tree = result.map_err(|source| programs.copy_error(source))?;
             if let Some(tree) = tree
                 && tree.failed_step.is_some()

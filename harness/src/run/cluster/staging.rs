@@ -2,7 +2,6 @@
 //! the run directory and files from an earlier run are not mistaken for results.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -14,6 +13,7 @@ use workloads::scenario::CheckTarget;
 
 use super::Root;
 use super::programs::Programs;
+use crate::fingerprint::FileVersion;
 use crate::prepare::copy_tree_with_links;
 
 /// A root directory in which its steps have run.
@@ -32,25 +32,9 @@ pub(in crate::run) struct LargeInputs {
     files: Vec<(PathBuf, FileVersion)>,
 }
 
-/// The metadata that changes when a file is modified or replaced.
-#[derive(PartialEq)]
-struct FileVersion {
-    device: u64,
-    inode: u64,
-    size_bytes: u64,
-    changed_at_s: i64,
-    changed_at_subsec_ns: i64,
-}
-
 fn file_version(path: &Path) -> Option<FileVersion> {
     let metadata = path.symlink_metadata().ok()?;
-    Some(FileVersion {
-        device: metadata.dev(),
-        inode: metadata.ino(),
-        size_bytes: metadata.len(),
-        changed_at_s: metadata.ctime(),
-        changed_at_subsec_ns: metadata.ctime_nsec(),
-    })
+    Some(FileVersion::new(&metadata))
 }
 
 impl LargeInputs {

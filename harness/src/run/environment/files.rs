@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
-use std::fs::{self, File};
-use std::io::{Read, Seek};
+use std::fs;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use results::document::{EnvironmentDocument, FileRole, ProgramFile};
-use results::run_dir::{PROGRAMS_DIR, open_regular_file};
+use results::run_dir::PROGRAMS_DIR;
 use vtime::{NODES_ROOT, World, relative_to_program};
+use workloads::Scenario;
 
 use crate::driver::RunSpec;
+use crate::fingerprint::{ReadBudget, binary_hash, hash_file, shell_words};
 use crate::prepare::{OUTPUT_DIR, compiled_sources};
 use crate::program::{Program, program_argv, shebang_interpreters};
 use crate::sandbox_policy::{SandboxFactory, is_installed, submission_root};
@@ -20,19 +21,10 @@ use crate::sandbox_policy::{SandboxFactory, is_installed, submission_root};
 /// Maximum number of scripts in a chain of interpreters, as in the kernel.
 const MAX_INTERPRETERS: usize = 5;
 
-/// The start of an executable, which holds the sizes of its segments and the linker's build ID.
-const HEADER_BYTES: u64 = 1 << 20;
-/// The part of an installed file that is hashed, besides its length. A JVM opens 200 MB.
-const MAX_LIBRARY_BYTES: u64 = 16 << 10;
-const MAX_SOURCE_BYTES: u64 = 64 << 20;
-/// Once this much has been hashed, further sources are hashed only as far as libraries.
-const MAX_TOTAL_BYTES: u64 = 1 << 30;
 /// The directories of a project whose files are installed or generated.
 const PACKAGE_DIRS: [&str; 4] = ["site-packages", "node_modules", "__pycache__", OUTPUT_DIR];
 /// The directories whose files are created by the run or by the kernel.
 const GENERATED_DIRS: [&str; 3] = [NODES_ROOT, "/proc", "/sys"];
-/// The size of the header of Python's bytecode.
-const PYC_HEADER_BYTES: i64 = 16;
 /// The length of a fingerprint, in hexadecimal digits.
 const FINGERPRINT_DIGITS: usize = 12;
 
@@ -85,7 +77,7 @@ pub(super) fn compiled_files(program: &Program) -> BTreeMap<String, String> {
         .find_map(submission_root);
 
     let mut fingerprints = BTreeMap::new();
-    let mut budget = SourceBudget::default();
+    let mut budget = ReadBudget::default();
     if let Some(dir) = build_root {
         add_compiled_sources(&mut fingerprints, dir, &mut budget);
     }
@@ -99,14 +91,14 @@ pub(super) fn compiled_files(program: &Program) -> BTreeMap<String, String> {
 fn add_compiled_sources(
     fingerprints: &mut BTreeMap<String, String>,
     dir: &Path,
-    budget: &mut SourceBudget,
+    budget: &mut ReadBudget,
 ) {
     for path in compiled_sources(dir) {
         if is_build_output(&path) {
             continue;
         }
 
-        if let Some(hash) = budget.fingerprint(&path) {
+        if let Some(hash) = short_hash(&path, budget) {
             let name = path.strip_prefix(dir).unwrap_or(&path);
             fingerprints.insert(name.display().to_string(), hash);
         }
@@ -131,8 +123,12 @@ pub(in crate::run) fn add_opened_files(
         program_files: &document.program,
     };
 
-    let mut budget = SourceBudget::default();
-    for path in world.opened_files() {
+    let mut budget = ReadBudget::default();
+    for path in world
+        .opened_files()
+        .iter()
+        .chain(&locator.step_inputs(spec.scenario))
+    {
         let alias = world.aliases().visible_path(path.as_os_str().as_bytes());
         let visible_path = match &alias {
             Some(bytes) => Path::new(OsStr::from_bytes(bytes)),
@@ -142,14 +138,16 @@ pub(in crate::run) fn add_opened_files(
             continue;
         };
 
+        let Some(hash) = short_hash(&bytecode_source(file.real_path), &mut budget) else {
+            continue;
+        };
+
         let name = file.name.display().to_string();
         let is_library =
             is_package_file(&file.name) || (visible_path == path && is_system_file(path));
         if is_library {
-            if let Some(hash) = fingerprint(&file.real_path, MAX_LIBRARY_BYTES) {
-                document.libraries.insert(name, hash);
-            }
-        } else if let Some(hash) = budget.fingerprint(&file.real_path) {
+            document.libraries.insert(name, hash);
+        } else {
             document.sources.insert(name, hash);
         }
     }
@@ -184,6 +182,21 @@ struct FileLocator<'a> {
 }
 
 impl FileLocator<'_> {
+    /// Returns the paths in the copy of the project that `build` and `[[prepare]]` commands mention.
+    fn step_inputs(&self, scenario: &Scenario) -> Vec<PathBuf> {
+        let builds = scenario.processes.iter().flat_map(|process| &process.build);
+        let preparations = scenario.prepare.iter().flat_map(|step| &step.command);
+        builds
+            .chain(preparations)
+            .flat_map(|text| shell_words(text))
+            .map(|word| {
+                self.project_copy
+                    .join(word.trim_start_matches("{project}/"))
+            })
+            .filter(|path| path.starts_with(&self.project_copy))
+            .collect()
+    }
+
     /// Returns the file to record for `path`, which the programs know as `visible_path`.
     ///
     /// An attempt to open a hidden file must not reveal anything about it, so that gives `None`.
@@ -220,80 +233,45 @@ impl FileLocator<'_> {
     }
 }
 
-/// Bounds the time for hashing sources. A build can create huge sparse files at no cost.
-#[derive(Default)]
-struct SourceBudget {
-    spent_bytes: u64,
-}
-
-impl SourceBudget {
-    fn fingerprint(&mut self, path: &Path) -> Option<String> {
-        if self.spent_bytes >= MAX_TOTAL_BYTES {
-            return fingerprint(path, MAX_LIBRARY_BYTES);
-        }
-        self.spent_bytes += path.metadata().ok()?.len().min(MAX_SOURCE_BYTES);
-        fingerprint(path, MAX_SOURCE_BYTES)
+/// Returns a short hash of a regular file, which is empty if the file cannot be read.
+fn short_hash(path: &Path, budget: &mut ReadBudget) -> Option<String> {
+    match hash_file(path, budget) {
+        Ok(hash) => Some(hash.to_hex()[..FINGERPRINT_DIGITS].to_owned()),
+        Err(_) => path.is_file().then(String::new),
     }
 }
 
-/// Returns a short hash of the length and the first `max_bytes` of a regular file.
-fn fingerprint(path: &Path, max_bytes: u64) -> Option<String> {
-    let mut file = open_regular_file(path, u64::MAX).ok()?;
-    // The header of Python's bytecode has the time at which the package was installed.
-    if path.extension() == Some(OsStr::new("pyc")) {
-        file.seek_relative(PYC_HEADER_BYTES).ok()?;
+/// Returns the source of Python's bytecode, or else `path`. The bytecode has the time at which its
+/// package was installed.
+fn bytecode_source(path: PathBuf) -> PathBuf {
+    if let Some(dir) = path.parent()
+        && dir.ends_with("__pycache__")
+        && let Some(module) = path.file_prefix()
+    {
+        return dir.with_file_name(module).with_extension("py");
     }
-
-    let length = file.metadata().ok()?.len();
-    let head = file.take(max_bytes.min(identifying_bytes(path)));
-    let mut hasher = blake3::Hasher::new();
-    hasher.update(&length.to_le_bytes());
-    hasher.update_reader(head).ok()?;
-    Some(hasher.finalize().to_hex()[..FINGERPRINT_DIGITS].to_owned())
+    path
 }
 
 fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
+    let hash = path
+        .canonicalize()
+        .and_then(|file| hash_file(&file, &mut ReadBudget::default()));
     ProgramFile {
         role,
         path: path.to_string_lossy().into_owned(),
         bytes: fs::metadata(path).map_or(0, |metadata| metadata.len()),
-        hash: hash_file(path, identifying_bytes(path)),
+        hash: format_hash(hash.ok()),
     }
 }
 
-/// Returns a hash that identifies this build of Splitbrain, or an empty string if the executable
-/// cannot be read.
+/// Returns a hash that identifies this build of Splitbrain.
 pub(super) fn current_exe_hash() -> String {
-    match std::env::current_exe() {
-        Ok(path) => hash_file(&path, HEADER_BYTES),
-        Err(_) => String::new(),
-    }
+    format_hash(binary_hash().ok())
 }
 
-/// Returns how much of a file must be hashed. For Splitbrain itself, which also serves as a node,
-/// hashing everything would take longer than a short run.
-fn identifying_bytes(path: &Path) -> u64 {
-    if path.ends_with("splitbrain") {
-        HEADER_BYTES
-    } else {
-        u64::MAX
-    }
-}
-
-/// Returns the hash of a file's first `max_bytes` as `blake3:<hex>`, or an empty string if the file
-/// cannot be read.
-fn hash_file(path: &Path, max_bytes: u64) -> String {
-    if !path.is_file() {
-        // Reading a FIFO or a device might never finish.
-        return String::new();
-    }
-
-    let Ok(file) = File::open(path) else {
-        return String::new();
-    };
-
-    match blake3::Hasher::new().update_reader(file.take(max_bytes)) {
-        Ok(hasher) => format!("blake3:{}", hasher.finalize().to_hex()),
-        Err(_) => String::new(),
-    }
+/// Returns `blake3:<hex>`, or an empty string for a file that cannot be read.
+fn format_hash(hash: Option<blake3::Hash>) -> String {
+    hash.map(|hash| format!("blake3:{hash}"))
+        .unwrap_or_default()
 }
