@@ -236,8 +236,7 @@ impl Report {
     #[must_use]
     pub fn into_check_result(self, name: &str, history: &History) -> CheckResult {
         let verdict = self.verdict();
-        let evidence =
-            Evidence::new(self.checked_ops as u64, "operation").ok_or("no operation was checked");
+        let evidence = self.evidence().ok_or("no operation was checked");
         let mut summary = self.summary();
         for note in &self.notes {
             summary.push(' ');

@@ -1,7 +1,6 @@
 //! The `echo` workload, in which a node responds with the value that it received. This is the
 //! simplest workload.
 
-use checker::formatting::pluralize;
 use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use protocol::number;

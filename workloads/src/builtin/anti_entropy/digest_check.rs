@@ -2,7 +2,6 @@
 //! counts must be correct.
 
 use checker::canonical_json;
-use checker::formatting::pluralize;
 use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use protocol::number;

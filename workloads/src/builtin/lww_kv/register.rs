@@ -1,7 +1,6 @@
 //! The `register` check: every read returns a written value, no node returns an older entry than it
 //! already had, and later writes win.
 
-use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::models::LwwReadError;
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
@@ -173,11 +172,10 @@ impl RegisterCheck {
             Some(_) if kind == AnomalyKind::BackwardsMerge => {
                 "A merge must keep the entry with the higher timestamp."
             }
-            Some(_) if self.overwrites.is_none() => {
-                "A write needs a higher timestamp than the entry it replaces, even if the clock \
-                 jumps back."
+            Some(_) => {
+                "Never replace an entry with an older one. A write needs a higher timestamp than \
+                 the entry it replaces, even if the clock jumps back."
             }
-            Some(_) => "Never replace an entry with an older one.",
         }
     }
 

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 

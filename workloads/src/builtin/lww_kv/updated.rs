@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use checker::formatting::{pluralize, truncate};
+use checker::formatting::truncate;
 use checker::history::{Invocation, Operation};
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
 use protocol::number;

@@ -183,6 +183,12 @@ fn later_write_gets_a_later_timestamp_unless_clocks_are_skewed() {
 
     let allowed = cases.map(|(script, _)| (script, Pass));
     assert_outcomes(REGISTER, &format!("skew; {prefix}"), &allowed);
+    assert_outcomes(REGISTER, &format!("skew; heal; {prefix}"), &allowed);
+    assert_outcomes(
+        REGISTER,
+        &format!("skew; heal; wait 10001; {prefix}"),
+        &cases,
+    );
 }
 
 #[test]

@@ -4,22 +4,8 @@
 use core::net::SocketAddr;
 
 use super::layout::Layout;
-use crate::timeline::DiskUser;
 
 impl Layout {
-    /// Lists each process with the node whose disk it uses.
-    pub(crate) fn disk_users(&self) -> Vec<DiskUser> {
-        self.ids
-            .iter()
-            .zip(&self.processes)
-            .map(|(id, process)| DiskUser {
-                process: id.clone(),
-                node: self.ids[process.host].clone(),
-                is_task: process.role == Role::Task,
-            })
-            .collect()
-    }
-
     /// Returns the environment of a process: `NAME`, then `own`, then `PORT` and `PORTS` if it
     /// listens, and `PEER_<NAME>_HOST` and `PEER_<NAME>_PORT` for each peer that listens.
     ///

@@ -20,6 +20,7 @@ use super::tables::ExitPolicy;
 use super::target_error::TargetError;
 use super::transport::Transport;
 use crate::options::UnknownNameError;
+use crate::timeline::DiskUser;
 
 /// The name under which the `get` checks of a scenario send their requests.
 pub const PROBE_NAME: &str = "check";
@@ -137,6 +138,19 @@ pub enum Victim {
 }
 
 impl Layout {
+    /// Lists each process with the node whose disk it uses.
+    pub(crate) fn disk_users(&self) -> Vec<DiskUser> {
+        self.ids
+            .iter()
+            .zip(&self.processes)
+            .map(|(id, process)| DiskUser {
+                process: id.clone(),
+                node: self.ids[process.host].clone(),
+                is_task: process.role == Role::Task,
+            })
+            .collect()
+    }
+
     /// Returns whether the clients use adapters.
     #[must_use]
     pub fn has_adapters(&self) -> bool {
