@@ -226,7 +226,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     fn execute_outputs(&mut self) {
         // The engine learns these results only after all of its outputs have been executed.
         let mut not_reading = None;
-        let mut file = None;
+        let mut wanted_files = Vec::new();
         let mut losses = Vec::new();
 
         let mut outputs = std::mem::take(&mut self.out);
@@ -246,7 +246,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 }
                 Output::CloseStdin(node) => self.backend.close_stdin(node),
                 Output::Socket(command) => self.backend.socket(command, self.now_ns),
-                Output::ReadFile(host, name) => file = Some(self.files.read(host, &name)),
+                Output::ReadFile { check, host, path } => wanted_files.push((check, host, path)),
                 Output::Kill(node) => self.backend.kill(node),
                 Output::LosePower(node) => {
                     let changes = self.backend.lose_power(node, self.now_ns);
@@ -273,8 +273,8 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         if let Some(node) = not_reading {
             self.step(Input::NotReading(node));
         }
-        if let Some(contents) = file {
-            self.step(Input::File(contents));
+        for (check, host, path) in wanted_files {
+            self.step(Input::File(check, self.files.read(host, &path)));
         }
     }
 

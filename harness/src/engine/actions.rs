@@ -5,7 +5,7 @@ use workloads::event::DropReason;
 
 use super::clients::ClientAction;
 use super::connections::{ConnectionEvent, Requester};
-use super::final_checks::CheckAction;
+use super::final_checks::Probe;
 use super::ids::{ClientId, FaultId};
 use super::lines::Address;
 use super::nemesis::NemesisAction;
@@ -124,47 +124,39 @@ impl Engine<'_> {
                     self.nemesis.on_delivery(route.to);
                 }
                 self.nemesis.count_packet(cx, route.from);
-                self.final_checks.on_data_delivered(route);
+                self.final_checks.traffic.on_data_delivered(route);
             }
             ConnectionEvent::ResponseDelivered(route, acknowledged) => {
                 let client = cx.name(route.from);
                 let server = cx.name(route.to);
                 let link = (&*client, &*server);
-                let acknowledged = acknowledged.as_deref();
-                self.final_checks.on_response_delivered(link, acknowledged);
-                let actions = self.nemesis.count_response(link, acknowledged);
+                if let Some(request) = &acknowledged {
+                    self.final_checks.traffic.on_acknowledged(link, request);
+                }
+                let text = acknowledged.as_ref().map(|request| request.text.as_str());
+                let actions = self.nemesis.count_response(link, text);
                 self.apply_faults(actions);
             }
             ConnectionEvent::Finished(Requester::Client(client), result) => {
                 self.clients.on_http_result(cx, nodes, client, result);
             }
-            ConnectionEvent::Finished(Requester::Check, result) => {
-                let action = self.final_checks.on_probe_result(cx, nodes, &result);
-                self.apply_check_action(action);
+            ConnectionEvent::Finished(Requester::Check(index), result) => {
+                self.final_checks.on_probe_result(cx, index, &result);
             }
         }
     }
 
-    pub(super) fn start_check_round(&mut self) {
-        let action = self.final_checks.start_round(&mut self.cx, &self.nodes);
-        self.apply_check_action(action);
-    }
-
-    /// Carries out the next step of the final checks, if they are not waiting.
-    pub(super) fn apply_check_action(&mut self, action: Option<CheckAction>) {
+    /// Lets the `[[check]]` with this index observe its condition.
+    pub(super) fn poll_check(&mut self, index: usize) {
         let cx = &mut self.cx;
-        match action {
-            Some(CheckAction::Probe(server, request)) => {
-                let id = self.connections.open_request(cx, Requester::Check, server);
-                self.final_checks.on_probe_opened(cx, id);
-                self.connections
-                    .send_request(cx, &mut self.router, id, &request);
-            }
-            Some(CheckAction::Report) => {
-                self.nemesis.report_unstarted(cx);
-                self.final_checks.report(cx);
-            }
-            None => {}
+        let probe = self.final_checks.poll(cx, &self.nodes, index);
+        if let Some(Probe { server, request }) = probe {
+            let id = self
+                .connections
+                .open_request(cx, Requester::Check(index), server);
+            self.final_checks.on_probe_opened(cx, index, id);
+            self.connections
+                .send_request(cx, &mut self.router, id, &request);
         }
     }
 
@@ -204,7 +196,9 @@ impl Engine<'_> {
         }
         if node.can_receive() && from != to {
             self.nemesis.on_delivery(to);
-            self.final_checks.on_data_delivered(Route { from, to });
+            self.final_checks
+                .traffic
+                .on_data_delivered(Route { from, to });
         }
         node.deliver(&mut self.cx, message);
     }

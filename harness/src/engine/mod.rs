@@ -115,8 +115,8 @@ pub enum Input<'a> {
     ChangesLost(usize, Vec<LostChange>),
     /// A disk fault took effect.
     DiskFault(usize, DiskHit),
-    /// The contents of the file that [`Output::ReadFile`] asked for.
-    File(std::io::Result<Vec<u8>>),
+    /// The contents of the file that [`Output::ReadFile`] asked for, with the index of its check.
+    File(usize, std::io::Result<Vec<u8>>),
     /// Time has passed without any other event.
     Tick,
     /// The run must stop now. Pending operations become indeterminate.
@@ -145,8 +145,15 @@ pub enum Output {
     CloseStdin(usize),
     /// Act on a TCP socket.
     Socket(SocketCommand),
-    /// Read this file from the directory of a host, and answer with [`Input::File`].
-    ReadFile(usize, String),
+    /// Read a file, and answer with [`Input::File`].
+    ReadFile {
+        /// The index of the `[[check]]` that needs it.
+        check: usize,
+        /// The host whose directory has it.
+        host: usize,
+        /// Its path in that directory.
+        path: String,
+    },
     /// Kill a node's process.
     Kill(usize),
     /// Undo unsynced changes to the files of a killed node, and answer with [`Input::ChangesLost`].
@@ -375,10 +382,7 @@ impl<'a> Engine<'a> {
             Input::Sync(node, end_ns) => self.nemesis.on_sync(cx, node, end_ns),
             Input::ChangesLost(node, changes) => nemesis::record_lost_changes(cx, node, &changes),
             Input::DiskFault(node, hit) => self.on_disk_hit(node, hit),
-            Input::File(contents) => {
-                let action = self.final_checks.on_file(cx, nodes, &contents);
-                self.apply_check_action(action);
-            }
+            Input::File(check, contents) => self.final_checks.on_file(cx, nodes, check, &contents),
             Input::Tick => {}
             Input::Interrupt => {
                 self.cx.checks.on_interrupt();
@@ -424,15 +428,14 @@ impl<'a> Engine<'a> {
             Timer::LeaderTimeout(client) => self.on_leader_timeout(client),
             Timer::ElectionTimeout => self.on_election_timeout(),
             Timer::Restart(node) if !self.nemesis.keeps_down(node) => nodes[node].restart(cx),
-            Timer::CheckRound => self.start_check_round(),
-            Timer::Probe(id) if self.final_checks.is_waiting_on(id) => {
+            Timer::Check(index) => self.poll_check(index),
+            Timer::Probe(id) if let Some(index) = self.final_checks.waiting_on(id) => {
                 let partial = self.connections.cancel_request(cx, &mut self.router, id);
                 let result = Err(HttpError {
                     failure: HttpFailure::TimedOut,
                     partial,
                 });
-                let action = self.final_checks.on_probe_result(cx, nodes, &result);
-                self.apply_check_action(action);
+                self.final_checks.on_probe_result(cx, index, &result);
             }
             Timer::Script => {
                 if let Some(script) = &mut self.script {

@@ -158,7 +158,11 @@ impl Engine<'_> {
             }
             Phase::Final(pass) => self.advance_final_pass(pass),
             Phase::Wait { next, at_ns } if self.cx.now_ns >= at_ns => Some(Phase::Final(next)),
-            Phase::Checks { .. } if self.final_checks.is_reported() => Some(Phase::Done),
+            Phase::Checks { .. } if self.final_checks.are_decided() => {
+                self.nemesis.report_unstarted(&mut self.cx);
+                self.final_checks.report(&mut self.cx);
+                Some(Phase::Done)
+            }
             Phase::Boot
             | Phase::Ready { .. }
             | Phase::Recovery
@@ -280,11 +284,7 @@ impl Engine<'_> {
             Phase::Ready { at_ns } | Phase::Wait { at_ns, .. } => {
                 self.cx.timers.schedule(at_ns, Timer::Phase);
             }
-            // The timer lets a response that is being delivered finish before a probe is sent.
-            Phase::Checks { .. } if !self.final_checks.is_empty() => {
-                self.cx.timers.schedule(self.cx.now_ns, Timer::CheckRound);
-            }
-            Phase::Checks { .. } => self.start_check_round(),
+            Phase::Checks { .. } => self.final_checks.start(&mut self.cx),
             Phase::Done => {
                 if self.cx.abort_reason.is_none() {
                     self.clients.report_missing_fields(&mut self.cx);

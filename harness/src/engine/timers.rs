@@ -47,8 +47,8 @@ pub(super) enum Timer {
     ElectionTimeout,
     /// A server restarts after an unexpected exit.
     Restart(usize),
-    /// The checks of a scenario are evaluated again.
-    CheckRound,
+    /// The `[[check]]` with this index observes its condition.
+    Check(usize),
     /// The request of a `get` check on this connection may have timed out.
     Probe(vtime::ConnectionId),
     /// A transcript may have reached a deadline.

@@ -16,6 +16,7 @@ use crate::client::generator::RunSetup;
 use crate::client::operations::{OpDef, Operations, ResponseKind};
 use crate::event::{Event, MessageEventKind};
 use crate::monitor::{Monitor, MonitorSettings};
+use crate::rules::RawFields;
 use crate::syntax::pattern::{OwnedBindings, to_plain_string};
 use crate::timeline::FaultTimeline;
 use crate::workload::{CheckDef, CheckKind};
@@ -53,6 +54,7 @@ impl MonitorSettings for Settings {
         Box::new(VersionMonitor {
             operations: &self.0,
             response: None,
+            unreadable_reason: None,
             first_ops: BTreeMap::new(),
             ties: AnomalyCollector::new(),
         })
@@ -67,6 +69,8 @@ struct VersionMonitor<'a> {
     /// The first operation with each key and version, or `None` once a tie has been reported.
     first_ops: BTreeMap<(String, String), Option<Operation>>,
     ties: AnomalyCollector,
+    /// The reason why the response to a successful operation could not be read.
+    unreadable_reason: Option<String>,
 }
 
 impl VersionMonitor<'_> {
@@ -111,6 +115,12 @@ impl Monitor for VersionMonitor<'_> {
 
     fn on_complete(&mut self, op: &Operation) {
         let Some(version) = self.find_version(op) else {
+            if let Some((_, body)) = &self.response
+                && op.is_ok()
+                && self.unreadable_reason.is_none()
+            {
+                self.unreadable_reason = RawFields::from_body(body).unreadable_reason();
+            }
             return;
         };
 
@@ -146,6 +156,15 @@ impl Monitor for VersionMonitor<'_> {
     }
 
     fn finish(&mut self) -> CheckResult {
+        if let Some(reason) = &self.unreadable_reason
+            && self.ties.is_empty()
+        {
+            return CheckResult::unknown(
+                NAME,
+                format!("The version in a response is unknown, because {reason}."),
+            );
+        }
+
         let summary = "Every version identified one value.";
         let evidence = Evidence::new(self.first_ops.len() as u64, "version")
             .ok_or("no response had a version");

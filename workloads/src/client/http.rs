@@ -15,6 +15,9 @@ use super::generator::OpOutcome;
 use super::operations::{Exchange, ResponseKind};
 use crate::syntax::pattern::{OwnedBindings, to_plain_string};
 
+/// The field in which recorded traffic says why its content is not available.
+pub const UNREADABLE_FIELD: &str = "unreadable";
+
 /// The 4xx statuses that indicate a timeout. The server may still apply the request.
 const TIMEOUT_STATUSES: [i64; 2] = [408, 499];
 

@@ -13,9 +13,42 @@ pub struct CheckEvent {
     pub index: usize,
     /// The name of the check.
     pub name: String,
-    /// The failure, or `None` if the check passed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub failure: Option<CheckFailure>,
+    /// The outcome.
+    pub outcome: CheckOutcome,
+}
+
+/// The outcome of a check, after any negation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CheckOutcome {
+    /// The check passed, after its condition had been observed this many times.
+    Passed(u64),
+    /// The check failed.
+    Failed(CheckFailure),
+    /// The condition could not be observed.
+    Unobserved(Obstacle),
+}
+
+/// The reason why the condition of a check could not be observed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[expect(missing_docs, reason = "the variants describe their fields")]
+pub enum Obstacle {
+    /// A negated check has no file, response or exit code to examine.
+    NoOutput(CheckFailure),
+    /// A process that may write the file of a negated check has not finished its work.
+    FailedWriter {
+        process: String,
+        outcome: TaskOutcome,
+    },
+    /// The senders of a negated traffic check have exchanged no data with anyone.
+    SilentSenders,
+    /// The file cannot be read. Holds the operating system's error message.
+    UnreadableFile(String),
+    /// The body of a request or response is compressed or too long.
+    UnreadableBody,
+    /// The response arrived after the deadline, this long after the checks began.
+    Late { elapsed_ns: u64 },
 }
 
 /// The way in which a check failed.
@@ -29,8 +62,6 @@ pub enum CheckFailure {
     WrongFile(Mismatch),
     /// The file does not exist.
     NoFile,
-    /// The file cannot be read. Holds the operating system's error message.
-    UnreadableFile(String),
     /// The file is missing, and the process in whose directory it belongs has crashed.
     OwnerCrashed {
         process: String,
@@ -60,9 +91,7 @@ impl CheckFailure {
         match self {
             Self::Forbidden => AnomalyKind::ForbiddenOutcome,
             Self::WrongFile(_) => AnomalyKind::WrongFile,
-            Self::NoFile | Self::UnreadableFile(_) | Self::OwnerCrashed { .. } => {
-                AnomalyKind::NoFile
-            }
+            Self::NoFile | Self::OwnerCrashed { .. } => AnomalyKind::NoFile,
             Self::WrongExit(_) => AnomalyKind::WrongExit,
             Self::NoTraffic(_) => AnomalyKind::NoTraffic,
             Self::WrongStatus(_) | Self::WrongBody(_) | Self::Refused | Self::NoResponse { .. } => {

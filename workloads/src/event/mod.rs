@@ -18,7 +18,10 @@ mod start_error;
 mod storm;
 mod symptom;
 
-pub use check::{CheckEvent, CheckFailure, LineDifference, Mismatch, PartialResponse, TaskOutcome};
+pub use check::{
+    CheckEvent, CheckFailure, CheckOutcome, LineDifference, Mismatch, Obstacle, PartialResponse,
+    TaskOutcome,
+};
 pub use excerpt::Excerpt;
 pub use exit::{BuildFailure, ExitStatus, ExitSummary, ResourceLimit, SandboxRestriction};
 pub use language::Language;

@@ -6,7 +6,7 @@ use checker::formatting::format_list;
 use hardware::{DiskHit, LostChange};
 use serde::{Deserialize, Serialize};
 
-use super::{CheckEvent, ExitSummary, Problem, SelfReport, Symptom};
+use super::{CheckEvent, CheckOutcome, ExitSummary, Problem, SelfReport, Symptom};
 use crate::fault::FaultSpec;
 
 /// A lifecycle change or a problem of one node.
@@ -97,9 +97,12 @@ impl NodeEvent {
             NodeEventKind::Replaced => "the adapter is restarted".to_owned(),
             NodeEventKind::Exited(exit) => format!("exited with {}", exit.describe_status()),
             NodeEventKind::Problem(problem) => problem.describe(&self.node, self.time_ns),
-            NodeEventKind::Checked(check) => match &check.failure {
-                None => format!("Check passed: {}.", check.name),
-                Some(failure) => format!("Check failed: {} ({}).", check.name, failure.kind()),
+            NodeEventKind::Checked(check) => match &check.outcome {
+                CheckOutcome::Passed(_) => format!("Check passed: {}.", check.name),
+                CheckOutcome::Unobserved(_) => format!("Check undecided: {}.", check.name),
+                CheckOutcome::Failed(failure) => {
+                    format!("Check failed: {} ({}).", check.name, failure.kind())
+                }
             },
             NodeEventKind::Randomized { word, replacement } => {
                 format!("sent {word:?}, which Splitbrain replaced with {replacement:?}")

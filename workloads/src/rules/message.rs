@@ -10,6 +10,8 @@ use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
+use crate::client::http::UNREADABLE_FIELD;
+
 /// The index of a node or client. Nodes come first.
 pub(super) type ParticipantId = usize;
 
@@ -37,24 +39,42 @@ pub(super) struct Message<'a> {
 
 /// A parsed subset of the fields of a message.
 #[derive(Debug, Default)]
-pub(super) struct Fields<'a>(pub(super) Vec<(&'a str, Value)>);
+pub(super) struct Fields<'a> {
+    pub(super) values: Vec<(&'a str, Value)>,
+    /// The fields that are present but could not be parsed, each with the reason.
+    pub(super) unreadable: Vec<(&'a str, String)>,
+}
 
 impl Fields<'_> {
     /// Returns the value of the field called `name`.
     pub(super) fn get(&self, name: &str) -> Option<&Value> {
-        let (_, value) = self.0.iter().find(|(field, _)| *field == name)?;
+        let (_, value) = self.values.iter().find(|(field, _)| *field == name)?;
         Some(value)
     }
 
     /// Returns the name and the value of each field.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &Value)> {
-        self.0.iter().map(|(name, value)| (*name, value))
+        self.values.iter().map(|(name, value)| (*name, value))
     }
 }
 
 /// A string that is borrowed when nothing in it is escaped.
 #[derive(Deserialize)]
 struct CowStr<'a>(#[serde(borrow)] Cow<'a, str>);
+
+/// The name of a field. Unlike a string, it may have an unpaired surrogate, which must not hide the
+/// other fields.
+#[derive(Deserialize)]
+struct FieldName<'a>(#[serde(borrow)] Cow<'a, [u8]>);
+
+impl<'a> FieldName<'a> {
+    fn into_lossy(self) -> CowStr<'a> {
+        CowStr(match self.0 {
+            Cow::Borrowed(bytes) => String::from_utf8_lossy(bytes),
+            Cow::Owned(bytes) => String::from_utf8_lossy(&bytes).into_owned().into(),
+        })
+    }
+}
 
 /// The top-level fields of a message body, with their values as unparsed JSON.
 #[derive(Default)]
@@ -102,22 +122,36 @@ impl<'a> RawFields<'a> {
         self.get(name).map(parse_id)
     }
 
+    /// Returns the reason why the content of traffic on a connection is not available, if it is not.
+    pub(crate) fn unreadable_reason(&self) -> Option<String> {
+        self.get("connection")?;
+        serde_json::from_str(self.get(UNREADABLE_FIELD)?).ok()
+    }
+
     /// Parses the fields in `names`. `src` and `dest` come from the envelope unless the body has
     /// them.
     pub(super) fn parse<'n>(&self, names: &[&'n str], src: &str, dest: &str) -> Fields<'n> {
-        let mut fields = Vec::new();
+        let mut fields = Fields::default();
         for &name in names {
             let value = match self.get(name) {
-                Some(json) => serde_json::from_str(json).ok(),
-                None if name == "src" => Some(src.into()),
-                None if name == "dest" => Some(dest.into()),
-                None => None,
+                Some(_)
+                    if name == "body"
+                        && let Some(reason) = self.unreadable_reason() =>
+                {
+                    Err(reason)
+                }
+                Some(json) => serde_json::from_str(json)
+                    .map_err(|error| format!("`{name}` cannot be parsed ({error})")),
+                None if name == "src" => Ok(src.into()),
+                None if name == "dest" => Ok(dest.into()),
+                None => continue,
             };
-            if let Some(value) = value {
-                fields.push((name, value));
+            match value {
+                Ok(value) => fields.values.push((name, value)),
+                Err(reason) => fields.unreadable.push((name, reason)),
             }
         }
-        Fields(fields)
+        fields
     }
 }
 
@@ -143,8 +177,8 @@ impl<'a> Visitor<'a> for RawFields<'a> {
     }
 
     fn visit_map<M: MapAccess<'a>>(mut self, mut map: M) -> Result<Self, M::Error> {
-        while let Some(field) = map.next_entry()? {
-            self.0.push(field);
+        while let Some((name, json)) = map.next_entry::<FieldName<'a>, _>()? {
+            self.0.push((name.into_lossy(), json));
         }
         Ok(self)
     }

@@ -28,6 +28,7 @@ mod response;
 mod rule;
 #[cfg(test)]
 mod tests;
+mod unreadable;
 mod values;
 
 pub(crate) use field_coverage::is_typo_of;

@@ -22,6 +22,7 @@ use super::property::{GroupMap, Property, RuleStatus};
 use super::recent::BoundedMap;
 use super::response::LeadsTo;
 use super::rule::{MessagePattern, Rule, RuleCondition};
+use super::unreadable;
 use super::values::{Lamport, Monotonic, SameValue};
 use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::Monitor;
@@ -59,6 +60,27 @@ struct RuleCheck<'a> {
     name: &'a str,
     property: Box<dyn Property + 'a>,
     status: RuleStatus<'a>,
+}
+
+impl RuleCheck<'_> {
+    /// Makes the result unknown if `message` cannot be read, and might match a pattern of the rule.
+    fn screen(&mut self, message: &Message<'_>) {
+        let rule = self.status.rule;
+        if let Some(reason) = unreadable::find_reason(&rule.related, message) {
+            self.on_unreadable(message.sent.id, reason, true);
+        } else if let Some(reason) = unreadable::find_reason(&rule.when, message) {
+            self.on_unreadable(message.sent.id, reason, false);
+        }
+    }
+
+    /// Records that the rule cannot be checked on a message. If that message `may_be_related`, it
+    /// may also justify later ones.
+    fn on_unreadable(&mut self, id: u64, reason: &str, may_be_related: bool) {
+        self.status.is_abandoned |= may_be_related;
+        self.status.unknown_reason.get_or_insert_with(|| {
+            format!("The rule cannot be checked on message {id}, because {reason}.")
+        });
+    }
 }
 
 /// The `msg_id` of a request, with the scope in which it is unique.
@@ -127,6 +149,7 @@ impl<'a> RulesMonitor<'a> {
                 fields: FieldCoverage::new(rule),
                 anomalies: AnomalyCollector::new(),
                 unknown_reason: describe_unknown_node(rule, nodes),
+                is_abandoned: false,
             };
             checks.push(RuleCheck {
                 name,
@@ -202,6 +225,11 @@ impl<'a> RulesMonitor<'a> {
         for check in &mut self.rules {
             check.status.fields.on_message(&kind, &raw);
         }
+        if kind == "data"
+            && let Some(reason) = raw.unreadable_reason()
+        {
+            self.on_malformed_http(event.id, &reason);
+        }
 
         if self.context.is_node(src) {
             self.sent_count += 1;
@@ -230,6 +258,19 @@ impl<'a> RulesMonitor<'a> {
             needs_delivery,
         };
         self.in_flight.insert(event.id, in_flight);
+    }
+
+    /// Handles data that hides requests or responses.
+    fn on_malformed_http(&mut self, id: u64, reason: &str) {
+        let is_http = |pattern: &MessagePattern| {
+            pattern.matches_type("request") || pattern.matches_type("response")
+        };
+        for check in &mut self.rules {
+            let rule = check.status.rule;
+            if rule.patterns().any(is_http) {
+                check.on_unreadable(id, reason, rule.related.iter().any(is_http));
+            }
+        }
     }
 
     /// Gives the eventual rules a fresh start if `op` begins a pass, by being the first or a
@@ -338,8 +379,17 @@ impl<'a> RulesMonitor<'a> {
             text: event.body.get(),
             fields: raw.parse(&interest.fields, src, dest),
             request: request_fields,
-            envelope: Fields(envelope.collect()),
+            envelope: Fields {
+                values: envelope.collect(),
+                unreadable: Vec::new(),
+            },
         };
+
+        if unreadable::is_possible(&message) {
+            for &index in &interest.on_send {
+                self.rules[index].screen(&message);
+            }
+        }
 
         let context = &self.context;
         if event.kind == MessageEventKind::Send {

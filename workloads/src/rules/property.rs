@@ -49,6 +49,8 @@ pub(super) struct RuleStatus<'a> {
     pub(super) anomalies: AnomalyCollector,
     /// The reason that the result is unknown, if it is.
     pub(super) unknown_reason: Option<String>,
+    /// Whether further violations are ignored, because an unreadable message may justify them.
+    pub(super) is_abandoned: bool,
 }
 
 impl RuleStatus<'_> {
@@ -78,6 +80,10 @@ impl RuleStatus<'_> {
         witness: impl IntoIterator<Item = &'a MessageMeta>,
         describe: impl FnOnce(&Rule) -> String,
     ) {
+        if self.is_abandoned {
+            return;
+        }
+
         self.anomalies.push_with(|| {
             let description: String = describe(self.rule).chars().take(MAX_CHARS).collect();
             let title = &self.rule.title;

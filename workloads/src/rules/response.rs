@@ -22,6 +22,8 @@ pub(super) struct LeadsTo {
     /// The unmet obligations by ID, each with its triggering message and bindings.
     pending: BTreeMap<u64, (MessageMeta, OwnedBindings)>,
     last_id: u64,
+    /// The longest time that an obligation has taken to be met.
+    max_delay_ns: u64,
     groups: GroupMap<Group>,
 }
 
@@ -116,6 +118,7 @@ impl Property for LeadsTo {
 
             for id in std::mem::take(&mut group.waiting) {
                 if let Some((trigger, _)) = self.pending.remove(&id) {
+                    self.max_delay_ns = self.max_delay_ns.max(sent.time_ns - trigger.time_ns);
                     check_deadline(&trigger, sent, context, status);
                 }
             }
@@ -151,6 +154,15 @@ impl Property for LeadsTo {
                     format!(
                         "sent or received a message that was never followed by {}",
                         rule.format_related(bindings)
+                    )
+                });
+            } else if sent.time_ns + self.max_delay_ns + GRACE_NS < context.now_ns {
+                status.unknown_reason.get_or_insert_with(|| {
+                    format!(
+                        "The run ended while message {} was still waiting for {}. Raise \
+                         `recovery` above `within_s`.",
+                        sent.id,
+                        status.rule.format_related(bindings)
                     )
                 });
             }

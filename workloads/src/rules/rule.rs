@@ -173,6 +173,10 @@ impl Rule {
         let is_in_condition = match &self.condition {
             RuleCondition::SameValue(variable)
             | RuleCondition::Lamport(variable)
+            | RuleCondition::AtMost {
+                sum: Some(variable),
+                ..
+            }
             | RuleCondition::Monotonic { variable, .. } => variable == name,
             _ => false,
         };

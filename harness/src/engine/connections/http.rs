@@ -3,14 +3,10 @@
 
 use std::collections::VecDeque;
 
-/// Maximum size of a start line with its headers. Longer input is treated as another protocol.
+/// Maximum size of a start line with its headers. The parser gives up on longer input.
 const MAX_HEAD_BYTES: usize = 64 * 1024;
-/// The blank line that ends the headers.
-const HEAD_END: &[u8] = b"\r\n\r\n";
-/// Maximum number of headers.
-const MAX_HEADERS: usize = 100;
 /// Number of body bytes to keep, unless the parser keeps whole bodies.
-const DEFAULT_MAX_BODY_BYTES: usize = 4096;
+pub(super) const DEFAULT_MAX_BODY_BYTES: usize = 256 << 10;
 
 /// Maximum size of a response body that the harness's own clients read.
 const MAX_WHOLE_BODY_BYTES: usize = 256 << 20;
@@ -26,20 +22,41 @@ pub(super) struct HttpMessage {
     pub(super) body: Vec<u8>,
     /// The full length of the body in bytes.
     pub(super) body_bytes: u64,
+    /// Whether the body has a `Content-Encoding`.
+    is_compressed: bool,
     /// The byte offset in the sender's stream at which the message ends.
     pub(super) end_offset: u64,
 }
 
 impl HttpMessage {
     /// Creates a message with an empty body.
-    fn new(start_line: StartLine) -> Self {
+    fn new(start_line: StartLine, headers: &[httparse::Header<'_>]) -> Self {
+        let encoding = header_value(headers, "content-encoding");
         Self {
             start_line,
             headers: Vec::new(),
             body: Vec::new(),
             body_bytes: 0,
+            is_compressed: encoding.is_some_and(|name| !name.eq_ignore_ascii_case("identity")),
             end_offset: 0,
         }
+    }
+
+    /// Returns the reason why the first `max_bytes` of `body` are not its content, if there is one.
+    pub(super) fn unreadable_reason(&self, max_bytes: usize) -> Option<String> {
+        let kept_bytes = self.body.len().min(max_bytes);
+        if self.is_compressed && self.body_bytes > 0 {
+            Some("the body is compressed".to_owned())
+        } else if self.body_bytes > kept_bytes as u64 {
+            Some(format!("the body exceeds {} KiB", kept_bytes >> 10))
+        } else {
+            None
+        }
+    }
+
+    /// Returns whether `body` is complete and not compressed.
+    pub(super) fn is_readable(&self) -> bool {
+        self.unreadable_reason(usize::MAX).is_none()
     }
 }
 
@@ -80,6 +97,11 @@ impl ConnectionParser {
     /// Returns the response whose head has been parsed but whose body is incomplete.
     pub(super) fn partial_response(&self) -> Option<&HttpMessage> {
         self.responses.message.as_ref()
+    }
+
+    /// Returns whether the connection has carried HTTP that could not be parsed.
+    pub(super) fn is_malformed(&self) -> bool {
+        self.requests.state == State::Malformed || self.responses.state == State::Malformed
     }
 
     /// Parses bytes from the client, and calls `on_message` for each complete request.
@@ -137,7 +159,7 @@ enum BodyLength {
 }
 
 /// The result of parsing a start line and headers. `Ok(None)` means that they are incomplete.
-type ParsedHead = Result<Option<(StartLine, BodyLength)>, NotHttpError>;
+type ParsedHead = Result<Option<(HttpMessage, BodyLength)>, NotHttpError>;
 
 /// The bytes are not HTTP/1.
 #[derive(Debug)]
@@ -181,7 +203,34 @@ enum State {
     ChunkEnd,
     Trailer,
     UntilClose,
+    /// The stream has another protocol.
     NotHttp,
+    /// The stream has HTTP messages whose boundaries are unknown.
+    Malformed,
+}
+
+impl State {
+    /// Returns the state after a `head` that is too long or invalid.
+    fn after_bad_head(head: &[u8]) -> Self {
+        let is_upgrade = head.starts_with(b"HTTP/1.1 101");
+        let is_response = head.starts_with(b"HTTP/1.") && !is_upgrade;
+
+        // Only a request line that is too long can lack the version.
+        let line = head.split(|byte| *byte == b'\n').next().unwrap_or_default();
+        let has_version = line.windows(8).any(|window| window == b" HTTP/1.");
+        let method_len = line
+            .iter()
+            .take_while(|byte| byte.is_ascii_uppercase())
+            .count();
+        let has_long_path = line.len() > MAX_HEAD_BYTES && line[method_len..].starts_with(b" /");
+        let is_request = method_len > 0 && (has_version || has_long_path);
+
+        if is_request || is_response {
+            Self::Malformed
+        } else {
+            Self::NotHttp
+        }
+    }
 }
 
 impl Parser {
@@ -194,7 +243,7 @@ impl Parser {
     ) -> Option<HttpMessage> {
         while !bytes.is_empty() {
             let consumed = match self.state {
-                State::NotHttp => return None,
+                State::NotHttp | State::Malformed => return None,
                 State::Head => self.consume_head(bytes, &parse),
                 State::Body { left } => {
                     let consumed = self.consume_body(bytes, left);
@@ -249,23 +298,17 @@ impl Parser {
         let old_len = self.partial.len();
         self.partial.extend_from_slice(bytes);
 
-        // The terminating CRLF CRLF may span two reads.
-        let search_start = old_len.saturating_sub(HEAD_END.len() - 1);
-        let position = self.partial[search_start..]
-            .windows(HEAD_END.len())
-            .position(|window| window == HEAD_END);
-        let Some(position) = position else {
+        // The blank line may span two reads.
+        let Some(end) = find_head_end(&self.partial, old_len.saturating_sub(2)) else {
             if self.partial.len() > MAX_HEAD_BYTES {
-                self.state = State::NotHttp;
+                self.state = State::after_bad_head(&self.partial);
             }
             return bytes.len();
         };
 
-        let end = search_start + position + HEAD_END.len();
         let head = std::mem::take(&mut self.partial);
         match parse(&head[..end]) {
-            Ok(Some((start_line, length))) => {
-                let mut message = HttpMessage::new(start_line);
+            Ok(Some((mut message, length))) => {
                 if self.max_body_bytes == MAX_WHOLE_BODY_BYTES {
                     message.headers = parse_response_headers(&head[..end]);
                 }
@@ -277,7 +320,7 @@ impl Parser {
                     BodyLength::UntilClose => State::UntilClose,
                 };
             }
-            Ok(None) | Err(NotHttpError) => self.state = State::NotHttp,
+            Ok(None) | Err(NotHttpError) => self.state = State::after_bad_head(&head),
         }
         end - old_len
     }
@@ -289,7 +332,7 @@ impl Parser {
         self.partial.extend_from_slice(&bytes[..consumed]);
         if end.is_none() {
             if self.partial.len() > MAX_HEAD_BYTES {
-                self.state = State::NotHttp;
+                self.state = State::Malformed;
             }
             return consumed;
         }
@@ -303,11 +346,27 @@ impl Parser {
             _ => match parse_chunk_size(line) {
                 Some(0) => State::Trailer,
                 Some(left) => State::Chunk { left },
-                None => State::NotHttp,
+                None => State::Malformed,
             },
         };
         consumed
     }
+}
+
+/// Returns the end of the first blank line that follows a line feed at or after `start`. As RFC 9112
+/// allows, a line may end without a carriage return.
+fn find_head_end(bytes: &[u8], start: usize) -> Option<usize> {
+    (start..bytes.len()).find_map(|index| match bytes[index..] {
+        [b'\n', b'\n', ..] => Some(index + 2),
+        [b'\n', b'\r', b'\n', ..] => Some(index + 3),
+        _ => None,
+    })
+}
+
+/// Returns enough space for the headers of `head`.
+fn header_slots(head: &[u8]) -> Vec<httparse::Header<'_>> {
+    let line_count = head.split(|byte| *byte == b'\n').count();
+    vec![httparse::EMPTY_HEADER; line_count]
 }
 
 fn parse_chunk_size(line: &[u8]) -> Option<u64> {
@@ -316,7 +375,7 @@ fn parse_chunk_size(line: &[u8]) -> Option<u64> {
 }
 
 fn parse_request_head(head: &[u8]) -> ParsedHead {
-    let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
+    let mut headers = header_slots(head);
     let mut request = httparse::Request::new(&mut headers);
     request.parse(head).map_err(|_| NotHttpError)?;
     let Some(method) = request.method else {
@@ -331,11 +390,14 @@ fn parse_request_head(head: &[u8]) -> ParsedHead {
         path: path.to_owned(),
     };
     let length = body_length(request.headers)?.unwrap_or(BodyLength::Known(0));
-    Ok(Some((start_line, length)))
+    Ok(Some((
+        HttpMessage::new(start_line, request.headers),
+        length,
+    )))
 }
 
 fn parse_response_head(head: &[u8], is_head: bool) -> ParsedHead {
-    let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
+    let mut headers = header_slots(head);
     let mut response = httparse::Response::new(&mut headers);
     response.parse(head).map_err(|_| NotHttpError)?;
     let Some(status) = response.code else {
@@ -349,11 +411,12 @@ fn parse_response_head(head: &[u8], is_head: bool) -> ParsedHead {
         _ if is_head => BodyLength::Known(0),
         _ => body_length(response.headers)?.unwrap_or(BodyLength::UntilClose),
     };
-    Ok(Some((StartLine::Response { status }, length)))
+    let message = HttpMessage::new(StartLine::Response { status }, response.headers);
+    Ok(Some((message, length)))
 }
 
 fn parse_response_headers(head: &[u8]) -> Vec<(String, String)> {
-    let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
+    let mut headers = header_slots(head);
     let mut response = httparse::Response::new(&mut headers);
     // The head has been parsed successfully before.
     let _ = response.parse(head);
@@ -477,6 +540,39 @@ mod tests {
         );
         let endless = "x".repeat(2 * MAX_HEAD_BYTES);
         assert_eq!(parse_in_chunks(endless.as_bytes(), b"", 1000), [""; 0]);
+    }
+
+    #[test]
+    fn accepts_many_headers_and_bare_line_feeds() {
+        let response = format!("HTTP/1.1 204 OK\r\n{}\r\n", "x: y\r\n".repeat(200));
+        let found = parse_with_all_chunk_sizes("GET / HTTP/1.1\nhost: x\n\n", &response);
+        assert_eq!(found, ["GET / 0: @24", "204 0: @1219"]);
+    }
+
+    #[test]
+    fn tells_malformed_http_from_other_protocols() {
+        let filler = "x".repeat(2 * MAX_HEAD_BYTES);
+        for (request, response, is_malformed) in [
+            ("PUT / HTTP/1.1\r\nno colon\r\n\r\n", "", true),
+            (&format!("GET /{filler}"), "", true),
+            ("", &format!("HTTP/1.1 500 No\r\nx: {filler}"), true),
+            (
+                "",
+                "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nz\r\n",
+                true,
+            ),
+            ("", "HTTP/1.1 101 Switching Protocols\r\n\r\nframes", false),
+            ("GET key\r\n\r\n", &filler, false),
+        ] {
+            let mut parser = ConnectionParser::default();
+            parser.feed_client(request.as_bytes(), &mut drop);
+            parser.feed_server(response.as_bytes(), &mut drop);
+            assert_eq!(
+                parser.is_malformed(),
+                is_malformed,
+                "{request:.40} {response:.40}"
+            );
+        }
     }
 
     #[test]

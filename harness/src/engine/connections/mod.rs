@@ -29,6 +29,7 @@ use super::{Output, Timer};
 use crate::plan::Plan;
 pub(super) use requests::{HttpError, HttpFailure, HttpResult, PartialResponse, Requester};
 use substitution::Substitutions;
+pub(super) use traffic::RequestText;
 use traffic::Traffic;
 
 /// Something that the engine must pass on to another part.
@@ -41,7 +42,7 @@ pub(super) enum ConnectionEvent {
     /// Bytes have crossed this route.
     DataDelivered(Route),
     /// An HTTP response has arrived. Holds the text of its request if it has a 2xx status.
-    ResponseDelivered(Route, Option<String>),
+    ResponseDelivered(Route, Option<RequestText>),
     /// A request of the harness has ended.
     Finished(Requester, HttpResult),
 }
@@ -198,7 +199,13 @@ impl Connections {
     ) {
         let mut traffic = None;
         if !route.is_local() {
-            traffic = Some(Traffic::open(cx, route, addresses.server, client));
+            traffic = Some(Traffic::open(
+                cx,
+                route,
+                addresses.server,
+                client,
+                self.examines_bodies,
+            ));
             self.counts.connections += 1;
         }
 

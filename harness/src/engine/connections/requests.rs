@@ -29,8 +29,8 @@ const MAX_QUOTED_CHARS: usize = 40;
 pub(in crate::engine) enum Requester {
     /// A client of the workload.
     Client(ClientId),
-    /// The current `get` check of the scenario.
-    Check,
+    /// The `get` check with this index.
+    Check(usize),
 }
 
 /// The reason why a request got no response.
@@ -52,6 +52,8 @@ pub(in crate::engine) struct HttpResponse {
     pub(in crate::engine) status: u16,
     pub(in crate::engine) headers: Vec<(String, String)>,
     pub(in crate::engine) body: Vec<u8>,
+    /// Whether `body` is complete and not compressed.
+    pub(in crate::engine) is_readable: bool,
 }
 
 /// The end of a request that got no complete response.
@@ -80,7 +82,7 @@ impl Connections {
 
         let endpoint = match requester {
             Requester::Client(client) => cx.plan.layout.processes.len() + client.0,
-            Requester::Check => cx.probe_endpoint(),
+            Requester::Check(_) => cx.probe_endpoint(),
         };
         let spec = &cx.plan.layout.processes[server];
         let server_port = spec.ports.first().copied().unwrap_or(0);

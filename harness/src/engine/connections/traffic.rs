@@ -16,9 +16,9 @@ use results::document::TrafficCounts;
 use serde_json::{Value, json};
 use vtime::{End, Side};
 use workloads::event::{DropReason, MessageEventKind, MessageNote};
-use workloads::http::decode_response;
+use workloads::http::{UNREADABLE_FIELD, decode_response};
 
-use super::http::{ConnectionParser, HttpMessage, StartLine};
+use super::http::{ConnectionParser, DEFAULT_MAX_BODY_BYTES, HttpMessage, StartLine};
 use super::requests::HttpResponse;
 use super::{ConnectionEvent, Connections, Party};
 use crate::engine::context::Context;
@@ -29,7 +29,7 @@ use crate::engine::router::streams::Route;
 /// Number of bytes of a `data` message that the journal shows. A hash stands for the rest.
 const DATA_PREVIEW_BYTES: usize = 200;
 
-/// Number of bytes of an HTTP body that the journal shows.
+/// Number of bytes of an HTTP body that the journal shows, unless a check examines bodies.
 const BODY_PREVIEW_BYTES: usize = 4096;
 
 /// Minimum length of the printable strings that the journal shows of binary data.
@@ -56,6 +56,8 @@ pub(super) struct Traffic {
     /// The endpoints that own the sockets, which need not be the first processes of their hosts.
     pub(super) processes: Route,
     pub(super) parser: ConnectionParser,
+    /// Number of bytes of an HTTP body that its message holds.
+    max_recorded_bytes: usize,
     sent_bytes: [u64; 2],
     delivered_bytes: [u64; 2],
     in_flight: [VecDeque<InFlight>; 2],
@@ -68,8 +70,16 @@ pub(super) struct Traffic {
 /// An HTTP request that waits for its final response.
 struct PendingRequest {
     message_id: u64,
-    /// The method, the path and the start of the body.
-    text: String,
+    text: RequestText,
+}
+
+/// An HTTP request in the form that the `request` keys of a scenario match.
+#[derive(Debug)]
+pub(in crate::engine) struct RequestText {
+    /// The method, the path and the body.
+    pub(in crate::engine) text: String,
+    /// Whether the body is complete and not compressed.
+    pub(in crate::engine) is_readable: bool,
 }
 
 /// A message that has been sent and has not arrived yet.
@@ -79,12 +89,18 @@ struct InFlight {
     message: Message,
     http: Option<HttpMessage>,
     /// For a final response, the text of its request.
-    request: Option<String>,
+    request: Option<RequestText>,
 }
 
 impl Traffic {
     /// Records that a connection is being opened.
-    pub(super) fn open(cx: &mut Context<'_>, route: Route, to: SocketAddr, client: Party) -> Self {
+    pub(super) fn open(
+        cx: &mut Context<'_>,
+        route: Route,
+        to: SocketAddr,
+        client: Party,
+        examines_bodies: bool,
+    ) -> Self {
         let layout = &cx.plan.layout;
         let client_process = match client {
             Party::Program(process) => process,
@@ -111,6 +127,11 @@ impl Traffic {
                 Party::Program(_) => ConnectionParser::default(),
                 Party::Harness(_) => ConnectionParser::with_whole_bodies(),
             },
+            max_recorded_bytes: if examines_bodies {
+                DEFAULT_MAX_BODY_BYTES
+            } else {
+                BODY_PREVIEW_BYTES
+            },
             sent_bytes: [0; 2],
             delivered_bytes: [0; 2],
             in_flight: Default::default(),
@@ -128,16 +149,16 @@ impl Traffic {
         offset: Option<u64>,
         http: HttpMessage,
     ) {
-        let preview = &http.body[..http.body.len().min(BODY_PREVIEW_BYTES)];
-        let text = String::from_utf8_lossy(preview);
-
         let mut answered_request = None;
         let mut body = match &http.start_line {
             StartLine::Request { method, path } => {
                 let message_id = cx.messages.total;
                 self.requests.push_back(PendingRequest {
                     message_id,
-                    text: format!("{method} {path}\n{text}"),
+                    text: RequestText {
+                        text: format!("{method} {path}\n{}", String::from_utf8_lossy(&http.body)),
+                        is_readable: http.is_readable(),
+                    },
                 });
                 counts.requests += 1;
                 json!({"type": "request", "msg_id": message_id, "method": method, "path": path})
@@ -153,11 +174,15 @@ impl Traffic {
         };
 
         // Rules can then match the fields of a JSON body.
+        let preview = &http.body[..http.body.len().min(self.max_recorded_bytes)];
         body["body"] = match serde_json::from_slice::<Value>(preview) {
             Ok(json) if json.is_object() || json.is_array() => json,
-            _ => text.into(),
+            _ => String::from_utf8_lossy(preview).into(),
         };
         body["bytes"] = http.body_bytes.into();
+        if let Some(reason) = http.unreadable_reason(self.max_recorded_bytes) {
+            body[UNREADABLE_FIELD] = reason.into();
+        }
 
         let message = self.record_message(cx, sender, body);
         self.in_flight[sender as usize].push_back(InFlight {
@@ -170,7 +195,12 @@ impl Traffic {
 
     /// Records bytes that complete no HTTP message, and that follow `start` earlier ones.
     fn record_data(&mut self, cx: &mut Context<'_>, sender: Side, start: u64, bytes: &[u8]) {
-        let message = self.record_message(cx, sender, describe_data(bytes));
+        let mut body = describe_data(bytes);
+        if self.parser.is_malformed() {
+            body[UNREADABLE_FIELD] = "its HTTP framing is invalid or too long".into();
+        }
+
+        let message = self.record_message(cx, sender, body);
         self.in_flight[sender as usize].push_back(InFlight {
             offset: Some(start + 1),
             message,
@@ -308,6 +338,7 @@ impl Connections {
                 let response = HttpResponse {
                     message: entry.message,
                     status,
+                    is_readable: http.is_readable(),
                     headers: http.headers,
                     body: http.body,
                 };

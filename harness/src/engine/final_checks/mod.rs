@@ -1,241 +1,240 @@
-//! Evaluates the `[[check]]` tables of a scenario, in rounds, until each one passes or its time is
-//! up.
+//! Evaluates the `[[check]]` tables of a scenario. Each check watches its condition on its own,
+//! until that is true or its time is up. Negation applies only to the last observation, so a check
+//! and its negation cannot both pass.
 //!
-//! - `verdicts`: compares what a check found with what it expects.
+//! - `observe`: decides whether a condition is true, false or unobserved.
+//! - `traffic`: remembers the traffic that conditions ask about.
 
-mod verdicts;
+mod observe;
+mod traffic;
 
-use std::collections::BTreeSet;
 use std::io;
 
 use protocol::Body;
 use vtime::ConnectionId;
-use workloads::event::{CheckEvent, CheckFailure, NodeEventKind};
-use workloads::scenario::{Check, CheckTarget, Layout, Scenario, TrafficCondition};
+use workloads::event::{CheckEvent, CheckFailure, CheckOutcome, NodeEventKind, Obstacle};
+use workloads::scenario::{Check, CheckTarget, Layout, Scenario};
 
 use super::connections::HttpResult;
 use super::context::Context;
 use super::node_state::Node;
 use super::phases::Phase;
-use super::router::streams::Route;
 use super::{NS_PER_MS, Output, TimeNs, Timer};
-use verdicts::{Outcome, PROBE_TIMEOUT_S};
+use observe::{Observation, PROBE_TIMEOUT_S};
+use traffic::TrafficLog;
 
-/// The shortest pause between two rounds. Later pauses are a quarter of the time so far.
+/// The shortest pause between two observations. Later pauses are a quarter of the time so far.
 const MIN_PAUSE_NS: TimeNs = 50 * NS_PER_MS;
 
-/// The next step of the checks.
-#[derive(Debug)]
-pub(super) enum CheckAction {
-    /// Send a request to this server, which no fault affects. Call
-    /// [`FinalChecks::on_probe_opened`] with its connection.
-    Probe(usize, Body),
-    /// The outcomes are final. Call [`FinalChecks::report`].
-    Report,
+/// The time that a server gets to respond to a request that is sent at the deadline.
+const LAST_RESPONSE_NS: TimeNs = 1000 * NS_PER_MS;
+
+/// A request of a `get` check, which no fault affects. Call [`FinalChecks::on_probe_opened`] with
+/// its connection.
+pub(super) struct Probe {
+    pub(super) server: usize,
+    pub(super) request: Body,
 }
 
-/// The progress of a scenario's checks.
-#[derive(Default)]
+/// The progress of a scenario's checks, which are identified by their indices.
 pub(super) struct FinalChecks<'a> {
-    /// Each check, with the process that it is about.
-    checks: Vec<(&'a Check, usize)>,
-    /// The routes over which data has been delivered.
-    used_routes: BTreeSet<Route>,
-    /// The traffic conditions with a request pattern that have not been met yet.
-    awaited_traffic: Vec<&'a TrafficCondition>,
-    /// The outcomes of the checks that have been evaluated in the current round.
-    outcomes: Vec<Outcome>,
-    /// The connection on which the current check waits for a response.
+    watches: Vec<Watch<'a>>,
+    pub(super) traffic: TrafficLog<'a>,
+}
+
+/// The progress of one check.
+struct Watch<'a> {
+    check: &'a Check,
+    /// The process that the check is about.
+    subject: usize,
+    /// The connection on which the check waits for a response.
     probe: Option<ConnectionId>,
-    is_reported: bool,
+    /// The number of times that the condition was true or false.
+    observed_count: u64,
+    outcome: Option<CheckOutcome>,
+}
+
+impl Watch<'_> {
+    fn window_ns(&self) -> TimeNs {
+        match self.check.target {
+            // All tasks have ended.
+            CheckTarget::Exit(_) => 0,
+            _ => (self.check.within_s * 1e9) as TimeNs,
+        }
+    }
+
+    /// Returns the outcome for the `last` observation.
+    fn conclude(&self, last: Observation) -> CheckOutcome {
+        match last {
+            Observation::Unobserved(obstacle) => CheckOutcome::Unobserved(obstacle),
+            Observation::True if self.check.is_negated => {
+                CheckOutcome::Failed(CheckFailure::Forbidden)
+            }
+            Observation::False(failure) if !self.check.is_negated => CheckOutcome::Failed(failure),
+            Observation::True | Observation::False(_) => CheckOutcome::Passed(self.observed_count),
+        }
+    }
+
+    /// Observes the exit codes of a task. The first of its copies that does not pass the check
+    /// becomes the subject.
+    fn observe_exit(&mut self, layout: &Layout, nodes: &[Node], code: i32) -> Observation {
+        let check = self.check;
+        let observe = |copy: usize| observe::exit(check, &nodes[copy], code);
+        self.subject = layout
+            .copies_of(self.subject)
+            .find(|&copy| !matches!(self.conclude(observe(copy)), CheckOutcome::Passed(_)))
+            .unwrap_or(self.subject);
+        observe(self.subject)
+    }
 }
 
 impl<'a> FinalChecks<'a> {
     pub(super) fn new(scenario: &'a Scenario, layout: &Layout) -> Self {
-        let mut checks = Vec::new();
-        let mut awaited_traffic = Vec::new();
-        for check in &scenario.checks {
-            let subject = check.subject(layout).expect("the plan has been validated");
-            checks.push((check, subject));
-
-            if let CheckTarget::Traffic(conditions) = &check.target {
-                let with_pattern = conditions
-                    .iter()
-                    .filter(|condition| condition.request.is_some());
-                awaited_traffic.extend(with_pattern);
-            }
-        }
-
-        Self {
-            checks,
-            awaited_traffic,
-            ..Self::default()
-        }
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.checks.is_empty()
-    }
-
-    pub(super) fn is_reported(&self) -> bool {
-        self.is_reported
-    }
-
-    /// Records that data has crossed a route.
-    pub(super) fn on_data_delivered(&mut self, route: Route) {
-        if !self.is_empty() {
-            self.used_routes.insert(route);
-        }
-    }
-
-    /// Records the delivery of an HTTP response on a link. `acknowledged` is the text of its
-    /// request if it has a 2xx status.
-    pub(super) fn on_response_delivered(&mut self, link: (&str, &str), acknowledged: Option<&str>) {
-        let Some(request) = acknowledged else {
-            return;
-        };
-        self.awaited_traffic.retain(|condition| {
-            let Some(pattern) = &condition.request else {
-                return true;
-            };
-            let is_met = condition.includes(link) && pattern.check(request).is_ok();
-            !is_met
+        let watches = scenario.checks.iter().map(|check| Watch {
+            check,
+            subject: check.subject(layout).expect("the plan has been validated"),
+            probe: None,
+            observed_count: 0,
+            outcome: None,
         });
-    }
-
-    fn is_traffic_met(&self, cx: &Context<'_>, condition: &TrafficCondition) -> bool {
-        if condition.request.is_some() {
-            return !self.awaited_traffic.contains(&condition);
+        Self {
+            watches: watches.collect(),
+            traffic: TrafficLog::new(&scenario.checks),
         }
-        self.used_routes
-            .iter()
-            .any(|route| condition.includes((&cx.name(route.from), &cx.name(route.to))))
     }
 
-    /// Starts a round of checks.
-    pub(super) fn start_round(
+    /// Starts all checks. The timers let a response that is being delivered finish before a probe
+    /// is sent.
+    pub(super) fn start(&self, cx: &mut Context<'_>) {
+        for index in 0..self.watches.len() {
+            cx.schedule_in(0, Timer::Check(index));
+        }
+    }
+
+    pub(super) fn are_decided(&self) -> bool {
+        self.watches.iter().all(|watch| watch.outcome.is_some())
+    }
+
+    /// Observes the condition of a check, or asks for the file or the response that it needs.
+    pub(super) fn poll(
         &mut self,
         cx: &mut Context<'_>,
         nodes: &[Node],
-    ) -> Option<CheckAction> {
-        self.outcomes.clear();
-        self.evaluate(cx, nodes)
+        index: usize,
+    ) -> Option<Probe> {
+        let watch = &mut self.watches[index];
+        let observation = match &watch.check.target {
+            CheckTarget::File { path, .. } => {
+                let host = cx.plan.layout.processes[watch.subject].host;
+                cx.outputs.push(Output::ReadFile {
+                    check: index,
+                    host,
+                    path: path.clone(),
+                });
+                return None;
+            }
+            CheckTarget::Http { path, .. } => {
+                let mut request = Body::new();
+                request.insert("method".to_owned(), "GET".into());
+                request.insert("path".to_owned(), path.as_str().into());
+                return Some(Probe {
+                    server: watch.subject,
+                    request,
+                });
+            }
+            CheckTarget::Exit(code) => watch.observe_exit(&cx.plan.layout, nodes, *code),
+            CheckTarget::Traffic(conditions) => {
+                self.traffic.observe(cx, nodes, watch.check, conditions)
+            }
+        };
+
+        self.on_observation(cx, index, observation);
+        None
     }
 
-    /// Evaluates checks until one has to wait for a file or a response.
-    fn evaluate(&mut self, cx: &mut Context<'_>, nodes: &[Node]) -> Option<CheckAction> {
-        while let Some(&(check, subject)) = self.checks.get(self.outcomes.len()) {
-            let outcome = match &check.target {
-                CheckTarget::File { path, .. } => {
-                    let host = cx.plan.layout.processes[subject].host;
-                    cx.outputs.push(Output::ReadFile(host, path.clone()));
-                    return None;
-                }
-                CheckTarget::Http { path, .. } => {
-                    let mut request = Body::new();
-                    request.insert("method".to_owned(), "GET".into());
-                    request.insert("path".to_owned(), path.as_str().into());
-                    return Some(CheckAction::Probe(subject, request));
-                }
-                CheckTarget::Exit(code) => {
-                    // The first copy of the task that fails the check becomes its subject.
-                    let layout = &cx.plan.layout;
-                    let must_match = !check.is_negated;
-                    let new_subject = layout
-                        .copies_of(subject)
-                        .find(|&copy| nodes[copy].has_exited_with(*code) != must_match)
-                        .unwrap_or(subject);
-                    self.checks[self.outcomes.len()] = (check, new_subject);
-                    verdicts::check_exit(&nodes[new_subject], *code)
-                }
-                CheckTarget::Traffic(conditions) => {
-                    let first_unmet = conditions
-                        .iter()
-                        .position(|condition| !self.is_traffic_met(cx, condition));
-                    match first_unmet {
-                        Some(index) => Err(CheckFailure::NoTraffic(index)),
-                        None => Ok(()),
-                    }
-                }
-            };
-            self.outcomes.push(verdicts::conclude(check, outcome));
-        }
-        self.finish_round(cx)
-    }
-
-    /// Handles the contents of the file that the current check asked for.
+    /// Handles the contents of the file that a check asked for.
     pub(super) fn on_file(
         &mut self,
         cx: &mut Context<'_>,
         nodes: &[Node],
+        index: usize,
         contents: &io::Result<Vec<u8>>,
-    ) -> Option<CheckAction> {
-        let &(check, owner) = self.checks.get(self.outcomes.len())?;
-        let outcome = verdicts::check_file(check, &nodes[owner], contents);
-        self.outcomes.push(verdicts::conclude(check, outcome));
-        self.evaluate(cx, nodes)
+    ) {
+        let Watch { check, subject, .. } = self.watches[index];
+        let observation = observe::file(check, &cx.plan.layout, nodes, subject, contents);
+        self.on_observation(cx, index, observation);
     }
 
-    pub(super) fn on_probe_opened(&mut self, cx: &mut Context<'_>, connection: ConnectionId) {
-        self.probe = Some(connection);
+    pub(super) fn on_probe_opened(
+        &mut self,
+        cx: &mut Context<'_>,
+        index: usize,
+        connection: ConnectionId,
+    ) {
+        self.watches[index].probe = Some(connection);
         cx.schedule_in(
             PROBE_TIMEOUT_S * 1_000 * NS_PER_MS,
             Timer::Probe(connection),
         );
     }
 
-    /// Returns whether the current check waits for a response on `connection`.
-    pub(super) fn is_waiting_on(&self, connection: ConnectionId) -> bool {
-        self.probe == Some(connection)
+    /// Returns the check that waits for a response on `connection`.
+    pub(super) fn waiting_on(&self, connection: ConnectionId) -> Option<usize> {
+        self.watches
+            .iter()
+            .position(|watch| watch.probe == Some(connection))
     }
 
-    /// Handles the response that the current check asked for, or its absence.
+    /// Handles the response that a check asked for, or its absence.
     pub(super) fn on_probe_result(
         &mut self,
         cx: &mut Context<'_>,
-        nodes: &[Node],
+        index: usize,
         result: &HttpResult,
-    ) -> Option<CheckAction> {
-        self.probe = None;
-        let &(check, _) = self.checks.get(self.outcomes.len())?;
-        let outcome = verdicts::check_response(check, result);
-        self.outcomes.push(verdicts::conclude(check, outcome));
-        self.evaluate(cx, nodes)
+    ) {
+        let watch = &mut self.watches[index];
+        watch.probe = None;
+        let observation = observe::response(watch.check, result);
+        self.on_observation(cx, index, observation);
     }
 
-    /// Schedules another round if a failing check still has time.
-    fn finish_round(&self, cx: &mut Context<'_>) -> Option<CheckAction> {
+    /// Decides a check, or schedules its next observation.
+    fn on_observation(&mut self, cx: &mut Context<'_>, index: usize, observation: Observation) {
         let Phase::Checks { start_ns, can_wait } = cx.phase else {
-            return None;
+            return;
         };
-
-        let mut deadline_ns = 0;
-        for ((check, _), outcome) in self.checks.iter().zip(&self.outcomes) {
-            if outcome.is_err() {
-                let within_ns = (check.within_s * 1e9) as TimeNs;
-                deadline_ns = deadline_ns.max(start_ns + within_ns);
-            }
-        }
-        if !can_wait || deadline_ns <= cx.now_ns {
-            return Some(CheckAction::Report);
+        let watch = &mut self.watches[index];
+        if !matches!(observation, Observation::Unobserved(_)) {
+            watch.observed_count += 1;
         }
 
-        let pause_ns = MIN_PAUSE_NS.max((cx.now_ns - start_ns) / 4);
-        cx.schedule_in(pause_ns.min(deadline_ns - cx.now_ns), Timer::CheckRound);
-        None
+        let elapsed_ns = cx.now_ns - start_ns;
+        let window_ns = watch.window_ns();
+        let is_true = matches!(observation, Observation::True);
+        if !is_true && can_wait && elapsed_ns < window_ns {
+            let pause_ns = MIN_PAUSE_NS.max(elapsed_ns / 4);
+            cx.schedule_in(pause_ns.min(window_ns - elapsed_ns), Timer::Check(index));
+            return;
+        }
+
+        // A window of 0 asks for a single observation, and sets no deadline.
+        let is_late = window_ns > 0 && elapsed_ns > window_ns + LAST_RESPONSE_NS;
+        watch.outcome = Some(if is_true && is_late && !watch.check.is_negated {
+            CheckOutcome::Unobserved(Obstacle::Late { elapsed_ns })
+        } else {
+            watch.conclude(observation)
+        });
     }
 
-    /// Records the outcomes of the last round.
-    pub(super) fn report(&mut self, cx: &mut Context<'_>) {
-        let outcomes = self.checks.iter().zip(self.outcomes.drain(..));
-        for (index, ((check, subject), outcome)) in outcomes.enumerate() {
+    /// Records the outcomes, once all checks [are decided](Self::are_decided).
+    pub(super) fn report(&self, cx: &mut Context<'_>) {
+        for (index, watch) in self.watches.iter().enumerate() {
             let event = CheckEvent {
                 index,
-                name: check.name.clone(),
-                failure: outcome.err(),
+                name: watch.check.name.clone(),
+                outcome: watch.outcome.clone().expect("every check is decided"),
             };
-            cx.record_node_event(*subject, NodeEventKind::Checked(Box::new(event)));
+            cx.record_node_event(watch.subject, NodeEventKind::Checked(Box::new(event)));
         }
-        self.is_reported = true;
     }
 }

@@ -1,8 +1,8 @@
-//! Describes the failure of a `[[check]]`, from its definition and the recorded outcome.
+//! Describes the outcome of a `[[check]]`, from its definition and the recorded event.
 
-use checker::formatting::format_list;
+use checker::formatting::{format_list, format_seconds};
 
-use crate::event::{CheckFailure, ExitStatus, PartialResponse, TaskOutcome};
+use crate::event::{CheckFailure, ExitStatus, Obstacle, PartialResponse, TaskOutcome};
 use crate::workload::scenario::{Check, CheckTarget, Scenario};
 
 /// Describes the failure of a check on `process`, followed by the check's own explanation.
@@ -31,6 +31,51 @@ pub(super) fn describe_failure(
     match &check.explanation {
         Some(explanation) => format!("{message} {}", explanation.trim()),
         None => message,
+    }
+}
+
+/// States what a check on `process` has seen in order to pass.
+pub(super) fn describe_pass(check: &Check, process: &str) -> String {
+    let condition = describe_condition(&check.target, process);
+    if check.is_negated {
+        format!("Ruled out: {condition}.")
+    } else {
+        format!("Confirmed: {condition}.")
+    }
+}
+
+/// Says why a check on `process` could not observe its condition, and what to do.
+pub(super) fn describe_obstacle(check: &Check, process: &str, obstacle: &Obstacle) -> String {
+    match obstacle {
+        Obstacle::NoOutput(CheckFailure::NoFile) => {
+            "the file of this check does not exist. Correct its path, or set \
+             `may_be_missing = true`."
+                .to_owned()
+        }
+        Obstacle::NoOutput(CheckFailure::WrongStatus(status)) => {
+            format!("the server responded with {status}. Check the path and the server's log.")
+        }
+        Obstacle::NoOutput(failure) => {
+            let cause =
+                describe_unmet_condition(&check.target, process, failure).unwrap_or_default();
+            format!("{cause} A check with `not` needs a result to examine.")
+        }
+        Obstacle::FailedWriter { process, outcome } => {
+            let ending = describe_task(outcome, 0);
+            format!("{process} {ending}. The file of this check may be incomplete.")
+        }
+        Obstacle::SilentSenders => {
+            "the programs in `from` exchanged no data with anyone.".to_owned()
+        }
+        Obstacle::UnreadableFile(error) => format!("cannot read the file of this check: {error}."),
+        Obstacle::UnreadableBody => {
+            "a body that this check needs is compressed or too long.".to_owned()
+        }
+        Obstacle::Late { elapsed_ns } => format!(
+            "{process} responded after {}, but `within_s` is {}.",
+            format_seconds(*elapsed_ns),
+            check.within_s
+        ),
     }
 }
 
@@ -101,7 +146,6 @@ fn describe_unmet_condition(
 fn describe_missing_file(path: &str, failure: &CheckFailure) -> Option<String> {
     Some(match failure {
         CheckFailure::NoFile => format!("{path} was not created."),
-        CheckFailure::UnreadableFile(error) => format!("Cannot read {path}: {error}."),
         CheckFailure::OwnerCrashed { process, exit } => {
             let error = match exit.describe_error() {
                 Some(error) => error + ". ",

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use checker::formatting::{format_list, format_seconds};
 use checker::report::{Anomaly, CheckResult, Evidence, Score, Step};
 
-use crate::event::{CheckEvent, CheckFailure, Event, NodeEvent, NodeEventKind};
+use crate::event::{CheckEvent, CheckOutcome, Event, NodeEvent, NodeEventKind};
 use crate::timeline::{FaultTimeline, FaultWindow};
 use crate::workload::scenario::{Check, CheckTarget, Scenario, TaskPhase};
 
@@ -106,23 +106,18 @@ impl<'a> ScenarioResults<'a> {
 
     /// Returns the result of a check that has run, without its score.
     fn to_result(&self, check: &Check, outcome: &Outcome, faults: &FaultTimeline) -> CheckResult {
-        match &outcome.event.failure {
-            None => CheckResult::from_evidence(
-                &check.name,
-                "Passed.",
-                Evidence::new(1, "sample").ok_or(""),
-            ),
-            Some(CheckFailure::NoFile) if check.is_negated => CheckResult::untested(
-                &check.name,
-                "Not tested: the file of this check does not exist. Correct its path, or set \
-                 `may_be_missing = true`.",
-            ),
-            Some(CheckFailure::WrongStatus(404)) if check.is_negated => CheckResult::untested(
-                &check.name,
-                "Not tested: the server responded with 404. Correct the path of this check.",
-            ),
-            Some(failure) => {
-                let process = &outcome.process;
+        let process = &outcome.process;
+        match &outcome.event.outcome {
+            CheckOutcome::Passed(count) => {
+                let evidence = Evidence::new(*count, "observation").ok_or("nothing was observed");
+                let summary = describe::describe_pass(check, process);
+                CheckResult::from_evidence(&check.name, &summary, evidence)
+            }
+            CheckOutcome::Unobserved(obstacle) => {
+                let reason = describe::describe_obstacle(check, process, obstacle);
+                CheckResult::unknown(&check.name, format!("Not tested: {reason}"))
+            }
+            CheckOutcome::Failed(failure) => {
                 let summary = &describe::describe_failure(self.scenario, check, process, failure);
                 let mut anomaly = Anomaly::new(failure.kind(), summary);
                 if let CheckTarget::Exit(_) = check.target {

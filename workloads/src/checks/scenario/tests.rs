@@ -48,6 +48,7 @@ fn with_counter(workload: &str) -> String {
 fn check_with(scenario: &Scenario, options: &RunOptions, events: &[Event]) -> Vec<CheckResult> {
     let layout = scenario.layout(options).expect("a layout");
     let mut checks = RunChecks::new(scenario, options, &layout);
+    checks.on_event(&node_event(NodeEventKind::Starting(1)));
     for event in events {
         checks.on_event(event);
     }
@@ -62,7 +63,11 @@ fn checked(index: usize, has_passed: bool) -> Event {
     node_event(NodeEventKind::Checked(Box::new(CheckEvent {
         index,
         name: String::new(),
-        failure: (!has_passed).then_some(CheckFailure::NoFile),
+        outcome: if has_passed {
+            CheckOutcome::Passed(1)
+        } else {
+            CheckOutcome::Failed(CheckFailure::NoFile)
+        },
     })))
 }
 

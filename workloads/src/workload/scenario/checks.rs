@@ -28,12 +28,12 @@ pub struct Check {
     pub target: CheckTarget,
     /// The node or process that the condition is about. See [`Self::subject`].
     on: Target,
-    /// Maximum time to wait for the check to pass after the last foreground process exits, in
+    /// The time for which the condition is watched after the last foreground process exits, in
     /// seconds.
     pub within_s: f64,
-    /// Whether the check is inverted, so that it passes if the condition does not hold.
+    /// Whether the check is inverted, so that it passes if the condition stays false.
     pub is_negated: bool,
-    /// Whether a negated check passes if its file does not exist.
+    /// Whether a negated check passes without its file or response.
     pub may_be_missing: bool,
     /// Whether the run earns no points at all when the check fails.
     pub is_required: bool,
@@ -137,7 +137,7 @@ pub(crate) struct RawCheck {
     #[serde(default = "number::<1, u32>")]
     #[schemars(range(min = 0, max = MAX_POINTS))]
     points: u32,
-    /// Maximum time to wait for the check to pass after the last foreground process exits, in
+    /// The time for which the condition is watched after the last foreground process exits, in
     /// seconds.
     #[serde(default = "number::<5, f64>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
@@ -170,10 +170,11 @@ pub(crate) struct RawCheck {
     /// Traffic conditions, all of which must be met.
     #[schemars(length(min = 1))]
     traffic: Option<Vec<RawTraffic>>,
-    /// Inverts the check: it fails if the condition holds.
+    /// Inverts the check: it fails if the condition holds at any time in `within_s`.
     #[serde(default)]
     not: bool,
-    /// With `not` and `file`: whether the check passes if the file does not exist.
+    /// With `not`: whether the check passes if the file does not exist, or if `get` has no usable
+    /// response.
     #[serde(default)]
     may_be_missing: bool,
     /// Whether the run scores zero points if this check fails.
@@ -241,8 +242,11 @@ impl RawCheck {
 
     /// Reports the mistakes that make a condition false, and would thus make its negation pass.
     fn validate_negation(&self, cursor: &mut TableCursor<'_, '_>, has_text: bool) {
-        if !self.not || self.file.is_none() {
-            cursor.reject_keys(&["may_be_missing"], "a check without `not` and `file`");
+        if !self.not || (self.file.is_none() && self.get.is_none()) {
+            cursor.reject_keys(
+                &["may_be_missing"],
+                "a check without `not`, and `file` or `get`",
+            );
         }
         if self.not && self.get.is_some() && has_text && !cursor.contains_key("status") {
             cursor.error(

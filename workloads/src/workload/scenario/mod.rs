@@ -38,7 +38,7 @@ use std::sync::Arc;
 
 use checker::report::AnomalyKind;
 
-use super::Workload;
+use super::{CheckKind, Workload};
 use crate::options::RunOptions;
 use crate::syntax::toml_file::strict_schema;
 
@@ -179,6 +179,17 @@ impl Scenario {
     #[must_use]
     pub fn has_network(&self) -> bool {
         self.transport != Some(Transport::Stdio) || self.commands(false).next().is_some()
+    }
+
+    /// Returns whether a check looks into the recorded bodies of HTTP messages.
+    #[must_use]
+    pub fn examines_bodies(&self) -> bool {
+        self.workload.checks.iter().any(|check| {
+            matches!(
+                check.kind,
+                CheckKind::Rule(_) | CheckKind::ConfiguredMonitor(_)
+            )
+        })
     }
 
     /// Returns whether a task runs in `phase`.

@@ -27,7 +27,13 @@ impl TrafficCondition {
     /// Returns whether traffic on this link counts.
     #[must_use]
     pub fn includes(&self, (from, to): (&str, &str)) -> bool {
-        self.from.iter().any(|name| name == from) && self.to.iter().any(|name| name == to)
+        self.has_sender(from) && self.to.iter().any(|name| name == to)
+    }
+
+    /// Returns whether the endpoint `name` is in `from`.
+    #[must_use]
+    pub fn has_sender(&self, name: &str) -> bool {
+        self.from.iter().any(|sender| sender == name)
     }
 
     /// States that there was no such traffic. A redirected link has the name that its sender uses.
