@@ -4,6 +4,7 @@
 mod adapter;
 pub(crate) mod availability;
 mod coverage;
+mod crash_loops;
 pub(crate) mod custom_model;
 mod damage;
 mod deadline;

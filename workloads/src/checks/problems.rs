@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult, Evidence};
 use rustc_hash::FxHashSet;
 
+use super::crash_loops::CrashLoops;
 use crate::event::{
     Event, MessageEventKind, NodeEvent, NodeEventKind, Problem, ProblemCategory, ProblemEvent,
 };
@@ -121,6 +122,8 @@ pub(super) struct ProblemCheck {
     /// The number of occurrences of each problem in the `Note` category, which is mentioned in the
     /// summary but does not fail the check. Only the `protocol` check collects these.
     notes: BTreeMap<Problem, u64>,
+    /// Only the `crash` check passes events to this.
+    crash_loops: CrashLoops,
 }
 
 impl ProblemCheck {
@@ -131,6 +134,7 @@ impl ProblemCheck {
             processes: layout.ids.iter().cloned().collect(),
             observed_count: 0,
             notes: BTreeMap::new(),
+            crash_loops: CrashLoops::new(layout),
         }
     }
 
@@ -151,6 +155,10 @@ impl ProblemCheck {
     }
 
     fn pass_summary(&self) -> String {
+        if let Some(crashes) = self.crash_loops.describe_allowed() {
+            return crashes;
+        }
+
         let mut text = match self.log.category {
             ProblemCategory::Crash => "No crashes.",
             ProblemCategory::Start => "All programs started.",
@@ -184,8 +192,11 @@ impl Monitor for ProblemCheck {
         }
     }
 
-    fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
+    fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
         self.log.on_event(event);
+        if self.log.category == ProblemCategory::Crash {
+            self.crash_loops.on_event(event, faults);
+        }
         if self.is_observation(event) {
             self.observed_count += 1;
         }
@@ -203,15 +214,22 @@ impl Monitor for ProblemCheck {
     }
 
     fn finish(&mut self) -> CheckResult {
+        let mut anomalies = self.log.take_anomalies();
+        for anomaly in self.crash_loops.anomalies() {
+            anomalies.push(anomaly);
+        }
+        if anomalies.is_empty()
+            && let Some(doubt) = self.crash_loops.describe_doubt()
+        {
+            return CheckResult::unknown(self.name, doubt);
+        }
+
         let (noun, lack) = match self.log.category {
             ProblemCategory::Protocol => ("message", "no node sent a message"),
             _ => ("program", "no program was started"),
         };
         let evidence = Evidence::new(self.observed_count, noun).ok_or(lack);
-        let mut result =
-            self.log
-                .take_anomalies()
-                .into_result(self.name, &self.pass_summary(), evidence);
+        let mut result = anomalies.into_result(self.name, &self.pass_summary(), evidence);
         if result.is_untested {
             // The usual advice to try a longer run would not help.
             result.summary = format!("Not tested: {lack}.");

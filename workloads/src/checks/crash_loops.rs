@@ -1,0 +1,252 @@
+//! Judges the crashes that `on_exit` allows. A restart excuses a crash, but not a crash loop.
+//!
+//! Programs commonly exit until the servers that they depend on work. Crashes shortly after the
+//! start of a run or after a fault are therefore accepted, if the process then keeps running.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::formatting::{format_list, pluralize};
+use checker::report::{Anomaly, AnomalyKind};
+
+use crate::event::{Event, ExitSummary, NodeEvent, NodeEventKind};
+use crate::timeline::{FaultTimeline, GRACE_NS};
+use crate::workload::scenario::{ExitPolicy, Layout, Role, TaskPhase};
+
+/// The number of crashes that make a loop.
+const LOOP_CRASHES: u32 = 3;
+
+/// A process that has never lived this long has not been seen to work.
+const MIN_UPTIME_NS: u64 = 1_000_000_000;
+
+/// The allowed crashes of a run's servers and nodes.
+#[derive(Debug, Default)]
+pub(super) struct CrashLoops {
+    processes: BTreeMap<String, Process>,
+    /// The tasks that run after the setup.
+    tests: BTreeSet<String>,
+    /// Whether a client or a test has started.
+    has_work_begun: bool,
+    /// The latest time at which a process first became ready, or a setup task ended.
+    startup_ns: u64,
+    now_ns: u64,
+}
+
+#[derive(Debug, Default)]
+struct Process {
+    restarts: bool,
+    /// Whether being ready shows anything, because the process has a port or responds to `init`.
+    can_serve: bool,
+    is_ready: bool,
+    has_been_ready: bool,
+    /// The start of the current process, unless it is down.
+    started_ns: Option<u64>,
+    max_uptime_ns: u64,
+    crash_count: u32,
+    /// The crashes that neither a fault nor the startup explains.
+    unexcused_count: u32,
+    streak: Streak,
+    last_crash: Option<ExitSummary>,
+}
+
+/// The crashes since a process last recovered.
+#[derive(Debug, Default)]
+struct Streak {
+    count: u32,
+    /// Those without a fault.
+    spontaneous_count: u32,
+    /// Those without a fault, after the work began.
+    during_work_count: u32,
+    max_uptime_ns: u64,
+}
+
+impl Process {
+    /// Ends the current process, and returns its uptime. It has recovered if it has clearly
+    /// outlived those that crashed.
+    fn stop(&mut self, now_ns: u64) -> u64 {
+        let uptime_ns = self
+            .started_ns
+            .take()
+            .map_or(0, |started_ns| now_ns.saturating_sub(started_ns));
+        self.is_ready = false;
+        self.max_uptime_ns = self.max_uptime_ns.max(uptime_ns);
+        if uptime_ns > MIN_UPTIME_NS + 2 * self.streak.max_uptime_ns {
+            self.streak = Streak::default();
+        }
+        uptime_ns
+    }
+
+    fn is_looping(&self) -> bool {
+        let has_stayed_down =
+            self.started_ns.is_none() && self.streak.during_work_count >= LOOP_CRASHES;
+        self.restarts && (self.unexcused_count >= LOOP_CRASHES || has_stayed_down)
+    }
+
+    /// Returns whether a run that ends at `now_ns` is too short to rule out a loop.
+    fn may_be_looping(&self, now_ns: u64) -> bool {
+        let streak = &self.streak;
+        let has_recovered = self
+            .started_ns
+            .is_some_and(|started_ns| now_ns > started_ns + 2 * streak.max_uptime_ns);
+        if !self.restarts || has_recovered {
+            return false;
+        }
+
+        let is_repeated = streak.count >= LOOP_CRASHES;
+        let is_spontaneous = streak.spontaneous_count > 0;
+        if self.max_uptime_ns < MIN_UPTIME_NS {
+            is_repeated || is_spontaneous
+        } else {
+            is_repeated && is_spontaneous
+        }
+    }
+
+    /// Describes the crashes, as in `worker crashed 3 times, last with exit code 1`.
+    fn describe(&self, name: &str) -> String {
+        let mut text = format!("{name} crashed {}", pluralize(self.crash_count, "time"));
+        if let Some(exit) = &self.last_crash {
+            let cause = exit
+                .describe_error()
+                .unwrap_or_else(|| exit.describe_status());
+            text += &format!(", last with {cause}");
+        }
+        text
+    }
+}
+
+impl CrashLoops {
+    pub(super) fn new(layout: &Layout) -> Self {
+        let mut loops = Self::default();
+        for (id, spec) in layout.ids.iter().zip(&layout.processes) {
+            match spec.role {
+                Role::Node | Role::Server => {
+                    let process = Process {
+                        restarts: spec.on_exit == ExitPolicy::Restart,
+                        can_serve: spec.role == Role::Node || !spec.ports.is_empty(),
+                        ..Process::default()
+                    };
+                    loops.processes.insert(id.clone(), process);
+                }
+                Role::Task if !spec.runs_in(TaskPhase::Setup) => {
+                    loops.tests.insert(id.clone());
+                }
+                Role::Task | Role::Adapter(_) => {}
+            }
+        }
+        loops
+    }
+
+    pub(super) fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
+        self.now_ns = event.time_ns();
+        match event {
+            Event::Invoke(_) => self.has_work_begun = true,
+            Event::Node(event) => self.on_node_event(event, faults),
+            _ => {}
+        }
+    }
+
+    fn on_node_event(&mut self, event: &NodeEvent, faults: &FaultTimeline) {
+        let Some(process) = self.processes.get_mut(&*event.node) else {
+            self.has_work_begun |= self.tests.contains(&*event.node);
+            if !self.has_work_begun {
+                self.startup_ns = self.now_ns;
+            }
+            return;
+        };
+
+        match &event.kind {
+            NodeEventKind::Starting(_) => process.started_ns = Some(self.now_ns),
+            NodeEventKind::Ready => {
+                if !process.has_been_ready {
+                    self.startup_ns = self.now_ns;
+                    process.streak = Streak::default();
+                }
+                process.is_ready = true;
+                process.has_been_ready = true;
+            }
+            NodeEventKind::Exited(exit) if exit.status.is_failure() => {
+                self.on_crash(&event.node, exit, faults)
+            }
+            NodeEventKind::Exited(_) => {
+                process.stop(self.now_ns);
+                process.streak = Streak::default();
+            }
+            NodeEventKind::Killed => {
+                process.stop(self.now_ns);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_crash(&mut self, name: &str, exit: &ExitSummary, faults: &FaultTimeline) {
+        let process = self.processes.get_mut(name).expect("the process is known");
+        let was_serving = process.can_serve && process.is_ready && self.has_work_begun;
+        let uptime_ns = process.stop(self.now_ns);
+        // The report of the disk fault covers these.
+        if faults.disks().may_stop(name, self.now_ns) {
+            return;
+        }
+
+        process.crash_count += 1;
+        process.last_crash = Some(exit.clone());
+        let streak = &mut process.streak;
+        streak.count += 1;
+        streak.max_uptime_ns = streak.max_uptime_ns.max(uptime_ns);
+
+        let follows_fault = faults
+            .last_fault_ns()
+            .is_some_and(|last_ns| self.now_ns < last_ns + GRACE_NS);
+        if follows_fault {
+            return;
+        }
+
+        streak.spontaneous_count += 1;
+        if self.has_work_begun {
+            streak.during_work_count += 1;
+            if was_serving || self.now_ns > self.startup_ns + GRACE_NS {
+                process.unexcused_count += 1;
+            }
+        }
+    }
+
+    /// Returns an anomaly for each process that was in a crash loop.
+    pub(super) fn anomalies(&self) -> Vec<Anomaly> {
+        let mut anomalies = Vec::new();
+        for (name, process) in &self.processes {
+            if process.is_looping() {
+                let summary = format!(
+                    "Crash loop without a fault: {}. See {name}.stderr.log.",
+                    process.describe(name)
+                );
+                let mut anomaly = Anomaly::new(AnomalyKind::ExitedEarly, summary);
+                anomaly.nodes.push(name.clone());
+                anomalies.push(anomaly);
+            }
+        }
+        anomalies
+    }
+
+    /// Describes a process that had not recovered from its crashes when the run ended.
+    pub(super) fn describe_doubt(&self) -> Option<String> {
+        let (name, process) = self
+            .processes
+            .iter()
+            .find(|(_, process)| process.may_be_looping(self.now_ns))?;
+        Some(format!(
+            "Possible crash loop: {}. The run ended before it recovered.",
+            process.describe(name)
+        ))
+    }
+
+    /// Lists the allowed crashes, if there were any.
+    pub(super) fn describe_allowed(&self) -> Option<String> {
+        let counts: Vec<String> = self
+            .processes
+            .iter()
+            .filter(|(_, process)| process.crash_count > 0)
+            .map(|(name, process)| {
+                format!("{name} crashed {}", pluralize(process.crash_count, "time"))
+            })
+            .collect();
+        (!counts.is_empty()).then(|| format!("{}, which `on_exit` allows.", format_list(&counts)))
+    }
+}
