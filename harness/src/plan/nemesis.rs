@@ -167,7 +167,7 @@ impl Plan {
         run_ns: f64,
         random: &mut RandomStream,
     ) -> Vec<PlannedFault> {
-        let mean_gap_ns = (self.options.nemesis_interval * NANOS_PER_SEC).min(run_ns / 4.0);
+        let mean_gap_ns = self.options.effective_nemesis_interval() * NANOS_PER_SEC;
         let mean_length_ns = match self.options.nemesis_duration {
             Some(seconds) => seconds * NANOS_PER_SEC,
             None => mean_gap_ns,

@@ -8,9 +8,6 @@ use workloads::scenario::{
 
 use super::{Plan, PlanError, PlannedFault, Trigger, Until};
 
-/// Maximum number of repetitions of one `[[fault]]`.
-const MAX_REPETITIONS: u32 = 100_000;
-
 impl Plan {
     /// Returns the faults of the `[[fault]]` tables: one for each link and repetition.
     pub(super) fn scheduled_faults(
@@ -39,7 +36,7 @@ impl Plan {
 
         let mut times = vec![first_s];
         if let Some(every_s) = fault.every_s {
-            let repetitions = (1..MAX_REPETITIONS)
+            let repetitions = (1..u32::MAX)
                 .map(|repetition| first_s + f64::from(repetition) * every_s)
                 .take_while(|&at_s| at_s < self.options.time_limit);
             times.extend(repetitions);

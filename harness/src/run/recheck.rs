@@ -53,6 +53,14 @@ fn updated_verdict(
         return Ok(verdict.clone());
     }
 
+    // The machine may have caused any violation.
+    if verdict.machine_failed && verdict.verdict == Verdict::Unknown {
+        return Ok(VerdictDocument {
+            checks,
+            ..verdict.clone()
+        });
+    }
+
     let merged = Verdict::merge(checks.iter().map(|check| check.verdict));
     let is_complete = verdict.is_complete() && verdict.error.is_none();
     Ok(VerdictDocument {

@@ -300,6 +300,8 @@ impl<'a> RunChecks<'a> {
         self.self_reports.finish(&mut checks);
         self.disk_hits.apply(&mut checks, self.faults.disks());
 
+        self.coverage
+            .record_shortened_faults(&self.options, &self.faults);
         let coverage = self.coverage.finish(&stats, &matched_rules, &checks);
         if let Some(adapters) = self.adapters {
             adapters.complete(&mut checks, coverage, &self.faults);

@@ -7,14 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use super::Fault;
 
-/// The effect of a faulty link on its messages. Probabilities are integer percentages so that plans
-/// serialize exactly.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// The effect of a faulty link on its messages.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct LinkEffect {
     /// All messages are lost.
     pub cut: bool,
     /// Percentage of messages that are lost.
-    pub loss_percent: u64,
+    pub loss_percent: f64,
     /// Percentage of messages that are duplicated.
     pub duplicate_percent: u64,
     /// Percentage of messages that are held back by up to `reorder_ms`.
@@ -49,8 +48,9 @@ impl LinkEffect {
             reorder_ms,
             delay_ms,
         } = self;
-        let max_percent = loss_percent.max(duplicate_percent).max(reorder_percent);
-        max_percent <= 100 && reorder_ms.max(delay_ms) <= max_duration_ms
+        (0.0..=100.0).contains(&loss_percent)
+            && duplicate_percent.max(reorder_percent) <= 100
+            && reorder_ms.max(delay_ms) <= max_duration_ms
     }
 }
 
@@ -103,9 +103,9 @@ impl LinkFault {
         let mut effect = LinkEffect::default();
         match self {
             Self::Cut { .. } => effect.cut = true,
-            Self::Delay { latency_ms } => effect.delay_ms = latency_ms.ceil() as u64,
+            Self::Delay { latency_ms } => effect.delay_ms = latency_ms as u64,
             Self::Loss { probability, .. } => {
-                effect.loss_percent = (probability * 100.0).round().max(1.0) as u64;
+                effect.loss_percent = to_percent(probability);
             }
             Self::Slow { .. } => return None,
         }
@@ -128,6 +128,11 @@ impl LinkFault {
     }
 }
 
+/// Converts a probability without floating-point noise, so that 0.07 becomes exactly 7.
+fn to_percent(probability: f64) -> f64 {
+    (probability * 1e15).round() / 1e13
+}
+
 impl fmt::Display for LinkFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let verb = |mode| match mode {
@@ -145,7 +150,7 @@ impl fmt::Display for LinkFault {
                 after_bytes,
                 count,
             } => {
-                let percent = (probability * 1e4).round() / 1e2;
+                let percent = to_percent(probability);
                 write!(f, "{percent}% of connections are {}", verb(how))?;
                 if after_bytes > 0 {
                     write!(f, " after {after_bytes} bytes")?;

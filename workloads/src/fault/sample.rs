@@ -44,7 +44,7 @@ impl FaultSampler<'_> {
             Fault::Loss => FaultAction::Links {
                 links: self.all_links(),
                 effect: LinkEffect {
-                    loss_percent: self.random.between(10, 50),
+                    loss_percent: self.random.between(10, 50) as f64,
                     ..LinkEffect::default()
                 },
             },

@@ -42,7 +42,7 @@ pub enum FaultEffect {
     /// All messages on these directed links (from, to) are dropped.
     Cut { links: Vec<(String, String)> },
     /// This percentage of the messages is lost.
-    Loss { percent: u64 },
+    Loss { percent: f64 },
     /// This percentage of the messages is duplicated.
     Duplicate { percent: u64 },
     /// This percentage of the messages is delayed by up to `max_delay_ms`.
@@ -108,7 +108,7 @@ impl FaultEffect {
             delay_ms,
         } = effect;
 
-        if loss_percent > 0 {
+        if loss_percent > 0.0 {
             Self::Loss {
                 percent: loss_percent,
             }

@@ -171,6 +171,12 @@ impl Default for RunOptions {
 }
 
 impl RunOptions {
+    /// Returns the mean time between random faults, in seconds. It is at most a quarter of the run.
+    #[must_use]
+    pub fn effective_nemesis_interval(&self) -> f64 {
+        self.nemesis_interval.min(self.time_limit / 4.0)
+    }
+
     /// Returns the options by their keys in a file. The workload file is not an option.
     #[must_use]
     pub fn to_fields(&self) -> Map<String, Value> {

@@ -47,7 +47,7 @@ impl Router {
         message: &Message,
     ) -> usize {
         let effect = self.links.effect(link);
-        if samples.loss < self.loss.max(to_probability(effect.loss_percent)) {
+        if samples.loss < self.loss.max(effect.loss_percent / 100.0) {
             cx.record_drop(message, DropReason::RandomLoss);
             return 0;
         }

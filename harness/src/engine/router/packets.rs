@@ -125,7 +125,7 @@ impl Links for Router {
         if effect.cut {
             return true;
         }
-        let probability = self.loss.max(to_probability(effect.loss_percent));
+        let probability = self.loss.max(effect.loss_percent / 100.0);
         if probability == 0.0 {
             return false;
         }

@@ -11,7 +11,7 @@ use crate::fault::{FailureMode, Fault, FaultEffect, FaultSpec, LinkFault};
 use crate::options::RunOptions;
 use crate::rules::RawFields;
 use crate::timeline::PermanentFaults;
-use crate::workload::scenario::{Layout, Scenario, TaskPhase, Transport, built_in};
+use crate::workload::scenario::{FaultRequest, Layout, Scenario, TaskPhase, Transport};
 
 /// The faults of a run, as far as they could affect its result.
 ///
@@ -32,9 +32,10 @@ pub(super) struct FaultCoverage {
     allows_silence: bool,
     /// The kinds of the random faults.
     requested: BTreeSet<Fault>,
-    /// Whether a fault on named links counts even if it drops nothing. It does in the built-in
-    /// exercises, whose solutions are free to avoid a link.
+    /// Whether a fault on named links counts even if it drops nothing.
     allows_unused_links: bool,
+    /// The `from` and `to` of each `[[fault]]` table whose links have carried nothing so far.
+    unused_links: BTreeMap<usize, (Vec<String>, Vec<String>)>,
     has_dropped: bool,
     /// Whether duplication has had nothing to act on so far, because TCP discards duplicates.
     lacks_datagrams: bool,
@@ -54,6 +55,8 @@ struct FaultClass {
     /// Whether the fault counts only if the run drops traffic. The programs may never use a named
     /// link, and a short partition may fall between two operations.
     needs_drop: bool,
+    /// The index of its `[[fault]]` table.
+    table: Option<usize>,
 }
 
 impl FaultCoverage {
@@ -80,6 +83,7 @@ impl FaultCoverage {
             kind,
             is_between_nodes: tasks.is_empty(),
             needs_drop: false,
+            table: None,
         };
 
         let mut overlapping = BTreeMap::new();
@@ -95,7 +99,8 @@ impl FaultCoverage {
             started: overlapping.len(),
             overlapping,
             requested: options.nemesis.iter().copied().collect(),
-            allows_unused_links: built_in(&scenario.name).is_some(),
+            allows_unused_links: scenario.may_avoid_links,
+            unused_links: required_links(scenario),
             has_clients: !layout.clients.is_empty(),
             silent_nodes: Some(nodes),
             lacks_datagrams: layout.transport != Some(Transport::Stdio),
@@ -136,6 +141,11 @@ impl FaultCoverage {
             self.lacks_datagrams = RawFields::from_body(&message.body).message_type() != "datagram";
         }
         self.has_dropped |= message.note.as_ref().is_some_and(MessageNote::is_drop);
+        if !self.unused_links.is_empty() {
+            let has = |names: &[String], name: &str| names.iter().any(|known| known == name);
+            self.unused_links
+                .retain(|_, (from, to)| !has(from, &message.src) || !has(to, &message.dest));
+        }
 
         if let Some(nodes) = &self.silent_nodes
             && let Some(from) = nodes.get(&*message.src)
@@ -158,6 +168,7 @@ impl FaultCoverage {
             kind: Fault::from_disk_mode(hit.mode),
             is_between_nodes: false,
             needs_drop: false,
+            table: None,
         };
         let count = self.overlapping.entry(class).or_default();
         let is_first_hit = self.idle_disk_faults.remove(&hit.fault);
@@ -174,6 +185,7 @@ impl FaultCoverage {
                 kind,
                 is_between_nodes: !kind.targets_nodes() && !names_link,
                 needs_drop: !self.allows_unused_links && drops_on_named_links(&fault.spec),
+                table: fault.spec.table,
             };
             self.pending.insert(fault.id, class);
             self.started += 1;
@@ -210,6 +222,12 @@ impl FaultCoverage {
         }
     }
 
+    fn is_on_unused_link(&self, class: &FaultClass) -> bool {
+        class
+            .table
+            .is_some_and(|table| self.unused_links.contains_key(&table))
+    }
+
     /// Returns the number of faults of each kind that took effect.
     pub(super) fn counts(&self) -> BTreeMap<Fault, usize> {
         let mut counts = BTreeMap::new();
@@ -218,7 +236,11 @@ impl FaultCoverage {
                 !class.is_between_nodes || self.silent_nodes.is_none() || self.allows_silence;
             let duplicated_nothing = class.kind == Fault::Duplicate && self.lacks_datagrams;
             let dropped_nothing = class.needs_drop && !self.has_dropped;
-            if has_traffic && !duplicated_nothing && !dropped_nothing {
+            if has_traffic
+                && !duplicated_nothing
+                && !dropped_nothing
+                && !self.is_on_unused_link(class)
+            {
                 *counts.entry(class.kind).or_default() += count;
             }
         }
@@ -238,6 +260,14 @@ impl FaultCoverage {
             if !counts.contains_key(kind) {
                 text += &format!(" No {kind} fault took effect.");
             }
+        }
+
+        for (from, to) in self.unused_links.values() {
+            text += &format!(
+                " Nothing was sent on the faulty link from {} to {}.",
+                from.join(" or "),
+                to.join(" or ")
+            );
         }
 
         let needs_traffic = self.overlapping.keys().any(|class| class.is_between_nodes);
@@ -270,12 +300,27 @@ impl FaultCoverage {
             "the faults dropped nothing. Make them longer. For a [[fault]], check that the \
              programs use its link from `from` to `to`, and that they send more than any \
              `after_bytes`."
+        } else if classes.keys().any(|class| self.is_on_unused_link(class)) {
+            "the programs sent nothing on the link of the [[fault]]. Check its `from` and `to`."
         } else {
             "the faults affect only the traffic between nodes, and there was none. Check that the \
              nodes form one cluster, or inject faults such as kill and pause."
         };
         Some(reason)
     }
+}
+
+/// Returns the `from` and `to` of the `[[fault]]` tables that count only if their links are used.
+fn required_links(scenario: &Scenario) -> BTreeMap<usize, (Vec<String>, Vec<String>)> {
+    let mut links = BTreeMap::new();
+    for (table, fault) in scenario.faults.iter().enumerate() {
+        if let FaultRequest::Links { from, to, .. } = &fault.effect
+            && !scenario.may_avoid_links
+        {
+            links.insert(table, (from.clone(), to.clone()));
+        }
+    }
+    links
 }
 
 /// A black hole is left out, because the run may end before its connections do.

@@ -4,6 +4,7 @@
 //! A rule or a model that had nothing to examine reports that itself, as an untested check.
 
 mod faults;
+mod shortened;
 
 use std::collections::BTreeSet;
 
@@ -16,9 +17,9 @@ use protocol::Service;
 use super::Stats;
 use crate::event::{Event, NodeEventKind};
 use crate::options::RunOptions;
-use crate::timeline::PermanentFaults;
+use crate::timeline::{FaultTimeline, PermanentFaults};
 use crate::workload::scenario::{Layout, Scenario};
-use crate::workload::{AvailabilityRule, NOT_SUPPORTED, TXN_CONFLICT};
+use crate::workload::{NOT_SUPPORTED, TXN_CONFLICT};
 use faults::FaultCoverage;
 
 const NAME: &str = "coverage";
@@ -48,7 +49,7 @@ pub(super) struct Coverage<'a> {
     /// Whether the latest operation belongs to the main phase, outside of which services never
     /// fail.
     is_main_phase: bool,
-    rule: &'a AvailabilityRule,
+    scenario: &'a Scenario,
     /// The operations before the final phase, whose retries would distort the ratio.
     attempted: u64,
     /// Those that succeeded, or were refused because of the data.
@@ -84,7 +85,7 @@ impl<'a> Coverage<'a> {
             event_count: 0,
             unstarted_faults: None,
             unsent_words,
-            rule: &scenario.workload.availability,
+            scenario,
             attempted: 0,
             completed: 0,
         }
@@ -120,12 +121,17 @@ impl<'a> Coverage<'a> {
         self.idle_checks.push(name);
     }
 
+    /// Records the faults that were shorter than requested. Call this at the end of the run.
+    pub(super) fn record_shortened_faults(&mut self, options: &RunOptions, faults: &FaultTimeline) {
+        self.omissions += &shortened::describe(self.scenario, options, faults);
+    }
+
     fn on_complete(&mut self, op: &Operation) {
         let code = op.completion.error.as_ref().and_then(|error| error.code);
         if code != Some(NOT_SUPPORTED) {
             self.attempted += 1;
         }
-        if self.rule.is_completed(op) && code != Some(TXN_CONFLICT) {
+        if self.scenario.workload.availability.is_completed(op) && code != Some(TXN_CONFLICT) {
             self.completed += 1;
         }
     }

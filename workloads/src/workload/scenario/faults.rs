@@ -172,7 +172,13 @@ impl RawFault {
             (None, None) => FaultEnd::Open,
         };
 
-        let slow_mode = self.latency_ms.map(|ms| DiskMode::Slow(ms.ceil() as u64));
+        if !is_on_links && self.latency_ms.is_some_and(|ms| ms.fract() > 0.0) {
+            cursor.error(
+                "latency_ms",
+                "the latency of a disk must be a whole number of milliseconds",
+            );
+        }
+        let slow_mode = self.latency_ms.map(|ms| DiskMode::Slow(ms as u64));
         Some(ScheduledFault {
             parameters: FaultParameters {
                 disk_mode: self.mode.or(slow_mode),

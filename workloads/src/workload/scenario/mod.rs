@@ -91,6 +91,8 @@ pub struct Scenario {
     pub adapter: Option<Adapter>,
     /// The faults that are injected in addition to those of `nemesis`.
     pub faults: Vec<ScheduledFault>,
+    /// Whether a fault on named links counts even if the programs do not use them.
+    pub(crate) may_avoid_links: bool,
     /// The conditions that must hold at the end of the run.
     pub checks: Vec<Check>,
     /// For each package that must be installed, a command or an absolute path that it provides.
@@ -149,6 +151,7 @@ impl Scenario {
             prepare: Vec::new(),
             adapter: None,
             faults: Vec::new(),
+            may_avoid_links: false,
             checks: Vec::new(),
             packages: BTreeMap::new(),
             search_path: Vec::new(),

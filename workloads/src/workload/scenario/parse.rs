@@ -87,6 +87,10 @@ struct RawHeader {
     /// The nodes that must keep completing requests during the scheduled faults.
     #[serde(default)]
     available: Vec<String>,
+    /// Whether a correct program may leave the link of a `[[fault]]` unused. By default, such a
+    /// fault has tested nothing.
+    #[serde(default)]
+    may_avoid_links: bool,
     /// Directories to search for commands after PATH. One component may be `*`, as in
     /// "/usr/lib/postgresql/*/bin".
     #[serde(default)]
@@ -138,6 +142,7 @@ pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
             adapter: raw.adapter,
             packages: raw.packages,
             search_path: header.path,
+            may_avoid_links: header.may_avoid_links,
             embedded_files: raw.embedded.files,
             shipped_files: raw.embedded.shipped,
             explanations: parse_explanations(&mut file.cursor("explain"), raw.explain),

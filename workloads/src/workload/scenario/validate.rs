@@ -7,8 +7,12 @@ use super::layout::Layout;
 use super::target_error::TargetError;
 use super::template::{Template, Variables};
 use super::{Scenario, ScenarioError};
+use crate::fault::LinkFault;
 use crate::options::{RunOptions, unknown_name_message};
 use crate::syntax::toml_file::is_relative_path;
+
+/// Maximum number of repetitions of one `[[fault]]`.
+const MAX_REPETITIONS: f64 = 100_000.0;
 
 impl Scenario {
     /// Checks that everything that the scenario asks for can happen in a run with these options,
@@ -126,12 +130,8 @@ impl Scenario {
 }
 
 impl ScheduledFault {
-    /// Returns the offending key and a message if the fault cannot be injected.
-    fn validate(
-        &self,
-        layout: &Layout,
-        options: &RunOptions,
-    ) -> Result<(), (&'static str, String)> {
+    /// Checks that the run has the target of the fault, and that its effect applies there.
+    fn validate_effect(&self, layout: &Layout) -> Result<(), (&'static str, String)> {
         match &self.effect {
             FaultRequest::Nemesis(fault, target) => {
                 let key = if target.node.is_some() {
@@ -155,7 +155,33 @@ impl ScheduledFault {
                                    `how`, `after_bytes` and `count` do not apply";
                     return Err(("kind", message.to_owned()));
                 }
+                if let LinkFault::Delay { latency_ms } = fault
+                    && latency_ms.fract() > 0.0
+                    && has_message_link
+                {
+                    let message = "the delay of messages must be a whole number of milliseconds";
+                    return Err(("latency_ms", message.to_owned()));
+                }
             }
+        }
+        Ok(())
+    }
+
+    /// Returns the offending key and a message if the fault cannot be injected.
+    fn validate(
+        &self,
+        layout: &Layout,
+        options: &RunOptions,
+    ) -> Result<(), (&'static str, String)> {
+        self.validate_effect(layout)?;
+        if self
+            .every_s
+            .is_some_and(|every_s| options.time_limit / every_s > MAX_REPETITIONS)
+        {
+            let message = format!(
+                "the [[fault]] would repeat more than {MAX_REPETITIONS} times. Raise `every_s`"
+            );
+            return Err(("every_s", message));
         }
 
         if let FaultEnd::Responses(responses) = &self.end {
