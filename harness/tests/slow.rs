@@ -16,6 +16,7 @@ mod docs {
     mod guides;
     pub(crate) mod language_table;
 }
+mod evidence;
 mod faults;
 mod grading;
 mod limits;

@@ -55,6 +55,7 @@ pub struct CheckResult {
     #[serde(default)]
     pub category: CheckCategory,
     /// The check's verdict.
+    #[deprecated]
     pub verdict: Verdict,
     /// The observations that the check has examined. Every check that passes has some.
     #[serde(default, skip_serializing_if = "Option::is_none")]

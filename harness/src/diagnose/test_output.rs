@@ -4,6 +4,7 @@ use std::sync::LazyLock;
 
 use checker::formatting::truncate;
 use regex::Regex;
+use results::quote::strip_ansi;
 
 use super::location::base_name;
 

@@ -150,7 +150,7 @@ fn is_result_dir(dir: &Path) -> bool {
 /// Returns the files below `dir` that a compiler reads.
 pub(crate) fn compiled_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
     let manifests = ["CMakeLists.txt", "Cargo.toml", "Makefile", "pom.xml"];
-    let is_compiled = |path: &PathBuf| {
+    let is_compiled = move |path: &PathBuf| {
         Language::from_extension(path).is_some_and(Language::is_compiled)
             || has_extension(path, &["h", "hpp", "ts"])
             || manifests.iter().any(|name| path.ends_with(name))

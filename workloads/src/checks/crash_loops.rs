@@ -24,6 +24,8 @@ pub(super) struct CrashLoops {
     processes: BTreeMap<String, Process>,
     /// The tasks that run after the setup.
     tests: BTreeSet<String>,
+    /// Whether the run has no clients and no tasks, so its work begins when all servers are ready.
+    has_only_servers: bool,
     /// Whether a client or a test has started.
     has_work_begun: bool,
     /// The latest time at which a process first became ready, or a setup task ended.
@@ -132,6 +134,8 @@ impl CrashLoops {
                 Role::Task | Role::Adapter(_) => {}
             }
         }
+        loops.has_only_servers =
+            layout.clients.is_empty() && loops.processes.len() == layout.processes.len();
         loops
     }
 
@@ -162,6 +166,8 @@ impl CrashLoops {
                 }
                 process.is_ready = true;
                 process.has_been_ready = true;
+                self.has_work_begun |= self.has_only_servers
+                    && self.processes.values().all(|other| other.has_been_ready);
             }
             NodeEventKind::Exited(exit) if exit.status.is_failure() => {
                 self.on_crash(&event.node, exit, faults)

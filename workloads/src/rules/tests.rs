@@ -391,3 +391,72 @@ fn type_of_an_http_body_is_not_the_type_of_the_message() {
         Unknown
     );
 }
+
+#[test]
+fn excuse_for_a_late_message_expires() {
+    let on_time = "c1>n0 a x=0; n0>c1 b x=0";
+    let late = "c1>n0 a x=1; wait 2000; n0>c1 b x=1";
+    assert_verdicts(
+        "leads_to = B; within_s = 1",
+        &[
+            (&format!("{on_time}; fault on; {late}"), Valid),
+            (&format!("{on_time}; fault on; fault off; {late}"), Valid),
+            (
+                &format!("{on_time}; fault on; fault off; wait 10000; {late}"),
+                Invalid,
+            ),
+            (&format!("fault on; {late}"), Unknown),
+        ],
+    );
+}
+
+#[test]
+fn deadline_after_the_end_of_the_run_is_unknown() {
+    let waiting_for = |ms| format!("c1>n0 a x=0; n0>c1 b x=0; c1>n0 a x=1; wait {ms}; n0>n1 c");
+    assert_verdicts(
+        "leads_to = B; within_s = 60",
+        &[
+            (&waiting_for(100), Valid),
+            (&waiting_for(10_000), Unknown),
+            (&waiting_for(61_000), Invalid),
+        ],
+    );
+}
+
+#[test]
+fn unreadable_body_matters_only_if_it_could_match() {
+    let forbids = "when = {type='a', status=200, body={x=1}}; at_most = 0";
+    let needs = "when = {type='b'}; needs = {type='a', body={x=1}}";
+    let unreadable = "body=cut connection=1 unreadable=long";
+    for (rule, script, expected) in [
+        (forbids, format!("n0>n1 a status=200 {unreadable}"), Unknown),
+        (forbids, format!("n0>n1 a status=404 {unreadable}"), Valid),
+        (
+            forbids,
+            r#"n0>n1 a status=200 body={"x":1,"y":NaN}"#.to_owned(),
+            Unknown,
+        ),
+        (
+            forbids,
+            format!(r#"n0>n1 a status=200 {unreadable}; n0>n1 a status=200 body={{"x":1}}"#),
+            Invalid,
+        ),
+        (needs, format!("n0>n1 a {unreadable}; n1>n0 b"), Unknown),
+        (needs, format!("n1>n0 b; n0>n1 a {unreadable}"), Invalid),
+    ] {
+        let result = run_script(
+            rule,
+            &format!(r#"n0>n1 a status=200 body={{"x":0}}; {script}"#),
+        );
+        assert_eq!(result.verdict, expected, "{script}: {}", result.summary);
+    }
+}
+
+#[test]
+fn unpaired_surrogate_hides_no_field() {
+    let body = serde_json::from_str(r#"{"\ud800":1,"type":"a","x":"\ud800"}"#).expect("raw JSON");
+    let raw = RawFields::from_body(body);
+
+    assert_eq!(raw.message_type(), "a");
+    assert_eq!(raw.parse(&["x"], "n0", "n1").unreadable.len(), 1);
+}

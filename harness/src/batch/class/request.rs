@@ -7,7 +7,7 @@ use results::outcome::EXPORT_DIR;
 use workloads::suite::{ItemKind, Suite};
 
 use super::dry_run::{SubmissionPlan, plan_all};
-use super::roster::{self, Roster};
+use super::roster::{self, Roster, RosterEntry};
 use super::submission::Layout;
 use crate::batch::error::FatalError;
 use crate::batch::executor::LimitFlags;

@@ -56,6 +56,8 @@ pub(super) struct Connections {
     own_count: u64,
     events: VecDeque<ConnectionEvent>,
     counts: TrafficCounts,
+    /// Whether the journal needs whole bodies, because checks look into them.
+    examines_bodies: bool,
     substitutions: Substitutions,
     datagrams: datagrams::DatagramQueue,
 }
@@ -88,6 +90,7 @@ impl Connections {
     pub(super) fn new(plan: &Plan, scenario: &Scenario) -> Self {
         Self {
             substitutions: Substitutions::new(plan, scenario),
+            examines_bodies: scenario.examines_bodies(),
             ..Self::default()
         }
     }

@@ -1,0 +1,50 @@
+//! Tests which crashes `on_exit = "restart"` excuses.
+
+use super::{set_up, verdict_of};
+use crate::scenarios::composition::run;
+
+#[test]
+fn worker_that_dies_at_every_start_fails() {
+    let Some(env) = set_up() else { return };
+    env.assert_prints(
+        "splitbrain test crash-loop/app.toml --seed 1",
+        1,
+        "Crash loop without a fault: worker crashed ... ModuleNotFoundError",
+    );
+}
+
+#[test]
+fn only_crashes_that_end_are_excused() {
+    let Some(env) = set_up() else { return };
+    let kill = "[[fault]]\nkind = 'kill'\nnode = 'worker'\nat_s = 20\nfor_s = 1";
+
+    // `$start` is the number of the start, from 1.
+    for (crashes_if, test_s, fault, expected) in [
+        ("true", 0.5, "", "unknown"),
+        ("true", 5.5, "", "invalid"),
+        ("test $start -le 5", 30.0, "", "valid"),
+        ("test $start = 1 && sleep 20", 30.0, "", "valid"),
+        ("sleep 8", 60.0, "", "invalid"),
+        ("test $start -gt 1 -a $start -le 6", 60.0, kill, "valid"),
+        ("test $start -gt 1", 60.0, kill, "invalid"),
+    ] {
+        let script =
+            format!("echo >>starts; start=$(wc -l <starts); {crashes_if} && exit 1; sleep 99");
+        let scenario = format!(
+            "[[process]]
+            name = 'tests'
+            phase = 'test'
+            command = ['sleep', '{test_s}']
+
+            [[process]]
+            name = 'worker'
+            on_exit = 'restart'
+            command = ['sh', '-c', '{script}']
+
+            {fault}"
+        );
+
+        let result = run(&env, &scenario, "");
+        assert_eq!(verdict_of(&result, "crash"), expected, "{scenario}");
+    }
+}
