@@ -42,7 +42,7 @@ fn first_anomaly_kind(
     }
 
     let result = history.check(model, Level::Eventual);
-    assert_ne!(result.verdict, Verdict::Unknown, "{ops}");
+    assert_ne!(result.verdict(), Verdict::Unknown, "{ops}");
     result.anomalies.first().map(|anomaly| anomaly.kind)
 }
 
@@ -110,7 +110,7 @@ fn counter_updates_mean_the_same_at_every_level() {
             history.start_final_phase();
             history.ok("n0", "read", (), total);
             let result = history.check(ModelKind::Counter, level);
-            assert_eq!(result.verdict, expected, "{level:?}, total {total}");
+            assert_eq!(result.verdict(), expected, "{level:?}, total {total}");
         }
     }
 }
@@ -295,7 +295,7 @@ proptest! {
             .iter()
             .any(|(_, action)| matches!(action, SetAction::Add(_)));
         let expected = if has_update { Verdict::Valid } else { Verdict::Unknown };
-        prop_assert_eq!(result.verdict, expected, "{}", result.summary);
+        prop_assert_eq!(result.verdict(), expected, "{}", result.summary);
     }
 
     #[test]

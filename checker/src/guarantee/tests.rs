@@ -57,10 +57,10 @@ fn register_is_checked_at_requested_level() {
         history.ok("n1", "read", (), 1);
         history.check(ModelKind::Register, level)
     };
-    assert_eq!(check(Level::Linearizable).verdict, Verdict::Invalid);
-    assert_eq!(check(Level::Regular).verdict, Verdict::Invalid);
+    assert_eq!(check(Level::Linearizable).verdict(), Verdict::Invalid);
+    assert_eq!(check(Level::Regular).verdict(), Verdict::Invalid);
     let sequential = check(Level::Sequential);
-    assert_eq!(sequential.verdict, Verdict::Valid);
+    assert_eq!(sequential.verdict(), Verdict::Valid);
     insta::assert_snapshot!(sequential.summary, @"The history is sequentially consistent.");
 }
 
@@ -85,7 +85,7 @@ proptest! {
             history.ok("n1", "read", (), elements);
 
             let result = history.check(model, Level::Eventual);
-            prop_assert_eq!(result.verdict, Verdict::Valid, "{:?}", result);
+            prop_assert_eq!(result.verdict(), Verdict::Valid, "{:?}", result);
         }
     }
 }

@@ -188,7 +188,7 @@ mod tests {
             collector.push_with(|| Anomaly::new(StaleRead, format!("number {n}")));
         }
         let result = collector.into_failure("odds").expect("there are anomalies");
-        assert_eq!(result.verdict, Verdict::Invalid);
+        assert_eq!(result.verdict(), Verdict::Invalid);
         assert_eq!(result.summary, "number 0 (49 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
     }
@@ -225,7 +225,7 @@ mod tests {
         let verdict = |anomalies: Vec<Anomaly>, count| {
             let evidence = Evidence::new(count, "number").ok_or("there was no number");
             let result = AnomalyCollector::from(anomalies).into_result("odds", "", evidence);
-            result.verdict
+            result.verdict()
         };
 
         assert_eq!(verdict(vec![], 1), Verdict::Valid);

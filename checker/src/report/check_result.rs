@@ -55,8 +55,7 @@ pub struct CheckResult {
     #[serde(default)]
     pub category: CheckCategory,
     /// The check's verdict.
-    #[deprecated]
-    pub verdict: Verdict,
+    pub(super) verdict: Verdict,
     /// The observations that the check has examined. Every check that passes has some.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) examined: Option<Evidence>,
@@ -181,6 +180,12 @@ impl CheckResult {
             Ok(evidence) => Self::valid(name, valid_summary, evidence),
             Err(reason) => Self::untested(name, not_tested_summary(reason)),
         }
+    }
+
+    /// Returns the verdict.
+    #[must_use]
+    pub fn verdict(&self) -> Verdict {
+        self.verdict
     }
 
     /// Returns the observations that the check has examined. Every check that passes has some.

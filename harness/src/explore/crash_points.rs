@@ -129,13 +129,13 @@ mod tests {
     #[test]
     fn only_a_complete_sweep_passes() {
         assert_eq!(
-            CrashPointSweep::new(0, 5).to_check().verdict,
+            CrashPointSweep::new(0, 5).to_check().verdict(),
             Verdict::Unknown
         );
         let mut sweep = CrashPointSweep::new(2, 5);
         for (sync, expected) in [(1, Verdict::Unknown), (2, Verdict::Valid)] {
             sweep.record(sync, Verdict::Valid, String::new());
-            assert_eq!(sweep.to_check().verdict, expected);
+            assert_eq!(sweep.to_check().verdict(), expected);
         }
     }
 

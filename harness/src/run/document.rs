@@ -114,7 +114,7 @@ fn base_verdict(
     recording: RecordingSummary,
     cause: Option<&StopReason>,
 ) -> VerdictDocument {
-    let checks_verdict = Verdict::merge(checks.iter().map(|check| check.verdict));
+    let checks_verdict = Verdict::merge(checks.iter().map(|check| check.verdict()));
     let evidence = match recording.first_error {
         Some(error) => Err(error),
         None => directory.collect_evidence(&EvidenceQuery::from_checks(&checks)),

@@ -286,7 +286,11 @@ async fn execute(
 
     let (nodes, outcome) = host.drive(&spec, &mut sink, stop, probes).await?;
     let checks = &outcome.report.checks;
-    if cause.is_none() && checks.iter().any(|check| check.verdict == Verdict::Invalid) {
+    if cause.is_none()
+        && checks
+            .iter()
+            .any(|check| check.verdict() == Verdict::Invalid)
+    {
         cause = host.find_fault(&spec, &nodes);
     }
 

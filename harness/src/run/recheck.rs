@@ -61,7 +61,7 @@ fn updated_verdict(
         });
     }
 
-    let merged = Verdict::merge(checks.iter().map(|check| check.verdict));
+    let merged = Verdict::merge(checks.iter().map(|check| check.verdict()));
     let is_complete = verdict.is_complete() && verdict.error.is_none();
     Ok(VerdictDocument {
         verdict: if is_complete {

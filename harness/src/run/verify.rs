@@ -147,7 +147,7 @@ fn replay_check(comparison: &Comparison, second: &Path) -> CheckResult {
 /// Appends `check` to the document, and updates its overall verdict and summary.
 pub(crate) fn with_check(mut verdict: VerdictDocument, check: CheckResult) -> VerdictDocument {
     verdict.checks.push(check);
-    let merged = Verdict::merge(verdict.checks.iter().map(|check| check.verdict));
+    let merged = Verdict::merge(verdict.checks.iter().map(CheckResult::verdict));
     verdict.verdict = verdict.verdict.max(merged);
     if verdict.error.is_none() {
         verdict.summary = VerdictDocument::summarize(&verdict.checks);
@@ -177,7 +177,7 @@ mod tests {
     #[test]
     fn replay_check_reports_first_difference() {
         let check = replay_check(&divergence(), Path::new("runs/echo/x~"));
-        assert_eq!(check.verdict, Verdict::Unknown);
+        assert_eq!(check.verdict(), Verdict::Unknown);
         insta::assert_snapshot!(
             check.summary,
             @"A second run of the same plan diverged: journal line 812, at 12.034000000 s, was `n2 \
@@ -206,7 +206,7 @@ mod tests {
             hash: "blake3:0".to_owned(),
         };
         let check = replay_check(&same, Path::new("x"));
-        assert_eq!(check.verdict, Verdict::Valid);
+        assert_eq!(check.verdict(), Verdict::Valid);
 
         insta::assert_snapshot!(
             check.summary,

@@ -133,7 +133,7 @@ fn exposes_bug(
         report
             .checks
             .iter()
-            .any(|check| check.name == name && check.verdict == Verdict::Invalid)
+            .any(|check| check.name == name && check.verdict() == Verdict::Invalid)
     };
     let fails_other_check = workload
         .checks

@@ -51,7 +51,7 @@ pub(crate) fn run_trial(
 
 /// Merges the verdicts of all checks in a report.
 pub(crate) fn overall_verdict(report: &RunReport) -> Verdict {
-    Verdict::merge(report.checks.iter().map(|check| check.verdict))
+    Verdict::merge(report.checks.iter().map(|check| check.verdict()))
 }
 
 /// Returns whether a run with `seed` detects `bug` through one of the anomalies in `bug.anomalies`.

@@ -112,7 +112,7 @@ impl VerdictDocument {
         }
 
         for check in &self.checks {
-            if check.verdict != Verdict::Invalid {
+            if check.verdict() != Verdict::Invalid {
                 continue;
             }
             if check.anomalies.is_empty() {
@@ -201,7 +201,7 @@ impl VerdictDocument {
 fn rank_failures(checks: &[CheckResult]) -> Vec<&CheckResult> {
     let mut failed: Vec<&CheckResult> = checks
         .iter()
-        .filter(|check| check.verdict != Verdict::Valid)
+        .filter(|check| check.verdict() != Verdict::Valid)
         .collect();
     failed.sort_by_key(|check| {
         let is_crash = check.category == CheckCategory::Crash;
@@ -209,7 +209,7 @@ fn rank_failures(checks: &[CheckResult]) -> Vec<&CheckResult> {
             .anomalies
             .first()
             .is_some_and(|anomaly| anomaly.kind.category() == AnomalyCategory::Liveness);
-        (Reverse(check.verdict), Reverse(is_crash), is_liveness)
+        (Reverse(check.verdict()), Reverse(is_crash), is_liveness)
     });
     failed
 }

@@ -54,7 +54,7 @@ impl EvidenceQuery {
         };
 
         for check in checks {
-            if check.verdict == Verdict::Valid {
+            if check.verdict() == Verdict::Valid {
                 continue;
             }
             for anomaly in check.anomalies.iter().take(MAX_ANOMALIES) {

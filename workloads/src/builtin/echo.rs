@@ -82,7 +82,11 @@ mod tests {
             (r#"{"a":[1,{}],"b":null}"#, r#"{"b":null,"a":[1.0,{}]}"#),
             ("9007199254740993", "9007199254740993"),
         ] {
-            assert_eq!(check_echo(sent, received).verdict, Verdict::Valid, "{sent}");
+            assert_eq!(
+                check_echo(sent, received).verdict(),
+                Verdict::Valid,
+                "{sent}"
+            );
         }
     }
 
@@ -95,7 +99,7 @@ mod tests {
             (r#"{"a":1}"#, r#"{"a":1,"b":2}"#),
         ] {
             let result = check_echo(sent, received);
-            assert_eq!(result.verdict, Verdict::Invalid, "{sent}");
+            assert_eq!(result.verdict(), Verdict::Invalid, "{sent}");
             assert_eq!(result.anomalies[0].kind, AnomalyKind::EchoMismatch);
             assert_eq!(result.anomalies[0].ops, [0]);
         }

@@ -57,7 +57,7 @@ fn excuse_outages(check: &mut CheckResult, damage: &DiskDamage) {
     }
 
     let outage = format!("{} stopped serving after a disk fault", format_list(&nodes));
-    if check.verdict == Verdict::Unknown {
+    if check.verdict() == Verdict::Unknown {
         check.summary += &format!(" {outage}.");
         return;
     }
@@ -95,7 +95,7 @@ fn doubt_late_stop(check: &mut CheckResult, damage: &DiskDamage) {
         );
         is_stop && anomaly.nodes.iter().any(|node| damage.is_corrupted(node))
     };
-    if check.verdict == Verdict::Invalid && check.anomalies.iter().all(is_doubtful) {
+    if check.verdict() == Verdict::Invalid && check.anomalies.iter().all(is_doubtful) {
         check.set_unknown(format!(
             "{} The node had a corrupted file. Its log shows whether that was the reason.",
             check.summary

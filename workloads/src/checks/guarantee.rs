@@ -173,7 +173,7 @@ impl<'a> GuaranteeMonitor<'a> {
                         },
                         settings,
                     );
-                    if result.verdict > worst.verdict {
+                    if result.verdict() > worst.verdict() {
                         worst = result;
                     }
                 }
@@ -247,7 +247,7 @@ impl Monitor for GuaranteeMonitor<'_> {
         // violation.
         if !op.invocation.is_final && self.next_check_ops.is_some_and(|due| count >= due) {
             self.next_check_ops = Some(count + count / 8);
-            self.is_violated |= self.check().verdict == Verdict::Invalid;
+            self.is_violated |= self.check().verdict() == Verdict::Invalid;
         }
     }
 
@@ -268,7 +268,7 @@ impl Monitor for GuaranteeMonitor<'_> {
 
     fn finish(&mut self) -> CheckResult {
         let mut result = self.check();
-        if result.verdict == Verdict::Invalid
+        if result.verdict() == Verdict::Invalid
             && let Some(reason) = self.maelstrom_pass_reason()
         {
             result = result.with_stat(maelstrom::PASS_REASON_KEY, reason);

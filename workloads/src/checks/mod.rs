@@ -316,7 +316,7 @@ impl<'a> RunChecks<'a> {
 
 /// Returns whether a check has passed.
 fn is_valid(check: &CheckResult) -> bool {
-    check.verdict == Verdict::Valid
+    check.verdict() == Verdict::Valid
 }
 
 /// Returns the result of a check, which is `unknown` if it has panicked. An optional check that had

@@ -158,5 +158,5 @@ pub fn worst_self_report(checks: Vec<CheckResult>) -> Option<CheckResult> {
     checks
         .into_iter()
         .filter(|check| check.name == ASSERTIONS || check.name == SANITIZER)
-        .max_by_key(|check| check.verdict)
+        .max_by_key(|check| check.verdict())
 }

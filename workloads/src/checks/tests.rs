@@ -117,7 +117,7 @@ fn valid_run_passes_all_checks_in_fixed_order() {
     ];
 
     assert_eq!(categories, expected);
-    let verdict = Verdict::merge(report.checks.iter().map(|check| check.verdict));
+    let verdict = Verdict::merge(report.checks.iter().map(|check| check.verdict()));
     assert_eq!(verdict, Verdict::Valid);
 }
 
@@ -125,7 +125,7 @@ fn valid_run_passes_all_checks_in_fixed_order() {
 fn run_without_requests_is_unknown() {
     let report = check_events(&[]);
     let progress = find_check(&report, "progress");
-    assert_eq!(progress.verdict, Verdict::Unknown);
+    assert_eq!(progress.verdict(), Verdict::Unknown);
     insta::assert_snapshot!(progress.summary, @"Not tested: no node became ready.");
 
     let ready = Event::Node(NodeEvent {
@@ -204,7 +204,7 @@ fn note_is_reported_without_failing() {
 
     let report = check_events(&run);
     let protocol = find_check(&report, "protocol");
-    assert_eq!(protocol.verdict, Verdict::Valid);
+    assert_eq!(protocol.verdict(), Verdict::Valid);
     insta::assert_snapshot!(
         protocol.summary,
         @"No protocol violations. Note (seen 2 times): A request received more than one response."
@@ -232,7 +232,7 @@ fn recovered_node_is_not_unresponsive() {
     history.fail("n0", "echo", "b");
     history.ok("n0", "echo", "b", "b");
     let report = check_events(&events(history));
-    assert_eq!(find_check(&report, "progress").verdict, Verdict::Valid);
+    assert_eq!(find_check(&report, "progress").verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -246,7 +246,7 @@ fn untested_run_is_unknown_when_progress_is_skipped() {
         &events_with_failure(TestHistory::new(), "timeout"),
     );
 
-    assert_eq!(find_check(&report, "progress").verdict, Verdict::Unknown);
+    assert_eq!(find_check(&report, "progress").verdict(), Verdict::Unknown);
     let report = check_with(&options, &events_with_failure(echo_history(), "timeout"));
     let names: Vec<&str> = report
         .checks
@@ -277,7 +277,7 @@ fn problems_are_grouped_by_kind_and_node() {
 
     let crash = find_check(&report, "crash");
     assert_eq!(crash.anomalies[0].kind, AnomalyKind::Exited);
-    assert_eq!(find_check(&report, "echo").verdict, Verdict::Valid);
+    assert_eq!(find_check(&report, "echo").verdict(), Verdict::Valid);
 }
 
 #[test]
@@ -293,7 +293,11 @@ fn unavailability_under_faults_is_unknown() {
         }
 
         let report = check_events(&run);
-        assert_eq!(find_check(&report, "progress").verdict, expected, "{error}");
+        assert_eq!(
+            find_check(&report, "progress").verdict(),
+            expected,
+            "{error}"
+        );
     }
 }
 
@@ -323,10 +327,10 @@ fn availability_is_checked_when_requested() {
     };
 
     let half = check_with(&demand(0.5), &run);
-    assert_eq!(find_check(&half, "availability").verdict, Verdict::Valid);
+    assert_eq!(find_check(&half, "availability").verdict(), Verdict::Valid);
     let total = check_with(&demand(1.0), &run);
     let availability = find_check(&total, "availability");
-    assert_eq!(availability.verdict, Verdict::Invalid);
+    assert_eq!(availability.verdict(), Verdict::Invalid);
     assert_eq!(availability.stats["ok_share"], 0.5);
     assert_eq!(availability.anomalies[0].ops, [2]);
 }
@@ -340,7 +344,7 @@ fn interrupted_operation_does_not_count_as_unavailable() {
     };
     let report = check_with(&options, &run);
     assert_eq!(
-        find_check(&report, "availability").verdict,
+        find_check(&report, "availability").verdict(),
         Verdict::Unknown
     );
 }
@@ -383,7 +387,7 @@ fn unmeasured_limit_is_unknown() {
     };
 
     let report = check_with(&options, &events(history));
-    assert_eq!(find_check(&report, "limits").verdict, Verdict::Unknown);
+    assert_eq!(find_check(&report, "limits").verdict(), Verdict::Unknown);
 }
 
 /// A monitor that panics on the first completion, and when it is asked whether it has converged.
@@ -415,7 +419,7 @@ fn panicking_check_is_unknown() {
     }
 
     let result = guarded.finish().expect_err("it panicked");
-    assert_eq!(result.verdict, Verdict::Unknown);
+    assert_eq!(result.verdict(), Verdict::Unknown);
     assert!(
         result.summary.contains("divided by zero"),
         "{}",

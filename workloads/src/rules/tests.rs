@@ -134,7 +134,8 @@ fn assert_verdicts(condition: &str, cases: &[(&str, Verdict)]) {
     for (script, verdict) in cases {
         let result = run_script(&rule, script);
         assert_eq!(
-            result.verdict, *verdict,
+            result.verdict(),
+            *verdict,
             "{condition}: {script}: {}",
             result.summary
         );
@@ -252,7 +253,7 @@ fn at_most_limits_counts_and_sums() {
         ],
     );
     assert_eq!(
-        run_script("when = {type='a'}; at_most = 0", "n0>c1 b").verdict,
+        run_script("when = {type='a'}; at_most = 0", "n0>c1 b").verdict(),
         Valid
     );
 }
@@ -323,14 +324,14 @@ fn misspelled_field_is_untested_and_gets_a_suggestion() {
         assert!(result.is_untested, "{rule}");
         assert!(result.summary.contains("`unshipped`"), "{}", result.summary);
         let corrected = rule.replace("unshiped", "unshipped");
-        assert_eq!(run_script(&corrected, script).verdict, Valid, "{rule}");
+        assert_eq!(run_script(&corrected, script).verdict(), Valid, "{rule}");
     }
 }
 
 #[test]
 fn sum_of_strings_is_unknown() {
     let rule = "when = { type = 'a', x = '{x}' }; sum = '{x}'; at_most = 1";
-    assert_eq!(run_script(rule, r#"n0>n1 a x="5""#).verdict, Unknown);
+    assert_eq!(run_script(rule, r#"n0>n1 a x="5""#).verdict(), Unknown);
 }
 
 #[test]
@@ -357,10 +358,10 @@ fn near_miss_of_a_type_value_or_node_is_unknown() {
         ] {
             let result = run_script(&rule, script);
             if let Some(hint) = hint {
-                assert_eq!(result.verdict, Unknown, "{rule}");
+                assert_eq!(result.verdict(), Unknown, "{rule}");
                 assert!(result.summary.contains(hint), "{rule}");
             } else {
-                assert_eq!(result.verdict, Valid, "{rule}");
+                assert_eq!(result.verdict(), Valid, "{rule}");
             }
         }
     }
@@ -387,7 +388,7 @@ fn list_or_wildcard_is_refused_as_a_name() {
 fn type_of_an_http_body_is_not_the_type_of_the_message() {
     let rule = "when = { type = 'error' }; at_most = 0";
     assert_eq!(
-        run_script(rule, "c1>n0 request; n0>c1 response").verdict,
+        run_script(rule, "c1>n0 request; n0>c1 response").verdict(),
         Unknown
     );
 }
@@ -448,7 +449,7 @@ fn unreadable_body_matters_only_if_it_could_match() {
             rule,
             &format!(r#"n0>n1 a status=200 body={{"x":0}}; {script}"#),
         );
-        assert_eq!(result.verdict, expected, "{script}: {}", result.summary);
+        assert_eq!(result.verdict(), expected, "{script}: {}", result.summary);
     }
 }
 

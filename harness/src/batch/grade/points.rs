@@ -230,7 +230,7 @@ fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> 
     let failed_workload_check = run
         .checks
         .iter()
-        .any(|check| check.verdict == Verdict::Invalid && !check.category.is_basic());
+        .any(|check| check.verdict() == Verdict::Invalid && !check.category.is_basic());
     match run.verdict {
         Verdict::Valid => (
             Verdict::Invalid,

@@ -287,10 +287,10 @@ fn summarize_verdict(verdict: &VerdictDocument) -> String {
         .checks
         .iter()
         .filter(|check| !is_independent_of_events(check));
-    let merged = Verdict::merge(checks.clone().map(|check| check.verdict));
+    let merged = Verdict::merge(checks.clone().map(|check| check.verdict()));
 
     let mut summary = merged.label().to_owned();
-    for check in checks.filter(|check| check.verdict != Verdict::Valid) {
+    for check in checks.filter(|check| check.verdict() != Verdict::Valid) {
         summary += &format!(", {} ({})", check.name, describe_anomaly_kinds(check));
     }
     summary

@@ -102,7 +102,7 @@ impl NearbySchedules {
 fn failures(run: &VerdictDocument) -> BTreeSet<(&str, Option<&str>)> {
     let mut failures = BTreeSet::new();
     for check in &run.checks {
-        if check.verdict != Verdict::Invalid {
+        if check.verdict() != Verdict::Invalid {
             continue;
         }
         for anomaly in &check.anomalies {

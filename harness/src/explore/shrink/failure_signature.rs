@@ -44,7 +44,7 @@ impl FailureSignature {
     #[must_use]
     pub fn from_checks(checks: &[CheckResult]) -> Option<Self> {
         let check = VerdictDocument::primary_failure(checks)?;
-        if check.verdict != Verdict::Invalid {
+        if check.verdict() != Verdict::Invalid {
             return None;
         }
         Some(Self {
@@ -61,7 +61,7 @@ impl FailureSignature {
             None => true,
         };
         checks.iter().any(|check| {
-            check.name == self.check && check.verdict == Verdict::Invalid && same_kind(check)
+            check.name == self.check && check.verdict() == Verdict::Invalid && same_kind(check)
         })
     }
 }

@@ -142,10 +142,10 @@ pub async fn run_transcript(
 
     let mut anomaly = None;
     if let Some(report) = report
-        && report.verdict > result.verdict
+        && report.verdict() > result.verdict
     {
         anomaly = report.anomalies.first().map(|anomaly| anomaly.kind);
-        result.verdict = report.verdict;
+        result.verdict = report.verdict();
         result.note = report.summary;
     }
 

@@ -77,7 +77,7 @@ impl CheckDriver {
 
         let anomalies = checks.iter().flat_map(|check| &check.anomalies);
         Outcome {
-            verdict: Verdict::merge(checks.iter().map(|check| check.verdict)),
+            verdict: Verdict::merge(checks.iter().map(|check| check.verdict())),
             anomaly_kinds: anomalies.map(|anomaly| anomaly.kind.to_string()).collect(),
         }
     }

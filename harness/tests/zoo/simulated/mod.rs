@@ -43,8 +43,8 @@ fn unexpected_verdicts(report: &RunReport) -> Vec<String> {
     report
         .checks
         .iter()
-        .filter(|check| check.verdict != Verdict::Valid)
-        .map(|check| format!("{} is {}: {}", check.name, check.verdict, check.summary))
+        .filter(|check| check.verdict() != Verdict::Valid)
+        .map(|check| format!("{} is {}: {}", check.name, check.verdict(), check.summary))
         .collect()
 }
 

@@ -175,7 +175,7 @@ impl Script {
 
         match result.anomalies.first() {
             Some(anomaly) => anomaly.kind.as_str(),
-            None => result.verdict.as_str(),
+            None => result.verdict().as_str(),
         }
     }
 

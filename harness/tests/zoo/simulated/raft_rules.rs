@@ -53,7 +53,7 @@ fn every_interleaving_of_correct_raft_passes() {
 
         let is_idle = result.summary.starts_with("Not tested: no ");
         if !is_idle {
-            assert_eq!(result.verdict, Verdict::Valid, "{seed}: {result:?}");
+            assert_eq!(result.verdict(), Verdict::Valid, "{seed}: {result:?}");
             valid += 1;
         }
     }
@@ -89,7 +89,7 @@ fn unrecognized_message_names_give_unknown_verdict() {
         "prev_log_term",
     ] {
         let mut events = generate_events(1, 3, None);
-        assert_eq!(check_raft(3, &events).verdict, Verdict::Valid);
+        assert_eq!(check_raft(3, &events).verdict(), Verdict::Valid);
 
         for event in &mut events {
             if let Event::Message(message) = event {
@@ -99,7 +99,7 @@ fn unrecognized_message_names_give_unknown_verdict() {
         }
 
         let result = check_raft(3, &events);
-        assert_eq!(result.verdict, Verdict::Unknown, "{name}");
+        assert_eq!(result.verdict(), Verdict::Unknown, "{name}");
         assert!(result.summary.contains(name), "{}", result.summary);
     }
 }

@@ -85,8 +85,8 @@ fn correct_raft_passes_without_ids() {
 
         let result = check(file, run, node_count, None);
 
-        assert_ne!(result.verdict, Verdict::Invalid, "{run}: {result:?}");
-        if result.verdict == Verdict::Valid {
+        assert_ne!(result.verdict(), Verdict::Invalid, "{run}: {result:?}");
+        if result.verdict() == Verdict::Valid {
             valid += 1;
         }
     }
@@ -111,7 +111,7 @@ fn bugs_are_detected_without_ids() {
 
 #[test]
 fn wrong_names_give_unknown_verdict() {
-    assert_eq!(check(FILE, 0, 3, None).verdict, Verdict::Valid);
+    assert_eq!(check(FILE, 0, 3, None).verdict(), Verdict::Valid);
 
     for (file, expected) in [
         ("[workload]\nextends = \"raft\"".to_owned(), "3, 4, 5, 6"),
@@ -120,7 +120,7 @@ fn wrong_names_give_unknown_verdict() {
     ] {
         let result = check(&file, 0, 3, None);
 
-        assert_eq!(result.verdict, Verdict::Unknown, "{expected}");
+        assert_eq!(result.verdict(), Verdict::Unknown, "{expected}");
         assert!(result.summary.contains(expected), "{}", result.summary);
     }
 }
@@ -129,7 +129,7 @@ fn wrong_names_give_unknown_verdict() {
 fn initial_voters_decide_the_majority() {
     let with_voters =
         |list: &str| FILE.replace("[raft]\n", &format!("[raft]\ninitial_voters = {list}\n"));
-    let is_invalid = |file: &str, run| check(file, run, 5, None).verdict == Verdict::Invalid;
+    let is_invalid = |file: &str, run| check(file, run, 5, None).verdict() == Verdict::Invalid;
 
     let all_voters = with_voters("['n0', 'n1', 'n2', 'n3', 'n4']");
     assert!(!(0..5).any(|run| is_invalid(&all_voters, run)));
@@ -139,7 +139,7 @@ fn initial_voters_decide_the_majority() {
     assert!((0..5).any(|run| is_invalid(&two_voters, run)));
 
     let result = check(&with_voters("['n0', 'n7']"), 0, 5, None);
-    assert_eq!(result.verdict, Verdict::Unknown);
+    assert_eq!(result.verdict(), Verdict::Unknown);
     assert!(result.summary.contains("n7"), "{}", result.summary);
 }
 

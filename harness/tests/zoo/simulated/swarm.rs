@@ -61,7 +61,7 @@ fn has_failed(report: &RunReport) -> bool {
     report
         .checks
         .iter()
-        .any(|check| check.verdict == Verdict::Invalid)
+        .any(|check| check.verdict() == Verdict::Invalid)
 }
 
 #[test]

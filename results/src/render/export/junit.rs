@@ -92,7 +92,12 @@ fn check_case(check: &CheckResult, run: &VerdictDocument) -> TestCase {
         .first()
         .map_or("undecided", |anomaly| anomaly.kind.as_str());
     // A violation does not count if the machine may have caused it.
-    let status = status(check.verdict.min(run.verdict), &check.summary, kind, &text);
+    let status = status(
+        check.verdict().min(run.verdict),
+        &check.summary,
+        kind,
+        &text,
+    );
     let mut case = TestCase::new(check.name.as_str(), status);
     case.set_classname(run.workload.as_str());
     case
@@ -189,7 +194,7 @@ mod tests {
         run.limit = Some("the disk is full".to_owned());
         assert!(!run_to_junit(&run).expect("XML").contains("<failure"));
 
-        run.checks.retain(|check| check.verdict == Verdict::Valid);
+        run.checks.retain(|check| check.verdict() == Verdict::Valid);
         assert!(run_to_junit(&run).expect("XML").contains("<error"));
     }
 

@@ -257,8 +257,12 @@ impl TestReport {
         // A violation does not count if the machine may have caused it.
         let cases = run.checks.iter().map(|check| ReportCase {
             time_s: run.stats.wall_s / run.checks.len() as f64,
-            ..ReportCase::new(&check.name, check.verdict.min(run.verdict), &check.summary)
-                .with_evidence(Some(run))
+            ..ReportCase::new(
+                &check.name,
+                check.verdict().min(run.verdict),
+                &check.summary,
+            )
+            .with_evidence(Some(run))
         });
         Self::new(&run.workload, run.verdict, &run.summary, cases.collect())
     }

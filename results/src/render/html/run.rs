@@ -133,7 +133,7 @@ fn render_checks(run: &VerdictDocument) -> Markup {
 
     let mut rows = Vec::new();
     for verdict in [Verdict::Invalid, Verdict::Unknown, Verdict::Valid] {
-        let checks = run.checks.iter().filter(|check| check.verdict == verdict);
+        let checks = run.checks.iter().filter(|check| check.verdict() == verdict);
         rows.extend(checks.map(check_row));
     }
 
@@ -167,7 +167,7 @@ fn check_row(check: &CheckResult) -> Vec<Cell> {
     let details = html! { b { (anomaly_kinds(check)) } " " (render_code_spans(&summary)) };
     vec![
         Cell::new(&check.name),
-        Cell::new(badge(check.verdict)),
+        Cell::new(badge(check.verdict())),
         Cell::wide(details),
     ]
 }

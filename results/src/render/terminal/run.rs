@@ -154,7 +154,7 @@ fn checks_table<'a>(
         };
         grid.push(vec![
             check.name.as_str().into(),
-            Cell::new(Tone::from_verdict(check.verdict), check.verdict.label()),
+            Cell::new(Tone::from_verdict(check.verdict()), check.verdict().label()),
             details.into(),
         ]);
     }

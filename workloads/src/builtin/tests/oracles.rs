@@ -28,7 +28,7 @@ fn assert_verdict(name: &str, history: &str, last_step: &str, is_correct: bool) 
     };
 
     assert_eq!(
-        play(name, &script).result.verdict,
+        play(name, &script).result.verdict(),
         expected,
         "{name}: {script}"
     );

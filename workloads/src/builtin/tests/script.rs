@@ -52,7 +52,7 @@ pub(super) struct Report {
 
 impl Report {
     pub(super) fn outcome(&self) -> Outcome {
-        match self.result.verdict {
+        match self.result.verdict() {
             Verdict::Valid => Outcome::Pass,
             Verdict::Unknown => Outcome::Unknown,
             Verdict::Invalid => Outcome::Fail(self.result.anomalies[0].kind),

@@ -145,7 +145,7 @@ impl AdapterMonitor {
 
         let has_failed = results
             .iter()
-            .any(|result| result.verdict == Verdict::Invalid);
+            .any(|result| result.verdict() == Verdict::Invalid);
         if let Some(mistake) = self.outcomes.find_mistake(has_failed) {
             return Some(format!("Not tested: {mistake}"));
         }

@@ -77,7 +77,7 @@ impl TestRun {
     }
 
     fn passes(&self, kind: &str, error: impl Fn(u64) -> Option<i64>) -> bool {
-        self.check(kind, error).verdict == Verdict::Valid
+        self.check(kind, error).verdict() == Verdict::Valid
     }
 }
 
@@ -151,7 +151,7 @@ fn hung_node_fails_despite_few_requests() {
             let op = operation(n, "generate", timeouts.contains(&n).then_some(TIMEOUT));
             check.on_event(&Event::Complete(Box::new(op)), &FaultTimeline::default());
         }
-        assert_eq!(check.finish().verdict == Verdict::Valid, is_valid);
+        assert_eq!(check.finish().verdict() == Verdict::Valid, is_valid);
     }
 }
 
@@ -206,7 +206,7 @@ fn lenient_mode_requires_half_of_requests_to_complete() {
     let is_warning = |failures_in_four: u64| {
         let result = TestRun::from_name("g-counter")
             .check("add", |n| (n % 4 < failures_in_four).then_some(UNAVAILABLE));
-        assert_eq!(result.verdict, Verdict::Invalid);
+        assert_eq!(result.verdict(), Verdict::Invalid);
         result.stats.contains_key(maelstrom::PASS_REASON_KEY)
     };
 

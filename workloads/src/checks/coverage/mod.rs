@@ -190,7 +190,7 @@ impl<'a> Coverage<'a> {
         let result = if let Some(reason) = &self.unstarted_faults {
             CheckResult::untested(NAME, reason)
         } else if let Some(reason) = self.find_gap() {
-            if others.iter().any(|check| check.verdict != Verdict::Valid) {
+            if others.iter().any(|check| check.verdict() != Verdict::Valid) {
                 return None;
             }
             CheckResult::untested(NAME, reason)

@@ -108,5 +108,5 @@ pub(super) fn passes_without_null_reads(
     let rest = history.subhistory(kept_ops);
     let report = Budget::DEFAULT
         .with_step_limit(MAX_STEPS, |budget| guarantee.check(settings, &rest, budget));
-    report.is_ok_and(|report| report.into_check_result("", &rest).verdict == Verdict::Valid)
+    report.is_ok_and(|report| report.into_check_result("", &rest).verdict() == Verdict::Valid)
 }

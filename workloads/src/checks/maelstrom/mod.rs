@@ -104,7 +104,7 @@ pub(crate) fn apply_rules(
 
     let failures: Vec<_> = checks
         .iter_mut()
-        .filter(|check| check.verdict == Verdict::Invalid)
+        .filter(|check| check.verdict() == Verdict::Invalid)
         .map(|check| (pass_reason(check, workload, stats), check))
         .collect();
     let passes_all = failures.iter().all(|(reason, _)| reason.is_some());

@@ -151,7 +151,7 @@ fn rule_applies_to_http_messages() {
             names(&checks),
             ["start", "crash", "a", "b", "ok", "coverage"]
         );
-        checks[4].verdict
+        checks[4].verdict()
     };
 
     assert_eq!(verdict(200), Verdict::Valid);

@@ -129,7 +129,7 @@ fn counter_read_is_bounded_by_known_adds() {
     }
 
     let outcome = monitor.finish();
-    assert_eq!(outcome.result.verdict, Verdict::Invalid);
+    assert_eq!(outcome.result.verdict(), Verdict::Invalid);
     assert!(!outcome.is_certain);
 }
 

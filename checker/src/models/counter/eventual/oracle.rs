@@ -273,10 +273,10 @@ proptest! {
 
         let expected = is_valid_by_brute_force(build_history(&actions, final_values));
         let result = check(build_history(&actions, final_values));
-        prop_assert_eq!(result.verdict != Verdict::Invalid, expected, "{:?}", result);
+        prop_assert_eq!(result.verdict() != Verdict::Invalid, expected, "{:?}", result);
 
         let is_tested = acknowledged_sum(&actions) > 0;
-        prop_assert!(!is_tested || result.verdict != Verdict::Unknown, "{:?}", result);
+        prop_assert!(!is_tested || result.verdict() != Verdict::Unknown, "{:?}", result);
     }
 
     /// `check_node_views` serves as the oracle. It is stricter than the counter checker, because it
@@ -297,7 +297,7 @@ proptest! {
         let report = views::check_node_views(&counters, visibility, &history, &Budget::DEFAULT)
             .expect("operations of a counter");
         let is_refuted = !report.violations.is_empty();
-        prop_assert!(is_refuted || result.verdict != Verdict::Invalid, "{:?}", result);
+        prop_assert!(is_refuted || result.verdict() != Verdict::Invalid, "{:?}", result);
     }
 
     #[test]
@@ -319,7 +319,7 @@ proptest! {
         let is_possible = CompletedOps::from_history(history()).is_valid();
         let result = check(history());
         if is_possible || are_ones {
-            prop_assert_eq!(result.verdict != Verdict::Invalid, is_possible, "{:?}", result);
+            prop_assert_eq!(result.verdict() != Verdict::Invalid, is_possible, "{:?}", result);
         }
     }
 }

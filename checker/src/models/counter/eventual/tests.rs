@@ -39,7 +39,7 @@ fn check_with_final_reads(mut history: TestHistory, values: &[i64]) -> CheckResu
 #[test]
 fn sum_of_all_adds_is_valid() {
     let result = check_with_final_reads(three_adds(), &[12, 12]);
-    assert_eq!(result.verdict, Verdict::Valid);
+    assert_eq!(result.verdict(), Verdict::Valid);
     assert_eq!(result.stats["acknowledged_sum"], 12);
     assert_eq!(result.stats["reads"], 2);
     assert_eq!(result.stats["final_values"]["n1"], 12);
@@ -87,7 +87,7 @@ fn indeterminate_adds_are_all_or_nothing() {
         history.info("n1", "add", 3);
         history.fail("n1", "add", 1);
         assert_eq!(
-            check_with_final_reads(history, &[value, value]).verdict,
+            check_with_final_reads(history, &[value, value]).verdict(),
             expected,
             "{value}"
         );
@@ -101,7 +101,7 @@ fn only_last_final_read_must_converge() {
     history.ok("n0", "read", (), 5);
     history.ok("n1", "read", (), 7);
     assert_eq!(
-        check_with_final_reads(history, &[12, 12]).verdict,
+        check_with_final_reads(history, &[12, 12]).verdict(),
         Verdict::Valid
     );
 }
@@ -111,7 +111,7 @@ fn read_may_miss_remote_adds_but_not_local_ones() {
     let mut history = three_adds();
     history.ok("n0", "read", (), 5);
     let result = check_with_final_reads(history, &[12, 12]);
-    assert_eq!(result.verdict, Verdict::Valid);
+    assert_eq!(result.verdict(), Verdict::Valid);
     assert_eq!(result.stats["stale_reads"], 1);
     assert_eq!(result.stats["stale_worst"], 7);
 
@@ -142,7 +142,7 @@ fn reads_are_monotonic_unless_concurrent() {
     history.ok("n0", "read", (), 12);
     history.complete_ok(slow, 5);
     assert_eq!(
-        check_with_final_reads(history, &[12, 12]).verdict,
+        check_with_final_reads(history, &[12, 12]).verdict(),
         Verdict::Valid
     );
 
@@ -161,7 +161,7 @@ fn some_violations_need_no_final_read() {
         for value in values {
             history.ok("n0", "read", (), *value);
         }
-        check(history).verdict == Verdict::Invalid
+        check(history).verdict() == Verdict::Invalid
     };
     assert!(!is_invalid(&[5, 12]));
     assert!(is_invalid(&[13]), "the read exceeds the total");
@@ -185,14 +185,14 @@ fn subtractions_allow_decreasing_reads() {
     history.ok("n0", "add", -2, -2);
     history.ok("n0", "read", (), 10);
     assert_eq!(
-        check_with_final_reads(history, &[10, 10]).verdict,
+        check_with_final_reads(history, &[10, 10]).verdict(),
         Verdict::Valid
     );
 }
 
 #[test]
 fn verdict_is_unknown_without_final_reads() {
-    assert_eq!(check(three_adds()).verdict, Verdict::Unknown);
+    assert_eq!(check(three_adds()).verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -200,21 +200,21 @@ fn non_integer_values_make_verdict_unknown() {
     let mut history = three_adds();
     history.ok("n0", "add", "many", "many");
     assert_eq!(
-        check_with_final_reads(history, &[12, 12]).verdict,
+        check_with_final_reads(history, &[12, 12]).verdict(),
         Verdict::Unknown
     );
 
     let mut history = three_adds();
     history.ok("n0", "read", (), "many");
     assert_eq!(
-        check_with_final_reads(history, &[12, 12]).verdict,
+        check_with_final_reads(history, &[12, 12]).verdict(),
         Verdict::Unknown
     );
 
     let mut history = three_adds();
     history.ok("n0", "read", (), "many");
     assert_eq!(
-        check_with_final_reads(history, &[11, 12]).verdict,
+        check_with_final_reads(history, &[11, 12]).verdict(),
         Verdict::Invalid
     );
 }
@@ -229,15 +229,15 @@ fn approximate_sums_still_enforce_bounds() {
         history
     };
     assert_eq!(
-        check_with_final_reads(many_indeterminate_adds(), &[12, 12]).verdict,
+        check_with_final_reads(many_indeterminate_adds(), &[12, 12]).verdict(),
         Verdict::Unknown
     );
     assert_eq!(
-        check_with_final_reads(many_indeterminate_adds(), &[3_i64.pow(30)]).verdict,
+        check_with_final_reads(many_indeterminate_adds(), &[3_i64.pow(30)]).verdict(),
         Verdict::Invalid
     );
     assert_eq!(
-        check_with_final_reads(many_indeterminate_adds(), &[12, 13]).verdict,
+        check_with_final_reads(many_indeterminate_adds(), &[12, 13]).verdict(),
         Verdict::Invalid
     );
 }
@@ -294,7 +294,7 @@ fn observed_indeterminate_add_must_persist() {
         history.ok("n0", "add", 1, 1);
         check_with_final_reads(history, &[last])
     };
-    assert_eq!(check_with_final(3).verdict, Verdict::Valid);
+    assert_eq!(check_with_final(3).verdict(), Verdict::Valid);
     let result = check_with_final(2);
     assert_eq!(
         anomaly_kinds(&result),
@@ -321,7 +321,7 @@ fn observed_add_must_reach_all_nodes() {
         history.ok("n0", "read", (), 3);
         history.info("n0", "add", 2);
         history.ok("n1", "add", 5, 5);
-        check_with_final_reads(history, &[last, last]).verdict
+        check_with_final_reads(history, &[last, last]).verdict()
     };
     let valid: Vec<i64> = (0..12)
         .filter(|last| verdict_for(*last) == Verdict::Valid)

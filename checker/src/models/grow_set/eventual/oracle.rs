@@ -218,7 +218,7 @@ proptest! {
         let result = check_history(history());
         let expected = is_valid_by_brute_force(&ops);
         // Without an acknowledged element the verdict is unknown, so only `Invalid` is compared.
-        prop_assert_eq!(result.verdict != Verdict::Invalid, expected, "{:?}", result);
+        prop_assert_eq!(result.verdict() != Verdict::Invalid, expected, "{:?}", result);
 
         let latency = result.stats.get("stable_latency_ms");
         let max_latency = latency.and_then(|quantiles| quantiles["max"].as_f64());
@@ -243,6 +243,6 @@ proptest! {
         let report = views::check_node_views(&sets, visibility, &history, &Budget::DEFAULT)
             .expect("operations of a set");
         let is_valid = report.violations.is_empty();
-        prop_assert_eq!(is_valid, result.verdict != Verdict::Invalid, "{:?}", result);
+        prop_assert_eq!(is_valid, result.verdict() != Verdict::Invalid, "{:?}", result);
     }
 }

@@ -39,7 +39,7 @@ fn check_with_final_reads(mut history: TestHistory, reads: &[&[i64]]) -> CheckRe
 #[test]
 fn fully_replicated_set_is_valid() {
     let result = check_with_final_reads(two_adds(), &[&[1, 2], &[2, 1]]);
-    assert_eq!(result.verdict, Verdict::Valid, "{result:?}");
+    assert_eq!(result.verdict(), Verdict::Valid, "{result:?}");
     assert_eq!(result.stats["acknowledged"], 2);
 }
 
@@ -68,7 +68,7 @@ fn only_last_final_read_must_converge() {
     history.start_final_phase();
     history.ok("n0", "read", (), [1]);
     assert_eq!(
-        check_with_final_reads(history, &[&[1, 2], &[1, 2]]).verdict,
+        check_with_final_reads(history, &[&[1, 2], &[1, 2]]).verdict(),
         Verdict::Valid
     );
 }
@@ -82,7 +82,7 @@ fn last_invoked_final_read_is_used() {
     history.ok("n0", "read", (), [1, 2]);
     history.complete_ok(slow, [1]);
     let result = check_history(history);
-    assert_eq!(result.verdict, Verdict::Valid, "{result:?}");
+    assert_eq!(result.verdict(), Verdict::Valid, "{result:?}");
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn concurrent_reads_may_differ() {
     history.ok("n0", "read", (), [1, 2]);
     history.complete_ok(slow, [1]);
     assert_eq!(
-        check_with_final_reads(history, &[&[1, 2], &[1, 2]]).verdict,
+        check_with_final_reads(history, &[&[1, 2], &[1, 2]]).verdict(),
         Verdict::Valid
     );
 }
@@ -140,7 +140,7 @@ fn element_may_be_visible_once_add_is_invoked() {
     history.ok("n1", "read", (), [1]);
     history.complete_ok(add, 1);
     assert_eq!(
-        check_with_final_reads(history, &[&[1], &[1]]).verdict,
+        check_with_final_reads(history, &[&[1], &[1]]).verdict(),
         Verdict::Valid
     );
 
@@ -167,11 +167,11 @@ fn nodes_must_agree_on_indeterminate_add() {
         history
     };
     assert_eq!(
-        check_with_final_reads(with_unknown(), &[&[1, 2], &[1, 2]]).verdict,
+        check_with_final_reads(with_unknown(), &[&[1, 2], &[1, 2]]).verdict(),
         Verdict::Valid
     );
     assert_eq!(
-        check_with_final_reads(with_unknown(), &[&[1, 2, 3], &[1, 2, 3]]).verdict,
+        check_with_final_reads(with_unknown(), &[&[1, 2, 3], &[1, 2, 3]]).verdict(),
         Verdict::Valid
     );
     assert_eq!(
@@ -202,7 +202,7 @@ fn phantom_anomalies_are_capped() {
     history.ok("n0", "broadcast", 1, 1);
     let phantoms: Vec<i64> = (0..30_000).collect();
     let result = check_with_final_reads(history, &[&phantoms]);
-    assert_eq!(result.verdict, Verdict::Invalid);
+    assert_eq!(result.verdict(), Verdict::Invalid);
     assert_eq!(result.stats["elements"], 1);
     assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
 }
@@ -225,7 +225,7 @@ fn some_violations_need_no_final_read() {
         for read in reads {
             history.ok("n0", "read", (), read.to_vec());
         }
-        check_history(history).verdict == Verdict::Invalid
+        check_history(history).verdict() == Verdict::Invalid
     };
     assert!(!is_invalid(&[&[1], &[1, 2]]));
     assert!(is_invalid(&[&[1, 3]]), "a phantom");
@@ -236,13 +236,13 @@ fn some_violations_need_no_final_read() {
 #[test]
 fn verdict_is_unknown_without_usable_reads() {
     let result = check_history(two_adds());
-    assert_eq!(result.verdict, Verdict::Unknown);
+    assert_eq!(result.verdict(), Verdict::Unknown);
     assert!(result.summary.contains("No final read"), "{result:?}");
 
     let mut history = two_adds();
     history.ok("n0", "read", (), "all of them");
     let result = check_with_final_reads(history, &[&[1, 2], &[1, 2]]);
-    assert_eq!(result.verdict, Verdict::Unknown);
+    assert_eq!(result.verdict(), Verdict::Unknown);
     insta::assert_snapshot!(
         result.summary,
         @"Some reads did not return a list, so their contents could not be checked."
@@ -250,7 +250,7 @@ fn verdict_is_unknown_without_usable_reads() {
 
     let mut history = two_adds();
     history.ok("n0", "read", (), [1, 1]);
-    assert_eq!(check_history(history).verdict, Verdict::Invalid);
+    assert_eq!(check_history(history).verdict(), Verdict::Invalid);
 }
 
 #[test]
