@@ -52,7 +52,8 @@ const CACHES: [Cache; 6] = [
         ],
     },
     Cache {
-        command: "sb grade suite.toml --bin ../class/ada --build \"$TOP/builder/main tool\"; builds",
+        command: "sb grade suite.toml --bin ../class/ada --build \"$TOP/builder/main tool\"
+                  builds",
         inputs: &[
             "../class/ada/main.sh",
             "../class/ada/data",

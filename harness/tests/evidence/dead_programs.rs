@@ -122,7 +122,8 @@ for message in map(json.loads, sys.stdin):
     request = message['body']
     if request['type'] in ('init', 'topology'):
         body = {'type': request['type'] + '_ok', 'in_reply_to': request['msg_id']}
-        print(json.dumps({'src': message['dest'], 'dest': message['src'], 'body': body}), flush=True)
+        reply = {'src': message['dest'], 'dest': message['src'], 'body': body}
+        print(json.dumps(reply), flush=True)
     elif sys.argv[1] == 'exits':
         break
     elif sys.argv[1] == 'hangs':

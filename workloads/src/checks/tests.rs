@@ -33,6 +33,18 @@ fn echo_history() -> TestHistory {
     history
 }
 
+/// Returns the events of a node that starts and responds to one request.
+fn echo_run() -> Vec<Event> {
+    let start = Event::Node(NodeEvent {
+        time_ns: 0,
+        node: "n0".into(),
+        kind: NodeEventKind::Starting(1),
+    });
+    let mut run = vec![start, message(MessageEventKind::Send, false, "echo_ok")];
+    run.extend(events(echo_history()));
+    run
+}
+
 fn problem(node: &str, problem: Problem, message: u64) -> Event {
     Event::Node(NodeEvent {
         time_ns: 0,
@@ -99,7 +111,7 @@ fn find_check<'a>(report: &'a RunReport, name: &str) -> &'a CheckResult {
 
 #[test]
 fn valid_run_passes_all_checks_in_fixed_order() {
-    let report = check_events(&events(echo_history()));
+    let report = check_events(&echo_run());
     let names: Vec<&str> = report
         .checks
         .iter()
@@ -198,7 +210,7 @@ fn high_message_volume_adds_overload_hint() {
 
 #[test]
 fn note_is_reported_without_failing() {
-    let mut run = events(echo_history());
+    let mut run = echo_run();
     run.push(problem("n0", Problem::DuplicateReply, 0));
     run.push(problem("n0", Problem::DuplicateReply, 1));
 

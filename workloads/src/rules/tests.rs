@@ -265,7 +265,7 @@ fn leads_to_requires_follow_up_unless_fault_is_active() {
         &[
             ("n0>c1 a x=1; wait 2000; n0>c1 b x=2", Invalid),
             ("n0>n1 a x=1; wait 2000; n1>n0 b x=1", Invalid),
-            ("n0>n1 a x=1; fault on; wait 2000; n1>n0 b x=1", Valid),
+            ("n0>n1 a x=1; fault on; wait 2000; n1>n0 b x=1", Unknown),
             (
                 "n0>n1 a x=1; n1>n0 b x=1; n0>n1 a x=1; wait 2000; n0>c1 end",
                 Valid,

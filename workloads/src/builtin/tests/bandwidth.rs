@@ -50,7 +50,7 @@ fn digest_stays_small_as_the_set_grows() {
         (10, 200, 500, Pass),
         (10, 200, 501, WASTED),
         // A small set cannot be told from a digest.
-        (10, 99, 500, Pass),
+        (10, 99, 500, Unknown),
         // A Bloom filter is large, but does not grow.
         (600, 100, 600, Pass),
     ] {

@@ -222,8 +222,11 @@ fn replicating_nodes_end_with_the_same_siblings() {
         (final_gets(&[BOB], &[BOB]), Fail(LostSibling)),
     ] {
         assert_ends_with(VECTOR, &format!("{puts}; n0>n1 {{}}; {gets}"), expected);
-        // Replication is optional.
-        assert_ends_with(VECTOR, &format!("{puts}; {gets}"), Pass);
+        // Replication is optional, and without it there is nothing to check.
+        assert_eq!(
+            play(VECTOR, &format!("{puts}; {gets}")).result.verdict(),
+            checker::Verdict::Unknown
+        );
     }
 }
 

@@ -73,7 +73,7 @@ fn every_node_owns_a_share_of_the_ring() {
 #[test]
 fn one_transaction_in_twenty_commits() {
     let cases = [
-        ("", Pass),
+        ("", Unknown),
         ("n0 begin -> {outcome='commit'}", Pass),
         ("n0 begin -> {outcome='abort'}", BROKEN),
     ];

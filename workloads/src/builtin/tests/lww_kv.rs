@@ -66,7 +66,7 @@ fn ties_have_the_same_winner_on_every_node() {
     let cases = [
         ("n0 kv_read@tie-x -> {value='b', ts=1}", Fail(Diverged)),
         // Until the final phase, n1 may know only one of the entries.
-        ("n1 kv_read@tie-x -> {value='b', ts=1}", Pass),
+        ("n1 kv_read@tie-x -> {value='b', ts=1}", Unknown),
         ("final; n1 kv_read@tie-x -> {value='a', ts=1}", Pass),
         (
             "final; n1 kv_read@tie-x -> {value='b', ts=1}",

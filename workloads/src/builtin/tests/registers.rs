@@ -15,7 +15,7 @@ fn cas_must_succeed_while_the_key_holds_its_value() {
         ("n1 cas@x [1, 2] -> fail {code=11}; n0 read@x -> 1", Pass),
         ("n1 cas@y [1, 2] -> fail {code=20}", Pass),
     ];
-    let prefix = "n0 write@x 1 -> 1";
+    let prefix = "n0 cas@z [1, 2] -> [1, 2]; n0 write@x 1 -> 1";
     assert_outcomes("cas/linearizable", prefix, &cases);
     // Sequential consistency does not order the operations of different clients.
     let allowed = cases.map(|(script, _)| (script, Pass));

@@ -44,7 +44,8 @@ pub(super) fn describe(
         && is_shorter(actual_ns, wanted_s)
     {
         text += &format!(
-            " Warning: the longest fault lasted {}, shorter than `nemesis_duration` ({wanted_s} s).",
+            " Warning: the longest fault lasted {}, shorter than `nemesis_duration` \
+             ({wanted_s} s).",
             format_seconds(actual_ns)
         );
     }

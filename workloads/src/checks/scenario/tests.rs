@@ -202,6 +202,7 @@ fn failed_check_of_the_workload_voids_the_points() {
         history.ok("n0", "read", Value::Null, total);
 
         let mut events: Vec<Event> = to_events(history).collect();
+        events.push(response(0, MessageEventKind::Send, &json!({"status": 200})));
         events.extend([checked(0, true), checked(1, true)]);
         let scenario = load(&(with_counter(COUNTER) + CHECKS));
         Score::total(&check(&scenario, &events))
