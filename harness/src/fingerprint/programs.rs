@@ -26,7 +26,8 @@ const TOOLCHAINS: [(&[&str], &[&str]); 8] = [
     (&["c", "cpp", "cc", "cxx"], &["cc", "c++", "make", "cmake"]),
 ];
 
-/// Splits an argument, which may be a shell script or a list, into the words that could name inputs.
+/// Splits an argument, which may be a shell script or a list, into the words that could name
+/// inputs.
 pub(crate) fn shell_words(text: &str) -> Vec<&str> {
     let is_separator =
         |character: char| character.is_whitespace() || "\"'`;&|()<=:,*".contains(character);
@@ -199,7 +200,8 @@ impl Fingerprint {
         Ok(())
     }
 
-    /// Adds the files with the extension of `file`. The sandbox hides the rest of a shared `folder`.
+    /// Adds the files with the extension of `file`. The sandbox hides the rest of a shared
+    /// `folder`.
     fn add_modules(&mut self, file: &Path, folder: &Path) -> io::Result<()> {
         let outputs = recorded_outputs();
         let mut modules = Vec::new();

@@ -217,8 +217,8 @@ pub(super) fn module_dirs() -> Vec<PathBuf> {
     dirs
 }
 
-/// Returns the inherited variables whose values are inputs of a result. The others only locate files,
-/// and differ between equivalent machines.
+/// Returns the inherited variables whose values are inputs of a result. The others only locate
+/// files, and differ between equivalent machines.
 pub(crate) fn input_variables() -> EnvVars {
     let mut vars = inherited_vars();
     vars.retain(|name, value| {

@@ -122,7 +122,8 @@ impl<'a> RawFields<'a> {
         self.get(name).map(parse_id)
     }
 
-    /// Returns the reason why the content of traffic on a connection is not available, if it is not.
+    /// Returns the reason why the content of traffic on a connection is not available, if it is
+    /// not.
     pub(crate) fn unreadable_reason(&self) -> Option<String> {
         self.get("connection")?;
         serde_json::from_str(self.get(UNREADABLE_FIELD)?).ok()

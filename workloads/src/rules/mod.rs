@@ -10,8 +10,9 @@
 //! - `monitor` and `index` parse each message once and dispatch it to the rules for its type.
 //! - `message`, `context` and `happened_before` provide the inputs to a rule.
 //! - `property` defines the state of a rule. `values`, `bounds`, `precedence` and `response`
-//!   implement the conditions.
-//! - `field_coverage` finds misspelled field names.
+//!   implement the conditions, and `rule_check` selects one.
+//! - `field_coverage` finds misspelled field names, and `unreadable` the messages that cannot be
+//!   matched.
 
 mod bounds;
 mod context;
@@ -26,6 +27,7 @@ mod property;
 mod recent;
 mod response;
 mod rule;
+mod rule_check;
 #[cfg(test)]
 mod tests;
 mod unreadable;

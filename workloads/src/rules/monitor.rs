@@ -11,19 +11,16 @@ use checker::history::{Invocation, Operation};
 use checker::report::{AnomalyCollector, CheckResult, Evidence};
 use protocol::RawValue;
 
-use super::bounds::{Allowlist, AtMost};
 use super::context::RuleContext;
 use super::field_coverage::{FieldCoverage, describe_misspelled_type, describe_unknown_node};
 use super::happened_before::VectorClock;
 use super::index::RuleIndex;
 use super::message::{Fields, Message, MessageMeta, ParticipantId, RawFields};
-use super::precedence::Precedence;
-use super::property::{GroupMap, Property, RuleStatus};
+use super::property::RuleStatus;
 use super::recent::BoundedMap;
-use super::response::LeadsTo;
 use super::rule::{MessagePattern, Rule, RuleCondition};
+use super::rule_check::{RuleCheck, new_property};
 use super::unreadable;
-use super::values::{Lamport, Monotonic, SameValue};
 use crate::event::{Event, MessageEvent, MessageEventKind, NodeEventKind};
 use crate::monitor::Monitor;
 use crate::timeline::FaultTimeline;
@@ -55,34 +52,6 @@ pub(crate) struct RulesMonitor<'a> {
     unfinished_final_ops: usize,
 }
 
-/// The check of one rule.
-struct RuleCheck<'a> {
-    name: &'a str,
-    property: Box<dyn Property + 'a>,
-    status: RuleStatus<'a>,
-}
-
-impl RuleCheck<'_> {
-    /// Makes the result unknown if `message` cannot be read, and might match a pattern of the rule.
-    fn screen(&mut self, message: &Message<'_>) {
-        let rule = self.status.rule;
-        if let Some(reason) = unreadable::find_reason(&rule.related, message) {
-            self.on_unreadable(message.sent.id, reason, true);
-        } else if let Some(reason) = unreadable::find_reason(&rule.when, message) {
-            self.on_unreadable(message.sent.id, reason, false);
-        }
-    }
-
-    /// Records that the rule cannot be checked on a message. If that message `may_be_related`, it
-    /// may also justify later ones.
-    fn on_unreadable(&mut self, id: u64, reason: &str, may_be_related: bool) {
-        self.status.is_abandoned |= may_be_related;
-        self.status.unknown_reason.get_or_insert_with(|| {
-            format!("The rule cannot be checked on message {id}, because {reason}.")
-        });
-    }
-}
-
 /// The `msg_id` of a request, with the scope in which it is unique.
 #[derive(PartialEq, Eq, Hash)]
 struct RequestKey {
@@ -108,33 +77,6 @@ struct InFlight {
     msg_id: Option<u64>,
     /// Whether any rule needs to see the delivery.
     needs_delivery: bool,
-}
-
-fn new_property(condition: &RuleCondition) -> Box<dyn Property + '_> {
-    match condition {
-        RuleCondition::SameValue(variable) => Box::new(SameValue {
-            variable,
-            first: GroupMap::default(),
-        }),
-        RuleCondition::Monotonic { variable, strictly } => Box::new(Monotonic {
-            variable,
-            strictly: *strictly,
-            last: GroupMap::default(),
-        }),
-        RuleCondition::Lamport(variable) => Box::new(Lamport {
-            variable,
-            received: Default::default(),
-        }),
-        RuleCondition::AtMost { limit, sum } => Box::new(AtMost {
-            limit: *limit,
-            sum: sum.as_deref(),
-            groups: GroupMap::default(),
-        }),
-        RuleCondition::Needs(quorum) => Box::new(Precedence::new(Some(*quorum))),
-        RuleCondition::NeverAfter => Box::new(Precedence::new(None)),
-        RuleCondition::LeadsTo => Box::<LeadsTo>::default(),
-        RuleCondition::Allowed => Box::new(Allowlist),
-    }
 }
 
 impl<'a> RulesMonitor<'a> {

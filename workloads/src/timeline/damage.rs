@@ -1,8 +1,8 @@
 //! The nodes whose disks have failed, and their outages.
 //!
 //! A node that detects a disk fault may exit or refuse requests. It must begin to do so while the
-//! fault is active, or within [`GRACE_NS`] afterwards. A corrupted file stays corrupted, so its node
-//! gets that time again at each start. The outage lasts until the node serves again.
+//! fault is active, or within [`GRACE_NS`] afterwards. A corrupted file stays corrupted, so its
+//! node gets that time again at each start. The outage lasts until the node serves again.
 
 use std::collections::{BTreeMap, BTreeSet};
 

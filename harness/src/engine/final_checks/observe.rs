@@ -27,8 +27,8 @@ impl Observation {
         }
     }
 
-    /// Returns the observation of a program that has produced nothing to compare. That fails a check
-    /// that demands some output, but says nothing about one that forbids it.
+    /// Returns the observation of a program that has produced nothing to compare. That fails a
+    /// check that demands some output, but says nothing about one that forbids it.
     fn from_absence(check: &Check, failure: CheckFailure) -> Self {
         if check.is_negated && !check.may_be_missing {
             Self::Unobserved(Obstacle::NoOutput(failure))

@@ -66,7 +66,8 @@ impl<'a> TrafficLog<'a> {
         });
     }
 
-    /// Observes whether all `conditions` of `check` are met. A false one outranks an unobserved one.
+    /// Observes whether all `conditions` of `check` are met. A false one outranks an unobserved
+    /// one.
     pub(super) fn observe(
         &self,
         cx: &Context<'_>,

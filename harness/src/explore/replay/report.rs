@@ -34,8 +34,8 @@ impl ReplayContext {
     }
 }
 
-/// Returns whether the replay reproduced the run. Another journal or verdict is invalid. Output that
-/// differs or cannot be compared is unknown.
+/// Returns whether the replay reproduced the run. Another journal or verdict is invalid. Output
+/// that differs or cannot be compared is unknown.
 #[must_use]
 pub fn replay_verdict(comparison: &Comparison, context: &ReplayContext) -> Verdict {
     if !context.is_same_verdict() {

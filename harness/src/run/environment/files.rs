@@ -182,7 +182,8 @@ struct FileLocator<'a> {
 }
 
 impl FileLocator<'_> {
-    /// Returns the paths in the copy of the project that `build` and `[[prepare]]` commands mention.
+    /// Returns the paths in the copy of the project that `build` and `[[prepare]]` commands
+    /// mention.
     fn step_inputs(&self, scenario: &Scenario) -> Vec<PathBuf> {
         let builds = scenario.processes.iter().flat_map(|process| &process.build);
         let preparations = scenario.prepare.iter().flat_map(|step| &step.command);
