@@ -116,7 +116,11 @@ impl Engine<'_> {
                 self.connections
                     .offer_to_server(cx, &mut self.router, id, is_up);
             }
-            ConnectionEvent::DataDelivered(route) => {
+            ConnectionEvent::DataDelivered {
+                route,
+                sender,
+                is_malformed,
+            } => {
                 let node_count = cx.plan.layout.node_count;
                 let is_between_nodes =
                     !route.is_local() && route.from < node_count && route.to < node_count;
@@ -124,7 +128,12 @@ impl Engine<'_> {
                     self.nemesis.on_delivery(route.to);
                 }
                 self.nemesis.count_packet(cx, route.from);
-                self.final_checks.traffic.on_data_delivered(route);
+                self.final_checks
+                    .traffic
+                    .on_data_delivered(cx, route, sender);
+                if is_malformed {
+                    self.final_checks.traffic.on_malformed(cx, route);
+                }
             }
             ConnectionEvent::ResponseDelivered(route, acknowledged) => {
                 let client = cx.name(route.from);
@@ -198,7 +207,7 @@ impl Engine<'_> {
             self.nemesis.on_delivery(to);
             self.final_checks
                 .traffic
-                .on_data_delivered(Route { from, to });
+                .on_data_delivered(&self.cx, Route { from, to }, from);
         }
         node.deliver(&mut self.cx, message);
     }

@@ -9,7 +9,7 @@ fn unobserved_condition_does_not_pass() {
     let Some(env) = set_up() else { return };
     for (file, check, expected) in [
         ("hung-server", "the page has no server error", "unknown"),
-        ("linked-log", "no error is logged", "unknown"),
+        ("linked-log", "no error is logged", "invalid"),
         ("crashed-job", "no error is logged", "unknown"),
         ("deadline", "the alarm is raised within 1 s", "invalid"),
         ("long-body", "no-overdraft", "invalid"),

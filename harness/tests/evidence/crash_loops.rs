@@ -34,6 +34,7 @@ fn only_crashes_that_end_are_excused() {
             "[[process]]
             name = 'tests'
             phase = 'test'
+            timeout_s = 99
             command = ['sleep', '{test_s}']
 
             [[process]]

@@ -27,7 +27,7 @@ const TASK_CHECKS: [&str; 5] = [
     "traffic = [{ from = ['client'], to = ['bank'], request = 'DELETE' }]; not = true",
 ];
 
-const CORRECT_TASK: &str = "python3 -S {project}/bank.py call bank none:0; echo done > log";
+const CORRECT_TASK: &str = "python3 -S bank.py call bank none:0; echo done > log";
 
 /// Returns a scenario with all rules and with `checks`, which are named `check0` and so on.
 fn scenario(server_mode: &str, task: &str, checks: &[&str]) -> String {
@@ -36,15 +36,18 @@ fn scenario(server_mode: &str, task: &str, checks: &[&str]) -> String {
         name = 'bank'
         listen = [8000]
         on_exit = 'ignore'
+        dir = '.'
         command = ['python3', '-S', 'bank.py', 'serve', '{server_mode}', '99', 'none:0']
 
         [[process]]
         name = 'idle'
         listen = [8000]
+        dir = '.'
         command = ['python3', '-S', 'bank.py', 'serve', 'hangs', '99', 'none:0']
 
         [[process]]
         name = 'client'
+        dir = '.'
         command = ['sh', '-c', '{task}']
         "
     );
@@ -59,6 +62,8 @@ fn scenario(server_mode: &str, task: &str, checks: &[&str]) -> String {
 
 /// Returns the checks and rules of such a scenario that have passed.
 fn passed(result: &serde_json::Value, checks: &[&'static str]) -> Vec<&'static str> {
+    assert_eq!(verdict_of(result, "start"), "valid");
+
     let mut passed = Vec::new();
     for (prefix, definitions) in [("check", checks), ("rule", &RULES)] {
         for (index, definition) in definitions.iter().enumerate() {

@@ -100,10 +100,12 @@ impl Generated {
             [[process]]
             name = 'SERVER'
             listen = [8000]
+            dir = '.'
             command = ['python3', '-S', 'bank.py', 'serve', '{mode}', '{delay_s}', '{padding}']
 
             [[process]]
             name = 'TASK'
+            dir = '.'
             command = ['python3', '-S', 'bank.py', 'call', 'SERVER', '{padding}']
             "
         );
@@ -127,6 +129,7 @@ impl Generated {
         let file = format!("{}.toml", self.scenario_name);
         env.write(&file, &self.to_toml());
         let result = env.run_json(&format!("test {file} --seed 1"));
+        assert_eq!(verdict_of(&result, "start"), "valid");
 
         let verdict = |name: &str| verdict_of(&result, name).to_owned();
         Verdicts {

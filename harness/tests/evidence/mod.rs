@@ -43,7 +43,7 @@ const RULES: [&str; 8] = [
     "when = { type = 'response', body = { balance = '{n}' } }, never_falls = '{n}'",
     "when = { body = { serial = '{n}' } }, lamport = '{n}'",
     "when = { body = { paid = '{n}' } }, needs = { body = { pay = '{n}' } }",
-    "when = { body = { balance = '{_: < 0}' } }, never_after = { body = { pay = 1 } }",
+    "when = { body = { paid = '{_}' } }, never_after = { body = { balance = -5 } }",
     "when = { body = { pay = '{n}' } }, leads_to = { body = { paid = '{n}' } }",
 ];
 

@@ -47,7 +47,7 @@ fn truncated_output_is_unknown() {
     env.assert_prints(
         &format!("{TEST} --verify --format json"),
         3,
-        "stdout.log is truncated",
+        "nodes/job.stdout.log is truncated",
     );
 }
 
@@ -58,7 +58,11 @@ fn missing_log_is_unknown() {
     };
     env.assert_succeeds(&format!("{TEST} --verify && rm runs/1/nodes/*.stderr.log"));
 
-    env.assert_prints("splitbrain replay runs/1", 3, "stderr.log is missing");
+    env.assert_prints(
+        "splitbrain replay runs/1",
+        3,
+        "nodes/job.stderr.log is missing",
+    );
 }
 
 #[test]

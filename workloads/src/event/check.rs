@@ -41,11 +41,11 @@ pub enum Obstacle {
         process: String,
         outcome: TaskOutcome,
     },
-    /// The senders of a negated traffic check have exchanged no data with anyone.
+    /// The senders of a negated traffic check have sent no data to anyone.
     SilentSenders,
     /// The file cannot be read. Holds the operating system's error message.
     UnreadableFile(String),
-    /// The body of a request or response is compressed or too long.
+    /// A request or response is compressed, too long or malformed.
     UnreadableBody,
     /// The response arrived after the deadline, this long after the checks began.
     Late { elapsed_ns: u64 },

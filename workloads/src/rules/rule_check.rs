@@ -51,6 +51,7 @@ pub(super) fn new_property(condition: &RuleCondition) -> Box<dyn Property + '_> 
         RuleCondition::Lamport(variable) => Box::new(Lamport {
             variable,
             received: Default::default(),
+            has_compared: false,
         }),
         RuleCondition::AtMost { limit, sum } => Box::new(AtMost {
             limit: *limit,

@@ -182,7 +182,7 @@ fn unread_messages_do_not_cause_violations() {
             ("n0>n1 ? x=1; wait 60; n1>n0 a x=1", Invalid),
             ("n0>n1 ? x=1; n1>n0 a x=1 re=0", Invalid),
             ("n0>n1 ? x=1; n1>n0 a x=1", Valid),
-            ("n0~n1 ? x=1; n0>n1 other; wait 60; n1>n0 a x=1", Valid),
+            ("n0~n1 ? x=1; n0>n1 ? x=0; wait 60; n1>n0 a x=1", Valid),
             (
                 "pause n1; n0>n1 ? x=1; wait 900; resume n1; n1>n0 a x=1",
                 Valid,

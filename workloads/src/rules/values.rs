@@ -153,6 +153,8 @@ pub(super) struct Lamport<'a> {
     pub(super) variable: &'a str,
     /// The timestamps that each node has received.
     pub(super) received: FxHashMap<ParticipantId, ReceivedTimestamps>,
+    /// Whether a node has sent a timestamp after it received one.
+    pub(super) has_compared: bool,
 }
 
 /// The timestamps that were delivered to one node.
@@ -199,6 +201,13 @@ impl ReceivedTimestamps {
 }
 
 impl Property for Lamport<'_> {
+    fn finish(&mut self, _: &RuleContext, status: &mut RuleStatus<'_>) {
+        if status.checked_count > 0 && !self.has_compared {
+            let reason = "Not tested: no node sent a timestamp after it had received one.";
+            status.unknown_reason.get_or_insert(reason.to_owned());
+        }
+    }
+
     fn on_send(
         &mut self,
         message: &Message<'_>,
@@ -210,6 +219,7 @@ impl Property for Lamport<'_> {
         status.for_each_trigger(message, context, |status, bindings| {
             let received = self.received.entry(sent.src).or_default();
             received.mark_read(context.read_horizon_ns(sent.src));
+            self.has_compared |= received.greatest.is_some() || !received.unread.is_empty();
 
             let time = bindings.get_or_null(name);
             if let Some(earlier) = received.find_conflict(sent, time) {

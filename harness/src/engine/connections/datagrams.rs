@@ -115,7 +115,11 @@ impl Connections {
         }
 
         cx.record_message(MessageEventKind::Deliver, &message, None);
-        self.events.push_back(ConnectionEvent::DataDelivered(route));
+        self.events.push_back(ConnectionEvent::DataDelivered {
+            route,
+            sender: route.from,
+            is_malformed: false,
+        });
         command(cx, SocketCommand::Deliver(route.to, datagram));
     }
 }

@@ -39,8 +39,14 @@ pub(super) enum ConnectionEvent {
     Listening(usize, SocketAddr),
     /// A handshake has reached this host. Call [`Connections::offer_to_server`].
     Arrived(ConnectionId, usize),
-    /// Bytes have crossed this route.
-    DataDelivered(Route),
+    /// Bytes have crossed a route.
+    DataDelivered {
+        route: Route,
+        /// The end of the route that sent them.
+        sender: usize,
+        /// Whether they hide HTTP messages that could not be parsed.
+        is_malformed: bool,
+    },
     /// An HTTP response has arrived. Holds the text of its request if it has a 2xx status.
     ResponseDelivered(Route, Option<RequestText>),
     /// A request of the harness has ended.

@@ -322,8 +322,13 @@ impl Connections {
         let sender = receiver.peer().side;
         if let Some(count) = count {
             traffic.delivered_bytes[sender as usize] += count;
+            let is_malformed = traffic.parser.is_malformed();
             self.counts.bytes += count;
-            self.events.push_back(ConnectionEvent::DataDelivered(route));
+            self.events.push_back(ConnectionEvent::DataDelivered {
+                route,
+                sender: route.starting_at(sender).from,
+                is_malformed,
+            });
         }
 
         let is_eof = count.is_none();

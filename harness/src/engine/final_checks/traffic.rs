@@ -17,13 +17,15 @@ pub(in crate::engine) struct TrafficLog<'a> {
     has_conditions: bool,
     /// The routes over which data has been delivered.
     used_routes: BTreeSet<Route>,
+    /// The endpoints that have sent data, other than to the probes of checks.
+    senders: BTreeSet<usize>,
     /// The conditions with a request pattern that have not been met yet.
     awaited: Vec<AwaitedRequest<'a>>,
 }
 
 struct AwaitedRequest<'a> {
     condition: &'a TrafficCondition,
-    /// Whether a request on its links was acknowledged, but could not be read in full.
+    /// Whether a request on its links may have been acknowledged, but could not be read in full.
     has_unreadable: bool,
 }
 
@@ -47,10 +49,25 @@ impl<'a> TrafficLog<'a> {
         log
     }
 
-    /// Records that data has crossed a route.
-    pub(in crate::engine) fn on_data_delivered(&mut self, route: Route) {
-        if self.has_conditions {
+    /// Records that data from `sender` has crossed a route.
+    pub(in crate::engine) fn on_data_delivered(
+        &mut self,
+        cx: &Context<'_>,
+        route: Route,
+        sender: usize,
+    ) {
+        if self.has_conditions && route.from != cx.probe_endpoint() {
             self.used_routes.insert(route);
+            self.senders.insert(sender);
+        }
+    }
+
+    /// Records that a route has carried HTTP that could not be parsed.
+    pub(in crate::engine) fn on_malformed(&mut self, cx: &Context<'_>, route: Route) {
+        for awaited in &mut self.awaited {
+            awaited.has_unreadable |= awaited
+                .condition
+                .includes((&cx.name(route.from), &cx.name(route.to)));
         }
     }
 
@@ -103,8 +120,7 @@ impl<'a> TrafficLog<'a> {
             .any(|route| condition.includes((&cx.name(route.from), &cx.name(route.to))))
     }
 
-    /// Returns whether a sender of `condition` has taken part in the run. The requests of other
-    /// checks do not count.
+    /// Returns whether a sender of `condition` has taken part in the run.
     fn has_active_sender(
         &self,
         cx: &Context<'_>,
@@ -116,11 +132,6 @@ impl<'a> TrafficLog<'a> {
         let is_on_stdio = nodes
             .iter()
             .any(|node| node.role == Role::Node && is_sender(node.index));
-        is_on_stdio
-            || self
-                .used_routes
-                .iter()
-                .filter(|route| route.from != cx.probe_endpoint())
-                .any(|route| is_sender(route.from) || is_sender(route.to))
+        is_on_stdio || self.senders.iter().copied().any(is_sender)
     }
 }

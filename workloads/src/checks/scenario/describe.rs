@@ -64,12 +64,10 @@ pub(super) fn describe_obstacle(check: &Check, process: &str, obstacle: &Obstacl
             let ending = describe_task(outcome, 0);
             format!("{process} {ending}. The file of this check may be incomplete.")
         }
-        Obstacle::SilentSenders => {
-            "the programs in `from` exchanged no data with anyone.".to_owned()
-        }
+        Obstacle::SilentSenders => "the programs in `from` sent no data to anyone.".to_owned(),
         Obstacle::UnreadableFile(error) => format!("cannot read the file of this check: {error}."),
         Obstacle::UnreadableBody => {
-            "a body that this check needs is compressed or too long.".to_owned()
+            "a message that this check needs is compressed, too long or malformed.".to_owned()
         }
         Obstacle::Late { elapsed_ns } => format!(
             "{process} responded after {}, but `within_s` is {}.",
