@@ -285,12 +285,8 @@ async fn execute(
     };
 
     let (nodes, outcome) = host.drive(&spec, &mut sink, stop, probes).await?;
-    let checks = &outcome.report.checks;
-    if cause.is_none()
-        && checks
-            .iter()
-            .any(|check| check.verdict() == Verdict::Invalid)
-    {
+    let verdicts = outcome.report.checks.iter().map(|check| check.verdict());
+    if cause.is_none() && Verdict::merge(verdicts) == Verdict::Invalid {
         cause = host.find_fault(&spec, &nodes);
     }
 

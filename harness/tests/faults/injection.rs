@@ -146,6 +146,7 @@ fn select_faults(operation_count: usize) -> Vec<(&'static str, usize)> {
 }
 
 /// Injects faults into a command whose undisturbed results have these `verdicts`.
+#[expect(clippy::print_stderr, reason = "the test runner captures the output")]
 fn assert_survives_faults(args: &str, verdicts: &[&str]) {
     let Some(env) = TestEnv::with_tools(&["cc"]) else {
         return;
@@ -179,7 +180,7 @@ fn assert_survives_faults(args: &str, verdicts: &[&str]) {
         }
     }
 
-    println!(
+    eprintln!(
         "{args}: {fired_count} faults fired in {} operations",
         expected.operation_count
     );

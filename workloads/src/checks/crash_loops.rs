@@ -170,7 +170,7 @@ impl CrashLoops {
                     && self.processes.values().all(|other| other.has_been_ready);
             }
             NodeEventKind::Exited(exit) if exit.status.is_failure() => {
-                self.on_crash(&event.node, exit, faults)
+                self.on_crash(&event.node, exit, faults);
             }
             NodeEventKind::Exited(_) => {
                 process.stop(self.now_ns);

@@ -250,7 +250,7 @@ impl<'a> RunChecks<'a> {
             checks.extend(finish_check(monitor, &mut self.coverage));
         }
 
-        let rules = self.rules.finish().unwrap_or_else(|unknown| vec![unknown]);
+        let rules = self.rules.finish().unwrap_or_else(|unknown| vec![*unknown]);
         let matched_rules = RulesMonitor::matched_rules(&rules);
         checks.extend(rules);
 
@@ -330,7 +330,7 @@ fn finish_check(check: PanicGuard<'_>, coverage: &mut Coverage<'_>) -> Option<Ch
             None
         }
         Ok(result) => Some(result.with_category(category)),
-        Err(unknown) => Some(unknown),
+        Err(unknown) => Some(*unknown),
     }
 }
 
@@ -343,7 +343,7 @@ fn finish_side_channel(
 ) -> Option<CheckResult> {
     let SideChannelResult { result, is_certain } = match monitor.finish() {
         Ok(outcome) => outcome,
-        Err(unknown) => return Some(unknown),
+        Err(unknown) => return Some(*unknown),
     };
     if result.is_untested {
         coverage.record_idle_check(result.name);

@@ -53,9 +53,10 @@ impl<'a, R> PanicGuard<'a, R> {
     }
 
     /// Returns the result of the check, or an `unknown` result with the panic message as the error.
-    pub(super) fn finish(mut self) -> Result<R, CheckResult> {
-        guard(&self.panic, || self.check.finish())
-            .map_err(|message| panic_result(&self.name, message).with_category(self.category))
+    pub(super) fn finish(mut self) -> Result<R, Box<CheckResult>> {
+        guard(&self.panic, || self.check.finish()).map_err(|message| {
+            Box::new(panic_result(&self.name, message).with_category(self.category))
+        })
     }
 }
 

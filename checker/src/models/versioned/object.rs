@@ -60,7 +60,7 @@ impl Object for LwwRegisters {
             }
             Some(Function::Read) if recorded.outcome != EventKind::Ok => {}
             Some(Function::Read) if recorded.response == Val::NULL => {
-                sink.push(VersionedOp::Read(None))
+                sink.push(VersionedOp::Read(None));
             }
             Some(Function::Read) => {
                 let version = parse_timestamped(history, recorded.response)?;

@@ -163,7 +163,7 @@ impl<'a> CounterChecker<'a> {
             let op = &history.ops[index as usize];
             match history.function(Interface::Counter, op) {
                 Some(Function::Add | Function::Subtract) if is_completion => {
-                    counter.on_add_complete(index, op)
+                    counter.on_add_complete(index, op);
                 }
                 Some(Function::Add | Function::Subtract) => counter.on_add_invoke(index, op),
                 Some(Function::Read) if is_completion => counter.on_read_complete(index, op),
