@@ -52,7 +52,7 @@ fn server_may_stop_but_not_ignore_the_damage() {
 
         if fault.contains("corrupt") {
             // No other node can show that the data has survived.
-            assert_unknown(&careful, "set", "which is allowed");
+            assert_unknown(&careful, "set", "stopped serving after a disk fault");
         } else {
             assert_eq!(careful["verdict"], "valid", "{careful:#}");
         }

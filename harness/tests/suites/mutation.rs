@@ -125,9 +125,9 @@ fn variant_survives_if_no_item_triggers_it() {
     let caught = json!({"forget-on-restart": "caught", "drop-peer-messages": "caught"});
     assert_eq!(run_check_suite(&env, args, 0), caught);
 
-    // The echo node has neither files nor peer messages.
+    // The echo node has neither files nor peer messages, so nothing is checked.
     write_suite(&env, "echo", "node_count = 2");
-    let outcomes = run_check_suite(&env, args, 0);
+    let outcomes = run_check_suite(&env, args, 3);
     assert_eq!(outcomes["forget-on-restart"], "not-applicable");
     assert_eq!(outcomes["drop-peer-messages"], "not-applicable");
 }

@@ -97,13 +97,9 @@ impl SelfReports {
             let result = CheckResult::unknown(ASSERTIONS, reason);
             checks.push(result.with_stat(SATISFIED_STAT, satisfied));
         } else if !self.states.is_empty() {
-            let held_count = self
-                .states
-                .values()
-                .filter(|state| **state == AssertionState::Satisfied)
-                .count();
-            let evidence = Evidence::new(held_count as u64, "assertion")
-                .ok_or("none of the declared assertions was reached and true");
+            // Assertions must be satisfied within a campaign, and not within each run.
+            let evidence = Evidence::new(self.states.len() as u64, "assertion")
+                .ok_or("no assertion was declared");
             let result = self.violations.into_result(ASSERTIONS, &summary, evidence);
             let position = if has_violations { 0 } else { checks.len() };
             checks.insert(position, result.with_stat(SATISFIED_STAT, satisfied));

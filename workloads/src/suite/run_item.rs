@@ -21,7 +21,7 @@ use crate::workload::scenario::{
 const SCENARIO_TABLES: [&str; 6] = ["request", "fault", "check", "client", "call", "rule"];
 
 /// The keys of an item that are neither options nor tables of its scenario.
-const ITEM_KEYS: [&str; 11] = [
+const ITEM_KEYS: [&str; 12] = [
     "id",
     "title",
     "points",
@@ -33,6 +33,7 @@ const ITEM_KEYS: [&str; 11] = [
     "scenario",
     "workload",
     "available",
+    "may_avoid_links",
 ];
 
 #[derive(Deserialize, JsonSchema)]
@@ -49,6 +50,9 @@ pub(super) struct RawRun {
     /// The nodes that must keep completing requests during the scheduled faults.
     #[serde(default)]
     available: Vec<String>,
+    /// Whether a correct program may leave the link of a scheduled fault unused.
+    #[serde(default)]
+    may_avoid_links: bool,
     /// The requests to send instead of the random operations of the workload.
     #[serde(default)]
     request: Vec<RawRequest>,
@@ -168,7 +172,7 @@ fn extend(
     let mut tables = Table::new();
     let mut options = Table::new();
     for (key, value) in cursor.to_table() {
-        if key == "available" {
+        if key == "available" || key == "may_avoid_links" {
             tables.extend(nested("scenario", &key, value));
         } else if SCENARIO_TABLES.contains(&key.as_str()) {
             tables.insert(key, value);

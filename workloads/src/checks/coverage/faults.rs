@@ -223,9 +223,11 @@ impl FaultCoverage {
     }
 
     fn is_on_unused_link(&self, class: &FaultClass) -> bool {
-        class
-            .table
-            .is_some_and(|table| self.unused_links.contains_key(&table))
+        let needs_no_links = self.allows_silence && self.silent_nodes.is_some();
+        !needs_no_links
+            && class
+                .table
+                .is_some_and(|table| self.unused_links.contains_key(&table))
     }
 
     /// Returns the number of faults of each kind that took effect.
