@@ -11,6 +11,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use blake3::Hash;
 use results::run_dir::{open_regular_file, write_atomically};
+use sandbox::lookup;
 
 use crate::sandbox_policy::{Trust, WorkerSettings, evict_unused, user_cache};
 
@@ -112,7 +113,7 @@ pub(crate) fn inherit_binary_hash(hash: Hash) {
 }
 
 pub(super) fn is_own_binary(path: &Path) -> bool {
-    std::env::current_exe().is_ok_and(|binary| binary == path)
+    lookup::current_exe().is_some_and(|binary| binary == path)
 }
 
 fn read_hash(path: &Path, metadata: &Metadata) -> io::Result<Hash> {

@@ -22,6 +22,8 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use sandbox::lookup;
+
 pub(crate) use contents::{FileVersion, ReadBudget, binary_hash, hash_file, inherit_binary_hash};
 pub(crate) use outputs::record_output;
 pub(crate) use programs::shell_words;
@@ -87,7 +89,7 @@ impl Fingerprint {
     /// Leaves `path` out of the directories that are added from now on.
     pub(crate) fn exclude(&mut self, path: &Path) {
         self.covered_paths
-            .extend(path.canonicalize().map(OsString::from));
+            .extend(lookup::canonicalize(path).map(OsString::from));
     }
 
     /// Adds the `Debug` form of a value. It is stable, because the binary is an input too.

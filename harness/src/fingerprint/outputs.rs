@@ -11,6 +11,7 @@ use std::time::UNIX_EPOCH;
 use results::campaign::{CampaignDir, MANIFEST_FILE};
 use results::outcome::{CLASS_FILE, GRADE_FILE};
 use results::run_dir::{JOURNAL_FILE, read_schema};
+use sandbox::lookup;
 
 use crate::os::dir_entries;
 use crate::sandbox_policy::{WorkerSettings, evict_unused, user_cache};
@@ -53,7 +54,7 @@ impl FileId {
 /// Declares that the regular file at `path`, if there is one, is a report or a log of Splitbrain.
 /// This and later commands leave it out of the fingerprint of its directory.
 pub(crate) fn record_output(path: &Path) {
-    let Some(metadata) = path.metadata().ok().filter(Metadata::is_file) else {
+    let Some(metadata) = lookup::ok(path, path.metadata()).filter(Metadata::is_file) else {
         return;
     };
     let id = FileId::new(&metadata);

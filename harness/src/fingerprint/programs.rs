@@ -6,6 +6,8 @@
 use std::io;
 use std::path::Path;
 
+use sandbox::lookup;
+
 use super::contents::is_own_binary;
 use super::outputs::{FileId, recorded_outputs};
 use super::{Fingerprint, Selection};
@@ -246,5 +248,5 @@ fn is_standalone(file: &Path, folder: &Path) -> bool {
     (is_system_path(file) && !file.starts_with("/dev/shm"))
         || is_own_binary(file)
         || (is_bin_dir && (is_in_search_path(file) || is_native()))
-        || folder.join(".cargo-lock").exists()
+        || lookup::exists(folder.join(".cargo-lock"))
 }

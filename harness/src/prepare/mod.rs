@@ -100,7 +100,7 @@ pub(crate) fn add_given_program(fingerprint: &mut Fingerprint, given: &Program, 
         uploads.push(Upload::new(path));
     } else if let Some(language) = Language::from_extension(path)
         && language.is_compiled()
-        && path.exists()
+        && lookup::exists(path)
     {
         (uploads, _) = related_files::project_of(path, language);
     }

@@ -187,7 +187,10 @@ fn unread_messages_do_not_cause_violations() {
                 "pause n1; n0>n1 ? x=1; wait 900; resume n1; n1>n0 a x=1",
                 Valid,
             ),
-            ("n0>n1 ? x=1; kill n1; wait 900; n1>n0 a x=1", Valid),
+            (
+                "n0>n1 ? x=1; kill n1; wait 900; n0>n1 ? x=0; n1>n0 a x=1",
+                Valid,
+            ),
         ] {
             assert_verdicts(condition, &[(&script.replace('?', kind), verdict)]);
         }
