@@ -82,6 +82,11 @@ fn detect_object(history: &History) -> Option<ModelKind> {
             models.push(model);
         }
     }
+    if models.contains(&ModelKind::Counter) && has_update_results(history) {
+        // The model would ignore the results of a fetch-and-add.
+        return detect_set_or_counter(history).filter(|model| *model == ModelKind::GSet);
+    }
+
     match models[..] {
         [model] => Some(model),
         [ModelKind::GSet, ModelKind::Counter] => detect_set_or_counter(history),
@@ -98,6 +103,15 @@ fn has_exactly(history: &History, interface: Interface, functions: &[Function]) 
         .collect();
     let expected: BTreeSet<_> = functions.iter().copied().map(Some).collect();
     actual == expected
+}
+
+/// Returns whether an update of a counter has returned a number other than its argument.
+fn has_update_results(history: &History) -> bool {
+    history.ops.iter().any(|op| {
+        !history.is_read(Interface::Counter, op)
+            && op.response != op.argument
+            && op.response.as_integer().is_some()
+    })
 }
 
 /// Distinguishes a set from a counter by the first read that returned a list or an integer.

@@ -162,3 +162,20 @@ fn only_a_complete_file_has_evidence_and_levels_that_hold() {
     assert_eq!(truncated["strongest"], Value::Null);
     assert_eq!(truncated["levels"][0]["verdict"], "unknown");
 }
+
+#[test]
+fn fetch_and_add_is_not_taken_for_a_counter() {
+    for function in ["inc", "add"] {
+        let returning = |result: u32| {
+            format!(
+                "{{:process 0 :type :invoke :f :{function} :value 1}}
+                 {{:process 0 :type :ok :f :{function} :value {result}}}
+                 {{:process 0 :type :invoke :f :read}}
+                 {{:process 0 :type :ok :f :read :value 1}}"
+            )
+        };
+
+        check_exits(&returning(1), &[], 0);
+        check_exits(&returning(7), &[], 2);
+    }
+}
