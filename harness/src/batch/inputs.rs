@@ -8,6 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 
 /// A fact about a file.
@@ -53,13 +54,13 @@ pub(crate) fn read_to_string(path: &Path) -> io::Result<String> {
 
 /// Returns whether `path` is a file, or was one when it was read.
 pub(crate) fn is_file(path: &Path) -> bool {
-    known().contains_key(path) || path.is_file()
+    known().contains_key(path) || lookup::is_file(path)
 }
 
 /// Returns the paths of the files that have been read.
 pub(crate) fn read_files() -> Vec<PathBuf> {
     let mut inputs = snapshot();
-    inputs.retain(|path, facts| facts.contains_key(&Fact::Text) && path.is_file());
+    inputs.retain(|path, facts| facts.contains_key(&Fact::Text) && lookup::is_file(path));
     inputs.into_keys().collect()
 }
 

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use results::Exit;
+use sandbox::lookup;
 use workloads::loader::{FileLoader, is_scenario_file};
 use workloads::scenario::{BUILT_IN, built_in};
 use workloads::{Scenario, scenario_by_name, scenario_of, workload_names};
@@ -133,7 +134,7 @@ pub(crate) fn validate_bin(scenario: &Scenario) -> Result<(), FatalError> {
 
 /// Returns an error if the `--dir` argument is not a directory.
 pub(crate) fn validate_dir(dir: &Path) -> Result<(), FatalError> {
-    if dir.is_dir() {
+    if lookup::is_dir(dir) {
         return Ok(());
     }
     let message = format!("--dir {}: no such directory", dir.display());

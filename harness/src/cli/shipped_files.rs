@@ -5,6 +5,7 @@ use std::io;
 use std::path::Path;
 
 use results::Exit;
+use sandbox::lookup;
 use toml::{Table, Value};
 use walkdir::WalkDir;
 use workloads::Scenario;
@@ -27,7 +28,7 @@ pub(super) fn embed(
     let original: Table = text.parse().expect("the scenario has been parsed");
     let mut root = original.clone();
 
-    let is_beside = |name: &str| dir.join(name).is_file();
+    let is_beside = |name: &str| lookup::is_file(dir.join(name));
     let ambiguous = |error| {
         FatalError::new(
             Exit::Config,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use results::Exit;
+use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use workloads::loader::FileLoader;
 use workloads::options::unknown_name_message;
@@ -260,7 +261,7 @@ impl GradeTarget {
         let mut target = self.clone();
         if let Some(program) = &item.program {
             let path = self.item_program_path(program.as_ref());
-            if inner.items.iter().all(takes_programs_from_dir) && !path.is_file() {
+            if inner.items.iter().all(takes_programs_from_dir) && !lookup::is_file(&path) {
                 target.program = None;
                 target.dir = Some(path);
             } else {

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use checker::ProgramModel;
+use sandbox::lookup;
 use workloads::ModelLaunchError;
 
 use crate::fingerprint::Fingerprint;
@@ -95,7 +96,7 @@ pub(crate) fn launch(path: &str) -> Result<ProgramModel, ModelLaunchError> {
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
         .contains(path);
-    if !is_approved && !marker(path).is_some_and(|marker| marker.exists()) {
+    if !is_approved && !marker(path).is_some_and(|marker| lookup::exists(&marker)) {
         return Err(ModelLaunchError::NotApproved(path.to_owned()));
     }
     start_model(Path::new(path), MODEL_TIMEOUT)

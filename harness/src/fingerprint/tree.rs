@@ -7,6 +7,8 @@ use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use sandbox::lookup;
+
 use super::Fingerprint;
 use super::contents::HashIndex;
 use super::outputs::{FileId, is_temporary, marks_result_dir, recorded_outputs};
@@ -151,7 +153,7 @@ impl TreeWalk<'_> {
             return is_skipped(self.root, path, is_dir);
         }
 
-        let is_store = name == "runs" && is_dir && path.join("latest").is_symlink();
+        let is_store = name == "runs" && is_dir && lookup::is_symlink(path.join("latest"));
         is_store
             || name == ".git"
             || name == "__pycache__"

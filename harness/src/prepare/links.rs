@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use sandbox::lookup;
+
 use super::error::{PrepareError, PrepareErrorKind};
 use crate::sandbox_policy::{find_outward_link, is_within, submission_root};
 
@@ -25,7 +27,7 @@ pub(crate) fn refuse_outward_link(
     };
     if let Some(root) = root
         && path.starts_with(root)
-        && path.exists()
+        && lookup::exists(path)
         && !is_within(path, root)
     {
         let message = format!("{} leads out of the submission", path.display());

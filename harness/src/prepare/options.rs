@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
+use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 
 use super::is_archive;
@@ -44,11 +45,11 @@ fn parse_pattern(text: &str) -> Result<String, PatternError> {
 
 /// Returns whether `--bin` names a project or a file that cannot be started as it is.
 fn needs_preparation(bin: &Path) -> bool {
-    if bin.is_dir() || is_archive(bin) {
+    if lookup::is_dir(bin) || is_archive(bin) {
         return true;
     }
     let program = Program::new(Path::new(".").join(bin), &[]);
-    bin.exists() && program.validate().is_err()
+    lookup::exists(bin) && program.validate().is_err()
 }
 
 impl Default for BuildOptions {

@@ -90,7 +90,7 @@ impl Upload {
     /// Adds the files that staging would copy to `fingerprint`.
     pub(crate) fn add_to(&self, fingerprint: &mut Fingerprint) {
         // The name of a directory is not part of the copy.
-        let name = (!self.path().is_dir()).then_some(&self.name);
+        let name = (!lookup::is_dir(self.path())).then_some(&self.name);
         fingerprint.add_value(&(name, &self.damage));
         fingerprint.add_tree(self.path(), Selection::Staged { is_skipped });
         if is_archive(self.name.as_ref()) {

@@ -225,7 +225,7 @@ impl Workspace {
         // The marker is outside the project, where no build can write.
         let marker = output_dir(&self.dir, &recipe.entry);
         if let Some(step) = &recipe.build
-            && !marker.exists()
+            && !lookup::exists(&marker)
         {
             let shell = self.step_program(step, &recipe.entry);
             self.run_build(shell, step.dependencies.as_ref(), options)

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use sandbox::lookup;
 use vtime::PathAliases;
 
 use super::env_vars::runtime_dirs;
@@ -27,7 +28,7 @@ pub(crate) fn path_aliases<'a>(
     let mut known_paths = BTreeSet::new();
     for path in &paths {
         let is_new = known_paths.insert(path);
-        if is_new && path.exists() {
+        if is_new && lookup::exists(path) {
             add_alias(&mut aliases, path, cwd.as_deref());
         }
     }
@@ -52,7 +53,7 @@ fn add_alias(aliases: &mut PathAliases, path: &Path, cwd: Option<&Path>) {
 
     let given_dir = match submission {
         Some(root) => root,
-        None if path.is_dir() => path,
+        None if lookup::is_dir(path) => path,
         None => path.parent().unwrap_or(path),
     };
     let dir = real_path(given_dir);

@@ -8,6 +8,7 @@ use results::Exit;
 use results::campaign::{CampaignDir, MANIFEST_FILE, Manifest, Records, Shard};
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::run_dir::{DirLock, NODES_DIR, remove_tree};
+use sandbox::lookup;
 use workloads::random::Seed;
 
 use crate::batch::error::FatalError;
@@ -108,7 +109,7 @@ fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
         let Ok(entries) = source_dir.read_dir() else {
             break;
         };
-        if from.is_symlink() || source_dir.is_symlink() {
+        if lookup::is_symlink(from) || lookup::is_symlink(&source_dir) {
             break;
         }
 
@@ -143,7 +144,7 @@ pub(super) fn load_existing_records(
         Err(FatalError::new(Exit::CannotCreate, message))
     };
 
-    if !path.join(MANIFEST_FILE).exists() {
+    if !lookup::exists(path.join(MANIFEST_FILE)) {
         // Ignore hidden files, because a killed process may have left a temporary manifest behind.
         let is_empty = path
             .read_dir()?

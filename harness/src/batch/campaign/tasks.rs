@@ -13,6 +13,7 @@ use results::run_dir::{
     SCENARIO_FILE, VERDICT_FILE, WORKLOAD_FILE, read_verdict, remove_tree, write_verdict,
 };
 use results::{Exit, VerdictDocument};
+use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
 use workloads::campaign::Timing;
@@ -121,7 +122,7 @@ impl RunTask {
         dir: &Path,
         executor: &mut Executor,
     ) -> Result<VerdictDocument, FatalError> {
-        if !dir.is_symlink()
+        if !lookup::is_symlink(dir)
             && let Ok(earlier) = read_verdict(dir)
             && !earlier.interrupted
             && !earlier.is_worth_retrying()

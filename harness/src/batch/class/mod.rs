@@ -20,6 +20,7 @@ use results::outcome::{
     write_class_file, write_grade_file,
 };
 use results::run_dir::{DirLock, remove_tree, resolve_subdir};
+use sandbox::lookup;
 use serde_json::json;
 
 use super::EventLog;
@@ -197,7 +198,7 @@ fn check_results_dir(dir: &Path) -> Result<(), FatalError> {
         .join(SUBMISSIONS_DIR)
         .read_dir()
         .is_ok_and(|mut entries| entries.next().is_some());
-    if has_submissions && !dir.join(CLASS_FILE).exists() {
+    if has_submissions && !lookup::exists(dir.join(CLASS_FILE)) {
         let error = format!(
             "{} already contains an unrelated `{SUBMISSIONS_DIR}` directory. Choose another --out.",
             dir.display()

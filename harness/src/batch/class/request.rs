@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use results::Exit;
 use results::outcome::EXPORT_DIR;
+use sandbox::lookup;
 use workloads::suite::{ItemKind, Suite};
 
 use super::dry_run::{SubmissionPlan, plan_all};
@@ -80,12 +81,12 @@ impl<S: SuiteSource> ClassRequest<S> {
             excluded.push(file.clone());
         }
 
-        let mut roster = if self.submissions.is_file() && is_archive(&self.submissions) {
+        let mut roster = if lookup::is_file(&self.submissions) && is_archive(&self.submissions) {
             self.list_archive(dir, &excluded)?
         } else {
             excluded.push(self.out.clone().unwrap_or(DEFAULT_STORE_DIR.into()));
             let suite_file = PathBuf::from(self.source.name());
-            if suite_file.is_file() {
+            if lookup::is_file(&suite_file) {
                 excluded.push(suite_file);
             }
             let paths = list_dir(&self.submissions).map_err(|error| {

@@ -7,6 +7,7 @@ use std::time::Instant;
 use results::outcome::CommandOutcome;
 use results::run_dir::remove_tree;
 use results::{Exit, RunDir, VerdictDocument};
+use sandbox::lookup;
 
 use super::replay::move_run;
 use super::{Rerun, SearchLimits};
@@ -126,7 +127,7 @@ fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> Fa
 fn claim_sibling(dir: &Path, suffix: &str) -> std::io::Result<PathBuf> {
     let name = dir.file_name().unwrap_or_default().to_string_lossy();
     let sibling = dir.with_file_name(format!("{name}{suffix}"));
-    if sibling.is_symlink() {
+    if lookup::is_symlink(&sibling) {
         fs::remove_file(&sibling)?;
     }
     Ok(sibling)
@@ -243,7 +244,7 @@ impl Drop for OutputDirs {
     fn drop(&mut self) {
         // Ignore errors: the candidate directory may not exist.
         let _ = remove_tree(&self.candidate);
-        if !self.best.join(results::run_dir::VERDICT_FILE).exists() {
+        if !lookup::exists(self.best.join(results::run_dir::VERDICT_FILE)) {
             let _ = fs::remove_dir(&self.best);
         }
     }

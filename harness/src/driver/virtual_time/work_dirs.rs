@@ -10,6 +10,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use results::run_dir::{PROGRAMS_DIR, REMOVED_FILE, make_writable, remove_tree, trim_to_size};
+use sandbox::lookup;
 
 use crate::plan::Plan;
 use crate::sandbox_policy::{create_private_dir, discard_large_dir, work_root};
@@ -73,7 +74,7 @@ impl WorkDirs {
         for final_dir in final_dirs {
             let name = final_dir.file_name().expect("a directory has a name");
             let work_dir = slot.path.join(name);
-            if !work_dir.exists() {
+            if !lookup::exists(&work_dir) {
                 fs::create_dir_all(&work_dir)?;
                 // Programs must not see the umask.
                 fs::set_permissions(&work_dir, fs::Permissions::from_mode(0o755))?;

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Once;
 
 use results::run_dir::{RunDirError, read_json, remove_tree, write_json};
+use sandbox::lookup;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -96,7 +97,7 @@ fn entry_name(key: &impl Debug) -> String {
 /// Returns the directory of an entry. The replay of a graded run finds it in a private cache.
 fn find_entry(shared: &Path, name: &str) -> PathBuf {
     let own = shared.join(name);
-    if own.exists() {
+    if lookup::exists(&own) {
         return own;
     }
 
@@ -106,7 +107,7 @@ fn find_entry(shared: &Path, name: &str) -> PathBuf {
             .to_string_lossy()
             .starts_with(PRIVATE_PREFIX);
         let entry = cache.path().join(name);
-        if is_private && entry.exists() {
+        if is_private && lookup::exists(&entry) {
             return entry;
         }
     }

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use sandbox::lookup;
 use workloads::Scenario;
 
 use crate::os::dir_entries;
@@ -54,7 +55,7 @@ pub fn check_packages(scenario: &Scenario) -> Result<(), MissingPackages> {
     let mut files = Vec::new();
     for (package, file) in &scenario.packages {
         let path = Path::new(file);
-        let is_existing_file = path.is_absolute() && path.exists();
+        let is_existing_file = path.is_absolute() && lookup::exists(path);
         if !is_existing_file && find_command(path, scenario).is_none() {
             packages.push(package.clone());
             files.push(file.clone());
@@ -115,7 +116,7 @@ pub(super) fn find_command(name: &Path, scenario: &Scenario) -> Option<PathBuf> 
         .flat_map(|pattern| expand_star(pattern))
         .chain([servers_dir])
         .map(|dir| dir.join(name))
-        .find(|file| file.is_file())
+        .find(|file| lookup::is_file(file))
 }
 
 /// Returns the directories that match a path with one `*` component. Those are usually versions, so

@@ -10,6 +10,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs, io};
 
+use sandbox::lookup;
+
 use super::go_module::GoModule;
 use super::{Download, Manifests, PendingBuild};
 use crate::program::environment::env_var;
@@ -40,7 +42,7 @@ impl GoCaches {
             Some(dir) => Some(PathBuf::from(dir)),
             None => env::home_dir().map(|home| home.join("go/pkg/mod")),
         };
-        Self::create(&cache_dir()?, own_modules.filter(|dir| dir.exists())).ok()
+        Self::create(&cache_dir()?, own_modules.filter(|dir| lookup::exists(dir))).ok()
     }
 
     fn create(dir: &Path, modules: Option<PathBuf>) -> io::Result<Self> {
@@ -91,7 +93,7 @@ impl PendingBuild<'_> {
             .await?;
 
         let own_cache = self.downloads_dir.join("go-cache");
-        if !own_cache.exists() {
+        if !lookup::exists(&own_cache) {
             caches.link_entries(&own_cache)?;
         }
 
@@ -159,7 +161,7 @@ impl PendingBuild<'_> {
         };
 
         let dir = self.download(download).await?;
-        if dir.join("complete").exists() {
+        if lookup::exists(dir.join("complete")) {
             for marker in &markers {
                 fs::write(marker, "")?;
             }

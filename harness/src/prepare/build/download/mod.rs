@@ -20,6 +20,7 @@ use std::{fs, io};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use results::untrusted::UntrustedDir;
+use sandbox::lookup;
 
 use super::{
     BuildCommand, CommandError, CommandFailure, real_time, shell_program, wall_limit_of_command,
@@ -157,7 +158,7 @@ impl<'a> PendingBuild<'a> {
         let key = blake3::hash(download.key.as_bytes()).to_hex();
         let logs = self.downloads_dir.join(&key[..16]);
         let dir = logs.join("files");
-        if dir.exists() {
+        if lookup::exists(&dir) {
             return Ok(dir);
         }
 
