@@ -1,7 +1,7 @@
 //! The phases of a run and the transitions between them.
 //!
 //! Boot (start and `init`) → setup → main → recovery (faults healed, pending operations completed)
-//! → final reads → the checks of a scenario → done.
+//! → final reads → the checks of a scenario → probation (after a recent crash) → done.
 //!
 //! The final tasks and reads are repeated in passes until the tasks succeed, every node has
 //! responded and the replicas have converged, or until the recovery deadline. An idle network is
@@ -12,6 +12,7 @@ use protocol::Service;
 use tracing::debug;
 use workloads::scenario::TaskPhase;
 
+use super::servers::RESTART_DELAY_NS;
 use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
 use crate::plan::{PlannedFault, Trigger};
 
@@ -51,6 +52,13 @@ pub(super) enum Phase {
         /// Whether a failing check is repeated. That is pointless if a program has not started.
         can_wait: bool,
     },
+    /// A process has crashed recently. The run continues to show whether it is in a crash loop.
+    Probation {
+        /// The next time at which the processes are examined.
+        at_ns: TimeNs,
+        /// The time at which the run ends in any case.
+        deadline_ns: TimeNs,
+    },
     /// The run has finished.
     Done,
 }
@@ -76,6 +84,8 @@ const INITIAL_BACKOFF_NS: TimeNs = 100 * NS_PER_MS;
 const MAX_BACKOFF_NS: TimeNs = 1000 * NS_PER_MS;
 /// Limit on the doublings of the delay, which keeps it from overflowing.
 const MAX_BACKOFF_DOUBLINGS: u32 = 8;
+/// The longest probation. It leaves time for several crashes after all excuses have expired.
+const MAX_PROBATION_NS: TimeNs = 3 * workloads::timeline::GRACE_NS;
 
 impl Phase {
     /// Returns the phase's label for the progress line.
@@ -86,7 +96,7 @@ impl Phase {
             Self::Main { .. } => "running",
             Self::Recovery => "healing",
             Self::Final(_) | Self::Wait { .. } => "final reads",
-            Self::Checks { .. } => "checking",
+            Self::Checks { .. } | Self::Probation { .. } => "checking",
             Self::Done => "done",
         }
     }
@@ -105,6 +115,7 @@ impl Phase {
                 self,
                 Self::Boot | Self::Setup | Self::Main { .. } | Self::Final(_)
             ),
+            Self::Probation { .. } => matches!(self, Self::Checks { .. } | Self::Probation { .. }),
             Self::Done => self != Self::Done,
         }
     }
@@ -161,13 +172,17 @@ impl Engine<'_> {
             Phase::Checks { .. } if self.final_checks.are_decided() => {
                 self.nemesis.report_unstarted(&mut self.cx);
                 self.final_checks.report(&mut self.cx);
-                Some(Phase::Done)
+                Some(self.phase_after_checks(self.cx.now_ns + MAX_PROBATION_NS))
+            }
+            Phase::Probation { at_ns, deadline_ns } if self.cx.now_ns >= at_ns => {
+                Some(self.phase_after_checks(deadline_ns))
             }
             Phase::Boot
             | Phase::Ready { .. }
             | Phase::Recovery
             | Phase::Wait { .. }
             | Phase::Checks { .. }
+            | Phase::Probation { .. }
             | Phase::Done => None,
         }
     }
@@ -268,6 +283,19 @@ impl Engine<'_> {
         }
     }
 
+    fn phase_after_checks(&self, deadline_ns: TimeNs) -> Phase {
+        let is_undecided = self
+            .long_running_nodes()
+            .any(|node| self.may_be_in_crash_loop(node));
+        if !is_undecided || self.has_failed_to_start || self.cx.now_ns >= deadline_ns {
+            return Phase::Done;
+        }
+        Phase::Probation {
+            at_ns: self.cx.now_ns + RESTART_DELAY_NS,
+            deadline_ns,
+        }
+    }
+
     fn enter_phase(&mut self) {
         match self.cx.phase {
             Phase::Setup => {
@@ -285,6 +313,9 @@ impl Engine<'_> {
                 self.cx.timers.schedule(at_ns, Timer::Phase);
             }
             Phase::Checks { .. } => self.final_checks.start(&mut self.cx),
+            Phase::Probation { at_ns, .. } => {
+                self.cx.timers.schedule(at_ns, Timer::Phase);
+            }
             Phase::Done => {
                 if self.cx.abort_reason.is_none() {
                     self.clients.report_missing_fields(&mut self.cx);

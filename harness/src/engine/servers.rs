@@ -9,13 +9,16 @@ use workloads::event::{
 };
 use workloads::scenario::{ExitPolicy, Role, TaskPhase};
 
-use super::node_state::NodeState;
+use super::node_state::{Node, NodeState};
 use super::phases::Phase;
 use super::recorder::ProblemDetails;
 use super::{Engine, ExitInfo, NS_PER_MS, TimeNs, Timer};
 
 /// The delay before a process that was allowed to exit is started again.
 pub(super) const RESTART_DELAY_NS: TimeNs = 1000 * NS_PER_MS;
+
+/// The time for which a restarted process must run in order to have recovered.
+const STABLE_UPTIME_NS: TimeNs = 5000 * NS_PER_MS;
 
 /// The result of preparing the programs of a scenario.
 #[derive(Debug, Clone, Default)]
@@ -143,6 +146,19 @@ impl Engine<'_> {
             );
         }
         self.start_queued_nodes();
+    }
+
+    /// Returns whether a process is restarted after a crash, and has yet to show that it stays up.
+    pub(super) fn may_be_in_crash_loop(&self, node: &Node) -> bool {
+        let has_crashed =
+            matches!(&node.outcome, Some(TaskOutcome::Exited(exit)) if exit.status.is_failure());
+        let is_stable =
+            node.state == NodeState::Up && self.cx.now_ns >= node.ready_ns + STABLE_UPTIME_NS;
+        let stays_down = node.has_failed()
+            || self.nemesis.keeps_down(node.index)
+            || self.cx.disk_damage().is_corrupted(&node.id);
+        let restarts = self.plan.layout.processes[node.index].on_exit == ExitPolicy::Restart;
+        restarts && has_crashed && !is_stable && !stays_down
     }
 
     /// Returns the policy for the exit of a process. If the run waits for the process to become

@@ -20,8 +20,15 @@ fn only_crashes_that_end_are_excused() {
 
     // `$start` is the number of the start, from 1.
     for (crashes_if, test_s, fault, expected) in [
-        ("true", 0.5, "", "unknown"),
-        ("true", 5.5, "", "invalid"),
+        ("true", 0.5, "", "invalid"),
+        ("sleep 3", 5.5, "", "invalid"),
+        (
+            "true",
+            2.5,
+            "[[fault]]\nkind = 'skew'\nnode = 'worker'",
+            "unknown",
+        ),
+        ("test $start -le 5", 0.5, "", "valid"),
         ("test $start -le 5", 30.0, "", "valid"),
         ("test $start = 1 && sleep 20", 30.0, "", "valid"),
         ("sleep 8", 60.0, "", "invalid"),

@@ -1,7 +1,8 @@
 //! Judges the crashes that `on_exit` allows. A restart excuses a crash, but not a crash loop.
 //!
 //! Programs commonly exit until the servers that they depend on work. Crashes shortly after the
-//! start of a run or after a fault are therefore accepted, if the process then keeps running.
+//! start of a run or after a fault are therefore accepted. The engine prolongs a run until the
+//! process stays up, or these excuses have expired.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +29,7 @@ pub(super) struct CrashLoops {
     has_only_servers: bool,
     /// Whether a client or a test has started.
     has_work_begun: bool,
-    /// The latest time at which a process first became ready, or a setup task ended.
+    /// The latest time at which a server became ready, or a setup task ended.
     startup_ns: u64,
     now_ns: u64,
 }
@@ -46,60 +47,30 @@ struct Process {
     crash_count: u32,
     /// The crashes that neither a fault nor the startup explains.
     unexcused_count: u32,
-    streak: Streak,
     last_crash: Option<ExitSummary>,
 }
 
-/// The crashes since a process last recovered.
-#[derive(Debug, Default)]
-struct Streak {
-    count: u32,
-    /// Those without a fault.
-    spontaneous_count: u32,
-    /// Those without a fault, after the work began.
-    during_work_count: u32,
-    max_uptime_ns: u64,
-}
-
 impl Process {
-    /// Ends the current process, and returns its uptime. It has recovered if it has clearly
-    /// outlived those that crashed.
-    fn stop(&mut self, now_ns: u64) -> u64 {
-        let uptime_ns = self
-            .started_ns
-            .take()
-            .map_or(0, |started_ns| now_ns.saturating_sub(started_ns));
-        self.is_ready = false;
-        self.max_uptime_ns = self.max_uptime_ns.max(uptime_ns);
-        if uptime_ns > MIN_UPTIME_NS + 2 * self.streak.max_uptime_ns {
-            self.streak = Streak::default();
+    fn stop(&mut self, now_ns: u64) {
+        if let Some(started_ns) = self.started_ns.take() {
+            self.max_uptime_ns = self.max_uptime_ns.max(now_ns.saturating_sub(started_ns));
         }
-        uptime_ns
+        self.is_ready = false;
+    }
+
+    fn is_starting_server(&self) -> bool {
+        self.can_serve && self.started_ns.is_some() && !self.is_ready
     }
 
     fn is_looping(&self) -> bool {
-        let has_stayed_down =
-            self.started_ns.is_none() && self.streak.during_work_count >= LOOP_CRASHES;
-        self.restarts && (self.unexcused_count >= LOOP_CRASHES || has_stayed_down)
+        self.restarts && self.unexcused_count >= LOOP_CRASHES
     }
 
-    /// Returns whether a run that ends at `now_ns` is too short to rule out a loop.
-    fn may_be_looping(&self, now_ns: u64) -> bool {
-        let streak = &self.streak;
-        let has_recovered = self
-            .started_ns
-            .is_some_and(|started_ns| now_ns > started_ns + 2 * streak.max_uptime_ns);
-        if !self.restarts || has_recovered {
-            return false;
-        }
-
-        let is_repeated = streak.count >= LOOP_CRASHES;
-        let is_spontaneous = streak.spontaneous_count > 0;
-        if self.max_uptime_ns < MIN_UPTIME_NS {
-            is_repeated || is_spontaneous
-        } else {
-            is_repeated && is_spontaneous
-        }
+    /// Returns whether the process has died soon after every start, whatever the excuse.
+    fn has_never_worked(&self) -> bool {
+        self.crash_count >= LOOP_CRASHES
+            && self.started_ns.is_none()
+            && self.max_uptime_ns < MIN_UPTIME_NS
     }
 
     /// Describes the crashes, as in `worker crashed 3 times, last with exit code 1`.
@@ -160,9 +131,8 @@ impl CrashLoops {
         match &event.kind {
             NodeEventKind::Starting(_) => process.started_ns = Some(self.now_ns),
             NodeEventKind::Ready => {
-                if !process.has_been_ready {
+                if process.can_serve || !process.has_been_ready {
                     self.startup_ns = self.now_ns;
-                    process.streak = Streak::default();
                 }
                 process.is_ready = true;
                 process.has_been_ready = true;
@@ -172,21 +142,24 @@ impl CrashLoops {
             NodeEventKind::Exited(exit) if exit.status.is_failure() => {
                 self.on_crash(&event.node, exit, faults);
             }
-            NodeEventKind::Exited(_) => {
-                process.stop(self.now_ns);
-                process.streak = Streak::default();
-            }
-            NodeEventKind::Killed => {
-                process.stop(self.now_ns);
-            }
+            NodeEventKind::Exited(_) | NodeEventKind::Killed => process.stop(self.now_ns),
             _ => {}
         }
     }
 
     fn on_crash(&mut self, name: &str, exit: &ExitSummary, faults: &FaultTimeline) {
+        let awaits_server = self
+            .processes
+            .iter()
+            .any(|(other, process)| other != name && process.is_starting_server());
+        let is_starting_up = awaits_server || self.now_ns <= self.startup_ns + GRACE_NS;
+        let follows_fault = faults
+            .last_fault_ns()
+            .is_some_and(|last_ns| self.now_ns < last_ns + GRACE_NS);
+
         let process = self.processes.get_mut(name).expect("the process is known");
-        let was_serving = process.can_serve && process.is_ready && self.has_work_begun;
-        let uptime_ns = process.stop(self.now_ns);
+        let was_serving = process.can_serve && process.is_ready;
+        process.stop(self.now_ns);
         // The report of the disk fault covers these.
         if faults.disks().may_stop(name, self.now_ns) {
             return;
@@ -194,23 +167,8 @@ impl CrashLoops {
 
         process.crash_count += 1;
         process.last_crash = Some(exit.clone());
-        let streak = &mut process.streak;
-        streak.count += 1;
-        streak.max_uptime_ns = streak.max_uptime_ns.max(uptime_ns);
-
-        let follows_fault = faults
-            .last_fault_ns()
-            .is_some_and(|last_ns| self.now_ns < last_ns + GRACE_NS);
-        if follows_fault {
-            return;
-        }
-
-        streak.spontaneous_count += 1;
-        if self.has_work_begun {
-            streak.during_work_count += 1;
-            if was_serving || self.now_ns > self.startup_ns + GRACE_NS {
-                process.unexcused_count += 1;
-            }
+        if self.has_work_begun && !follows_fault && (was_serving || !is_starting_up) {
+            process.unexcused_count += 1;
         }
     }
 
@@ -231,14 +189,14 @@ impl CrashLoops {
         anomalies
     }
 
-    /// Describes a process that had not recovered from its crashes when the run ended.
+    /// Describes a process whose crashes are excused, but that was never seen to work.
     pub(super) fn describe_doubt(&self) -> Option<String> {
         let (name, process) = self
             .processes
             .iter()
-            .find(|(_, process)| process.may_be_looping(self.now_ns))?;
+            .find(|(_, process)| process.has_never_worked())?;
         Some(format!(
-            "Possible crash loop: {}. The run ended before it recovered.",
+            "Possible crash loop: {}. It never stayed up for a second.",
             process.describe(name)
         ))
     }
