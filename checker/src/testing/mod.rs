@@ -13,7 +13,7 @@
 //! history.start_final_phase();
 //! history.ok("n0", "read", (), vec![]);
 //! let result = history.check(ModelKind::GSet, Level::Eventual);
-//! assert_eq!(result.verdict, Verdict::Invalid);
+//! assert_eq!(result.verdict(), Verdict::Invalid);
 //! assert_eq!(result.anomalies[0].kind, AnomalyKind::LostElement);
 //! ```
 
