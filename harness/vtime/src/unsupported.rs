@@ -100,6 +100,7 @@ impl World {
         fn lose_power(usize) -> Vec<LostChange>;
         fn sync_disks();
         fn set_disk_fault(usize, usize, Option<DiskFault>);
+        fn keep_ticking(bool);
         fn pause(usize);
         fn resume(usize);
         fn run(&mut Vec<Event>) -> Progress;

@@ -134,6 +134,7 @@ impl<'a> VirtualBackend<'a> {
         if let Some(node) = self.world.crashed_node()
             && self.probes.wants_stacks()
         {
+            self.world.keep_ticking(false);
             self.probes.stacks = self.take_stacks(node, false);
         }
         true
@@ -255,6 +256,7 @@ impl NodeBackend for VirtualBackend<'_> {
     }
 
     fn start(&mut self, node: usize) {
+        self.world.keep_ticking(false);
         let state = &mut self.nodes[node];
         state.starts += 1;
         state.exit = None;
@@ -287,11 +289,13 @@ impl NodeBackend for VirtualBackend<'_> {
     }
 
     fn kill(&mut self, node: usize) {
+        self.world.keep_ticking(false);
         self.world.kill(node);
         self.nodes[node].is_muted = true;
     }
 
     fn lose_power(&mut self, node: usize, _now_ns: TimeNs) -> Vec<LostChange> {
+        self.world.keep_ticking(false);
         self.world.lose_power(node)
     }
 
@@ -300,6 +304,7 @@ impl NodeBackend for VirtualBackend<'_> {
     }
 
     fn set_disk_fault(&mut self, node: usize, id: usize, fault: Option<DiskFault>) {
+        self.world.keep_ticking(false);
         self.world.set_disk_fault(node, id, fault);
     }
 

@@ -14,6 +14,7 @@
 //! | 0x01c | flags that force every read and every yield to trap |
 //! | 0x01e | number of system calls that the page has handled in this time slice |
 //! | 0x020 | address of a deferred futex wake-up (x86-64 only) |
+//! | 0x028 | flag that the `read` which is about to trap would block (x86-64 only) |
 //! | 0x040 | [`CLOCK_OFFSETS`]: offsets of clocks 0 to 11 from the process's time |
 //! | 0x100 | [`RANDOM_U32`]: the replacement for `std::random_device` |
 //! | 0x200 | code, from the architecture's `page.S` |
@@ -78,10 +79,12 @@ pub(crate) struct PageState {
     pub(crate) has_runnable_sibling: bool,
     /// Either 0, [`WAKE_SLOT_OPEN`], or the address of a futex that the thread has asked to wake.
     pub(crate) wake_slot: u64,
+    /// Whether the page has passed a `read` on to the tracer because it would block.
+    pub(crate) is_read_blocked: bool,
 }
 
 /// Size of a serialized [`PageState`].
-pub(crate) const STATE_BYTES: usize = 40;
+pub(crate) const STATE_BYTES: usize = 41;
 
 impl PageState {
     /// Takes the fields that the page's code changes from a serialized state.
@@ -94,6 +97,7 @@ impl PageState {
         self.empty_polls = word_at(16) as u32;
         self.calls = word_at(30) as u16;
         self.wake_slot = word_at(32);
+        self.is_read_blocked = bytes[40] != 0;
     }
 
     /// Serializes the state in the layout that the page's code expects.
@@ -107,7 +111,8 @@ impl PageState {
         bytes[28] = u8::from(self.trap_reads);
         bytes[29] = u8::from(self.has_runnable_sibling);
         bytes[30..32].copy_from_slice(&self.calls.to_le_bytes());
-        bytes[32..].copy_from_slice(&self.wake_slot.to_le_bytes());
+        bytes[32..40].copy_from_slice(&self.wake_slot.to_le_bytes());
+        bytes[40] = u8::from(self.is_read_blocked);
         bytes
     }
 }

@@ -19,6 +19,9 @@ use nix::unistd;
 /// The requested pipe capacity, which is the default maximum for an unprivileged user.
 const PIPE_BYTES: c_int = 1 << 20;
 
+/// The number of descriptors in one call of `poll`.
+const MAX_POLL_ENTRIES: usize = 64;
+
 /// Creates a close-on-exec pipe and returns its read end and write end, in that order.
 pub(crate) fn pipe() -> io::Result<(OwnedFd, OwnedFd)> {
     let (reader, writer) = unistd::pipe2(OFlag::O_CLOEXEC)?;
@@ -66,29 +69,33 @@ pub(crate) fn pidfd_getfd(pidfd: &OwnedFd, fd: i32) -> io::Result<OwnedFd> {
     }
 }
 
-/// Polls `(descriptor, requested events)` pairs with a single non-blocking `poll`, and returns
-/// whether each has any events. A `None` descriptor has none.
-pub(crate) fn poll_all(fds: &[(Option<BorrowedFd<'_>>, c_short)]) -> Vec<bool> {
-    let mut entries = Vec::new();
-    for &(fd, events) in fds {
-        if let Some(fd) = fd {
-            entries.push(PollFd::new(fd, PollFlags::from_bits_retain(events)));
-        }
-    }
-    if !entries.is_empty() {
-        let _result = nix::poll::poll(&mut entries, PollTimeout::ZERO);
-    }
+/// Polls `(descriptor, requested events)` pairs with a single non-blocking `poll`, and returns the
+/// `revents` of each. A `None` descriptor has none.
+pub(crate) fn poll_events(fds: &[(Option<BorrowedFd<'_>>, c_short)]) -> Vec<c_short> {
+    let mut entries: Vec<_> = fds
+        .iter()
+        .map(|&(fd, events)| libc::pollfd {
+            // The kernel skips negative descriptors.
+            fd: fd.map_or(-1, |fd| fd.as_raw_fd()),
+            events,
+            revents: 0,
+        })
+        .collect();
 
-    // `any` returns `None` for events that nix does not know, such as `POLLRDHUP`.
-    let mut results = entries.iter().map(|entry| entry.any().unwrap_or(true));
-    let mut has_events = Vec::with_capacity(fds.len());
-    for (fd, _) in fds {
-        match fd {
-            Some(_) => has_events.push(results.next() == Some(true)),
-            None => has_events.push(false),
-        }
+    // The kernel refuses more entries than the process may have descriptors.
+    for chunk in entries.chunks_mut(MAX_POLL_ENTRIES) {
+        // SAFETY: the pointer refers to this many valid entries. The zero timeout prevents blocking.
+        unsafe { libc::poll(chunk.as_mut_ptr(), chunk.len() as libc::nfds_t, 0) };
     }
-    has_events
+    entries.iter().map(|entry| entry.revents).collect()
+}
+
+/// Like [`poll_events`], but returns whether each descriptor has any events.
+pub(crate) fn poll_all(fds: &[(Option<BorrowedFd<'_>>, c_short)]) -> Vec<bool> {
+    poll_events(fds)
+        .into_iter()
+        .map(|events| events != 0)
+        .collect()
 }
 
 /// Polls a descriptor for the `wanted` events without blocking, and returns `revents`. Does not use

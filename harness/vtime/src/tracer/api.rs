@@ -37,8 +37,8 @@ impl World {
         self.record_leftover_files(node);
         self.disks.forget_syncs(node);
 
+        self.nodes.may_have_events.insert(node);
         let node = &mut self.nodes[node];
-        node.may_have_events = true;
         node.exit_status = None;
         node.main = None;
         node.stdin_buffer.clear();
@@ -244,7 +244,9 @@ impl World {
                     .disks
                     .corrupt(&self.nodes, node, self.now_ns, id, &fault);
                 let is_corrupted = self.failures.check_resources(result).is_some();
-                self.nodes[node].may_have_events |= is_corrupted;
+                if is_corrupted {
+                    self.nodes.may_have_events.insert(node);
+                }
             }
             Some(fault) => self.disks.start_fault(node, id, fault),
         }

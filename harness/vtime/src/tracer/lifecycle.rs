@@ -288,8 +288,8 @@ impl World {
         let node = process.node;
         let parent = process.parent;
         self.tasks.orphan_children(id);
-        self.nodes[node].may_wake = true;
-        self.nodes[node].may_have_events = true;
+        self.nodes.may_wake.insert(node);
+        self.nodes.may_have_events.insert(node);
         match parent {
             // The kernel notified the parent when the tracer reaped the process.
             Some(parent) if self.tasks.is_alive(parent) => {
@@ -318,13 +318,7 @@ impl World {
             self.reap(id);
         }
 
-        let zombies: Vec<ProcessId> = self
-            .tasks
-            .processes()
-            .iter()
-            .filter(|(_, process)| process.node == node)
-            .map(|(id, _)| *id)
-            .collect();
+        let zombies = self.tasks.node_process_ids(node).clone();
         for id in zombies {
             self.tasks.remove_process(id);
         }

@@ -24,14 +24,17 @@ impl World {
     /// Writes the outboxes whose programs may have made room.
     pub(super) fn flush_sockets(&mut self) {
         debug_assert!(!self.network.has_actions(), "an update bypassed `World`");
-        self.network.flush(|node| self.nodes[node].may_wake);
+        self.network
+            .flush(|node| self.nodes.may_wake.contains(&node));
         self.apply_network_actions();
     }
 
     fn apply_network_actions(&mut self) {
         while let Some(action) = self.network.next_action() {
             match action {
-                Action::Wake(node) => self.nodes[node].may_wake = true,
+                Action::Wake(node) => {
+                    self.nodes.may_wake.insert(node);
+                }
                 Action::Report(node, event) => self.report_socket_event(node, event),
                 Action::Note(node, note) => self.diagnostics.record_note(Some(node), note),
                 Action::RetryWrite(id) => {

@@ -1,5 +1,6 @@
 //! The nodes, with the pipes for their stdin, stdout and stderr.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{Read, Write};
 use std::ops::{Deref, DerefMut};
@@ -19,6 +20,12 @@ pub(super) const MAX_BUFFERED_OUTPUT_BYTES: usize = 4 << 20;
 /// All nodes of a world. Dereferences to a slice of them.
 pub(crate) struct Nodes {
     nodes: Vec<Node>,
+    /// The nodes in which something has happened that may unblock a thread.
+    pub(super) may_wake: BTreeSet<usize>,
+    /// The nodes that may have events to report.
+    pub(super) may_have_events: BTreeSet<usize>,
+    /// The nodes whose input has not fit into the pipe.
+    backlogged: BTreeSet<usize>,
     /// Earliest virtual time at which the next node may start, if `Settings::stagger_nodes` is set.
     next_start_ns: TimeNs,
     /// Scratch buffer for reading pipes.
@@ -52,6 +59,9 @@ impl Nodes {
 
         Self {
             nodes,
+            may_wake: BTreeSet::new(),
+            may_have_events: BTreeSet::new(),
+            backlogged: BTreeSet::new(),
             next_start_ns: 0,
             buffer: vec![0; BUFFER_BYTES].into_boxed_slice(),
         }
@@ -79,7 +89,7 @@ impl Nodes {
                 Ok(0) => break,
                 Ok(count) => {
                     node_state.stdin_buffer.drain(..count);
-                    node_state.may_wake = true;
+                    self.may_wake.insert(node);
                 }
                 Err(error) => {
                     broken = error.kind() == std::io::ErrorKind::BrokenPipe;
@@ -92,8 +102,22 @@ impl Nodes {
         if broken || is_finished {
             node_state.stdin = None;
             node_state.stdin_buffer.clear();
-            node_state.may_wake = true;
+            self.may_wake.insert(node);
+        } else if !node_state.stdin_buffer.is_empty() {
+            self.backlogged.insert(node);
         }
+    }
+
+    /// Calls [`Self::flush_stdin`] for every node that has buffered input.
+    pub(super) fn flush_backlogs(&mut self) {
+        for node in std::mem::take(&mut self.backlogged) {
+            self.flush_stdin(node);
+        }
+    }
+
+    /// Records that no thread can be woken. The threads of paused nodes have not been examined.
+    pub(super) fn on_quiescence(&mut self) {
+        self.may_wake.retain(|&node| self.nodes[node].paused);
     }
 
     /// Returns whether `name` (`pipe:[inode]`) is the stdout or stderr pipe of a node.
@@ -114,21 +138,34 @@ impl Nodes {
     pub(super) fn drain_output(&mut self, node: usize) {
         self.nodes[node].stdout_readable = true;
         self.nodes[node].stderr_readable = true;
-        self.drain_readable_output(node);
+        let has_made_room = self.drain_readable_output(node);
+        if has_made_room {
+            self.may_wake.insert(node);
+        }
     }
 
-    /// Drains only the output pipes that are marked as readable.
-    pub(super) fn drain_readable_output(&mut self, index: usize) {
+    /// Takes the `poll` events of stdout and of stderr for each node that may have events.
+    pub(super) fn set_readable_pipes(&mut self, events: &mut impl Iterator<Item = i16>) {
+        for &index in &self.may_have_events {
+            self.nodes[index].stdout_readable = events.next() != Some(0);
+            self.nodes[index].stderr_readable = events.next() != Some(0);
+        }
+    }
+
+    /// Drains only the output pipes that are marked as readable. Returns whether any had data.
+    pub(super) fn drain_readable_output(&mut self, index: usize) -> bool {
         let node = &mut self.nodes[index];
+        let mut had_data = false;
         let buffer = &mut self.buffer;
         if node.stdout_readable {
             node.stdout_readable = false;
-            node.may_wake |= read_available(&mut node.stdout, &mut node.stdout_buffer, buffer);
+            had_data |= read_available(&mut node.stdout, &mut node.stdout_buffer, buffer);
         }
         if node.stderr_readable {
             node.stderr_readable = false;
-            node.may_wake |= read_available(&mut node.stderr, &mut node.stderr_buffer, buffer);
+            had_data |= read_available(&mut node.stderr, &mut node.stderr_buffer, buffer);
         }
+        had_data
     }
 }
 

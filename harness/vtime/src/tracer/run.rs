@@ -16,11 +16,17 @@ impl World {
     /// the resulting events. Returns [`Progress::Unfinished`] if this takes too long, so that the
     /// caller can check for signals.
     pub fn run(&mut self, events: &mut Vec<Event>) -> Progress {
-        self.watchdog.set_ticking(true);
+        let was_ticking = self.watchdog.set_ticking(true);
         let progress = self.run_until_quiescent(events);
-        self.watchdog.set_ticking(false);
+        self.watchdog.set_ticking(was_ticking);
         self.check_memory();
         progress
+    }
+
+    /// Sets whether the signal that limits [`World::run`] stays unblocked between its calls, which
+    /// saves two system calls each time. The caller's blocking calls can then fail with `EINTR`.
+    pub fn keep_ticking(&mut self, is_ticking: bool) {
+        self.watchdog.set_ticking(is_ticking);
     }
 
     fn run_until_quiescent(&mut self, events: &mut Vec<Event>) -> Progress {
@@ -83,12 +89,12 @@ impl World {
         self.update_network(Network::poll_sockets);
         self.network.drain_events(events);
 
-        for index in 0..self.nodes.len() {
-            if !self.nodes[index].may_have_events {
-                continue;
+        while let Some(index) = self.nodes.may_have_events.pop_first() {
+            let has_made_room = self.nodes.drain_readable_output(index);
+            if has_made_room && self.may_wait_for_output(index) {
+                self.nodes.may_wake.insert(index);
             }
-            self.nodes[index].may_have_events = false;
-            self.nodes.drain_readable_output(index);
+
             let time_ns = self.node_time_ns(index);
             let node = &mut self.nodes[index];
             let mut emit = |kind| {

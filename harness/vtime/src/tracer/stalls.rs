@@ -212,11 +212,8 @@ impl World {
             && let Ok(descriptor) = pidfd_getfd(pidfd, blocked.fd)
         {
             self.park(id, WaitReason::BufferSpace, None);
-            self.thread_mut(id).watched_fds = vec![state::WatchedFd {
-                fd: blocked.fd,
-                events: libc::POLLOUT,
-                descriptor: Rc::new(descriptor),
-            }];
+            let watched = state::WatchedFd::new(blocked.fd, libc::POLLOUT, Rc::new(descriptor));
+            self.thread_mut(id).watched_fds = vec![watched];
             return;
         }
 

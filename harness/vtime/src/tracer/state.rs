@@ -102,6 +102,22 @@ pub(crate) struct WatchedFd {
     pub(crate) events: i16,
     /// The tracer's duplicate, which keeps the file open as the kernel would during the call.
     pub(crate) descriptor: Rc<OwnedFd>,
+    /// The events that the latest search for threads to wake has found.
+    pub(crate) ready_events: i16,
+    /// The global time slice count at that search.
+    pub(crate) polled_slice: u64,
+}
+
+impl WatchedFd {
+    pub(crate) fn new(fd: i32, events: i16, descriptor: Rc<OwnedFd>) -> Self {
+        Self {
+            fd,
+            events,
+            descriptor,
+            ready_events: 0,
+            polled_slice: 0,
+        }
+    }
 }
 
 /// Scheduling state of a thread.
@@ -359,10 +375,7 @@ pub(crate) struct Node {
     pub(crate) is_awaited: bool,
     /// Files that the node wrote outside its directory. Some may have been deleted since.
     pub(crate) external_files: BTreeSet<PathBuf>,
-    /// Whether something has happened that may unblock one of the node's threads.
-    pub(crate) may_wake: bool,
-    /// Whether the node may have events to report.
-    pub(crate) may_have_events: bool,
+
     /// Whether the stdout pipe may have data to read.
     pub(crate) stdout_readable: bool,
     /// Whether the stderr pipe may have data to read.

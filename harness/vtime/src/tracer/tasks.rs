@@ -1,6 +1,6 @@
 //! The traced processes and threads, and their IDs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::{Process, ProcessId, Thread, ThreadId, ThreadState, WaitReason};
 use crate::arch;
@@ -13,6 +13,8 @@ use crate::sys::trace;
 pub(crate) struct Tasks {
     processes: BTreeMap<ProcessId, Process>,
     threads: BTreeMap<ThreadId, Thread>,
+    /// The keys of `processes`, by node.
+    by_node: Vec<BTreeSet<ProcessId>>,
     ids: PidMap,
     next_id: u32,
 }
@@ -22,6 +24,7 @@ impl Tasks {
         Self {
             processes: BTreeMap::new(),
             threads: BTreeMap::new(),
+            by_node: vec![BTreeSet::new(); nodes],
             ids: PidMap::new(nodes),
             next_id: 0,
         }
@@ -34,9 +37,12 @@ impl Tasks {
 
     /// Returns the processes of a node, including zombies.
     pub(crate) fn node_processes(&self, node: usize) -> impl Iterator<Item = &Process> {
-        self.processes
-            .values()
-            .filter(move |process| process.node == node)
+        self.by_node[node].iter().map(|id| &self.processes[id])
+    }
+
+    /// Returns the IDs of [`Self::node_processes`].
+    pub(crate) fn node_process_ids(&self, node: usize) -> &BTreeSet<ProcessId> {
+        &self.by_node[node]
     }
 
     /// Returns all threads.
@@ -114,6 +120,7 @@ impl Tasks {
     /// Removes a process that will no longer be waited for, and releases its ID.
     pub(crate) fn remove_process(&mut self, id: ProcessId) {
         if let Some(process) = self.processes.remove(&id) {
+            self.by_node[process.node].remove(&id);
             self.ids.release(process.tid);
         }
     }
@@ -141,10 +148,10 @@ impl Tasks {
 
     /// Returns the oldest process of a node that has not exited.
     pub(crate) fn first_live_process(&self, node: usize) -> Option<ProcessId> {
-        self.processes
+        self.by_node[node]
             .iter()
-            .find(|(_, process)| process.node == node && process.exit_status.is_none())
-            .map(|(id, _)| *id)
+            .copied()
+            .find(|&id| self.is_alive(id))
     }
 
     /// Returns the reason that a thread is parked, or `None` if it is not parked.
@@ -225,6 +232,7 @@ impl Tasks {
     /// Adds a process that has no threads yet.
     pub(super) fn insert_process(&mut self, process: Process) -> ProcessId {
         let id = self.allocate_id();
+        self.by_node[process.node].insert(id);
         self.processes.insert(id, process);
         id
     }

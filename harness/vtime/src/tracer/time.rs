@@ -69,7 +69,7 @@ impl World {
         } else if let Some(thread) = self.tasks.find_injectable_thread(id) {
             injected_io::add_to_eventfd(self, thread, fd, expirations);
         }
-        self.nodes[node].may_wake = true;
+        self.nodes.may_wake.insert(node);
     }
 
     /// Returns the timestamp for output that the node has just written.
@@ -232,6 +232,7 @@ impl World {
             calls: process.page_calls,
             has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),
             wake_slot: if may_defer_wake { WAKE_SLOT_OPEN } else { 0 },
+            is_read_blocked: false,
             trap_reads: process.needs_injected_polls || self.network.must_trap_reads(process.node),
             pid: page_id(process.tid),
             tid: page_id(thread.tid),

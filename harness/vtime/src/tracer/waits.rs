@@ -9,7 +9,7 @@ use crate::arch;
 use crate::command::TimeNs;
 use crate::model::clock::RESOLUTION_NS;
 use crate::model::timers::Timer;
-use crate::sys::fd::poll_all;
+use crate::sys::fd::poll_events;
 
 impl World {
     /// Suspends a thread for the reason `wait`, with an optional deadline in virtual time.
@@ -111,9 +111,7 @@ impl World {
     /// Wakes threads whose wait for I/O, a child or a resource is over, checking only nodes with
     /// recent activity. Returns whether any thread was woken.
     pub(super) fn wake_unblocked_threads(&mut self) -> bool {
-        for node in 0..self.nodes.len() {
-            self.nodes.flush_stdin(node);
-        }
+        self.nodes.flush_backlogs();
         self.flush_sockets();
 
         let mut woke_any = false;
@@ -143,9 +141,7 @@ impl World {
         }
 
         if !woke_any {
-            for node in self.nodes.iter_mut().filter(|node| !node.paused) {
-                node.may_wake = false;
-            }
+            self.nodes.on_quiescence();
         }
         woke_any
     }
@@ -157,7 +153,8 @@ impl World {
 
         // One `poll` covers the output pipes and then the watched descriptors.
         let mut poll_fds = Vec::new();
-        for node in self.nodes.iter().filter(|node| node.may_have_events) {
+        for &index in &self.nodes.may_have_events {
+            let node = &self.nodes[index];
             for pipe in [&node.stdout, &node.stderr] {
                 poll_fds.push((pipe.as_ref().map(AsFd::as_fd), libc::POLLIN));
             }
@@ -168,21 +165,17 @@ impl World {
                 poll_fds.push((Some(watched.descriptor.as_fd()), watched.events));
             }
         }
-        let is_ready = poll_all(&poll_fds);
+        let mut results = poll_events(&poll_fds).into_iter();
 
         // The results have the same order.
-        let mut next = 0;
-        for node in self.nodes.iter_mut().filter(|node| node.may_have_events) {
-            node.stdout_readable = is_ready[next];
-            node.stderr_readable = is_ready[next + 1];
-            next += 2;
-        }
-
+        self.nodes.set_readable_pipes(&mut results);
         waiting.retain(|&id| {
-            let count = self.thread(id).watched_fds.len();
-            let results = &is_ready[next..next + count];
-            next += count;
-            results.is_empty() || results.contains(&true)
+            let watched_fds = &mut self.tasks.thread_mut(id).watched_fds;
+            for (watched, events) in watched_fds.iter_mut().zip(&mut results) {
+                watched.ready_events = events;
+                watched.polled_slice = self.stats.time_slices;
+            }
+            watched_fds.is_empty() || watched_fds.iter().any(|watched| watched.ready_events != 0)
         });
         waiting
     }
@@ -190,29 +183,39 @@ impl World {
     /// Returns the threads of active nodes whose waits must be polled, oldest first.
     fn threads_to_poll(&self) -> Vec<ThreadId> {
         let mut waiting = Vec::new();
-        for process in self.tasks.processes().values() {
-            let node = &self.nodes[process.node];
-            if !node.may_wake || node.paused {
-                continue;
-            }
-            for &id in &process.threads {
-                let wait = self.tasks.wait_reason(id);
-                if wait.is_some_and(WaitReason::needs_polling) {
-                    waiting.push(id);
-                }
+        for &node in &self.nodes.may_wake {
+            if !self.nodes[node].paused {
+                waiting.extend(self.polled_threads(node));
             }
         }
-
         waiting.sort_unstable();
         waiting
+    }
+
+    /// Iterates over the threads of a node whose waits must be polled.
+    fn polled_threads(&self, node: usize) -> impl Iterator<Item = ThreadId> {
+        self.tasks
+            .node_processes(node)
+            .flat_map(|process| process.threads.iter().copied())
+            .filter(|&id| {
+                self.tasks
+                    .wait_reason(id)
+                    .is_some_and(WaitReason::needs_polling)
+            })
+    }
+
+    /// Returns whether room in a node's output pipes could wake one of its threads.
+    pub(super) fn may_wait_for_output(&self, node: usize) -> bool {
+        self.polled_threads(node)
+            .any(|id| !blocked::is_reading(self.thread(id)))
     }
 
     /// Marks the thread's node as active, and advances its process's local time to the global clock
     /// if it is behind.
     pub(crate) fn mark_active(&mut self, id: ThreadId) {
         let node = self.node_index(id);
-        self.nodes[node].may_wake = true;
-        self.nodes[node].may_have_events = true;
+        self.nodes.may_wake.insert(node);
+        self.nodes.may_have_events.insert(node);
         let now_ns = self.now_ns.next_multiple_of(RESOLUTION_NS);
         let process = self.thread_process_mut(id);
         process.local_ns = process.local_ns.max(now_ns);

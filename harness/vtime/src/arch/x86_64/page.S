@@ -21,6 +21,7 @@
 .set OTHERS, 0x2001d
 .set CALLS, 0x2001e
 .set WAKE_SLOT, 0x20020
+.set READ_BLOCKS, 0x20028
 .set BASES, 0x20040
 .set STEP_NS, 1000
 .set FREE_READS, 900
@@ -414,6 +415,7 @@ read:
     test eax, eax
     js 4f
     test eax, O_NONBLOCK
+    setz byte ptr [READ_BLOCKS]
     jz 4f
     look_in_vain
     add rsp, STAT_BYTES

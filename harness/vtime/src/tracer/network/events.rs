@@ -19,6 +19,9 @@ impl Network {
     /// runnable, so that the boundaries between chunks are the same in every run.
     pub(crate) fn poll_sockets(&mut self) {
         self.has_pending_work = false;
+        if self.sockets.is_empty() {
+            return;
+        }
 
         let mut has_closed_listener = false;
         let mut has_datagrams = false;

@@ -167,7 +167,7 @@ impl World {
         }
         let target = self.tasks.process(process);
         // The signal may have made a signalfd readable.
-        self.nodes[target.node].may_wake = true;
+        self.nodes.may_wake.insert(target.node);
 
         let first_thread = target.threads.first().copied();
         let receiver = routing::choose_signal_receiver(&self.tasks, process, signal);

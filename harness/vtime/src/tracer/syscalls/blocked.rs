@@ -7,7 +7,7 @@ use super::fd_probe::FdProbe;
 use super::table::{self, Row, Wait};
 use super::{Syscall, fifos, multiplex, nonblocking, wait};
 use crate::tracer::World;
-use crate::tracer::state::{Thread, ThreadId};
+use crate::tracer::state::{Thread, ThreadId, ThreadState, WaitReason};
 
 /// The outcome of rechecking a blocked system call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,12 +42,25 @@ pub(crate) fn recheck(world: &mut World, id: ThreadId) -> WaitProgress {
 }
 
 fn recheck_descriptor(world: &mut World, call: &Syscall, wanted: c_short) -> WaitProgress {
+    // A thread that watches its descriptor is rechecked only once that is ready.
+    if let [watched] = &world.thread(call.thread).watched_fds[..]
+        && watched.events == wanted
+    {
+        return WaitProgress::Retry;
+    }
+
     let probe = FdProbe::new(world, call, call.int_arg(0));
     if probe.poll(world, call, wanted) == 0 {
         WaitProgress::Pending
     } else {
         WaitProgress::Retry
     }
+}
+
+/// Returns whether the thread is blocked in a call that only waits for data.
+pub(crate) fn is_reading(thread: &Thread) -> bool {
+    thread.state == ThreadState::Parked(WaitReason::Io)
+        && matches!(current_row(thread).wait, Some(Wait::Readable))
 }
 
 /// Returns whether the thread's wait for a child can complete.

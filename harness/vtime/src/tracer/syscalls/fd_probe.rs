@@ -159,11 +159,7 @@ impl FdProbe {
 
     /// Converts the probe into a watch for `events`. Returns `None` if the tracer has no duplicate.
     pub(super) fn into_watch(self, events: c_short) -> Option<WatchedFd> {
-        Some(WatchedFd {
-            fd: self.fd,
-            events,
-            descriptor: self.into_descriptor()?,
-        })
+        Some(WatchedFd::new(self.fd, events, self.into_descriptor()?))
     }
 
     /// Returns the tracer's duplicate of the descriptor, if any.

@@ -35,7 +35,14 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
     }
 
     let probe = FdProbe::new(world, call, fd);
-    let events = probe.poll(world, call, POLLIN);
+    if is_known_to_block(world, call) {
+        return probe.block(world, call, POLLIN);
+    }
+
+    let events = match fresh_events(world, call) {
+        Some(events) => events,
+        None => probe.poll(world, call, POLLIN),
+    };
     if events > 0 {
         if events == libc::POLLHUP {
             // The end of a pipe counts as it does in the clock page.
@@ -57,6 +64,22 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
         return SyscallAction::PassThrough;
     }
     probe.block(world, call, POLLIN)
+}
+
+/// Returns whether the clock page has just found the descriptor empty and blocking. A program that
+/// lies about this is woken as soon as the descriptor is readable.
+fn is_known_to_block(world: &World, call: &Syscall) -> bool {
+    let page = world.thread_process(call.thread).page;
+    !call.is_retry && call.number == libc::SYS_read && page.is_some_and(|page| page.is_read_blocked)
+}
+
+/// Returns the events that woke the caller, unless another thread may have taken the data since.
+fn fresh_events(world: &World, call: &Syscall) -> Option<i16> {
+    let [watched] = &world.thread(call.thread).watched_fds[..] else {
+        return None;
+    };
+    let is_next_slice = watched.polled_slice + 1 == world.stats.time_slices;
+    (call.is_retry && is_next_slice && watched.ready_events != 0).then_some(watched.ready_events)
 }
 
 /// Handles `pread`.
