@@ -16,6 +16,16 @@ use super::timers::{Timer, TimerQueue};
 use super::{Milestones, Output, TimeNs, logging};
 use crate::plan::Plan;
 
+/// The number of events that are checked and recorded together in a busy run. A program evicts that
+/// code from the caches of the CPU whenever it runs, so single events cost several times as much.
+const BATCH_EVENTS: u64 = 256;
+
+/// The number of events after which a run counts as busy.
+const BUSY_RUN_EVENTS: u64 = 16 * BATCH_EVENTS;
+
+/// The size of a message that ends a batch, which limits the memory of the batch.
+const LARGE_MESSAGE_BYTES: usize = 32 << 10;
+
 /// The numbers of messages that have been created.
 #[derive(Debug, Default)]
 pub(super) struct MessageCounts {
@@ -33,6 +43,11 @@ pub(super) struct Context<'a> {
     pub(super) timers: TimerQueue,
     pub(super) outputs: Vec<Output>,
     pub(super) checks: RunChecks<'a>,
+    /// The events that neither the checks nor the driver have seen. Empty outside the main phase.
+    batch: Vec<Event>,
+    /// Whether the driver can wait for the end of a batch. This does not affect the run.
+    pub(super) allows_batches: bool,
+    event_count: u64,
     pub(super) milestones: Milestones,
     /// The reason to end the run after the current step, if there is one.
     pub(super) abort_reason: Option<EndReason>,
@@ -53,6 +68,9 @@ impl<'a> Context<'a> {
             timers: TimerQueue::new(plan.options.explore.is_some()),
             outputs: Vec::new(),
             checks: RunChecks::with_model_launcher(scenario, &plan.options, &plan.layout, launcher),
+            batch: Vec::new(),
+            allows_batches: false,
+            event_count: 0,
             milestones: Milestones::default(),
             abort_reason: None,
             messages: MessageCounts::default(),
@@ -93,6 +111,7 @@ impl<'a> Context<'a> {
 
     /// Ends the run before its plan is complete, which the checks must not hold against a node.
     pub(super) fn cut_short(&mut self, reason: EndReason) {
+        self.flush_events();
         self.checks.on_interrupt();
         self.abort_reason = Some(reason);
     }
@@ -102,34 +121,70 @@ impl<'a> Context<'a> {
         // `now_ns` never decreases, so events are emitted in time order.
         debug_assert_eq!(event.time_ns(), self.now_ns, "the event has the wrong time");
         logging::log_event(&event);
-        self.checks.on_event(&event);
+        self.follow_fork(&event);
 
-        let ends_run =
-            self.plan.options.stop_on_violation && self.milestones.violation_ns.is_none();
-        if ends_run && self.checks.is_violated() {
-            self.milestones.violation_ns = Some(self.now_ns);
-            self.cut_short(EndReason::Violation);
+        self.event_count += 1;
+        let ends_batch = self.ends_batch(&event);
+        self.batch.push(event);
+        if ends_batch || !self.allows_batches {
+            self.flush_events();
         }
-        self.apply_fork(&event);
-        self.outputs.push(Output::Event(event));
+
+        if ends_batch {
+            self.stop_if_violated();
+        }
+        let stop_ns = self.plan.fork.and_then(|fork| fork.stop_ns);
+        if stop_ns.is_some_and(|stop_ns| self.now_ns > stop_ns) && self.abort_reason.is_none() {
+            self.cut_short(EndReason::Deadline);
+        }
     }
 
-    /// Acts on the plan's fork, if it has one and `event` reaches its message or its deadline. The
-    /// plan already contains the resampled faults.
-    fn apply_fork(&mut self, event: &Event) {
-        let Some(fork) = self.plan.fork else {
-            return;
+    /// Returns whether the checks must be up to date after `event`. Only then can a violation stop
+    /// the run.
+    fn ends_batch(&self, event: &Event) -> bool {
+        let is_routine = match event {
+            Event::Invoke(_) => true,
+            // A response can show that a node has recovered from a disk fault.
+            Event::Complete(_) => !self.disk_damage().has_damage(),
+            Event::Message(message) => message.body.get().len() < LARGE_MESSAGE_BYTES,
+            Event::Fault(_) | Event::Node(_) => false,
         };
-        if let Event::Message(message) = event
+        !is_routine
+            || !self.is_main_phase()
+            || self.event_count < BUSY_RUN_EVENTS
+            || self.event_count.is_multiple_of(BATCH_EVENTS)
+    }
+
+    /// Ends the run if `stop_on_violation` has found a reason.
+    pub(super) fn stop_if_violated(&mut self) {
+        if self.milestones.violation_ns.is_some() && self.abort_reason != Some(EndReason::Violation)
+        {
+            self.cut_short(EndReason::Violation);
+        }
+    }
+
+    /// Passes the current batch to the checks and to the driver.
+    pub(super) fn flush_events(&mut self) {
+        for event in self.batch.drain(..) {
+            self.checks.on_event(&event);
+            let is_watching =
+                self.plan.options.stop_on_violation && self.milestones.violation_ns.is_none();
+            if is_watching && self.checks.is_violated() {
+                self.milestones.violation_ns = Some(event.time_ns());
+            }
+            self.outputs.push(Output::Event(event));
+        }
+    }
+
+    /// Switches to the seed of the plan's fork if `event` reaches its message. The plan already
+    /// contains the resampled faults.
+    fn follow_fork(&mut self, event: &Event) {
+        if let Some(fork) = self.plan.fork
+            && let Event::Message(message) = event
             && message.id == fork.message
             && message.kind == MessageEventKind::Send
         {
             self.fork_seed = Some(fork.seed);
-        }
-
-        let is_past_deadline = fork.stop_ns.is_some_and(|stop_ns| self.now_ns > stop_ns);
-        if is_past_deadline && self.abort_reason.is_none() {
-            self.cut_short(EndReason::Deadline);
         }
     }
 }

@@ -286,6 +286,13 @@ impl<'a> Engine<'a> {
         self
     }
 
+    /// Sets whether the events of a busy run may reach the driver late, in batches.
+    #[must_use]
+    pub fn with_event_batches(mut self, is_allowed: bool) -> Self {
+        self.cx.allows_batches = is_allowed;
+        self
+    }
+
     /// Sets the result of preparing the programs of a scenario.
     #[must_use]
     pub fn with_setup(mut self, setup: Setup) -> Self {
@@ -385,6 +392,7 @@ impl<'a> Engine<'a> {
             Input::File(check, contents) => self.final_checks.on_file(cx, nodes, check, &contents),
             Input::Tick => {}
             Input::Interrupt => {
+                self.cx.flush_events();
                 self.cx.checks.on_interrupt();
                 self.interrupt(EndReason::Stopped);
             }

@@ -139,6 +139,8 @@ impl Engine<'_> {
         let phase = self.cx.phase;
         debug_assert!(phase.can_precede(next), "{next:?} cannot follow {phase:?}");
         debug!(time_ns = self.cx.now_ns, phase = ?next, "phase changed");
+        self.cx.flush_events();
+        self.cx.stop_if_violated();
         self.cx.phase = next;
     }
 

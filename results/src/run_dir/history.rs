@@ -13,6 +13,8 @@ use super::{RunDirError, validate_history_line};
 /// is checked only when a line is written.
 pub(super) const FLUSH_INTERVAL_NS: u64 = 200_000_000;
 
+const BUFFER_BYTES: usize = 64 << 10;
+
 /// A buffered writer for `history.jsonl`.
 #[derive(Debug)]
 pub(super) struct HistoryWriter {
@@ -26,7 +28,7 @@ impl HistoryWriter {
         let file = File::create(path).map_err(RunDirError::create(path))?;
         Ok(Self {
             path: path.to_owned(),
-            file: BufWriter::new(file),
+            file: BufWriter::with_capacity(BUFFER_BYTES, file),
             last_flush_ns: 0,
         })
     }

@@ -91,6 +91,12 @@ impl DiskDamage {
         }
     }
 
+    /// Returns whether a fault has damaged any disk.
+    #[must_use]
+    pub fn has_damage(&self) -> bool {
+        !self.damaged.is_empty()
+    }
+
     fn on_fault(&mut self, fault: &FaultEvent) {
         if fault.is_start {
             self.active_faults.insert(fault.id);

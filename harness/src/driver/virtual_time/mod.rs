@@ -69,7 +69,9 @@ pub(crate) async fn run(
 
     let backend = VirtualBackend::new(spec, world, work_dirs, probes)?;
     // Startup takes no virtual time, and a host-specific limit on starts would break determinism.
-    let engine = spec.engine(usize::MAX, Some(MAX_LINES_PER_VIRTUAL_SECOND));
+    let engine = spec
+        .engine(usize::MAX, Some(MAX_LINES_PER_VIRTUAL_SECOND))
+        .with_event_batches(backend.probes.debugger.is_none());
     let files = spec.open_files(&|node| backend.work_dir(node).to_owned())?;
     let mut driver = Driver::start(engine, backend, files, sink);
     let compute_limits = stop.cancellation.limits.compute_limits(&spec.plan.options);
@@ -119,7 +121,9 @@ impl Driver<'_, VirtualBackend<'_>> {
                 limits.request
             };
             self.backend.world.set_compute_allowance(allowance);
-            if let Err(failure) = self.run_time_slice() {
+            let result = self.run_time_slice();
+            self.backend.world.keep_ticking(false);
+            if let Err(failure) = result {
                 stop.record(failure);
                 self.step(Input::Interrupt);
             }
@@ -141,6 +145,10 @@ impl Driver<'_, VirtualBackend<'_>> {
             self.report_starts()?;
             self.inspect(self.now_ns)?;
             self.backend.unmute_all();
+            // Routing messages is not disturbed by a signal. Anything else blocks it first.
+            self.backend
+                .world
+                .keep_ticking(self.backend.probes.debugger.is_none());
             let progress = self.backend.world.run(&mut events);
             if let Some(failure) = self.backend.world.failure() {
                 return Err(traced_process::stop_reason(failure));
@@ -300,7 +308,10 @@ impl Driver<'_, VirtualBackend<'_>> {
         match segment {
             OutputSegment::Lines(block) => {
                 let body = block.strip_suffix(b"\n").unwrap_or(block);
-                for line in body.split(|byte| *byte == b'\n') {
+                let mut start = 0;
+                for end in memchr::memchr_iter(b'\n', body).chain([body.len()]) {
+                    let line = &body[start..end];
+                    start = end + 1;
                     if !self.backend.is_muted(node) {
                         self.step(Input::Line(node, line));
                     }

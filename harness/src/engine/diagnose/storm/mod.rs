@@ -287,7 +287,9 @@ impl StormDetector {
         let details = ProblemDetails::message(most_frequent.and_then(|(_, entry)| entry.message));
         let busiest = self.busiest_node();
         self.is_reported = true;
-        cx.abort_reason = stops_run.then_some(EndReason::MessageStorm);
+        if stops_run {
+            cx.abort_reason = Some(EndReason::MessageStorm);
+        }
         cx.report_problem(busiest, Problem::MessageStorm, symptom, details);
     }
 }
