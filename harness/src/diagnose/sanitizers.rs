@@ -31,6 +31,12 @@ struct PartialReport {
 }
 
 impl SanitizerParser {
+    /// Returns whether a line, which may still have its colors, can belong to a report.
+    pub(crate) fn needs_line(&self, line: &[u8]) -> bool {
+        const ESCAPE: u8 = 0x1b;
+        self.current.is_some() || matches!(line.first(), Some(&(ESCAPE | b'=' | b'W' | b'E')))
+    }
+
     pub(crate) fn on_line(&mut self, line: &str) {
         if let Some(defect) = parse_header(line) {
             self.end_report();

@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
-use std::io::{self, Write};
+use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use tokio::time::Instant;
@@ -19,19 +19,19 @@ const MAX_TIMESTAMPS: u32 = 200_000;
 
 /// The stderr log of one node. Restarts of the node append to it.
 pub(crate) struct StderrLog {
-    file: File,
+    file: BufWriter<File>,
     /// The start of a real-time run. If set, `append` timestamps output relative to it.
     pub(super) start_time: Option<Instant>,
     times_path: PathBuf,
     /// The timestamp file, which is created on first use.
-    times: Option<File>,
+    times: Option<BufWriter<File>>,
     remaining_timestamps: u32,
     /// The most recently recorded timestamp.
     last_ns: Option<u64>,
     written_bytes: u64,
     limit_bytes: u64,
     truncated: bool,
-    tail: VecDeque<String>,
+    tail: VecDeque<Vec<u8>>,
     tail_lines: usize,
     /// The last line, if its newline has not arrived yet.
     partial_line: Vec<u8>,
@@ -45,7 +45,7 @@ impl StderrLog {
         let file = OpenOptions::new().create(true).append(true).open(path)?;
         Ok(Self {
             written_bytes: file.metadata()?.len(),
-            file,
+            file: BufWriter::new(file),
             start_time: None,
             times_path: path.with_extension("times"),
             times: None,
@@ -69,34 +69,48 @@ impl StderrLog {
         self.remaining_timestamps -= 1;
 
         if self.times.is_none() {
-            self.times = File::create(&self.times_path).ok();
+            self.times = File::create(&self.times_path).ok().map(BufWriter::new);
         }
         if let Some(times) = &mut self.times {
             // Timestamps are only used in HTML reports, so a write error is ignored.
-            let _ = times.write_all(format!("{} {time_ns}\n", self.written_bytes).as_bytes());
+            let _ = writeln!(times, "{} {time_ns}", self.written_bytes);
         }
     }
 
     /// Appends the node's output. A write error, such as a full disk, marks the log as truncated
     /// and does not stop the run.
     pub(crate) fn append(&mut self, bytes: &[u8]) {
+        self.append_buffered(bytes);
+        self.flush();
+    }
+
+    /// Like [`Self::append`], but the file is incomplete until the next [`Self::flush`].
+    pub(crate) fn append_buffered(&mut self, bytes: &[u8]) {
         if let Some(start_time) = self.start_time {
             self.record_timestamp(start_time.elapsed().as_nanos() as u64);
         }
         self.append_to_file(bytes);
 
-        for &byte in bytes {
-            if byte == b'\n' {
-                self.finish_line();
-            } else if self.partial_line.len() < MAX_TAIL_LINE_BYTES {
-                self.partial_line.push(byte);
-            }
+        let mut start = 0;
+        for newline in memchr::memchr_iter(b'\n', bytes) {
+            self.extend_line(&bytes[start..newline]);
+            self.finish_line();
+            start = newline + 1;
+        }
+        self.extend_line(&bytes[start..]);
+    }
+
+    /// Writes the buffered output to the files.
+    pub(crate) fn flush(&mut self) {
+        self.truncated |= self.file.flush().is_err();
+        if let Some(times) = &mut self.times {
+            let _ = times.flush();
         }
     }
 
     /// Returns the last lines of the log, including an unterminated final line.
     pub(crate) fn tail(&self) -> Vec<String> {
-        let mut lines: Vec<String> = self.tail.iter().cloned().collect();
+        let mut lines: Vec<String> = self.tail.iter().map(|line| clean_line(line)).collect();
         if !self.partial_line.is_empty() {
             lines.push(clean_line(&self.partial_line));
         }
@@ -138,14 +152,25 @@ impl StderrLog {
         }
     }
 
+    fn extend_line(&mut self, bytes: &[u8]) {
+        let capacity = MAX_TAIL_LINE_BYTES - self.partial_line.len();
+        self.partial_line
+            .extend_from_slice(&bytes[..bytes.len().min(capacity)]);
+    }
+
     fn finish_line(&mut self) {
-        if self.tail.len() == self.tail_lines {
-            self.tail.pop_front();
+        if self.sanitizer.needs_line(&self.partial_line) {
+            self.sanitizer.on_line(&clean_line(&self.partial_line));
         }
-        let line = clean_line(&self.partial_line);
-        self.sanitizer.on_line(&line);
-        self.tail.push_back(line);
-        self.partial_line.clear();
+
+        // The buffer of the oldest line is used for the next one.
+        self.tail.push_back(std::mem::take(&mut self.partial_line));
+        if self.tail.len() > self.tail_lines
+            && let Some(oldest) = self.tail.pop_front()
+        {
+            self.partial_line = oldest;
+            self.partial_line.clear();
+        }
     }
 }
 

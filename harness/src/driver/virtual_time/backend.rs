@@ -125,6 +125,7 @@ impl<'a> VirtualBackend<'a> {
     /// Returns whether the run should go on.
     pub(super) fn inspect(&mut self, next_ns: TimeNs) -> bool {
         if let Some((request, mut session)) = self.probes.debugger.take() {
+            self.flush_logs();
             session.poll(&request, self, next_ns);
             let is_over = session.is_over;
             self.probes.debugger = Some((request, session));
@@ -203,7 +204,14 @@ impl<'a> VirtualBackend<'a> {
     pub(super) fn append_stderr(&mut self, node: usize, bytes: &[u8], now_ns: TimeNs) {
         let log = &mut self.nodes[node].stderr;
         log.record_timestamp(now_ns);
-        log.append(&self.world.aliases().real_text(bytes));
+        log.append_buffered(&self.world.aliases().real_text(bytes));
+    }
+
+    /// Completes the files of the stderr logs.
+    pub(super) fn flush_logs(&mut self) {
+        for node in &mut self.nodes {
+            node.stderr.flush();
+        }
     }
 
     /// Records that a node's process exited, and returns the last lines of its stderr. They have no

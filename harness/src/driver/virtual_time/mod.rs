@@ -123,6 +123,7 @@ impl Driver<'_, VirtualBackend<'_>> {
             self.backend.world.set_compute_allowance(allowance);
             let result = self.run_time_slice();
             self.backend.world.keep_ticking(false);
+            self.backend.flush_logs();
             if let Err(failure) = result {
                 stop.record(failure);
                 self.step(Input::Interrupt);
