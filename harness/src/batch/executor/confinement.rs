@@ -1,6 +1,7 @@
 //! The parent's side of a confined worker: its sandbox, its deadline, and its limits on memory and
 //! disk space. The worker applies the limits of single runs. These hold even if it fails to.
 
+use std::cell::LazyCell;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
@@ -177,7 +178,12 @@ impl Confinement {
     }
 
     /// Kills the worker if it has reached a limit. Must be called once per [`POLL_INTERVAL`].
-    pub(super) fn poll(&mut self, worker: Pid, processes: &ProcessTable, worker_count: u64) {
+    pub(super) fn poll(
+        &mut self,
+        worker: Pid,
+        processes: &LazyCell<ProcessTable>,
+        worker_count: u64,
+    ) {
         self.poll_count += 1;
         self.remaining_time = self.remaining_time.saturating_sub(POLL_INTERVAL);
         if self.exceeded.is_none()
@@ -204,7 +210,7 @@ impl Confinement {
     fn find_exceeded_limit(
         &self,
         worker: Pid,
-        processes: &ProcessTable,
+        processes: &LazyCell<ProcessTable>,
         worker_count: u64,
     ) -> Option<WorkerLimit> {
         if self.remaining_time.is_zero() {

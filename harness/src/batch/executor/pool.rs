@@ -1,6 +1,7 @@
 //! A pool of worker processes. Each worker reads a JSON job from stdin, and writes one
 //! `WorkerMessage` per line to stdout.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -189,7 +190,8 @@ impl WorkerPool {
     }
 
     fn enforce_limits(&mut self) {
-        let processes = ProcessTable::read();
+        // A worker in a cgroup needs no list of its processes.
+        let processes: LazyCell<_> = LazyCell::new(ProcessTable::read);
         let worker_count = self.workers.len() as u64;
         for worker in self.workers.values_mut() {
             if let Some(confinement) = &mut worker.confinement
