@@ -40,16 +40,21 @@ impl ResourceLimits {
         Self(all.map(|(resource, max)| (resource.into(), max)))
     }
 
-    /// Lowers the limits and makes this process the OOM killer's preferred victim.
+    /// Lowers the limits. The process may still hold so many descriptors of its parent that it
+    /// cannot open another one afterwards.
     pub(crate) fn apply(&self) -> io::Result<()> {
-        // `/proc` may be read-only.
-        let _ = with_dumpable(|| crate::write_kernel_file(c"/proc/self/oom_score_adj", b"1000"));
         for (resource, max) in self.0 {
             let [soft, hard] = sys::getrlimit(resource)?;
             sys::setrlimit(resource, [soft.min(max), hard.min(max)])?;
         }
         Ok(())
     }
+}
+
+/// Makes this process the OOM killer's preferred victim.
+pub(crate) fn raise_oom_score() {
+    // `/proc` may be read-only.
+    let _ = with_dumpable(|| crate::write_kernel_file(c"/proc/self/oom_score_adj", b"1000"));
 }
 
 fn host_thread_count() -> Option<u64> {

@@ -187,8 +187,8 @@ impl Sandbox {
     /// # Errors
     /// Returns the first system call error. The caller must not exec the program after an error.
     pub fn confine(&self) -> io::Result<()> {
-        if let Some(limits) = &self.limits {
-            limits.apply()?;
+        if self.limits.is_some() {
+            limits::raise_oom_score();
         }
 
         let proc_dir = self.user.is_some().then(UserNamespace::open_proc_dir);
@@ -207,6 +207,9 @@ impl Sandbox {
         limits::drop_privileges()?;
         if let Some(ruleset) = &self.ruleset {
             ruleset.apply()?;
+        }
+        if let Some(limits) = &self.limits {
+            limits.apply()?;
         }
         for program in &self.filters {
             filter::apply(program)?;

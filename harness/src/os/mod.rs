@@ -124,11 +124,11 @@ fn parse_kib_field(text: &str, name: &str) -> Option<u64> {
     Some(kib << 10)
 }
 
-/// Raises the soft `RLIMIT_NOFILE` to at least 4096, or to the hard limit if that is lower. The
+/// Raises the soft `RLIMIT_NOFILE` to at least 65,536, or to the hard limit if that is lower. The
 /// harness needs several descriptors per node, and programs inherit the limit.
 pub(crate) fn raise_open_file_limit() {
     use nix::sys::resource::{Resource, getrlimit, setrlimit};
-    const MIN_OPEN_FILES: nix::libc::rlim_t = 4096;
+    const MIN_OPEN_FILES: nix::libc::rlim_t = 65_536;
     if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
         // If the limit stays too low, the run reports a host failure later.
         let _ = setrlimit(

@@ -289,7 +289,7 @@ fn shrink_and_replay_reject_invalid_input() {
     };
     let mut plan = read_json(&dir.path().join("run/plan.json"));
     plan["options"]["node_count"] = Value::from(1_000_000_000);
-    assert_plan_rejected(&plan, "--node-count must be from 1 to 1000, not 1000000000");
+    assert_plan_rejected(&plan, "--node-count must be from 1 to 2000, not 1000000000");
 
     plan["options"] = Value::from(3);
     assert_plan_rejected(&plan, "cannot parse the plan");

@@ -24,7 +24,8 @@ pub use error::{AssignError, ParseOptionError, UnknownNameError};
 pub use flags::argument_name;
 pub use keywords::{LatencyDist, Liveness, NemesisTarget, Topology};
 pub use range::{
-    MAX_DURATION_MS, MAX_DURATION_S, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE, OutOfRangeError,
+    MAX_DURATION_MS, MAX_DURATION_S, MAX_NODES, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE,
+    OutOfRangeError,
 };
 pub use source_text::SourceText;
 

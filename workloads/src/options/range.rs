@@ -18,6 +18,9 @@ pub const MIN_POSITIVE: f64 = 1e-6;
 const MAX_FAULTS: f64 = 1e5;
 /// The maximum number of points for a suite item.
 pub const MAX_POINTS: u32 = 1_000_000;
+
+/// Maximum number of nodes in a run.
+pub const MAX_NODES: usize = 2000;
 /// The maximum number of seeds, and therefore runs, for a suite item.
 pub const MAX_SEEDS: u32 = 10_000;
 
@@ -67,7 +70,7 @@ impl RunOptions {
         const DURATIONS_S: RangeInclusive<f64> = MIN_DURATION_S..=MAX_DURATION_S;
         const MAX_MS: f64 = MAX_DURATION_MS as f64;
 
-        check("node_count", self.node_count as f64, 1.0..=1000.0)?;
+        check("node_count", self.node_count as f64, 1.0..=MAX_NODES as f64)?;
         check("concurrency", self.client_count() as f64, 1.0..=10_000.0)?;
         check("rate", self.rate, 0.0..=1e6)?;
         check("time_limit", self.time_limit, DURATIONS_S)?;
@@ -141,14 +144,14 @@ mod tests {
                     node_count: 1_000_000_000,
                     ..default()
                 },
-                "--node-count must be from 1 to 1000, not 1000000000",
+                "--node-count must be from 1 to 2000, not 1000000000",
             ),
             (
                 RunOptions {
                     node_count: 0,
                     ..default()
                 },
-                "--node-count must be from 1 to 1000, not 0",
+                "--node-count must be from 1 to 2000, not 0",
             ),
             (
                 RunOptions {

@@ -187,7 +187,7 @@ fn reports_out_of_range_numbers_with_line() {
          timeout_ms = 90000000000000\npoints = 4000000000\n",
     );
     let expected = [
-        "line 9, column 14: `node_count`: must be from 1 to 1000, not 1000000000",
+        "line 9, column 14: `node_count`: must be from 1 to 2000, not 1000000000",
         "`timeout_ms`: expected an integer from 1 to 10000000000",
         "`points`: expected an integer from 0 to 1000000",
     ];

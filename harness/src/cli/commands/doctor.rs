@@ -20,8 +20,8 @@ const INTERPRETERS: &[(&str, &str)] = &[
 
 /// The estimated number of file descriptors that the harness needs for itself.
 const HARNESS_DESCRIPTORS: rlim_t = 40;
-/// The number of file descriptors for the three pipes of a node.
-const DESCRIPTORS_PER_NODE: rlim_t = 6;
+/// The number of file descriptors for the pipes, the logs and the process of a node.
+const DESCRIPTORS_PER_NODE: rlim_t = 8;
 
 /// Runs `splitbrain doctor`.
 pub(crate) fn run(output: &Output) -> Result<Exit, FatalError> {
@@ -173,6 +173,7 @@ fn probe_open_file_limit() -> String {
     match getrlimit(Resource::RLIMIT_NOFILE) {
         Ok((soft_limit, _)) => {
             let node_count = soft_limit.saturating_sub(HARNESS_DESCRIPTORS) / DESCRIPTORS_PER_NODE;
+            let node_count = node_count.min(workloads::options::MAX_NODES as rlim_t);
             format!("{soft_limit}, enough for about {node_count} nodes")
         }
         Err(error) => format!("unknown: {error}"),

@@ -11,7 +11,7 @@ use workloads::random::{RandomStream, Seed};
 pub(in crate::engine) struct LinkTable<T> {
     seed: Seed,
     names: Vec<String>,
-    links: Vec<Option<Box<LinkEntry<T>>>>,
+    links: BTreeMap<usize, Box<LinkEntry<T>>>,
     /// The active faults, by plan index.
     faults: BTreeMap<usize, ActiveFault>,
 }
@@ -39,7 +39,7 @@ impl<T: Default> LinkTable<T> {
     pub(super) fn new(seed: Seed, names: Vec<String>) -> Self {
         Self {
             seed,
-            links: (0..names.len() * names.len()).map(|_| None).collect(),
+            links: BTreeMap::new(),
             names,
             faults: BTreeMap::new(),
         }
@@ -47,7 +47,7 @@ impl<T: Default> LinkTable<T> {
 
     /// Returns a link's state and random stream, creating them on first use.
     pub(super) fn get_or_init(&mut self, link: usize) -> &mut LinkEntry<T> {
-        self.links[link].get_or_insert_with(|| {
+        self.links.entry(link).or_insert_with(|| {
             Box::new(LinkEntry {
                 state: T::default(),
                 random: link_stream(self.seed, &self.names, link),
@@ -58,16 +58,14 @@ impl<T: Default> LinkTable<T> {
     /// Derives the random streams of all links from `seed` from now on.
     pub(super) fn reseed(&mut self, seed: Seed) {
         self.seed = seed;
-        for (index, link) in self.links.iter_mut().enumerate() {
-            if let Some(link) = link {
-                link.random = link_stream(seed, &self.names, index);
-            }
+        for (&index, link) in &mut self.links {
+            link.random = link_stream(seed, &self.names, index);
         }
     }
 
     /// Iterates over the links that have been used, in index order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
-        self.links.iter().flatten().map(|link| &link.state)
+        self.links.values().map(|link| &link.state)
     }
 
     /// Activates a fault on `links`, given as `(from, to)` pairs.
@@ -77,7 +75,7 @@ impl<T: Default> LinkTable<T> {
         links: &[(usize, usize)],
         effect: LinkEffect,
     ) {
-        let mut is_affected = vec![false; self.links.len()];
+        let mut is_affected = vec![false; self.names.len().pow(2)];
         for (from, to) in links {
             is_affected[from * self.names.len() + to] = true;
         }
