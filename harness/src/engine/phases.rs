@@ -132,6 +132,9 @@ impl Engine<'_> {
 
     /// Returns whether the run has yet to reach its workload, or a node is restarting.
     pub(crate) fn is_starting(&self) -> bool {
+        if let Some(script) = &self.script {
+            return script.output.lines.is_empty();
+        }
         self.cx.milestones.main_phase_ns.is_none() || !self.is_startup_complete()
     }
 

@@ -21,6 +21,9 @@ pub(crate) const MAX_STEPS: u64 = 1_000_000_000;
 /// most nine times as long as the last.
 const FIRST_CHECK_OPS: usize = 16;
 
+/// Number of operations from which the history is rechecked only when it has doubled.
+const LONG_HISTORY_OPS: usize = 1024;
+
 /// Records the history of a run and checks it against a guarantee.
 pub(crate) struct GuaranteeMonitor<'a> {
     name: &'a str,
@@ -34,6 +37,8 @@ pub(crate) struct GuaranteeMonitor<'a> {
     /// The number of operations at which the next early check runs. `None` unless a violation stops
     /// the run.
     next_check_ops: Option<usize>,
+    /// Whether only the violations that Maelstrom would report stop the run.
+    is_lenient: bool,
     is_violated: bool,
 }
 
@@ -84,10 +89,15 @@ impl<'a> GuaranteeMonitor<'a> {
             is_maelstrom_workload,
         };
 
-        Self {
+        let mut monitor = Self {
             history,
+            is_lenient: options.lenient && is_maelstrom_workload,
             ..Self::with_subject(name, subject, &spec.functions, options)
+        };
+        if monitor.is_lenient && maelstrom::may_excuse_model(model) {
+            monitor.next_check_ops = None;
         }
+        monitor
     }
 
     pub(super) fn for_custom_model(
@@ -117,6 +127,7 @@ impl<'a> GuaranteeMonitor<'a> {
             history: HistoryBuilder::default(),
             messages: Vec::new(),
             next_check_ops: options.stop_on_violation.then_some(FIRST_CHECK_OPS),
+            is_lenient: false,
             is_violated: false,
         }
     }
@@ -246,8 +257,17 @@ impl Monitor for GuaranteeMonitor<'_> {
         // Final reads are retried until the nodes converge, so an early mismatch is not a
         // violation.
         if !op.invocation.is_final && self.next_check_ops.is_some_and(|due| count >= due) {
-            self.next_check_ops = Some(count + count / 8);
-            self.is_violated |= self.check().verdict() == Verdict::Invalid;
+            let growth = if count < LONG_HISTORY_OPS {
+                count / 8
+            } else {
+                count
+            };
+            self.next_check_ops = Some(count + growth);
+
+            let result = self.check();
+            let may_be_excused =
+                self.is_lenient && result.anomalies.iter().all(maelstrom::may_excuse_anomaly);
+            self.is_violated |= result.verdict() == Verdict::Invalid && !may_be_excused;
         }
     }
 

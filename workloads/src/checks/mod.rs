@@ -204,12 +204,15 @@ impl<'a> RunChecks<'a> {
         }
     }
 
-    /// Returns whether a violation is already certain. Always false for a Maelstrom workload in
-    /// lenient mode, because Maelstrom's verdict is only known at the end.
+    /// Returns whether a violation is already certain. In lenient mode, Maelstrom must be certain
+    /// to reject it too.
     #[must_use]
     pub fn is_violated(&self) -> bool {
         if self.options.lenient && self.maelstrom.is_some() {
-            return false;
+            return self
+                .checks
+                .iter()
+                .any(|check| check.is_violated() && !maelstrom::may_excuse_check(&check.name));
         }
         self.checks.iter().any(PanicGuard::is_violated)
             || self.rules.is_violated()

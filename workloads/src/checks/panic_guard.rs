@@ -13,7 +13,7 @@ use crate::timeline::FaultTimeline;
 /// A monitor whose panics are caught. A monitor that has panicked is never called again, so its
 /// broken state does not matter.
 pub(super) struct PanicGuard<'a, R = CheckResult> {
-    name: String,
+    pub(super) name: String,
     pub(super) category: CheckCategory,
     check: Box<dyn Monitor<R> + 'a>,
     /// The message of the panic, if there was one.

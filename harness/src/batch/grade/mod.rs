@@ -273,7 +273,16 @@ impl<'a> Grader<'a> {
             return request.result_without_program(item);
         };
 
+        self.stop.limits.has_looped = self.looping_programs.contains(&program);
         let result = run_transcript(case, &program, &dir, request.clock, self.stop).await;
+        self.stop.limits.has_looped = false;
+        if result
+            .as_ref()
+            .is_ok_and(|run| run.termination == Termination::EndlessLoop)
+        {
+            self.looping_programs.push(program);
+        }
+
         match result.as_ref().map(|run| &run.termination) {
             Ok(Termination::Cancelled(cause)) if cause.suspects_machine() => {
                 points::suspected_machine_failure(item, cause.to_string())

@@ -42,6 +42,9 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
     if result.verdict != Verdict::Valid {
         row.cause = match crash_location(&run.stderr_tail) {
             Some(location) if has_crashed => location,
+            _ if run.termination == Termination::EndlessLoop => {
+                AnomalyKind::EndlessLoop.to_string()
+            }
             _ => first_difference(&result),
         };
         row.kind = match run.anomaly {

@@ -35,6 +35,8 @@ pub enum ScriptEnd {
     Complete,
     /// The time limit was reached.
     TimedOut,
+    /// This node computed without a system call until its limit.
+    EndlessLoop(usize),
     /// The program exceeded the output limit.
     OutputLimitExceeded,
 }
@@ -51,6 +53,8 @@ pub(super) struct Script<'a> {
     /// The end of the pause before the next input line.
     pause_end: Option<Duration>,
     deadline: Duration,
+    /// The node that has computed for half of its limit, and has written nothing since.
+    busy_node: Option<usize>,
     timer_ns: TimeNs,
     pub(super) is_complete: bool,
     has_input_ended: bool,
@@ -69,6 +73,7 @@ impl<'a> Script<'a> {
             start_ns: None,
             pause_end: None,
             deadline: limit,
+            busy_node: None,
             timer_ns: 0,
             is_complete: false,
             has_input_ended: false,
@@ -125,6 +130,8 @@ impl<'a> Script<'a> {
     fn expire(&mut self) {
         self.end = Some(if self.is_complete {
             ScriptEnd::Complete
+        } else if let Some(node) = self.busy_node {
+            ScriptEnd::EndlessLoop(node)
         } else {
             ScriptEnd::TimedOut
         });
@@ -164,6 +171,7 @@ impl<'a> Script<'a> {
             Input::Line(node, line)
             | Input::LineTooLong(node, line, _)
             | Input::PartialLine(node, line) => {
+                self.busy_node.take_if(|busy_node| *busy_node == node);
                 let text = String::from_utf8_lossy(line);
                 match self.case.describe_forgery(node, &text) {
                     Some(note) => self.on_line(cx, services, note.as_bytes()),
@@ -174,7 +182,10 @@ impl<'a> Script<'a> {
             // pass.
             Input::Computing(node, computation) => {
                 nodes[node].compute_time += computation.time;
-                if nodes[node].compute_time >= self.deadline.max(computation.limits.request) {
+                if nodes[node].compute_time >= computation.limits.request / 2 {
+                    self.busy_node = Some(node);
+                }
+                if nodes[node].compute_time >= computation.limits.request {
                     self.expire();
                 }
             }

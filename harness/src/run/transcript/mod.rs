@@ -41,7 +41,7 @@ pub struct TranscriptRun {
     pub result: TranscriptResult,
     /// The way in which the program terminated.
     pub termination: Termination,
-    /// The failed assertion or sanitizer report, if only that has failed the case.
+    /// The endless loop, failed assertion or sanitizer report that has failed the case.
     pub anomaly: Option<AnomalyKind>,
     /// The last lines of the program's stderr.
     pub stderr_tail: Vec<String>,
@@ -61,6 +61,8 @@ pub enum Termination {
     Stopped,
     /// The program was stopped at the timeout.
     TimedOut,
+    /// The program was stopped because it computed without a system call instead of responding.
+    EndlessLoop,
     /// The program was stopped because it exceeded the output limit.
     OutputLimitExceeded,
     /// The case was cut short by a signal, a resource limit or a failure of the machine.
@@ -140,7 +142,7 @@ pub async fn run_transcript(
     };
     case_outcome.apply_to(&mut result);
 
-    let mut anomaly = None;
+    let mut anomaly = (termination == Termination::EndlessLoop).then_some(AnomalyKind::EndlessLoop);
     if let Some(report) = report
         && report.verdict() > result.verdict
     {
@@ -164,6 +166,7 @@ fn plan_for(case: &Case) -> Result<Plan, RunError> {
         workload: "echo".to_owned(),
         node_count: case.nodes.len().max(1),
         rate: 0.0,
+        timeout: case.time_limit_ms().max(RunOptions::default().timeout),
         ..RunOptions::default()
     };
     let mut plan = Plan::generate(Vec::new(), Seed(0), options)?;
@@ -209,6 +212,7 @@ fn classify_end(
             let status = nodes[node].exit.unwrap_or(ExitStatus::Unknown);
             (Termination::Exited(status), node)
         }
+        Some(ScriptEnd::EndlessLoop(node)) => (Termination::EndlessLoop, node),
         Some(ScriptEnd::Complete) => (Termination::Stopped, tested_node),
         Some(ScriptEnd::OutputLimitExceeded) => (Termination::OutputLimitExceeded, tested_node),
         // The engine itself ends a case early only for a message storm.

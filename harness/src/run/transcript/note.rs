@@ -43,6 +43,11 @@ impl CaseOutcome<'_> {
             return format!("could not be started: {}", error.describe_with_hint());
         }
 
+        if *self.termination == Termination::EndlessLoop && !result.missing.is_empty() {
+            return "infinite loop: the program kept computing instead of responding to a request"
+                .to_owned();
+        }
+
         let lacks_output = !result.missing.is_empty();
         let mut parts = vec![result.note.clone()];
         if let Some(crash) = self.describe_crash() {
@@ -52,7 +57,7 @@ impl CaseOutcome<'_> {
             } else {
                 parts.push(crash);
             }
-        } else if let Some(stop) = self.describe_stop(lacks_output) {
+        } else if let Some(stop) = self.describe_stop(result) {
             parts.push(stop);
         }
 
@@ -80,7 +85,9 @@ impl CaseOutcome<'_> {
     }
 
     /// Describes why the harness stopped the program, if that is relevant to the result.
-    fn describe_stop(&self, lacks_output: bool) -> Option<String> {
+    fn describe_stop(&self, result: &TranscriptResult) -> Option<String> {
+        // A wrong response is not a missing one, although the right one was awaited until the end.
+        let lacks_output = result.missing.iter().any(|line| line.nearest.is_none());
         match self.termination {
             Termination::TimedOut if lacks_output => {
                 Some(format!("timed out after {} ms", self.case.time_limit_ms()))

@@ -78,14 +78,23 @@ fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<Str
     Some(reason.to_owned())
 }
 
-/// Downgrades a message storm to `unknown`. Maelstrom allows storms, but they end a virtual-time
-/// run early.
-fn downgrade_message_storm(check: &mut CheckResult) {
-    let is_storm = |anomaly: &Anomaly| anomaly.kind == AnomalyKind::MessageStorm;
-    if !check.anomalies.is_empty() && check.anomalies.iter().all(is_storm) {
-        let advice = "Maelstrom has no such limit. Use --time real to complete the run.";
-        check.set_unknown(format!("{} {advice}", check.summary));
-    }
+/// Returns whether Maelstrom's verdict on a failure of this check can depend on the rest of the run.
+/// Keep it in line with [`pass_reason`].
+pub(super) fn may_excuse_check(name: &str) -> bool {
+    matches!(
+        name,
+        "protocol" | "progress" | super::CAS_CHECK_NAME | "committed-offsets" | "convergence"
+    )
+}
+
+/// Like [`may_excuse_check`], for the models of [`history_pass_reason`].
+pub(super) fn may_excuse_model(model: ModelKind) -> bool {
+    matches!(model, ModelKind::GSet | ModelKind::Counter | ModelKind::Kv)
+}
+
+/// Like [`may_excuse_check`], for an anomaly in the history of any other model.
+pub(super) fn may_excuse_anomaly(anomaly: &Anomaly) -> bool {
+    anomaly.kind == AnomalyKind::ThinAirRead
 }
 
 /// Marks the failed checks that Maelstrom would pass.
@@ -98,10 +107,6 @@ pub(crate) fn apply_rules(
     is_lenient: bool,
     stats: &Stats,
 ) {
-    if is_lenient {
-        checks.iter_mut().for_each(downgrade_message_storm);
-    }
-
     let failures: Vec<_> = checks
         .iter_mut()
         .filter(|check| check.verdict() == Verdict::Invalid)

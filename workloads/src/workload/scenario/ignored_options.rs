@@ -155,9 +155,7 @@ impl Scenario {
             "time_limit" if !is_timed => {
                 "the run has no workload, and no random or repeated faults"
             }
-            "stop_on_violation" if options.lenient && self.workload.is_from_maelstrom() => {
-                "the verdict of a lenient run is only known at its end"
-            }
+
             _ => return None,
         };
         Some(reason)
