@@ -72,7 +72,7 @@ fn record_seed_notation(matches: &ArgMatches) {
 fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalError> {
     let (limits, out) = match command {
         Command::Test(args) => (&args.program.limits, &args.program.out),
-        Command::Grade(args) => (&args.program.limits, &args.program.out),
+        Command::Grade(args) if args.merge.is_empty() => (&args.program.limits, &args.program.out),
         Command::CheckSuite(args) => (&args.limits, &None),
         Command::Replay(args) => (&args.limits, &args.out),
         Command::Shrink(args) => (&args.limits, &args.out),

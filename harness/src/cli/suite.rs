@@ -156,15 +156,18 @@ impl SuiteSource for SuiteSelection {
     fn request(&self, suite: &Suite, target: &GradeTarget) -> Result<GradeRequest, FatalError> {
         let mut request = target.build_request(suite.clone())?;
         apply_strictness(&self.strictness, &mut request)?;
-        request.replay = grade_command(
-            request.program.as_ref(),
-            request.programs_dir.as_deref(),
+        Ok(request)
+    }
+
+    fn command(&self, target: &GradeTarget) -> String {
+        grade_command(
+            target.program.as_ref(),
+            target.dir.as_deref(),
             target.seed,
             &self.name,
             &self.items,
             &self.strictness.to_flags(),
-        );
-        Ok(request)
+        )
     }
 }
 
@@ -203,7 +206,7 @@ impl GradeTarget {
         }
 
         // A node that uses stdin and stdout cannot also serve as a member of a TCP cluster.
-        let is_replacement = self.program.is_some() && !has_stdio_items;
+        let is_replacement = self.replaces_commands && self.program.is_some() && !has_stdio_items;
         if is_replacement {
             for scenario in &scenarios {
                 scenario::validate_bin(scenario)?;
@@ -265,6 +268,7 @@ impl GradeTarget {
                 target.program = None;
                 target.dir = Some(path);
             } else {
+                target.replaces_commands = true;
                 target.program = Some(Program {
                     folder: self.dir.clone(),
                     ..Program::new(path, &[])

@@ -107,7 +107,7 @@ fn trail(root: &Path, dir: &Path) -> Vec<(String, String)> {
 /// Returns the link to `dir` if it is a class, a grade or a campaign inside `root`.
 fn link_to_batch(root: &Path, dir: &Path) -> Option<(String, String)> {
     let relative = dir.strip_prefix(root).ok()?;
-    let url = |file: &str| LinkBase("/".into()).url(relative.join(file));
+    let url = |file: &str| LinkBase::new("/").url(relative.join(file));
 
     if dir.join(CLASS_FILE).is_file() {
         return Some(link("Class", &url(REPORT_FILE)));

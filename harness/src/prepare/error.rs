@@ -27,6 +27,8 @@ pub enum PrepareErrorKind {
     Unreadable,
     /// No file is a program in a supported language.
     NoProgram,
+    /// A file or directory that the suite's commands name is missing.
+    WrongLayout,
     /// The project has programs for other items of the suite, but none for this one.
     NotAttempted,
     /// Several files could be the entry point.
@@ -71,6 +73,7 @@ impl PrepareErrorKind {
         match self {
             Self::Unreadable => "unreadable",
             Self::NoProgram => "no-program",
+            Self::WrongLayout => "wrong-layout",
             Self::NotAttempted => NOT_ATTEMPTED,
             Self::AmbiguousProgram => "ambiguous-program",
             Self::BuildFailed => "build-failed",

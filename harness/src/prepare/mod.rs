@@ -222,13 +222,13 @@ async fn build(
     exercise: &str,
     options: &BuildOptions,
 ) -> Result<Program, PrepareError> {
-    let workspace = Workspace::open_cached(uploads, options).await?;
+    let workspace = Workspace::open_cached(uploads, options, &[]).await?;
     let recipe = workspace.detect(exercise, options)?;
     workspace.build(&recipe, options).await
 }
 
 /// Returns the recipe for the project in `dir` if it needs neither a build nor a repaired copy.
-fn run_in_place(dir: &Path, exercise: &str, options: &BuildOptions) -> Option<Recipe> {
+pub(crate) fn run_in_place(dir: &Path, exercise: &str, options: &BuildOptions) -> Option<Recipe> {
     let is_automatic = options.is_automatic() && !lookup::exists(dir.join(PROJECT_FILE));
     if !is_automatic || !lookup::is_dir(dir) || is_shared(dir) {
         return None;

@@ -64,7 +64,7 @@ impl Default for BuildOptions {
 
 impl BuildOptions {
     /// Returns whether both the entry point and the build command are detected.
-    pub(super) fn is_automatic(&self) -> bool {
+    pub(crate) fn is_automatic(&self) -> bool {
         self.pattern.is_none() && self.build.is_none()
     }
 

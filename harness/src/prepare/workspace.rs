@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use results::quote::strip_ansi;
@@ -20,9 +21,9 @@ use super::project::Project;
 use super::project_file::ProjectFile;
 use super::recipe::{BuildStep, OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
 use super::stage::Stager;
-use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload};
+use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, walk};
 use crate::diagnose::StopReason;
-use crate::fingerprint::Fingerprint;
+use crate::fingerprint::{Fingerprint, ReadBudget, hash_file};
 use crate::program::{Program, join_entry};
 use crate::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline, format_flags};
 
@@ -105,8 +106,9 @@ impl Workspace {
     pub async fn open_cached(
         uploads: &[Upload],
         options: &BuildOptions,
+        expected_dirs: &[String],
     ) -> Result<Self, PrepareError> {
-        let key = cache_key(uploads, options);
+        let key = cache_key(uploads, options, expected_dirs);
         let entry = CacheEntry::lock(&key).map_err(write_error)?;
 
         let cached_root = entry.load_or_clear().map_err(write_error)?;
@@ -115,18 +117,48 @@ impl Workspace {
             let dir = entry.dir.canonicalize().map_err(write_error)?;
             Self::open(dir, root, uploads)?
         } else {
-            let workspace = Self::stage(uploads, &entry.dir, &[])?;
+            let workspace = Self::stage(uploads, &entry.dir, expected_dirs)?;
             workspace.run_custom_build(options).await?;
             workspace
         };
 
         PrepareError::check_lookups()?;
         // After an edit in the meantime, the entry may not have the files that its key stands for.
-        if is_cached || cache_key(uploads, options) == key {
+        if is_cached || cache_key(uploads, options, expected_dirs) == key {
             entry.save(&workspace.root).map_err(write_error)?;
         }
         workspace.cache_entry = Some(entry);
         Ok(workspace)
+    }
+
+    /// Returns whether the copy needed no unpacking, no repair and no custom build, so that the
+    /// directory `original` behaves the same.
+    pub(crate) fn is_exact_copy_of(&self, original: &Path) -> bool {
+        if self.root != self.dir.join(PROGRAMS_DIR)
+            || self.file.build.is_some()
+            || !lookup::is_dir(original)
+        {
+            return false;
+        }
+
+        let identify = |file: &Path| {
+            let is_executable = file.symlink_metadata().ok()?.mode() & 0o100 != 0;
+            Some((
+                is_executable,
+                hash_file(file, &mut ReadBudget::default()).ok()?,
+            ))
+        };
+        let original = original.join(".");
+        walk(&original)
+            .flatten()
+            .filter(|entry| entry.file_type().is_file())
+            .all(|entry| {
+                let name = entry
+                    .path()
+                    .strip_prefix(&original)
+                    .expect("the walk stays below its root");
+                identify(entry.path()) == identify(&self.root.join(name))
+            })
     }
 
     /// Chooses the entry point and its recipe, without running anything.
@@ -305,9 +337,9 @@ impl Workspace {
 }
 
 /// Returns the fingerprint of everything that the builds of `uploads` depend on.
-fn cache_key(uploads: &[Upload], options: &BuildOptions) -> String {
+fn cache_key(uploads: &[Upload], options: &BuildOptions, expected_dirs: &[String]) -> String {
     let mut fingerprint = Fingerprint::local();
-    fingerprint.add_value(&format_flags());
+    fingerprint.add_value(&(format_flags(), expected_dirs));
     fingerprint.add_environment();
     options.add_command_to(&mut fingerprint);
     for upload in uploads {

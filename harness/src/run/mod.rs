@@ -5,6 +5,7 @@
 //! - `files`, `document`, [`environment`], [`report`]: write the files of a run.
 //! - `command`: the shell commands that reproduce a run.
 //! - `recorded_run`, `plan_file`, `recheck`: open and recheck a stored run.
+//! - `reuse`: derives a run from another with the same events.
 //! - `auth_tag`: a keyed hash that shows that the current user has run a program
 //!   before.
 //! - `verify`: checks determinism with a second run.
@@ -31,6 +32,7 @@ pub(crate) mod plan_file;
 mod recheck;
 pub mod recorded_run;
 pub mod report;
+mod reuse;
 pub mod transcript;
 mod verify;
 
@@ -67,6 +69,7 @@ pub use journal_diff::{Comparison, Divergence, compare_runs};
 pub use log_diff::Discrepancy;
 pub(crate) use log_diff::log_paths;
 pub use recheck::recheck;
+pub(crate) use reuse::reuse_run;
 pub(crate) use verify::{CRASH_POINTS_CHECK_NAME, is_independent_of_events, with_check};
 
 /// The parameters of a run.

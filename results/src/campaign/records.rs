@@ -86,7 +86,7 @@ impl Cell {
     }
 }
 
-/// One of several parts of a campaign, formatted as `2/8`. The index is 1-based.
+/// One of several parts of a campaign or a class, formatted as `2/8`. The index is 1-based.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct Shard {

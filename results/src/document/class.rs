@@ -22,6 +22,12 @@ pub struct ClassDocument {
     /// the same hash continues this result.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub settings_hash: String,
+    /// A hash of the suite, the options and the names of all submissions. Shards must agree on it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub plan_hash: String,
+    /// The names of the submissions that other shards grade.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_shards: Vec<String>,
     /// The submissions, sorted by name.
     pub submissions: Vec<Submission>,
     /// The entries of the submissions directory that belong to no submission, such as hidden files.
@@ -141,6 +147,12 @@ impl ClassDocument {
                     merged.join(", ")
                 ));
             }
+        }
+        if !self.other_shards.is_empty() {
+            notes.push(format!(
+                "Other shards grade {} more. Combine the results with `grade --merge`.",
+                self.other_shards.len()
+            ));
         }
         if !self.ignored.is_empty() {
             notes.push(format!("Ignored: {}.", self.ignored.join(", ")));

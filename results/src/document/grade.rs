@@ -88,6 +88,14 @@ impl GradeDocument {
         self.items.iter().flat_map(ItemResult::leaves).collect()
     }
 
+    /// Iterates over the runs of all items, and the failed startup check.
+    pub fn runs(&self) -> impl Iterator<Item = &VerdictDocument> {
+        self.leaves()
+            .into_iter()
+            .flat_map(|item| &item.runs)
+            .chain(self.start.as_deref())
+    }
+
     /// Returns whether the state of the machine may have kept any item from being decided.
     #[must_use]
     pub fn is_worth_retrying(&self) -> bool {

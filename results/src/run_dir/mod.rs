@@ -16,6 +16,7 @@ mod header;
 mod history;
 mod journal;
 mod line;
+mod link;
 mod lock;
 mod lookup;
 mod node_log;
@@ -40,6 +41,7 @@ pub use history::HistoryReader;
 pub use journal::{JournalReader, hash_journal};
 pub(crate) use line::JournalEvent;
 pub use line::JournalLine;
+pub use link::link_tree;
 pub use lock::DirLock;
 pub use lookup::EvidenceQuery;
 pub use node_log::OutputLine;
@@ -47,7 +49,7 @@ pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_output, read_timestamped_log
 pub use remove::{make_writable, remove_tree};
 pub(crate) use stored::locate_grade;
 pub use stored::{START_DIR, read_verdict, replay_command, write_verdict};
-pub use trim::trim_to_size;
+pub use trim::{remove_and_list, trim_to_size};
 pub use usage::{SizeError, check_size, disk_usage, tree_entries};
 pub(crate) use validate::validate_history_line;
 
@@ -89,6 +91,13 @@ pub struct RunDir {
     path: PathBuf,
     /// Keeps other runs from writing to the directory. `None` if it was opened for reading.
     _lock: Option<DirLock>,
+}
+
+/// Returns whether the run in `dir` still has its journal and its history. A campaign or a class
+/// deletes some to save space.
+#[must_use]
+pub fn has_recording(dir: &Path) -> bool {
+    is_present(&dir.join(JOURNAL_FILE)) && is_present(&dir.join(HISTORY_FILE))
 }
 
 /// Returns the `schema` field of a JSON document.

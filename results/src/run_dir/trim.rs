@@ -37,6 +37,19 @@ pub fn trim_to_size(dir: &Path, keep: &[&str], max_bytes: u64) {
     let mut excess = Vec::new();
     share_space(entries, max_bytes, &mut excess);
 
+    remove_entries(dir, excess);
+}
+
+/// Deletes those of `paths` that exist, and lists them in `dir/removed.txt`.
+pub fn remove_and_list(dir: &Path, mut paths: Vec<PathBuf>) {
+    paths.retain(|path| super::is_present(path));
+    remove_entries(
+        dir,
+        paths.into_iter().map(|path| measure(path, 0)).collect(),
+    );
+}
+
+fn remove_entries(dir: &Path, excess: Vec<Entry>) {
     let mut removed = Vec::new();
     for entry in excess {
         let result = remove_tree(&entry.path);

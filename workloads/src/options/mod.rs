@@ -1,5 +1,6 @@
 //! Run options, which come from the flags of `test` or the keys of a suite.
 
+mod check_only;
 mod consistency_models;
 mod error;
 mod flags;

@@ -10,6 +10,7 @@ use toml::Table;
 use super::RunItem;
 use crate::loader::registry::workload_by_name;
 use crate::loader::scenarios::{ScenarioResolver, extend_scenario, nested, scenario_of};
+use crate::options::RunOptions;
 use crate::rules::RawRule;
 use crate::syntax::toml_file::{TableCursor, TomlFile};
 use crate::workload::Workload;
@@ -176,7 +177,9 @@ fn extend(
             tables.extend(nested("scenario", &key, value));
         } else if SCENARIO_TABLES.contains(&key.as_str()) {
             tables.insert(key, value);
-        } else if !ITEM_KEYS.contains(&key.as_str()) {
+        } else if !ITEM_KEYS.contains(&key.as_str())
+            && !RunOptions::CHECK_ONLY_KEYS.contains(&key.as_str())
+        {
             options.insert(key, value);
         }
     }

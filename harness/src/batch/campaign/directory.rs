@@ -1,13 +1,12 @@
 //! Finds, loads, merges and finalizes campaign directories.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use results::Exit;
 use results::campaign::{CampaignDir, MANIFEST_FILE, Manifest, Records, Shard};
 use results::outcome::{CommandOutcome, ResultDocument};
-use results::run_dir::{DirLock, NODES_DIR, remove_tree};
+use results::run_dir::{DirLock, link_tree, remove_tree};
 use sandbox::lookup;
 use workloads::random::Seed;
 
@@ -100,36 +99,10 @@ fn plan_mismatch_error(dir: &Path, other: &str) -> FatalError {
     FatalError::new(Exit::BadData, error)
 }
 
-/// Replaces the directory `to` with hard links to the files and node logs of the run directory
-/// `from`. Copies any file that cannot be linked.
+/// Replaces the directory `to` with the files of the run directory `from`.
 fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
     remove_tree(to)?;
-    for subdir in ["", NODES_DIR] {
-        let source_dir = from.join(subdir);
-        let Ok(entries) = source_dir.read_dir() else {
-            break;
-        };
-        if lookup::is_symlink(from) || lookup::is_symlink(&source_dir) {
-            break;
-        }
-
-        let target_dir = to.join(subdir);
-        fs::create_dir_all(&target_dir)?;
-        for entry in entries.flatten() {
-            if entry.file_type().is_ok_and(|kind| kind.is_file()) {
-                link_or_copy(&entry.path(), &target_dir.join(entry.file_name()))?;
-            }
-        }
-    }
-    Ok(())
-}
-
-/// Creates a hard link to a file, or else a copy.
-fn link_or_copy(from: &Path, to: &Path) -> std::io::Result<()> {
-    if fs::hard_link(from, to).is_err() {
-        fs::copy(from, to)?;
-    }
-    Ok(())
+    link_tree(from, to)
 }
 
 /// Loads the records already in `dir`, if any. Fails if the directory contains a different plan, a

@@ -7,8 +7,8 @@ use serde::Serialize;
 use workloads::suite::Suite;
 
 use super::roster::RosterEntry;
-use super::submission::Layout;
 use crate::batch::grade::Finder;
+use crate::batch::grade::layout::{SubmissionLayout, check_files};
 use crate::prepare::{Recipe, Workspace};
 
 /// The plan for one submission, or for one of its items. Paths are relative to the submission's top
@@ -31,7 +31,7 @@ pub(crate) struct SubmissionPlan {
 /// Unpacks each submission into a temporary directory and returns its plan. Runs no builds.
 pub(super) fn plan_all(
     roster: &[RosterEntry],
-    layout: &Layout,
+    layout: &SubmissionLayout,
     suite: &Suite,
 ) -> io::Result<Vec<SubmissionPlan>> {
     let mut plans = Vec::new();
@@ -53,7 +53,7 @@ pub(super) fn plan_all(
 fn plan_submission(
     workspace: &Workspace,
     entry: &RosterEntry,
-    layout: &Layout,
+    layout: &SubmissionLayout,
     suite: &Suite,
 ) -> Vec<SubmissionPlan> {
     let mut plan = SubmissionPlan {
@@ -62,7 +62,13 @@ fn plan_submission(
         ..SubmissionPlan::default()
     };
     // The result of a custom build is not known in advance.
-    if plan.build.is_some() || !layout.needs_program(&workspace.root) {
+    if plan.build.is_some() {
+        return vec![plan];
+    }
+    if !layout.needs_program(&workspace.root) {
+        let mut own_items = suite.items.iter().filter(|item| !item.is_sub_suite());
+        let error = own_items.find_map(|item| check_files(item, &workspace.root, false).err());
+        plan.error = error.map(|error| error.message);
         return vec![plan];
     }
 

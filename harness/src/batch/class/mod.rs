@@ -4,7 +4,9 @@
 //! a hash of all inputs, so the same command resumes after a kill and skips unchanged submissions.
 
 mod dry_run;
+mod merge;
 mod request;
+mod retention;
 mod roster;
 mod submission;
 
@@ -29,11 +31,12 @@ use super::executor::{Executor, ProgressLine, Reporter};
 use super::grade::{GradeRequest, SuiteSource, placeholder_grade};
 use super::grade_worker::{GradeListener, GradeTask, grade_all, suite_access};
 use super::store::{result_dir, stored_results};
+use crate::batch::grade::layout::SubmissionLayout;
 pub(crate) use dry_run::SubmissionPlan;
+pub(crate) use merge::merge;
 pub(crate) use request::ClassRequest;
 use roster::RosterEntry;
 pub(crate) use submission::ClassSubmission;
-use submission::Layout;
 
 /// The state of grading. `roster`, `inputs_hashes` and `class.submissions` have the same order.
 pub(crate) struct ClassGrader<'a, S> {
@@ -45,7 +48,7 @@ pub(crate) struct ClassGrader<'a, S> {
     _lock: DirLock,
     /// The canonical path of the submissions.
     location: PathBuf,
-    layout: Layout,
+    layout: SubmissionLayout,
     /// The request for a placeholder in place of a submission.
     template: GradeRequest,
     roster: Vec<RosterEntry>,
@@ -77,7 +80,9 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         let dir = result_dir(out, &format!("class-{suite}"), request.target.seed)?;
 
         let lock = DirLock::acquire(&dir)?;
-        let roster = request.load_roster(&dir)?;
+        let roster = request.load_roster(&dir, &layout)?;
+        let shared_hash = request.shared_inputs_hash(&template);
+        let plan_hash = ClassRequest::<S>::plan_hash(&roster, &shared_hash);
         let mut grader = Self {
             _lock: lock,
             roster: roster.entries,
@@ -85,6 +90,12 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
                 schema: ClassDocument::SCHEMA.to_owned(),
                 suite: suite.clone(),
                 settings_hash,
+                plan_hash,
+                other_shards: roster
+                    .other_shards
+                    .into_iter()
+                    .map(|entry| entry.name)
+                    .collect(),
                 submissions: Vec::new(),
                 ignored: roster.ignored,
             },
@@ -97,17 +108,40 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             template,
         };
         check_results_dir(&grader.dir)?;
-        grader.pending = grader.restore(reporter)?;
+        grader.check_shard()?;
+        grader.pending = grader.restore(&shared_hash, reporter)?;
         Ok(grader)
     }
 
+    /// Refuses to replace the results of another shard.
+    fn check_shard(&self) -> Result<(), FatalError> {
+        if let Ok(earlier) = read_class_file(&self.dir)
+            && earlier.plan_hash == self.class.plan_hash
+            && earlier
+                .submissions
+                .iter()
+                .any(|submission| self.class.other_shards.contains(&submission.name))
+        {
+            let message = format!(
+                "{} already contains another shard. Choose another --out.",
+                self.dir.display()
+            );
+            return Err(FatalError::new(Exit::CannotCreate, message));
+        }
+        Ok(())
+    }
+
     /// Loads the grades that are still valid, and returns the indices of the other submissions.
-    fn restore(&mut self, reporter: &dyn Reporter) -> Result<Vec<usize>, FatalError> {
+    fn restore(
+        &mut self,
+        shared_hash: &str,
+        reporter: &dyn Reporter,
+    ) -> Result<Vec<usize>, FatalError> {
         let suite = &self.request.suite;
-        let shared_hash = self.request.shared_inputs_hash(&self.template);
+
         let mut pending = Vec::new();
         for (index, entry) in self.roster.iter().enumerate() {
-            let inputs_hash = self.request.inputs_hash(entry, &shared_hash);
+            let inputs_hash = self.request.inputs_hash(entry, shared_hash);
             let mut submission = Submission {
                 name: entry.name.clone(),
                 merged: entry.merged.clone(),

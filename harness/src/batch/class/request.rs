@@ -3,15 +3,16 @@
 use std::path::{Path, PathBuf};
 
 use results::Exit;
+use results::campaign::Shard;
 use results::outcome::EXPORT_DIR;
 use sandbox::lookup;
 use workloads::suite::{ItemKind, Suite};
 
 use super::dry_run::{SubmissionPlan, plan_all};
 use super::roster::{self, Roster, RosterEntry};
-use super::submission::Layout;
 use crate::batch::error::FatalError;
 use crate::batch::executor::LimitFlags;
+use crate::batch::grade::layout::SubmissionLayout;
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::batch::grade_worker::suite_access;
 use crate::batch::store::DEFAULT_STORE_DIR;
@@ -32,6 +33,8 @@ pub(crate) struct ClassRequest<S> {
     /// The settings of all runs, without a program or directory.
     pub(crate) target: GradeTarget,
     pub(crate) limits: LimitFlags,
+    /// The part of the submissions to grade.
+    pub(crate) shard: Shard,
     /// Arguments for every program.
     pub(crate) args: Vec<String>,
     /// The file with the options of individual submissions.
@@ -49,21 +52,16 @@ impl<S: SuiteSource> ClassRequest<S> {
         let scratch = tempfile::tempdir()?;
         // Report missing submissions with the same error as a real run.
         self.location()?;
-        let roster = self.load_roster(scratch.path())?;
+        let roster = self.load_roster(scratch.path(), &layout)?;
         Ok(plan_all(&roster.entries, &layout, &self.suite)?)
     }
 
     /// Validates the suite once, so that its errors are not repeated for every submission. Returns
     /// the expected layout of a submission, and the request for a placeholder.
-    pub(super) fn validate(&self) -> Result<(Layout, GradeRequest), FatalError> {
-        let target = GradeTarget {
-            program: Some(Program::new("", &[])),
-            dir: Some(".".into()),
-            ..self.target.clone()
-        };
-        let request = self.source.request(&self.suite, &target)?;
-        let layout = Layout::new(&self.source, &self.suite, &target, &request);
-        Ok((layout, request))
+    pub(super) fn validate(&self) -> Result<(SubmissionLayout, GradeRequest), FatalError> {
+        let (layout, template) = SubmissionLayout::new(&self.source, &self.suite, &self.target)?;
+        layout.validate(&self.target.build, &self.args)?;
+        Ok((layout, template))
     }
 
     /// Returns the canonical path of the submissions.
@@ -74,8 +72,12 @@ impl<S: SuiteSource> ClassRequest<S> {
         })
     }
 
-    /// Lists the submissions. If they are in an archive, first unpacks it below `dir`.
-    pub(super) fn load_roster(&self, dir: &Path) -> Result<Roster, FatalError> {
+    /// Lists the submissions of the shard. If they are in an archive, first unpacks it below `dir`.
+    pub(super) fn load_roster(
+        &self,
+        dir: &Path,
+        layout: &SubmissionLayout,
+    ) -> Result<Roster, FatalError> {
         let mut excluded = self.report_files.clone();
         if let Some(file) = &self.overrides {
             excluded.push(file.clone());
@@ -104,6 +106,15 @@ impl<S: SuiteSource> ClassRequest<S> {
         if let Some(file) = &self.overrides {
             roster::apply_overrides(&mut roster.entries, file)?;
         }
+        for entry in &roster.entries {
+            layout.validate(&entry.options, &entry.args)?;
+        }
+
+        roster.select(self.shard);
+        if roster.entries.is_empty() {
+            let message = format!("shard {} has no submissions. Use fewer shards", self.shard);
+            return Err(FatalError::new(Exit::NothingToRun, message));
+        }
         Ok(roster)
     }
 
@@ -128,7 +139,7 @@ impl<S: SuiteSource> ClassRequest<S> {
     /// submissions at `location`.
     pub(super) fn settings_hash(&self, template: &GradeRequest, location: &Path) -> String {
         let mut fingerprint = Fingerprint::local();
-        fingerprint.add_value(&location);
+        fingerprint.add_value(&(location, self.shard));
         self.add_settings(&mut fingerprint, template);
         fingerprint.finish()
     }
@@ -160,6 +171,19 @@ impl<S: SuiteSource> ClassRequest<S> {
                     add_scenario(&mut fingerprint, scenario);
                 }
             }
+        }
+        fingerprint.finish()
+    }
+
+    /// Returns the fingerprint on which all shards of a class agree.
+    pub(super) fn plan_hash(roster: &Roster, shared_hash: &str) -> String {
+        let mut entries: Vec<_> = roster.entries.iter().chain(&roster.other_shards).collect();
+        entries.sort_by_key(|entry| &entry.name);
+
+        let mut fingerprint = Fingerprint::portable();
+        fingerprint.add_value(&shared_hash);
+        for entry in entries {
+            fingerprint.add_value(&(&entry.name, &entry.options, &entry.args));
         }
         fingerprint.finish()
     }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use regex::Regex;
 use results::Exit;
+use results::campaign::Shard;
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use workloads::options::unknown_name_message;
@@ -38,6 +39,8 @@ const TIMESTAMPED_NAME: &str = r"^\D+_20\d\d[01]\d[0-3]\d_[0-2]\d(?:[0-5]\d){1,2
 pub(super) struct Roster {
     /// The submissions, sorted by their names, which are unique.
     pub(super) entries: Vec<RosterEntry>,
+    /// The submissions that [`Self::select`] has left to other shards.
+    pub(super) other_shards: Vec<RosterEntry>,
     /// The names of the files that are not submissions.
     pub(super) ignored: Vec<String>,
 }
@@ -109,6 +112,17 @@ impl Roster {
             .entries
             .sort_by(|left, right| left.name.cmp(&right.name));
         roster
+    }
+
+    /// Keeps only the submissions of `shard`, which are assigned round-robin.
+    pub(super) fn select(&mut self, shard: Shard) {
+        for (number, entry) in (0..).zip(std::mem::take(&mut self.entries)) {
+            if shard.contains(0, number) {
+                self.entries.push(entry);
+            } else {
+                self.other_shards.push(entry);
+            }
+        }
     }
 }
 

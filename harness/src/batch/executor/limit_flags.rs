@@ -1,6 +1,6 @@
 //! The time limit and sandbox flags, shared by all commands that run programs.
 
-use clap::Args;
+use clap::{Args, FromArgMatches};
 
 use crate::batch::error::FatalError;
 use crate::driver::cancellation::RunLimits;
@@ -26,6 +26,14 @@ pub(crate) struct LimitFlags {
 }
 
 impl LimitFlags {
+    /// Returns the limits of a command line that has none of the flags.
+    pub(crate) fn without_arguments() -> Result<Self, FatalError> {
+        Self::augment_args(clap::Command::new("splitbrain"))
+            .try_get_matches_from(["splitbrain"])
+            .and_then(|matches| Self::from_arg_matches(&matches))
+            .map_err(|error| FatalError::usage(error.to_string()))
+    }
+
     /// Configures the sandbox for all programs started after this call, and raises the open file
     /// limit. The sandbox hides the `hidden` directories from the programs.
     pub(crate) fn init_sandbox(&self, hidden: &[std::path::PathBuf]) -> Result<(), FatalError> {

@@ -68,7 +68,7 @@ impl GradeRequest {
         };
         if is_project(&given) {
             let uploads = [Upload::new(&given.bin)];
-            let workspace = Workspace::open_cached(&uploads, options).await?;
+            let workspace = Workspace::open_cached(&uploads, options, &[]).await?;
             // `--bin` alone would not reproduce a custom build.
             let source = options.build.is_none().then_some(&*given.bin);
             return self.prepare_from(&workspace, source, options, limits).await;

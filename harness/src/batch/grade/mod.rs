@@ -1,43 +1,42 @@
 //! Grades a program against a suite: runs every item and awards points for each result.
 //!
 //! A startup check (`start`) comes first, and nothing else runs if it fails. Transcripts follow,
-//! because they are quick and the most basic, and then runs. `points` converts results
+//! because they are quick and the most basic, and then `runs`. `points` converts results
 //! to points and has no side effects.
 //!
 //! If a project has a program for each item, `item_programs` prepares them beforehand, with the
-//! help of `finder` and `probe`.
+//! help of `finder` and `probe`. `layout` knows which files a submission must have.
 
 mod finder;
 mod item_programs;
+pub(crate) mod layout;
 mod observer;
 mod partial;
 mod points;
 mod probe;
+mod runs;
 mod source;
 mod start;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use checker::Verdict;
-use checker::report::AnomalyKind;
 use results::document::{GradeDocument, ItemResult, TimeMode};
 use results::{Exit, VerdictDocument};
-use tokio::time::Instant;
 use workloads::campaign::Timing;
 use workloads::random::Seed;
 use workloads::suite::transcript::Case;
-use workloads::suite::{Item, ItemKind, RunItem, Suite};
+use workloads::suite::{Item, ItemKind, Suite};
 
 use crate::diagnose::StopReason;
 use crate::driver::cancellation::Cancellation;
 use crate::prepare::{BuildOptions, prepare_program};
 use crate::program::{Program, program_argv};
 use crate::run::transcript::{Termination, run_transcript};
-use crate::run::{ClockMode, RunError, RunLocation, RunRequest, calibrate, run};
+use crate::run::{ClockMode, RunRequest};
 pub(crate) use finder::Finder;
 pub use item_programs::ItemProgram;
 use observer::NestedObserver;
@@ -208,6 +207,8 @@ struct Grader<'a> {
     interrupted: bool,
     /// The programs that hit an infinite loop in an earlier run.
     looping_programs: Vec<Program>,
+    /// The runs so far, which a later item may reuse.
+    finished_runs: Vec<(RunRequest, VerdictDocument)>,
     /// The timing of the program, once it has been measured.
     timing: Option<Timing>,
     /// The result of each finished item, in suite order.
@@ -226,6 +227,7 @@ impl<'a> Grader<'a> {
             stop,
             interrupted: false,
             looping_programs: Vec::new(),
+            finished_runs: Vec::new(),
             timing: None,
             results: request.suite.items.iter().map(|_| None).collect(),
         }
@@ -341,74 +343,6 @@ impl<'a> Grader<'a> {
         points::score_sub_suite(item, &document)
     }
 
-    /// Runs an item with each of its seeds.
-    async fn grade_runs(&mut self, item: &Item, run_item: &RunItem) -> ItemResult {
-        #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
-        let start_time = Instant::now();
-        let seeds = run_item.seeds.expand(self.request.seed);
-        let Some(program) = self.request.program_for(item) else {
-            return self.request.result_without_program(item);
-        };
-        let dir = self.request.dir.join(&item.id);
-
-        if self.request.suite.calibrate && self.timing.is_none() {
-            let measurement =
-                calibrate(&program, &run_item.options, self.request.clock, self.stop).await;
-            let timing = match measurement {
-                Ok(timing) => timing.unwrap_or_default(),
-                Err(error) => return points::suspected_machine_failure(item, error.to_string()),
-            };
-            self.observer.on_calibration(timing);
-            self.timing = Some(timing);
-        }
-        let timing = self.timing.unwrap_or_default();
-        let options = timing.apply(&run_item.options, |_| false);
-
-        let mut runs = Vec::new();
-        for seed in &seeds {
-            let run_dir = match seeds.len() {
-                1 => dir.clone(),
-                _ => dir.join(seed.to_string()),
-            };
-            let request = RunRequest {
-                program: program.clone(),
-                seed: *seed,
-                options: options.clone(),
-                location: RunLocation::Exact(run_dir),
-                verify: self.request.verify,
-                clock: self.request.clock,
-            };
-
-            let observer = &mut *self.observer;
-            self.stop.limits.has_looped = self.looping_programs.contains(&request.program);
-            let result = run(&request, &mut |event| observer.on_event(event), self.stop).await;
-            self.stop.limits.has_looped = false;
-
-            // A submission can put a link or a file in the way of the scenario's own files.
-            if let Err(error @ RunError::Copy { source, .. }) = &result
-                && source.kind() != ErrorKind::StorageFull
-            {
-                return points::suspected_machine_failure(item, error.to_string());
-            }
-
-            let has_looped = result.as_ref().is_ok_and(has_infinite_loop);
-            self.interrupted = result.as_ref().is_ok_and(|document| document.interrupted);
-            runs.push(result.map_err(|error| error.to_string()));
-            if has_looped {
-                self.looping_programs.push(request.program);
-            }
-            // After an infinite loop the item has failed, and each further seed costs seconds.
-            if self.interrupted || (has_looped && run_item.expect != Verdict::Invalid) {
-                break;
-            }
-        }
-
-        ItemResult {
-            time_s: start_time.elapsed().as_secs_f64(),
-            ..points::score_runs(item, run_item.expect, runs, seeds.len())
-        }
-    }
-
     fn record_result(&mut self, index: usize, mut result: ItemResult) {
         let item = &self.request.suite.items[index];
 
@@ -418,11 +352,4 @@ impl<'a> Grader<'a> {
         self.observer.on_item_finish(&result);
         self.results[index] = Some(result);
     }
-}
-
-fn has_infinite_loop(run: &VerdictDocument) -> bool {
-    run.checks
-        .iter()
-        .flat_map(|check| &check.anomalies)
-        .any(|anomaly| anomaly.kind == AnomalyKind::EndlessLoop)
 }

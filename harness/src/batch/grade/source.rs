@@ -21,6 +21,8 @@ pub(crate) struct GradeTarget {
     /// The directory given by `--dir`. Contains the programs of a cluster, and any program that a
     /// suite item names in its `program` key.
     pub(crate) dir: Option<PathBuf>,
+    /// Whether `program` takes the place of the background processes of scenarios.
+    pub(crate) replaces_commands: bool,
     pub(crate) seed: Seed,
     pub(crate) clock: ClockMode,
     pub(crate) verify: bool,
@@ -34,6 +36,9 @@ pub(crate) trait SuiteSource: Clone + Serialize + DeserializeOwned {
 
     /// Loads the suite.
     fn load(&self) -> Result<Suite, FatalError>;
+
+    /// Returns the command line that grades `target`.
+    fn command(&self, target: &GradeTarget) -> String;
 
     /// Builds the request for grading `target` against the loaded `suite`. The caller must set its
     /// `dir`. Fails if the target lacks a program or directory that an item needs.

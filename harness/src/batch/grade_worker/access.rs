@@ -81,6 +81,19 @@ pub(crate) fn given_access(
     Ok(access)
 }
 
+/// Like [`given_access`], for the submission at `path`. `template` is the request for any one.
+pub(crate) fn submission_access(
+    template: &GradeRequest,
+    build: &BuildOptions,
+    path: &Path,
+    args: &[String],
+) -> Result<WorkerAccess, PrepareError> {
+    let mut access = suite_access(template, build, args);
+    let cwd = std::env::current_dir().unwrap_or_default();
+    add_given_program(&mut access, Program::new(path, &[]).to_absolute(&cwd))?;
+    Ok(access)
+}
+
 fn add_given_program(access: &mut WorkerAccess, mut program: Program) -> Result<(), PrepareError> {
     for grant in program.all_grants() {
         let (granted_path, _) = split_entry(grant.path());

@@ -3,11 +3,13 @@
 //! - `access`: the paths that the worker needs.
 //! - `notices`: the progress that the worker reports.
 //! - `queue`: replaces workers that die, and retries after faults of the machine.
+//! - `project`: finds and builds the programs of a submission.
 //! - `given`: the subject of a single `grade`.
 
 mod access;
 mod given;
 mod notices;
+mod project;
 mod queue;
 
 use std::collections::BTreeMap;
@@ -15,7 +17,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use results::Exit;
-use results::document::GradeDocument;
+use results::document::{GradeDocument, ItemResult};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use workloads::suite::Suite;
@@ -28,10 +30,11 @@ use crate::deadline;
 use crate::driver::cancellation::{Cancellation, RunLimits};
 use crate::prepare::{PrepareError, PrepareErrorKind, Workspace};
 use crate::sandbox_policy::{Trust, WorkerAccess};
-pub(crate) use access::{given_access, suite_access};
+pub(crate) use access::{given_access, submission_access, suite_access};
 pub(crate) use given::GivenProgram;
 pub(crate) use notices::GradeNotice;
 use notices::NoticeSender;
+pub(crate) use project::Project;
 pub(crate) use queue::{GradeListener, grade_all};
 
 /// A subject whose programs have been found and built.
@@ -39,6 +42,8 @@ pub(crate) struct Prepared {
     pub(crate) request: GradeRequest,
     /// The copy that the programs run from, if it is needed later.
     pub(crate) workspace: Option<Workspace>,
+    /// A reason why the chosen program may not be the one that its author meant.
+    doubt: Option<String>,
 }
 
 /// The origin of the programs to grade, which also decides what is kept of the results in `dir`.
@@ -58,8 +63,8 @@ pub(crate) trait Subject: Clone + Serialize + DeserializeOwned {
         limits: RunLimits,
     ) -> Result<Prepared, PrepareError>;
 
-    /// Is called after each item.
-    fn on_item_finish(&self, _dir: &Path) {}
+    /// Is called after each item, with all results so far.
+    fn on_item_finish(&self, _dir: &Path, _items: &[ItemResult]) {}
 
     /// Returns the final form of the grade.
     fn finish(
@@ -132,9 +137,17 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         };
 
         let document = match &mut prepared {
-            Ok(Prepared { request, .. }) => {
+            Ok(Prepared { request, doubt, .. }) => {
                 request.dir.clone_from(&self.dir);
-                grade(request, &mut NoticeSender::new(self), stop).await
+                let document = grade(request, &mut NoticeSender::new(self), stop).await;
+                match doubt {
+                    // A wrong guess must not become the student's score.
+                    Some(reason) if document.score() == Some(0) && !document.interrupted => {
+                        let error = PrepareError::new(PrepareErrorKind::AmbiguousProgram, reason);
+                        unprepared_grade(&suite, &error)
+                    }
+                    _ => document,
+                }
             }
             Err(error) => unprepared_grade(&suite, error),
         };
@@ -153,8 +166,14 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         suite: &Suite,
         target: &GradeTarget,
     ) -> Result<GradeRequest, PrepareError> {
-        self.suite
+        let mut request = self
+            .suite
             .request(suite, target)
-            .map_err(|error| PrepareError::new(PrepareErrorKind::NoProgram, error.message))
+            .map_err(|error| PrepareError::new(PrepareErrorKind::NoProgram, error.message))?;
+        request.replay = self.suite.command(&GradeTarget {
+            dir: request.programs_dir.clone(),
+            ..target.clone()
+        });
+        Ok(request)
     }
 }

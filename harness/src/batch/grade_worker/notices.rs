@@ -32,6 +32,7 @@ pub(crate) enum GradeNotice {
 pub(super) struct NoticeSender<'a, S, P> {
     task: &'a GradeTask<S, P>,
     status: RunStatus,
+    items: Vec<ItemResult>,
 }
 
 impl<'a, S: SuiteSource, P: Subject> NoticeSender<'a, S, P> {
@@ -39,6 +40,7 @@ impl<'a, S: SuiteSource, P: Subject> NoticeSender<'a, S, P> {
         Self {
             task,
             status: RunStatus::default(),
+            items: Vec::new(),
         }
     }
 
@@ -84,7 +86,10 @@ impl<S: SuiteSource, P: Subject> GradeObserver for NoticeSender<'_, S, P> {
     }
 
     fn on_item_finish(&mut self, result: &ItemResult) {
-        self.task.subject.on_item_finish(&self.task.dir);
+        self.items.push(result.clone());
+        self.task
+            .subject
+            .on_item_finish(&self.task.dir, &self.items);
         Self::send(GradeNotice::ItemFinish(Box::new(result.clone())));
     }
 }

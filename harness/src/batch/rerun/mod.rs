@@ -7,6 +7,7 @@ pub(crate) mod blame;
 pub(crate) mod crash_points;
 pub(crate) mod debug;
 pub(crate) mod replay;
+pub(crate) mod restore;
 pub(crate) mod shrink;
 
 use std::path::Path;

@@ -15,7 +15,6 @@ use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
 use crate::explore::blame::{DEFAULT_MAX_RUNS, report};
-use crate::run::recorded_run::RecordedRun;
 
 /// Arguments for `splitbrain blame`.
 #[derive(Debug, Args)]
@@ -61,7 +60,7 @@ pub(crate) struct BlameArgs {
 /// Runs `splitbrain blame`.
 pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "blame", output)?;
-    let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
+    let recorded = args.program.open_run(&run, Some(&args.limits), output)?;
     let verdict = blame::failed_verdict(&recorded)?;
     recorded.verify_journal()?;
     let program = args.program.resolve(&recorded, "blame", &run)?;

@@ -174,7 +174,7 @@ fn has_runs(manifest: &Manifest, shard: Shard) -> bool {
 }
 
 /// Parses the value of `--shard`.
-fn resolve_shard(flag: Option<&str>, output: &Output) -> Result<Shard, FatalError> {
+pub(super) fn resolve_shard(flag: Option<&str>, output: &Output) -> Result<Shard, FatalError> {
     match flag {
         None => Ok(Shard::WHOLE),
         Some("auto") => {

@@ -185,6 +185,7 @@ fn grade_request(
     };
 
     let target = GradeTarget {
+        replaces_commands: true,
         build: Default::default(),
         program,
         dir,

@@ -92,7 +92,7 @@ impl DebugArgs {
 /// Runs `splitbrain debug`.
 pub(crate) fn run(args: &DebugArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "debug", output)?;
-    let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
+    let recorded = args.program.open_run(&run, Some(&args.limits), output)?;
     if recorded.is_real_time() {
         let error = "cannot debug a run in real time, because it does not replay exactly";
         return Err(FatalError::new(Exit::BadData, error).with_hint(

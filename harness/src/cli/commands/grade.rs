@@ -11,25 +11,50 @@ use serde_json::json;
 use workloads::random::Seed;
 use workloads::suite::Suite;
 
+use super::campaign::resolve_shard;
 use super::grade_progress::LiveGrade;
-use crate::batch::class::{ClassGrader, ClassRequest, SubmissionPlan};
+use crate::batch::class::{ClassGrader, ClassRequest, SubmissionPlan, merge};
 use crate::batch::executor::Executor;
+use crate::batch::grade::layout::SubmissionLayout;
 use crate::batch::grade::{GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
-use crate::batch::grade_worker::{GivenProgram, GradeTask, given_access, grade_all};
+use crate::batch::grade_worker::{
+    GivenProgram, GradeTask, given_access, grade_all, submission_access,
+};
 use crate::batch::store::{DEFAULT_STORE_DIR, result_dir};
-use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::ProgramArgs;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::suite::{self, SuiteSelection};
-use crate::prepare::{BuildOptions, PrepareErrorKind};
+use crate::cli::{FatalError, scenario};
+use crate::prepare::{BuildOptions, PrepareError, PrepareErrorKind, is_project};
 use crate::program::Program;
-use crate::sandbox_policy::is_shared;
+use crate::sandbox_policy::{WorkerAccess, is_shared};
 
 /// The next step for submissions whose program was not found.
 const OVERRIDES_HINT: &str =
     "To choose the program or the build command of one submission, use --overrides FILE.";
+
+/// The arguments that have no meaning with `--merge`.
+const GRADING_ARGS: [&str; 17] = [
+    "suite",
+    "item",
+    "dir",
+    "all",
+    "jobs",
+    "shard",
+    "dry_run",
+    "overrides",
+    "bin",
+    "args",
+    "seed",
+    "time",
+    "verify",
+    "wall_limit",
+    "cpu_limit",
+    "BuildOptions",
+    "Strictness",
+];
 
 /// Arguments for `splitbrain grade`.
 #[derive(Debug, Args)]
@@ -37,15 +62,17 @@ pub(crate) struct GradeArgs {
     /// A suite name (see `splitbrain list suites`) or a TOML file.
     ///
     /// You can also pass a workload name or workload file.
-    pub(crate) suite: String,
+    #[arg(required_unless_present = "merge")]
+    suite: Option<String>,
 
     /// Run only this item (repeatable).
     #[arg(long, value_name = "ID")]
     pub(crate) item: Vec<String>,
 
-    /// Directory of programs, used by clusters and by items that specify their own program.
-    /// DIR is never modified. If you also pass --bin, its program replaces the cluster's background
-    /// processes.
+    /// Grade the submission in DIR, as --all would.
+    ///
+    /// DIR is never modified. If you also pass --bin, its program replaces the background processes
+    /// of scenarios.
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
 
@@ -60,6 +87,19 @@ pub(crate) struct GradeArgs {
     #[arg(short, long, value_name = "N", requires = "all")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) jobs: Option<u16>,
+
+    /// With --all: grade one shard of the submissions, such as 2/8.
+    ///
+    /// `auto` reads the shard from the environment variables of a CI system or job scheduler.
+    /// Combine the shards with --merge.
+    #[arg(long, value_name = "I/N", requires = "all")]
+    shard: Option<String>,
+
+    /// Combine the results of shards instead of grading.
+    ///
+    /// Each DIR is the result of a shard or of an earlier merge. The order does not matter.
+    #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = GRADING_ARGS)]
+    pub(crate) merge: Vec<PathBuf>,
 
     /// With --all: list what would run for each submission, without building or running it.
     #[arg(long, requires = "all")]
@@ -101,6 +141,7 @@ impl GradeArgs {
 
         if let Some(flag) = self.recipe.find_ignored_flag(bin)
             && self.all.is_none()
+            && (bin.is_some() || self.dir.is_none())
         {
             let reason = "--bin does not name a project to search or build";
             return Err(FatalError::ignored_flag(flag, reason));
@@ -122,8 +163,19 @@ impl GradeArgs {
 
 /// Runs `splitbrain grade`.
 pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError> {
+    let Some(name) = args.suite.clone() else {
+        let ProgramArgs {
+            out,
+            reports,
+            format,
+            ..
+        } = &args.program;
+        let (outcome, _lock) = merge(&args.merge, out.clone())?;
+        return reports.print_and_publish(&outcome, *format, output);
+    };
+
     let source = SuiteSelection {
-        name: args.suite.clone(),
+        name,
         items: args.item.clone(),
         strictness: args.strictness.clone(),
     };
@@ -134,6 +186,7 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
     // With a fixed default, a student sees the score that the teacher will, and a class resumes.
     let seed = args.program.seed.unwrap_or(Seed(1));
     let target = GradeTarget {
+        replaces_commands: true,
         program,
         dir: args.dir.clone(),
         seed,
@@ -151,6 +204,7 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
         suite,
         target,
         limits: args.program.limits.clone(),
+        shard: resolve_shard(args.shard.as_deref(), output)?,
         args: args.program.args.clone(),
         overrides: args.overrides.clone(),
         out: args.program.out.clone(),
@@ -173,8 +227,7 @@ fn grade_program(
     output: &Output,
 ) -> Result<Exit, FatalError> {
     // Report errors in the suite and the flags before spending time on a build.
-    let request = source.request(suite, &target)?;
-    suite::validate_programs(&request, &target)?;
+    let (subject, access) = choose_subject(&source, suite, &target)?;
     let ProgramArgs {
         out,
         reports,
@@ -187,13 +240,13 @@ fn grade_program(
 
     let mut executor = Executor::new(limits, None, *output)?;
     let mut live = LiveGrade::start(suite, reports, output)?;
-    let document = match given_access(&request, &target) {
+    let document = match access {
         Ok(mut access) => {
             access.writable.push(dir.clone());
             let task = GradeTask {
                 suite: source,
                 target,
-                subject: GivenProgram,
+                subject,
                 dir: dir.clone(),
                 is_submission: args.is_autograder(),
                 is_watched: output.progress || output.verbose,
@@ -218,6 +271,35 @@ fn grade_program(
     };
     let exit = reports.print_and_publish(&outcome, *format, output)?;
     Ok(executor.signal_exit().unwrap_or(exit))
+}
+
+/// Validates `--bin` and `--dir`. Returns what they name, and the paths that its worker may use.
+fn choose_subject(
+    source: &SuiteSelection,
+    suite: &Suite,
+    target: &GradeTarget,
+) -> Result<(GivenProgram, Result<WorkerAccess, PrepareError>), FatalError> {
+    let (mut path, args) = match (&target.program, &target.dir) {
+        (None, Some(dir)) => {
+            scenario::validate_dir(dir)?;
+            (dir.clone(), Vec::new())
+        }
+        (Some(program), None) if is_project(program) => (program.bin.clone(), program.args.clone()),
+        _ => {
+            let request = source.request(suite, target)?;
+            suite::validate_programs(&request, target)?;
+            return Ok((GivenProgram::Named, given_access(&request, target)));
+        }
+    };
+    // A bare name could be mistaken for a program in `PATH`.
+    if !is_project(&Program::new(&path, &[])) {
+        path = Path::new(".").join(path);
+    }
+
+    let (layout, template) = SubmissionLayout::new(source, suite, target)?;
+    layout.validate(&target.build, &args)?;
+    let access = submission_access(&template, &target.build, &path, &args);
+    Ok((GivenProgram::Submission { path, layout, args }, access))
 }
 
 /// Grades a class. Prints the table and writes the reports even if `class.json` cannot be written.

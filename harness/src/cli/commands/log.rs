@@ -16,9 +16,9 @@ use workloads::scenario::Layout;
 
 use crate::batch::rerun::debug::{check_time, unknown_op};
 use crate::cli::flags::format::Format;
+use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
-use crate::run::recorded_run::RecordedRun;
 
 /// The length at which a line is cut off, except with `--verbose`.
 const MAX_CHARS: usize = 300;
@@ -115,7 +115,7 @@ fn has_type(entry: &Entry, name: &str) -> bool {
 /// Runs `splitbrain log`.
 pub(crate) fn run(args: &LogArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "log", output)?;
-    let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
+    let recorded = RerunProgram::default().open_run(&run, None, output)?;
     let layout = &recorded.plan.layout;
     let names = valid_node_names(layout);
     for name in &args.node {

@@ -23,7 +23,6 @@ use crate::plan::Plan;
 use crate::program::Program;
 use crate::run::ClockMode;
 use crate::run::plan_file::{self, OpenRunError};
-use crate::run::recorded_run::RecordedRun;
 
 /// Arguments for `splitbrain replay`.
 #[derive(Debug, Args)]
@@ -99,7 +98,7 @@ impl ReplayArgs {
 }
 
 fn replay_run(run: &Path, args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> {
-    let recorded = RecordedRun::open(&store::unpack_if_bundle(run)?)?;
+    let recorded = args.program.open_run(run, Some(&args.limits), output)?;
     let program = args.program.resolve(&recorded, "replay", run)?;
     let mut executor = Executor::new(&args.limits, None, *output)?;
     let mut replayer = args.replayer(&program, &mut executor);

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::render::{self, ReportComparison, TestReport};
-use results::run_dir::REPORT_FILE;
+use results::run_dir::{REPORT_FILE, has_recording};
 use results::{Exit, RunDir, store};
 
 use crate::cli::FatalError;
@@ -67,6 +67,7 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, FatalError
     for path in &results {
         let outcome = open(path)?;
         if !has_files {
+            save_missing_run_reports(&outcome)?;
             save_html(&outcome)?;
         }
         match args.format {
@@ -82,6 +83,19 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, FatalError
         }
     }
     Ok(Exit::Valid)
+}
+
+/// Writes the reports that `grade` has left out, because their runs passed.
+fn save_missing_run_reports(outcome: &CommandOutcome) -> Result<(), FatalError> {
+    if let ResultDocument::Grade(grade) = &outcome.document {
+        for run in grade.runs() {
+            let dir = Path::new(&run.run_dir);
+            if has_recording(dir) && !dir.join(REPORT_FILE).exists() {
+                save_html(&CommandOutcome::from_run(run))?;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Opens a result directory or a bundle.

@@ -14,7 +14,6 @@ use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
 use crate::explore::shrink::report;
-use crate::run::recorded_run::RecordedRun;
 
 /// Arguments for `splitbrain shrink`.
 #[derive(Debug, Args)]
@@ -51,7 +50,7 @@ pub(crate) struct ShrinkArgs {
 /// Runs `splitbrain shrink`.
 pub(crate) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "shrink", output)?;
-    let recorded = RecordedRun::open(&store::unpack_if_bundle(&run)?)?;
+    let recorded = args.program.open_run(&run, Some(&args.limits), output)?;
     // Refuse a run without a failure before building its program.
     shrink_target(&recorded)?;
     let program = args.program.resolve(&recorded, "shrink", &run)?;

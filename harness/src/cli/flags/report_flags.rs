@@ -324,5 +324,5 @@ fn link_base(page: &Path, dir: &Path) -> LinkBase {
         relative.push("..");
     }
     relative.extend(to.iter().skip(common_depth));
-    LinkBase(relative)
+    LinkBase::new(relative).with_saved_files(dir)
 }

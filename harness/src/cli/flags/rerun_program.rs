@@ -6,9 +6,13 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use results::Exit;
 use results::quote::{escape_control, shell_quote};
-use results::run_dir::PLAN_FILE;
+use results::run_dir::{PLAN_FILE, has_recording};
 use workloads::resolve_scenario;
 
+use crate::batch::executor::{Executor, LimitFlags};
+use crate::batch::rerun::restore::restore;
+use crate::cli::output::Output;
+use crate::cli::store::unpack_if_bundle;
 use crate::cli::{FatalError, scenario};
 use crate::plan::Plan;
 use crate::prepare::{UntrustedPart, refuse_outward_link};
@@ -42,6 +46,45 @@ pub(crate) struct RerunProgram {
 }
 
 impl RerunProgram {
+    /// Opens a run or a bundle. If files were deleted to save space, first recreates them by replay.
+    /// A command that runs no programs otherwise has no `limits`.
+    pub(crate) fn open_run(
+        &self,
+        run: &Path,
+        limits: Option<&LimitFlags>,
+        output: &Output,
+    ) -> Result<RecordedRun, FatalError> {
+        let recorded = RecordedRun::open(&unpack_if_bundle(run)?)?;
+        let is_replayable = recorded
+            .verdict
+            .as_ref()
+            .is_some_and(|verdict| verdict.replayable);
+        if !is_replayable || has_recording(recorded.directory.path()) {
+            return Ok(recorded);
+        }
+
+        output.info("Replaying the run, because its files were deleted to save space.");
+        let default_limits = LimitFlags::without_arguments()?;
+        if limits.is_none() {
+            default_limits.init_sandbox(&[])?;
+        }
+
+        // `--bin` may be a repaired program, so the recorded one comes first.
+        let original = Self {
+            trust: self.trust,
+            ..Self::default()
+        };
+        let program = match original.resolve(&recorded, "replay", run) {
+            Err(_) if self.bin.is_some() || self.dir.is_some() => {
+                self.resolve(&recorded, "replay", run)?
+            }
+            result => result?,
+        };
+        let mut executor = Executor::new(limits.unwrap_or(&default_limits), None, *output)?;
+        restore(&recorded, &program, &mut executor)?;
+        Ok(recorded)
+    }
+
     /// Returns the program to run, built if necessary. `command` and `run` are for messages.
     ///
     /// Commands recorded by someone else run only with `--trust` or after interactive confirmation.

@@ -157,7 +157,7 @@ impl Recipe {
     }
 
     /// Returns the program to start once the build, if any, has succeeded.
-    pub(super) fn into_program(self) -> Result<Program, PrepareError> {
+    pub(crate) fn into_program(self) -> Result<Program, PrepareError> {
         self.check_tools()?;
         match self.program.validate() {
             Err(error @ StartError::MissingInterpreter { .. }) => Err(PrepareError::new(

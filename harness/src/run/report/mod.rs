@@ -7,12 +7,12 @@ use std::path::Path;
 
 use checker::History;
 use checker::history::Val;
-use checker::report::Anomaly;
+use checker::report::{Anomaly, Verdict};
 use results::campaign::CampaignDir;
 use results::document::{CheckDocument, GradeDocument};
 use results::outcome::{CommandOutcome, ResultDocument, STAFF_REPORT_FILE, write_grade_file};
 use results::render::{self, LinkBase};
-use results::run_dir::{JOURNAL_FILE, REPORT_FILE, RunDirError, write_atomically};
+use results::run_dir::{REPORT_FILE, RunDirError, has_recording, write_atomically};
 use results::trace::{Op, Trace};
 use results::{RunDir, VerdictDocument};
 
@@ -49,46 +49,40 @@ pub fn render_html(outcome: &CommandOutcome, links: &LinkBase) -> Result<String,
 ///
 /// Fails if the journal cannot be read or the report cannot be written.
 pub fn save_html(outcome: &CommandOutcome) -> Result<(), RunDirError> {
+    let links = LinkBase::default().with_saved_files(&outcome.dir);
     if let ResultDocument::Grade(grade) = &outcome.document
         && grade.has_hidden_items()
     {
-        let page = render::staff_grade_page(grade, &LinkBase::default());
+        let page = render::staff_grade_page(grade, &links);
         write_atomically(&outcome.dir.join(STAFF_REPORT_FILE), page.as_bytes())?;
     }
 
-    let page = render_html(outcome, &LinkBase::default())?;
+    let page = render_html(outcome, &links)?;
     write_atomically(&outcome.dir.join(REPORT_FILE), page.as_bytes())
 }
 
-/// Writes a grade document, its HTML report, and the HTML reports of its runs.
+/// Writes a grade document, its HTML report, and the HTML reports of its failed runs.
 ///
 /// # Errors
 ///
 /// Fails if a file cannot be read or written.
 pub fn save_grade(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
     write_grade_file(dir, grade)?;
-    save_grade_reports(dir, grade)
+    let result = save_failure_reports(grade);
+    save_grade_page(dir, grade).and(result)
 }
 
-/// Writes the HTML reports of a grade and of its runs.
-///
-/// # Errors
-///
-/// Fails if a file cannot be read or written.
-pub fn save_grade_reports(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
+/// Writes the HTML report of a grade, with links to the reports of runs that exist.
+pub(crate) fn save_grade_page(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
     save_html(&CommandOutcome {
         dir: dir.to_owned(),
         document: ResultDocument::Grade(grade.clone()),
-    })?;
+    })
+}
 
-    for item in &grade.items {
-        for leaf in item.leaves() {
-            for run in &leaf.runs {
-                save_html(&CommandOutcome::from_run(run))?;
-            }
-        }
-    }
-    if let Some(run) = &grade.start {
+/// Writes the HTML reports of the runs that did not pass. The others are rendered on demand.
+pub(crate) fn save_failure_reports(grade: &GradeDocument) -> Result<(), RunDirError> {
+    for run in grade.runs().filter(|run| run.verdict != Verdict::Valid) {
         save_html(&CommandOutcome::from_run(run))?;
     }
     Ok(())
@@ -97,7 +91,7 @@ pub fn save_grade_reports(dir: &Path, grade: &GradeDocument) -> Result<(), RunDi
 /// Loads the trace of a run. The trace is empty if there is no journal, because a campaign keeps
 /// only the verdict of a passing run.
 fn load_trace(dir: &Path, run: &VerdictDocument) -> Result<Trace, RunDirError> {
-    if !dir.join(JOURNAL_FILE).is_file() {
+    if !has_recording(dir) {
         return Ok(Trace::default());
     }
     let mut trace = Trace::read(&RunDir::open(dir)?, run)?;

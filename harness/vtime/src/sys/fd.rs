@@ -12,7 +12,6 @@ use std::path::Path;
 use libc::{c_int, c_short};
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, OpenHow, ResolveFlag, fcntl, openat2};
-use nix::poll::{PollFd, PollFlags, PollTimeout};
 use nix::sys::socket::{MsgFlags, getsockopt, sockopt};
 use nix::unistd;
 

@@ -58,9 +58,11 @@ fn submission_link(submission: &Submission, links: &LinkBase) -> Markup {
     } else {
         REPORT_FILE
     };
-    let url = links.url(submission_dir(Path::new(""), submission).join(file));
+    let url = links
+        .existing_url(&submission_dir(Path::new(""), submission).join(file))
+        .filter(|_| submission.is_finished());
     html! {
-        @if submission.is_finished() { a href=(url) { (submission.name) } }
+        @if let Some(url) = url { a href=(url) { (submission.name) } }
         @else { (submission.name) }
     }
 }

@@ -17,6 +17,7 @@ use crate::document::{GradeDocument, ItemResult, Mismatch, VerdictDocument};
 use crate::quote::{escape_and_truncate_end, escape_control, is_message_log};
 use crate::render::messages::explanation_steps;
 use crate::render::terminal::{cause_number, evidence_rows, group_by_cause, stderr_title};
+use crate::run_dir::{REPORT_FILE, START_DIR};
 
 /// Maximum number of mismatched transcript lines shown for one cause.
 const MAX_MISMATCHES: usize = 5;
@@ -139,6 +140,7 @@ fn cause_section(
     } else {
         " lost: "
     };
+    let start_url = start.and_then(|_| links.existing_url(&Path::new(START_DIR).join(REPORT_FILE)));
     let mismatches = item.mismatches.iter().take(MAX_MISMATCHES);
 
     html! {
@@ -155,7 +157,7 @@ fn cause_section(
             }
             p {
                 @if item.failed_run().is_some() { "Runs: " }
-                @if start.is_some() { a href=(links.report_url("start")) { "Open the run" } }
+                @if let Some(url) = start_url { a href=(url) { "Open the run" } }
                 (run_links(item, Path::new(""), links))
             }
         }
@@ -259,14 +261,18 @@ fn run_links(item: &ItemResult, parent: &Path, links: &LinkBase) -> Markup {
 /// Renders a link to a run. It is stored in the item's directory, or in a subdirectory named after
 /// its seed.
 fn run_link(run: &VerdictDocument, item_dir: &Path, links: &LinkBase) -> Markup {
-    let url = if run.run_dir.ends_with(&format!("/{}", run.seed)) {
-        links.report_url(item_dir.join(&run.seed))
+    let dir = if run.run_dir.ends_with(&format!("/{}", run.seed)) {
+        item_dir.join(&run.seed)
     } else {
-        links.report_url(item_dir)
+        item_dir.to_owned()
     };
+    let class = format!("badge {}", run.verdict);
+    let label = format!("seed {}", crate::seed::display(&run.seed));
     html! {
-        a class={ "badge " (run.verdict) } href=(url) title=(run.verdict.label()) {
-            "seed " (crate::seed::display(&run.seed))
+        @if let Some(url) = links.existing_url(&dir.join(REPORT_FILE)) {
+            a class=(class) href=(url) title=(run.verdict.label()) { (label) }
+        } @else {
+            span class=(class) title="To open this run, use splitbrain report or serve" { (label) }
         }
     }
 }

@@ -24,9 +24,39 @@ const PATH_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
 
 /// The path from a page to the directory of the result that it shows, used as the base of links.
 #[derive(Debug, Clone, Default)]
-pub struct LinkBase(pub PathBuf);
+pub struct LinkBase {
+    base: PathBuf,
+    /// The result directory, unless a server renders each page on demand.
+    saved_dir: Option<PathBuf>,
+}
 
 impl LinkBase {
+    /// Creates the base for a page from which `base` leads to the result directory.
+    pub fn new(base: impl Into<PathBuf>) -> Self {
+        Self {
+            base: base.into(),
+            saved_dir: None,
+        }
+    }
+
+    /// Restricts the links to the files that exist in the result directory `dir`.
+    #[must_use]
+    pub fn with_saved_files(self, dir: &Path) -> Self {
+        Self {
+            saved_dir: Some(dir.to_owned()),
+            ..self
+        }
+    }
+
+    /// Like [`Self::url`], but returns `None` instead of a dead link.
+    pub(super) fn existing_url(&self, file: &Path) -> Option<String> {
+        let exists = self
+            .saved_dir
+            .as_ref()
+            .is_none_or(|dir| dir.join(file).is_file());
+        exists.then(|| self.url(file))
+    }
+
     /// Returns the URL of the HTML report in `subdir` of the result directory.
     pub(super) fn report_url(&self, subdir: impl AsRef<Path>) -> String {
         self.url(subdir.as_ref().join(REPORT_FILE))
@@ -35,7 +65,7 @@ impl LinkBase {
     /// Returns the URL of `file` in the result directory.
     #[must_use]
     pub fn url(&self, file: impl AsRef<Path>) -> String {
-        encode(&self.0.join(file).to_string_lossy())
+        encode(&self.base.join(file).to_string_lossy())
     }
 }
 

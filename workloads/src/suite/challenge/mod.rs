@@ -13,7 +13,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::{Item, ItemKind};
+use super::{Item, ItemKind, RunItem};
 use crate::loader::registry::workload_names;
 
 /// Matches a number, or a word in any of the usual case styles.
@@ -34,6 +34,7 @@ struct Challenge {
     number: Option<String>,
     /// The letter after that number.
     stage: Option<char>,
+    run: RunItem,
 }
 
 /// The relation between the path of a program and the workload of an item.
@@ -153,7 +154,8 @@ impl Challenges {
 
     /// Returns those of `paths` that fit the item `id` best. All must implement its workload.
     ///
-    /// A program for a later stage also serves an earlier one, but not the other way round.
+    /// A program for a later stage also serves an earlier one, but not the other way round, unless
+    /// both have the same runs.
     #[must_use]
     pub fn select_stage<'a>(&self, id: &str, paths: &[&'a Path]) -> Vec<&'a Path> {
         let Some(challenge) = self.0.iter().find(|challenge| challenge.id == id) else {
@@ -177,7 +179,11 @@ impl Challenges {
             .filter_map(|program| program.rank(wanted))
             .min();
         if best_rank.is_none() {
-            return Vec::new();
+            let first_twin = self.0.iter().find(|other| other.run == challenge.run);
+            return match first_twin {
+                Some(twin) if twin.id != id => self.select_stage(&twin.id, paths),
+                _ => Vec::new(),
+            };
         }
         programs
             .iter()
@@ -262,6 +268,7 @@ impl Challenge {
             workload: run.options.workload.clone(),
             title: split_words(title),
             number,
+            run: RunItem::clone(run),
             stage: letter.filter(char::is_ascii_lowercase),
         })
     }

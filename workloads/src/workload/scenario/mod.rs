@@ -8,6 +8,7 @@
 //! - `placement`, `clients`: assign the processes and clients to nodes, which gives a [`Layout`].
 //! - `ignored_options`: the run options that have no effect on a scenario.
 //! - `shipped`: the read-only files that a scenario brings for its own processes.
+//! - `project_paths`: the files that it expects in the project.
 //! - `template`, `environment`: the variables of commands, files and processes.
 
 mod built_in;
@@ -22,6 +23,7 @@ mod ignored_options;
 mod layout;
 mod parse;
 mod placement;
+mod project_paths;
 mod requests;
 mod shipped;
 mod tables;

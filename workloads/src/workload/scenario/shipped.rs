@@ -305,7 +305,7 @@ fn split_command(command: &[String]) -> impl Iterator<Item = &str> {
     command.iter().flat_map(|word| word.split(SEPARATORS))
 }
 
-fn has_script_extension(name: &str) -> bool {
+pub(super) fn has_script_extension(name: &str) -> bool {
     name.rsplit_once('.')
         .is_some_and(|(_, extension)| SCRIPT_EXTENSIONS.contains(&extension))
 }

@@ -1,0 +1,108 @@
+//! Decides which files of a submission are kept when they take too much space.
+//!
+//! A replay can recreate the recording of a run from its plan and the submission's files. So the
+//! recordings go first, starting with those of the runs that passed.
+
+use std::cmp::Reverse;
+use std::path::Path;
+
+use checker::report::Verdict;
+use results::document::{GradeDocument, ItemResult};
+use results::outcome::STAFF_REPORT_FILE;
+use results::run_dir::{
+    HISTORY_FILE, JOURNAL_FILE, NODES_DIR, PROGRAMS_DIR, REPORT_FILE, disk_usage, remove_and_list,
+    trim_to_size,
+};
+
+use crate::run::report::{save_failure_reports, save_grade_page};
+
+/// Maximum size of the logs, journals and reports of a submission while it is being graded.
+const MAX_RESULT_BYTES: u64 = 256 << 20;
+
+/// Maximum size of all files of a graded submission. It leaves a part of 5 MB for `grade.json`.
+const MAX_KEPT_BYTES: u64 = 4_400_000;
+
+/// The entries of a run directory that a replay recreates.
+const RECORDING: [&str; 4] = [HISTORY_FILE, JOURNAL_FILE, NODES_DIR, PROGRAMS_DIR];
+
+/// Makes room for the next item, after `items`.
+pub(super) fn limit_while_grading(dir: &Path, items: &[ItemResult]) {
+    shrink(
+        dir,
+        items,
+        &[PROGRAMS_DIR],
+        fair_share(dir).min(MAX_RESULT_BYTES),
+    );
+}
+
+/// Writes the reports, and reduces the files to their final size. The score does not depend on the
+/// reports, so errors are ignored.
+pub(super) fn finish(dir: &Path, grade: &GradeDocument) {
+    shrink(dir, &grade.items, &[], fair_share(dir));
+    let _ = save_failure_reports(grade);
+    let _ = save_grade_page(dir, grade);
+
+    let pages = [REPORT_FILE, STAFF_REPORT_FILE];
+    let remaining = MAX_KEPT_BYTES.saturating_sub(size_of_entries(dir, &pages));
+    shrink(dir, &grade.items, &pages, remaining.max(MAX_KEPT_BYTES / 2));
+    // The page may link only to the reports that are left.
+    let _ = save_grade_page(dir, grade);
+}
+
+/// Reduces `dir` to `max_bytes`. The entries in `keep` are neither counted nor deleted.
+fn shrink(dir: &Path, items: &[ItemResult], keep: &[&str], max_bytes: u64) {
+    let mut runs: Vec<_> = items
+        .iter()
+        .flat_map(ItemResult::leaves)
+        .flat_map(|item| &item.runs)
+        .collect();
+    // The recording of a failure that does not replay is the only evidence.
+    runs.retain(|run| run.replayable || run.verdict == Verdict::Valid);
+    runs.sort_by_cached_key(|run| {
+        (
+            run.verdict,
+            Reverse(size_of_entries(run.run_dir.as_ref(), &RECORDING)),
+        )
+    });
+
+    let mut total_bytes = disk_usage(dir).saturating_sub(size_of_entries(dir, keep));
+    // A submission that is too large to be kept must not displace the evidence.
+    let program_bytes = size_of_entries(dir, &[PROGRAMS_DIR]);
+    if program_bytes > max_bytes && !keep.contains(&PROGRAMS_DIR) {
+        total_bytes = total_bytes.saturating_sub(program_bytes);
+    }
+
+    let mut excess = Vec::new();
+    for names in [&RECORDING[..], &[REPORT_FILE]] {
+        for run in &runs {
+            if total_bytes > max_bytes {
+                let run_dir = Path::new(&run.run_dir);
+                total_bytes = total_bytes.saturating_sub(size_of_entries(run_dir, names));
+                excess.extend(names.iter().map(|name| run_dir.join(name)));
+            }
+        }
+    }
+
+    remove_and_list(dir, excess);
+    trim_to_size(dir, keep, max_bytes);
+}
+
+fn size_of_entries(dir: &Path, names: &[&str]) -> u64 {
+    names.iter().map(|name| disk_usage(&dir.join(name))).sum()
+}
+
+/// Returns a quarter of the disk space that would be free without `dir`, in bytes. A submission
+/// that keeps no more than this leaves room for the others.
+fn fair_share(dir: &Path) -> u64 {
+    let Ok(disk) = nix::sys::statvfs::statvfs(dir) else {
+        return u64::MAX;
+    };
+    // Some file systems report no sizes.
+    if disk.blocks() == 0 {
+        return u64::MAX;
+    }
+
+    let free_bytes = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
+    let share = (free_bytes + u128::from(disk_usage(dir))) / 4;
+    share.try_into().unwrap_or(u64::MAX)
+}

@@ -1,0 +1,122 @@
+//! Grades an item of kind `run`, with no more work than its score needs.
+
+use std::io::ErrorKind;
+use std::time::Instant;
+
+use checker::report::{AnomalyKind, Verdict};
+use results::document::{ItemResult, VerdictDocument};
+use workloads::resolve_scenario;
+use workloads::suite::{Item, RunItem};
+
+use super::{Grader, layout, points};
+use crate::run::{RunError, RunLocation, RunRequest, calibrate, reuse_run, run};
+
+impl Grader<'_> {
+    /// Runs an item with each of its seeds, until its score is certain.
+    pub(super) async fn grade_runs(&mut self, item: &Item, run_item: &RunItem) -> ItemResult {
+        #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
+        let start_time = Instant::now();
+        let seeds = run_item.seeds.expand(self.request.seed);
+        let Some(program) = self.request.program_for(item) else {
+            return self.request.result_without_program(item);
+        };
+        if let Some(dir) = &program.cluster_dir
+            && let Err(error) = layout::check_files(item, dir, program.has_bin())
+        {
+            return points::unprepared_result(item, &error);
+        }
+
+        if self.request.suite.calibrate && self.timing.is_none() {
+            let measurement =
+                calibrate(&program, &run_item.options, self.request.clock, self.stop).await;
+            let timing = match measurement {
+                Ok(timing) => timing.unwrap_or_default(),
+                Err(error) => return points::suspected_machine_failure(item, error.to_string()),
+            };
+            self.observer.on_calibration(timing);
+            self.timing = Some(timing);
+        }
+
+        let stops_early = is_all_or_nothing(run_item);
+        let timing = self.timing.unwrap_or_default();
+        let mut options = timing.apply(&run_item.options, |_| false);
+        options.stop_on_violation |= stops_early;
+
+        let dir = self.request.dir.join(&item.id);
+        let mut runs = Vec::new();
+        for seed in &seeds {
+            let run_dir = match seeds.len() {
+                1 => dir.clone(),
+                _ => dir.join(seed.to_string()),
+            };
+            let request = RunRequest {
+                program: program.clone(),
+                seed: *seed,
+                options: options.clone(),
+                location: RunLocation::Exact(run_dir),
+                verify: self.request.verify,
+                clock: self.request.clock,
+            };
+            let result = self.run_or_reuse(request).await;
+            // A submission can put a link or a file in the way of the scenario's own files.
+            if let Err(error @ RunError::Copy { source, .. }) = &result
+                && source.kind() != ErrorKind::StorageFull
+            {
+                return points::suspected_machine_failure(item, error.to_string());
+            }
+
+            let has_failed = run_item.expect == Verdict::Valid
+                && result
+                    .as_ref()
+                    .is_ok_and(|run| run.verdict == Verdict::Invalid);
+            // After an infinite loop, each further seed costs seconds.
+            let has_looped = result.as_ref().is_ok_and(has_infinite_loop);
+            runs.push(result.map_err(|error| error.to_string()));
+            if self.interrupted || (has_failed && (stops_early || has_looped)) {
+                break;
+            }
+        }
+
+        ItemResult {
+            time_s: start_time.elapsed().as_secs_f64(),
+            ..points::score_runs(item, run_item.expect, runs, seeds.len())
+        }
+    }
+
+    /// Executes a run, unless an earlier item has recorded the same events.
+    async fn run_or_reuse(&mut self, request: RunRequest) -> Result<VerdictDocument, RunError> {
+        for (earlier_request, earlier) in &self.finished_runs {
+            if let Some(document) = reuse_run(earlier_request, earlier, &request) {
+                return Ok(document);
+            }
+        }
+
+        let observer = &mut *self.observer;
+        self.stop.limits.has_looped = self.looping_programs.contains(&request.program);
+        let result = run(&request, &mut |event| observer.on_event(event), self.stop).await;
+        self.stop.limits.has_looped = false;
+
+        let document = result?;
+        self.interrupted = document.interrupted;
+        if has_infinite_loop(&document) {
+            self.looping_programs.push(request.program.clone());
+        }
+        self.finished_runs.push((request, document.clone()));
+        Ok(document)
+    }
+}
+
+/// Returns whether any violation costs all points of an item. The checks of a scenario give partial
+/// credit, and an expected failure must have the right cause.
+fn is_all_or_nothing(item: &RunItem) -> bool {
+    item.expect == Verdict::Valid
+        && resolve_scenario(&item.options)
+            .is_ok_and(|scenario| scenario.checks.iter().all(|check| check.points == 0))
+}
+
+fn has_infinite_loop(run: &VerdictDocument) -> bool {
+    run.checks
+        .iter()
+        .flat_map(|check| &check.anomalies)
+        .any(|anomaly| anomaly.kind == AnomalyKind::EndlessLoop)
+}

@@ -1,0 +1,59 @@
+//! Copies results without taking more space.
+
+use std::path::Path;
+use std::{fs, io};
+
+use walkdir::WalkDir;
+
+use super::is_present;
+
+/// Gives `to` a hard link to, or else a copy of, each regular file below `from` that it lacks.
+/// Symbolic links are not followed on either side.
+///
+/// # Errors
+///
+/// Fails if a file cannot be created. Missing and forbidden files are skipped, because a program
+/// can make its own unreadable.
+pub fn link_tree(from: &Path, to: &Path) -> io::Result<()> {
+    for entry in WalkDir::new(from).follow_root_links(false) {
+        let entry = match entry.map_err(io::Error::from) {
+            Ok(entry) => entry,
+            Err(error) if is_inaccessible(&error) => continue,
+            Err(error) => return Err(error),
+        };
+
+        let mut target = to.to_owned();
+        target.extend(
+            entry
+                .path()
+                .strip_prefix(from)
+                .expect("the walk stays below its root"),
+        );
+        if entry.file_type().is_dir() {
+            if target.is_symlink() {
+                return Err(io::ErrorKind::NotADirectory.into());
+            }
+            fs::create_dir_all(&target)?;
+        } else if entry.file_type().is_file() && !is_present(&target) {
+            link_or_copy(entry.path(), &target)?;
+        }
+    }
+    Ok(())
+}
+
+fn is_inaccessible(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::NotFound | io::ErrorKind::PermissionDenied
+    )
+}
+
+fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
+    if fs::hard_link(from, to).is_ok() {
+        return Ok(());
+    }
+    match fs::File::open(from) {
+        Err(error) if is_inaccessible(&error) => Ok(()),
+        _ => fs::copy(from, to).map(drop),
+    }
+}
