@@ -41,6 +41,9 @@ pub(super) trait NodeBackend {
     /// Kills a node's process.
     fn kill(&mut self, node: usize);
 
+    /// Sends SIGTERM to a node's processes.
+    fn terminate(&mut self, node: usize);
+
     /// Undoes unsynced changes to the files of a killed node, and returns them. The default does
     /// nothing, because plans that lose power are refused in real time.
     fn lose_power(&mut self, _node: usize, _now_ns: TimeNs) -> Vec<LostChange> {
@@ -248,6 +251,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 Output::Socket(command) => self.backend.socket(command, self.now_ns),
                 Output::ReadFile { check, host, path } => wanted_files.push((check, host, path)),
                 Output::Kill(node) => self.backend.kill(node),
+                Output::Terminate(node) => self.backend.terminate(node),
                 Output::LosePower(node) => {
                     let changes = self.backend.lose_power(node, self.now_ns);
                     losses.push(Input::ChangesLost(node, changes));

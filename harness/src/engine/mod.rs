@@ -24,6 +24,7 @@
 //! - `phases`: boot, main, recovery, final reads, checks.
 //! - `lines`: parses and routes the lines that nodes write.
 //! - `nodes`, `admin`, `servers`, `tasks`, `adapters`: the lifecycle of a process in each role.
+//! - `shutdown`: SIGTERM at the end of a run.
 //! - `disks`: the lifecycle of a process whose disk fails.
 
 mod actions;
@@ -48,6 +49,7 @@ mod script;
 mod servers;
 mod service_memory;
 mod services;
+mod shutdown;
 mod tasks;
 mod timers;
 
@@ -156,6 +158,8 @@ pub enum Output {
     },
     /// Kill a node's process.
     Kill(usize),
+    /// Send SIGTERM to a node's processes.
+    Terminate(usize),
     /// Undo unsynced changes to the files of a killed node, and answer with [`Input::ChangesLost`].
     LosePower(usize),
     /// Make all changes to the nodes' files durable.
@@ -436,6 +440,8 @@ impl<'a> Engine<'a> {
             Timer::LeaderTimeout(client) => self.on_leader_timeout(client),
             Timer::ElectionTimeout => self.on_election_timeout(),
             Timer::Restart(node) if !self.nemesis.keeps_down(node) => nodes[node].restart(cx),
+            Timer::Sigterm(node) => self.send_sigterm(node),
+            Timer::Sigkill(node) => self.send_sigkill(node),
             Timer::Check(index) => self.poll_check(index),
             Timer::Probe(id) if let Some(index) = self.final_checks.waiting_on(id) => {
                 let partial = self.connections.cancel_request(cx, &mut self.router, id);

@@ -27,6 +27,8 @@ pub(super) struct Node {
     pub(super) role: Role,
     pub(super) state: NodeState,
     pub(super) paused: bool,
+    /// Whether the process has been asked to exit at the end of the run.
+    pub(super) has_received_sigterm: bool,
 
     /// Number of times the node's process has been started.
     pub(super) incarnation: u32,
@@ -91,6 +93,7 @@ impl Node {
             role: cx.plan.layout.processes[index].role,
             state: NodeState::Queued,
             paused: false,
+            has_received_sigterm: false,
 
             incarnation: 0,
             ready_ns: 0,

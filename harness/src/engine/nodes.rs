@@ -33,13 +33,30 @@ impl Engine<'_> {
                 continue;
             }
             let waits_for_server = node.role == Role::Node && has_starting_server;
-            if waits_for_server || self.waits_for_first_adapter(index) {
+            if waits_for_server
+                || self.waits_for_predecessor(index)
+                || self.waits_for_first_adapter(index)
+            {
                 continue;
             }
 
             self.nodes[index].start(&mut self.cx);
             booting_count += 1;
         }
+    }
+
+    /// Returns whether a process in the `after` key of `index` has yet to become ready or to succeed.
+    pub(super) fn waits_for_predecessor(&self, index: usize) -> bool {
+        self.plan.layout.processes[index]
+            .after
+            .iter()
+            .any(|&other| {
+                let predecessor = &self.nodes[other];
+                match predecessor.role {
+                    Role::Task => !predecessor.has_exited_with(0),
+                    _ => predecessor.state != NodeState::Initialized && !predecessor.has_failed(),
+                }
+            })
     }
 
     pub(super) fn on_node_started(&mut self, node: usize) {
@@ -79,6 +96,10 @@ impl Engine<'_> {
 
     pub(super) fn on_node_exited(&mut self, node: usize, exit: ExitInfo) {
         if self.nodes[node].has_stopped() {
+            return;
+        }
+        if self.nodes[node].has_received_sigterm {
+            self.on_terminated(node, exit);
             return;
         }
         if let Some(client) = self.cx.client_of(node) {

@@ -1,7 +1,7 @@
 //! The phases of a run and the transitions between them.
 //!
 //! Boot (start and `init`) → setup → main → recovery (faults healed, pending operations completed)
-//! → final reads → the checks of a scenario → probation (after a recent crash) → done.
+//! → final reads → shutdown → the checks of a scenario → probation (after a recent crash) → done.
 //!
 //! The final tasks and reads are repeated in passes until the tasks succeed, every node has
 //! responded and the replicas have converged, or until the recovery deadline. An idle network is
@@ -45,6 +45,8 @@ pub(super) enum Phase {
         /// The start time of the next pass.
         at_ns: TimeNs,
     },
+    /// Some processes get SIGTERM. The final tasks then run once, instead of with the final reads.
+    Shutdown,
     /// The checks of a scenario are evaluated.
     Checks {
         /// The time at which the phase started.
@@ -97,6 +99,7 @@ impl Phase {
             Self::Recovery => "healing",
             Self::Final(_) | Self::Wait { .. } => "final reads",
             Self::Checks { .. } | Self::Probation { .. } => "checking",
+            Self::Shutdown => "stopping",
             Self::Done => "done",
         }
     }
@@ -111,9 +114,10 @@ impl Phase {
             Self::Recovery => matches!(self, Self::Main { .. }),
             Self::Final(_) => matches!(self, Self::Recovery | Self::Final(_) | Self::Wait { .. }),
             Self::Wait { .. } => matches!(self, Self::Recovery | Self::Final(_)),
+            Self::Shutdown => matches!(self, Self::Final(_)),
             Self::Checks { .. } => matches!(
                 self,
-                Self::Boot | Self::Setup | Self::Main { .. } | Self::Final(_)
+                Self::Shutdown | Self::Boot | Self::Setup | Self::Main { .. } | Self::Final(_)
             ),
             Self::Probation { .. } => matches!(self, Self::Checks { .. } | Self::Probation { .. }),
             Self::Done => self != Self::Done,
@@ -164,6 +168,10 @@ impl Engine<'_> {
                 Some(self.phase_after_workload())
             }
             Phase::Boot if self.all_nodes_initialized_or_failed() => Some(Phase::Setup),
+            Phase::Boot => {
+                self.advance_early_setup();
+                None
+            }
             Phase::Setup => self.advance_setup(),
             Phase::Ready { at_ns } if self.cx.now_ns >= at_ns => Some(Phase::Main {
                 end_ns: self.cx.now_ns + self.main_phase_ns(),
@@ -174,6 +182,7 @@ impl Engine<'_> {
             }
             Phase::Final(pass) => self.advance_final_pass(pass),
             Phase::Wait { next, at_ns } if self.cx.now_ns >= at_ns => Some(Phase::Final(next)),
+            Phase::Shutdown => self.advance_shutdown().then(|| self.phase_after_workload()),
             Phase::Checks { .. } if self.final_checks.are_decided() => {
                 self.nemesis.report_unstarted(&mut self.cx);
                 self.final_checks.report(&mut self.cx);
@@ -182,8 +191,7 @@ impl Engine<'_> {
             Phase::Probation { at_ns, deadline_ns } if self.cx.now_ns >= at_ns => {
                 Some(self.phase_after_checks(deadline_ns))
             }
-            Phase::Boot
-            | Phase::Ready { .. }
+            Phase::Ready { .. }
             | Phase::Recovery
             | Phase::Wait { .. }
             | Phase::Checks { .. }
@@ -227,7 +235,7 @@ impl Engine<'_> {
             return None;
         }
 
-        let have_tasks_ended = self.advance_tasks(TaskPhase::Final);
+        let have_tasks_ended = self.has_shutdown() || self.advance_tasks(TaskPhase::Final);
         if !have_tasks_ended {
             return None;
         }
@@ -317,6 +325,7 @@ impl Engine<'_> {
             Phase::Ready { at_ns } | Phase::Wait { at_ns, .. } => {
                 self.cx.timers.schedule(at_ns, Timer::Phase);
             }
+            Phase::Shutdown => self.start_shutdown(),
             Phase::Checks { .. } => self.final_checks.start(&mut self.cx),
             Phase::Probation { at_ns, .. } => {
                 self.cx.timers.schedule(at_ns, Timer::Phase);
@@ -387,7 +396,8 @@ impl Engine<'_> {
                 return false;
             }
         }
-        !self.cx.checks.is_awaiting_message() && self.have_final_tasks_succeeded()
+        !self.cx.checks.is_awaiting_message()
+            && (self.has_shutdown() || self.have_final_tasks_succeeded())
     }
 
     fn phase_after_pass(&mut self, pass: FinalPass) -> Phase {
@@ -401,7 +411,11 @@ impl Engine<'_> {
             return self.start_recovery_period(1);
         }
         if pass.is_last || self.all_nodes_failed() || self.is_settled(pass) {
-            return self.phase_after_workload();
+            return if self.has_shutdown() {
+                Phase::Shutdown
+            } else {
+                self.phase_after_workload()
+            };
         }
 
         let doublings = pass.pass.min(MAX_BACKOFF_DOUBLINGS);

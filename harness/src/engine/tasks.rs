@@ -1,9 +1,10 @@
 //! Runs the tasks of each phase in file order. The copies of a task run at once.
 
 use workloads::event::{BuildFailure, NodeEventKind, Problem, Symptom};
-use workloads::scenario::TaskPhase;
+use workloads::scenario::{Role, TaskPhase};
 
 use super::node_state::{Node, NodeState};
+use super::phases::Phase;
 use super::{Engine, ExitInfo};
 
 impl Engine<'_> {
@@ -34,6 +35,19 @@ impl Engine<'_> {
         false
     }
 
+    /// Runs the setup tasks early if a process waits for one, and all other servers are ready.
+    pub(super) fn advance_early_setup(&mut self) {
+        let is_needed = (0..self.nodes.len()).any(|index| {
+            self.nodes[index].state == NodeState::Queued && self.waits_for_predecessor(index)
+        });
+        let is_starting = |node: &Node| {
+            node.role == Role::Server && (node.is_booting() || node.state == NodeState::Down)
+        };
+        if is_needed && !self.nodes.iter().any(is_starting) {
+            self.advance_tasks(TaskPhase::Setup);
+        }
+    }
+
     pub(super) fn have_final_tasks_succeeded(&self) -> bool {
         self.tasks(TaskPhase::Final)
             .all(|task| task.has_exited_with(0))
@@ -58,6 +72,9 @@ impl Engine<'_> {
                 output: exit.output,
             };
             self.report_process_problem(task, Problem::BuildFailed, symptom);
+        }
+        if self.cx.phase == Phase::Boot {
+            self.start_queued_nodes();
         }
     }
 }

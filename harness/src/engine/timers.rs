@@ -47,6 +47,10 @@ pub(super) enum Timer {
     ElectionTimeout,
     /// A server restarts after an unexpected exit.
     Restart(usize),
+    /// This process is asked to exit.
+    Sigterm(usize),
+    /// This process has had its time to exit.
+    Sigkill(usize),
     /// The `[[check]]` with this index observes its condition.
     Check(usize),
     /// The request of a `get` check on this connection may have timed out.

@@ -86,10 +86,11 @@ impl Plan {
 
 /// Returns the reason why the hosts cannot share the loopback address, if there is one.
 fn find_need_for_addresses(scenario: &Scenario, layout: &Layout) -> Option<&'static str> {
-    let is_address = |name: &str| name == "address" || layout.ids.iter().any(|id| id == name);
+    let is_address =
+        |name: &str| name == "address" || name == "port" || layout.ids.iter().any(|id| id == name);
     if layout.has_adapters() {
         Some("has an adapter")
-    } else if scenario.uses_variable(is_address) {
+    } else if scenario.uses_variable(is_address) || !layout.addresses.is_empty() {
         Some("uses the addresses of nodes")
     } else if layout.hosts().count() < layout.processes.len() {
         Some("has several processes on one node")

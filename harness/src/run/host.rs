@@ -7,7 +7,7 @@ use std::path::Path;
 use sandbox::lookup;
 use vtime::World;
 use workloads::Event;
-use workloads::scenario::{Layout, ipv4_address};
+use workloads::scenario::Layout;
 
 use super::BoxFuture;
 use super::clock::{Reproducibility, SelectedClock};
@@ -68,7 +68,7 @@ impl Host {
             Self::Real(_, Some(proxy)) => proxy.address(node, peer),
             _ => {
                 let port = layout.processes[peer].ports.first().copied().unwrap_or(0);
-                SocketAddr::from((ipv4_address(peer), port))
+                SocketAddr::from((layout.ipv4_address(peer), port))
             }
         }
     }

@@ -107,6 +107,8 @@ pub struct Timeouts {
 pub enum SocketEvent {
     /// The program listens on this address.
     Listening(SocketAddr),
+    /// The program has bound a UDP socket to this address.
+    Bound(SocketAddr),
     /// The program started to connect.
     Connect {
         /// The new connection.
@@ -133,6 +135,10 @@ pub enum SocketEvent {
     Timeouts(End, Timeouts),
     /// The program sent a datagram to another host.
     Datagram(Datagram),
+    /// The program sent a datagram to a loopback port that only the host of this other node has.
+    LoopbackDatagram(usize, Datagram),
+    /// A datagram was discarded, because no socket has this address.
+    Unreceived(SocketAddr),
 }
 
 /// The reason why a connection could not be established.

@@ -101,6 +101,7 @@ impl World {
         fn sync_disks();
         fn set_disk_fault(usize, usize, Option<DiskFault>);
         fn keep_ticking(bool);
+        fn terminate(usize);
         fn pause(usize);
         fn resume(usize);
         fn run(&mut Vec<Event>) -> Progress;

@@ -118,6 +118,9 @@ pub(crate) fn cluster_verdict() -> VerdictDocument {
         checks,
         stats: Stats {
             links: Some(TrafficCounts {
+                datagrams: 0,
+                dropped_datagrams: 0,
+                unreceived_datagrams: Default::default(),
                 connections: 6,
                 broken: 1,
                 requests: 6,

@@ -49,6 +49,12 @@ pub enum NodeEventKind {
     Replaced,
     /// A process of a scenario exited, and is allowed to.
     Exited(Box<ExitSummary>),
+    /// The process was sent SIGTERM at the end of the run.
+    Sigterm,
+    /// The process exited after SIGTERM.
+    Terminated(Box<ExitSummary>),
+    /// The process was killed, because it did not exit after SIGTERM.
+    IgnoredSigterm,
     /// The node misbehaved, for example by violating the protocol.
     Problem(Box<ProblemEvent>),
     /// The program reported an assertion, or the finding of a sanitizer.
@@ -95,7 +101,11 @@ impl NodeEvent {
             NodeEventKind::Resumed => "resumed by the nemesis".to_owned(),
             NodeEventKind::Leader => "became the leader".to_owned(),
             NodeEventKind::Replaced => "the adapter is restarted".to_owned(),
-            NodeEventKind::Exited(exit) => format!("exited with {}", exit.describe_status()),
+            NodeEventKind::Sigterm => "received SIGTERM".to_owned(),
+            NodeEventKind::IgnoredSigterm => "killed, because it ignored SIGTERM".to_owned(),
+            NodeEventKind::Exited(exit) | NodeEventKind::Terminated(exit) => {
+                format!("exited with {}", exit.describe_status())
+            }
             NodeEventKind::Problem(problem) => problem.describe(&self.node, self.time_ns),
             NodeEventKind::Checked(check) => match &check.outcome {
                 CheckOutcome::Passed(_) => format!("Check passed: {}.", check.name),

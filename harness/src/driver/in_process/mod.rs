@@ -239,6 +239,9 @@ impl NodeBackend for Simulation<'_> {
         }
     }
 
+    /// State machines ignore the signal, and are killed later.
+    fn terminate(&mut self, _node: usize) {}
+
     fn pause(&mut self, node: usize) {
         self.hosts[node].paused = true;
         self.reschedule(node);

@@ -271,6 +271,10 @@ impl NodeBackend for ProcessBackend<'_> {
         self.supervisor.kill(node);
     }
 
+    fn terminate(&mut self, node: usize) {
+        self.supervisor.terminate(node);
+    }
+
     fn pause(&mut self, node: usize) {
         self.supervisor.pause(node);
     }

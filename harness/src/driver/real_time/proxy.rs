@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
 use vtime::{End, SocketCommand, SocketEvent};
-use workloads::scenario::{Layout, ipv4_address};
+use workloads::scenario::Layout;
 
 use super::ports::PortReservation;
 use super::relay::Relay;
@@ -41,6 +41,7 @@ struct PortMapping {
 
 /// The listeners and connections of a run in real time. Dropping it closes all of them.
 pub(crate) struct Proxy {
+    layout: Layout,
     /// The ports of each node.
     ports: Vec<Vec<PortMapping>>,
     /// The port of the listener for each (caller, server).
@@ -78,7 +79,7 @@ impl Proxy {
                     };
                     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
                     links.insert((node, peer), listener.local_addr()?.port());
-                    let to = SocketAddr::from((ipv4_address(peer), port.planned));
+                    let to = SocketAddr::from((layout.ipv4_address(peer), port.planned));
                     tasks.spawn(accept(listener, node, to, incoming_sender.clone()));
                 }
             }
@@ -89,6 +90,7 @@ impl Proxy {
             ports,
             links,
             ends: BTreeMap::new(),
+            layout: layout.clone(),
             accepted_count: 0,
             incoming,
             events,
@@ -127,7 +129,7 @@ impl Proxy {
                 let port = stream.peer_addr().map_or(0, |address| address.port());
                 let relay = self.add_end(node, End::client(connection));
                 self.tasks.spawn(relay.run(stream));
-                let from = (ipv4_address(node), port).into();
+                let from = (self.layout.ipv4_address(node), port).into();
                 (node, SocketEvent::Connect { connection, from, to })
             }
         }
@@ -183,10 +185,11 @@ impl Proxy {
             return;
         };
         let events = self.event_sender.clone();
+        let address = self.layout.ipv4_address(node);
         let watcher = self.tasks.spawn(async move {
             for port in ports {
                 wait_until_listening(port.real).await;
-                let event = SocketEvent::Listening((ipv4_address(node), port.planned).into());
+                let event = SocketEvent::Listening((address, port.planned).into());
                 let _ = events.send((node, event)).await;
             }
         });

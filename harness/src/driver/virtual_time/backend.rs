@@ -10,7 +10,7 @@ use hardware::{ClockSkew, DiskFault, LostChange};
 use vtime::{EventKind, Host, SocketCommand, World};
 use workloads::Event;
 use workloads::event::{ExitStatus, StartError};
-use workloads::scenario::{Layout, ipv4_address, ipv6_address};
+use workloads::scenario::{Layout, ipv6_address};
 
 use super::Probes;
 use super::work_dirs::WorkDirs;
@@ -316,6 +316,10 @@ impl NodeBackend for VirtualBackend<'_> {
         self.world.set_disk_fault(node, id, fault);
     }
 
+    fn terminate(&mut self, node: usize) {
+        self.world.terminate(node);
+    }
+
     fn pause(&mut self, node: usize) {
         self.world.pause(node);
     }
@@ -335,7 +339,7 @@ fn hosts(layout: &Layout) -> Vec<Host> {
         .hosts()
         .map(|host| Host {
             name: layout.ids[host].clone(),
-            ipv4: ipv4_address(host),
+            ipv4: layout.ipv4_address(host),
             ipv6: ipv6_address(host),
             forwarded_ports: layout.ports_on(host).collect(),
             nodes: layout.processes_on(host).collect(),

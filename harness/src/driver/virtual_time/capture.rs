@@ -11,7 +11,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use etherparse::{IpHeaders, PacketBuilder, PacketBuilderStep, TcpHeader};
 use vtime::{ConnectionId, Datagram, End, Side, SocketCommand, SocketEvent};
-use workloads::scenario::{Layout, ipv4_address, ipv6_address};
+use workloads::scenario::{Layout, ipv6_address};
 
 /// The types of blocks.
 const SECTION: u32 = 0x0a0d_0d0a;
@@ -57,6 +57,7 @@ pub(crate) struct Capture {
     /// The file, or the first error.
     file: io::Result<BufWriter<File>>,
     connections: BTreeMap<ConnectionId, Connection>,
+    layout: Layout,
 }
 
 impl Capture {
@@ -65,13 +66,14 @@ impl Capture {
         let mut capture = Self {
             file: Ok(BufWriter::new(file)),
             connections: BTreeMap::new(),
+            layout: layout.clone(),
         };
         // Version 1.0 of the format, and a section of unspecified length.
         capture.write_block(SECTION, &[BYTE_ORDER_MAGIC, 1, u32::MAX, u32::MAX], &[]);
         capture.write_block(INTERFACE, &[LINKTYPE_RAW, 0], &[]);
 
         for (index, name) in layout.endpoint_names().iter().enumerate() {
-            capture.write_name(IPV4_RECORD, &ipv4_address(index).octets(), name);
+            capture.write_name(IPV4_RECORD, &layout.ipv4_address(index).octets(), name);
             capture.write_name(IPV6_RECORD, &ipv6_address(index).octets(), name);
         }
         capture
@@ -133,8 +135,8 @@ impl Capture {
     ) {
         // Every host has the same loopback addresses.
         if to.ip().is_loopback() {
-            from.set_ip(ipv4_address(node).into());
-            to.set_ip(ipv4_address(node).into());
+            from.set_ip(self.layout.ipv4_address(node).into());
+            to.set_ip(self.layout.ipv4_address(node).into());
         }
 
         let endpoint = |address| Endpoint {

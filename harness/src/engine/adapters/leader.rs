@@ -7,7 +7,6 @@
 use protocol::{Reply, Request};
 use serde_json::Value;
 use workloads::event::{Excerpt, NodeEventKind, Problem, Symptom};
-use workloads::scenario::ipv4_address;
 
 use crate::engine::ids::ClientId;
 use crate::engine::phases::Phase;
@@ -194,8 +193,10 @@ impl Engine<'_> {
     /// Returns the node with this name or IPv4 address.
     fn find_node(&self, name: &Value) -> Option<usize> {
         let name = name.as_str()?;
-        (0..self.plan.options.node_count)
-            .find(|node| *self.nodes[*node].id == *name || ipv4_address(*node).to_string() == name)
+        (0..self.plan.options.node_count).find(|node| {
+            *self.nodes[*node].id == *name
+                || self.plan.layout.ipv4_address(*node).to_string() == name
+        })
     }
 
     /// Replaces an adapter that has not responded to `leader` in time.

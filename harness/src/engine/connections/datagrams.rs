@@ -1,9 +1,11 @@
 //! Carries UDP datagrams between hosts, and records each as a message of the type `datagram`.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
 use vtime::{Datagram, SocketCommand};
 use workloads::event::{DropReason, MessageEventKind};
+use workloads::scenario::Transport;
 
 use super::traffic::{describe_data, has_adapter, record_traffic};
 use super::{ConnectionEvent, Connections, command};
@@ -37,19 +39,42 @@ struct QueuedDatagram {
 }
 
 impl Connections {
-    /// Sends a datagram from `process` to another host.
+    /// Counts a bound UDP port as listening, unless HTTP clients are going to connect to that port.
+    pub(super) fn on_udp_bind(&mut self, cx: &Context<'_>, process: usize, address: SocketAddr) {
+        let layout = &cx.plan.layout;
+        let serves_http = layout.transport == Some(Transport::Http)
+            && layout.workload_position(process).is_some()
+            && layout.processes[process].ports.first() == Some(&address.port());
+        if !serves_http {
+            self.events
+                .push_back(ConnectionEvent::Listening(process, address));
+        }
+    }
+
+    fn drop_datagram(&mut self, cx: &mut Context<'_>, message: &Message, reason: DropReason) {
+        self.counts.dropped_datagrams += 1;
+        cx.record_drop(message, reason);
+    }
+
+    /// Sends a datagram from `process` to another host: that of the process `receiver`, or else the
+    /// one with its address.
     pub(super) fn send_datagram(
         &mut self,
         cx: &mut Context<'_>,
         router: &mut Router,
         process: usize,
+        receiver: Option<usize>,
         datagram: &Datagram,
     ) {
         let layout = &cx.plan.layout;
         let from = layout.processes[process].host;
-        let to = layout.host_at(datagram.to.ip()).unwrap_or(from);
+        let to = match receiver {
+            Some(receiver) => layout.processes[receiver].host,
+            None => layout.host_at(datagram.to.ip()).unwrap_or(from),
+        };
         let route = Route { from, to };
 
+        self.counts.datagrams += 1;
         let mut body = describe_data(&datagram.bytes);
         body["type"] = "datagram".into();
         body["port"] = datagram.to.port().into();
@@ -58,11 +83,11 @@ impl Connections {
         let message = record_traffic(cx, route, processes, &body, is_internal);
 
         if !layout.has_link(from, to) && !layout.has_link(to, from) {
-            cx.record_drop(&message, DropReason::NoLink);
+            self.drop_datagram(cx, &message, DropReason::NoLink);
             return;
         }
         if self.datagrams.bytes > MAX_QUEUED_BYTES {
-            cx.record_drop(&message, DropReason::NetworkFull);
+            self.drop_datagram(cx, &message, DropReason::NetworkFull);
             return;
         }
 
@@ -106,11 +131,11 @@ impl Connections {
 
         router.follow_fork(cx);
         if let Some(reason) = router.drop_datagram(route) {
-            cx.record_drop(&message, reason);
+            self.drop_datagram(cx, &message, reason);
             return;
         }
         if is_host_down(cx, nodes, route.to) {
-            cx.record_drop(&message, DropReason::NodeDown);
+            self.drop_datagram(cx, &message, DropReason::NodeDown);
             return;
         }
 

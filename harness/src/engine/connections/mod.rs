@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use vtime::{ConnectError, ConnectionId, End, Side, SocketCommand, SocketEvent};
 use workloads::event::DropReason;
-use workloads::scenario::{Layout, Scenario, ipv4_address, ipv6_address};
+use workloads::scenario::{Layout, Scenario, ipv6_address};
 
 use super::context::Context;
 use super::node_state::Node;
@@ -103,7 +103,7 @@ impl Connections {
 
     /// Returns the totals of the traffic so far.
     pub(super) fn counts(&self) -> TrafficCounts {
-        self.counts
+        self.counts.clone()
     }
 
     /// Removes and returns the oldest event. Call this until it returns `None`, because the effects
@@ -170,9 +170,14 @@ impl Connections {
             SocketEvent::Timeouts(end, timeouts) => {
                 self.streams.set_timeouts(cx.now_ns, end, timeouts);
             }
+            SocketEvent::Bound(address) => self.on_udp_bind(cx, process.index, address),
             SocketEvent::Datagram(datagram) => {
-                self.send_datagram(cx, router, process.index, &datagram);
+                self.send_datagram(cx, router, process.index, None, &datagram)
             }
+            SocketEvent::LoopbackDatagram(peer, datagram) => {
+                self.send_datagram(cx, router, process.index, Some(peer), &datagram)
+            }
+            SocketEvent::Unreceived(address) => self.counts.record_unreceived(address),
             SocketEvent::Congested(end, is_on) => {
                 self.streams
                     .set_congested(&mut step(cx, router), end, is_on);
@@ -381,7 +386,7 @@ fn find_route(layout: &Layout, host: usize, requested: Addresses) -> (Route, Add
     };
 
     let address_of = |endpoint, port| match server_ip {
-        IpAddr::V4(_) => SocketAddr::from((ipv4_address(endpoint), port)),
+        IpAddr::V4(_) => SocketAddr::from((layout.ipv4_address(endpoint), port)),
         IpAddr::V6(_) => SocketAddr::from((ipv6_address(endpoint), port)),
     };
     let route = Route {

@@ -6,7 +6,6 @@ use protocol::Body;
 use vtime::{ConnectionId, End, Side};
 pub(in crate::engine) use workloads::event::PartialResponse;
 use workloads::http::encode_request;
-use workloads::scenario::ipv4_address;
 
 use super::{Addresses, ConnectionEvent, Connections, Party, step};
 use crate::engine::context::Context;
@@ -91,8 +90,8 @@ impl Connections {
             to: spec.host,
         };
         let addresses = Addresses {
-            client: SocketAddr::from((ipv4_address(route.from), client_port as u16)),
-            server: SocketAddr::from((ipv4_address(route.to), server_port)),
+            client: SocketAddr::from((cx.plan.layout.ipv4_address(route.from), client_port as u16)),
+            server: SocketAddr::from((cx.plan.layout.ipv4_address(route.to), server_port)),
         };
 
         self.open(cx, id, route, addresses, Party::Harness(Some(requester)));

@@ -49,6 +49,13 @@ impl World {
         node.paused = false;
     }
 
+    /// Sends `SIGTERM` to all processes of a node.
+    pub fn terminate(&mut self, node: usize) {
+        for process in self.tasks.node_process_ids(node).clone() {
+            self.signal_process(process, libc::SIGTERM);
+        }
+    }
+
     /// Stops scheduling the node's threads. Its timers keep running.
     pub fn pause(&mut self, node: usize) {
         self.nodes[node].paused = true;

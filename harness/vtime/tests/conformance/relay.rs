@@ -102,7 +102,13 @@ impl Relay {
 
     fn forward(&mut self, event: &Event, socket: SocketEvent) {
         let commands = match socket {
-            SocketEvent::Listening(_) | SocketEvent::Timeouts(..) => return,
+            SocketEvent::Listening(_)
+            | SocketEvent::Timeouts(..)
+            | SocketEvent::Bound(_)
+            | SocketEvent::Unreceived(_) => return,
+            SocketEvent::LoopbackDatagram(node, datagram) => {
+                vec![SocketCommand::Deliver(node, datagram)]
+            }
             SocketEvent::Datagram(datagram) => {
                 let node = self.node_at(datagram.to).unwrap_or(event.node);
                 vec![SocketCommand::Deliver(node, datagram)]

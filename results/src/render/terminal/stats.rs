@@ -76,6 +76,23 @@ fn link_lines(links: &TrafficCounts, duration_s: Option<f64>) -> Vec<String> {
         Some(seconds) => format!(" in {seconds:.1} s"),
         None => String::new(),
     };
+    let mut lines = Vec::new();
+    if links.connections > 0 || links.datagrams == 0 {
+        lines = connection_lines(links, &duration);
+    }
+    if links.datagrams > 0 {
+        let datagrams = pluralize(links.datagrams, "datagram");
+        let suffix = if lines.is_empty() { &duration } else { "" };
+        lines.push(format!(
+            "{datagrams} ({} dropped){suffix}",
+            links.dropped_datagrams
+        ));
+    }
+    lines.extend(links.describe_unreceived());
+    lines
+}
+
+fn connection_lines(links: &TrafficCounts, duration: &str) -> Vec<String> {
     if links.connections == 0 {
         return vec![format!("no connections between programs{duration}")];
     }
@@ -127,12 +144,15 @@ mod tests {
         let non_http = TrafficCounts {
             connections: 1,
             bytes: 6,
-            ..quiet
+            ..TrafficCounts::default()
         };
         insta::assert_snapshot!(text(non_http), @"1 connection, 6 bytes in 1.5 s, no HTTP traffic");
 
         let http = TrafficCounts {
             connections: 12,
+            datagrams: 0,
+            dropped_datagrams: 0,
+            unreceived_datagrams: Default::default(),
             broken: 2,
             requests: 11,
             responses: 10,

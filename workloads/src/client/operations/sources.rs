@@ -31,6 +31,8 @@ pub(super) enum ValueSource {
     Count,
     /// A value from an earlier successful operation, usually the most recent one.
     Seen,
+    /// The value from the client's own last response that had one, and null before that.
+    Last,
     /// The value from the operation that this one follows.
     Inherited,
     /// One of a small set of string keys.
@@ -88,6 +90,9 @@ impl ValueSource {
         if let Some(mostly) = table.get("mostly")
             && let Some(seldom) = table.get("seldom")
         {
+            if mostly == "last" || seldom == "last" {
+                return Err("\"last\" cannot be mixed with another source".to_owned());
+            }
             return Ok(Self::Mostly {
                 mostly: Box::new(Self::from_json(mostly)?),
                 seldom: Box::new(Self::from_json(seldom)?),
@@ -116,6 +121,7 @@ impl ValueSource {
             "phrase" => Ok(Self::Phrase),
             "count" => Ok(Self::Count),
             "seen" => Ok(Self::Seen),
+            "last" => Ok(Self::Last),
             "index" => Ok(Self::Index),
             "null" => Ok(Self::Constant(Value::Null)),
             _ if text.contains('{') => Err(format!(
@@ -123,7 +129,7 @@ impl ValueSource {
             )),
             _ => Err(format!(
                 "unknown value source `{text}`: expected \"int\", \"text\", \"count\", \"seen\", \
-                 a range such as \"1..9\", or a list of choices such as [\"{text}\"]"
+                 \"last\", a range such as \"1..9\", or a list of choices such as [\"{text}\"]"
             )),
         }
     }
@@ -161,6 +167,7 @@ impl ValueSource {
     pub(super) fn example(&self) -> Option<Value> {
         Some(match self {
             Self::Seen | Self::Inherited => return None,
+            Self::Last => Value::Null,
             Self::Number => json!(EXAMPLE_NUMBER),
             Self::Text | Self::Word => json!("v17"),
             Self::Phrase => json!("Please echo 35"),
@@ -184,7 +191,7 @@ impl ValueSource {
 
     /// Returns whether the source takes its values directly from earlier operations.
     pub(super) fn reuses_values(&self) -> bool {
-        matches!(self, Self::Seen | Self::Inherited)
+        matches!(self, Self::Seen | Self::Inherited | Self::Last)
     }
 
     pub(super) fn is_number(&self) -> bool {
@@ -234,7 +241,7 @@ impl ValueSampler {
         random: &mut RandomStream,
     ) -> Option<Value> {
         Some(match source {
-            ValueSource::Seen | ValueSource::Inherited => return None,
+            ValueSource::Seen | ValueSource::Inherited | ValueSource::Last => return None,
             ValueSource::Number => self.values.next_number(slot).into(),
             ValueSource::Text => self.values.next_string(slot, &key_string(bindings)).into(),
             ValueSource::Word => format!("v{}", self.values.next_number(slot)).into(),

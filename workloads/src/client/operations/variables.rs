@@ -55,7 +55,8 @@ pub(super) fn resolve(
                 available.insert(canonical_name(name).into());
             }
         }
-        let captured = &op.exchange.response_variables(ResponseKind::Ok) - &op.input_variables();
+        let fixed = &op.input_variables() - &op.session_variables().collect();
+        let captured = &op.exchange.response_variables(ResponseKind::Ok) - &fixed;
         available.extend(captured.into_iter().map(VarName::from));
     }
 
@@ -114,6 +115,15 @@ impl OpDef {
             .iter()
             .map(|(name, _)| name.as_str())
             .collect()
+    }
+
+    /// Iterates over the variables that a client sends back, and that the response then replaces.
+    pub(super) fn session_variables(&self) -> impl Iterator<Item = &str> {
+        self.variables
+            .sources
+            .iter()
+            .filter(|(_, source)| *source == ValueSource::Last)
+            .map(|(name, _)| name.as_str())
     }
 
     /// Returns the variables that are bound after the operation succeeds.
@@ -196,13 +206,26 @@ impl OpDef {
     /// generates or captures.
     fn validate_variables(&self, cursor: &mut TableCursor<'_, '_>, available: &BTreeSet<VarName>) {
         for (name, source) in &self.variables.sources {
-            if *source == ValueSource::Seen && !available.contains(canonical_name(name)) {
-                let error = format!(
-                    "{{{name}}} is undefined: add draw.{name} = \"int\", or capture it from a \
-                     response"
-                );
-                cursor.error("invoke", error);
+            if !matches!(source, ValueSource::Seen | ValueSource::Last)
+                || available.contains(canonical_name(name))
+            {
+                continue;
             }
+
+            let advice = if *source == ValueSource::Last {
+                "capture it in an `ok` pattern".to_owned()
+            } else if self
+                .exchange
+                .response_variables(ResponseKind::Ok)
+                .contains(name.as_str())
+            {
+                format!(
+                    "add draw.{name} = \"int\", or \"last\" for that of the client's last response"
+                )
+            } else {
+                format!("add draw.{name} = \"int\", or capture it from a response")
+            };
+            cursor.error("invoke", format!("{{{name}}} is undefined: {advice}"));
         }
 
         for (kind, response) in &self.exchange.responses {

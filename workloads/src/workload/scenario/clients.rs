@@ -202,6 +202,8 @@ fn add_adapters(layout: &mut Layout, options: &RunOptions) {
     for (slot, client) in layout.clients.iter().enumerate() {
         layout.ids.push(client.name.clone());
         layout.processes.push(ProcessSpec {
+            after: Vec::new(),
+            sigterm_after_ms: None,
             role: Role::Adapter(slot),
             phase: None,
             table: None,

@@ -66,6 +66,12 @@ pub struct ProcessSpec {
     pub timeout_ms: u64,
     /// The policy for an unexpected exit. `Ignore` lets a task be stopped at its timeout.
     pub on_exit: ExitPolicy,
+    /// The processes that must be ready, or have succeeded, before its first start.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub after: Vec<usize>,
+    /// The time from the end of the workload to its SIGTERM, if it gets one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sigterm_after_ms: Option<u64>,
 }
 
 impl ProcessSpec {
@@ -111,6 +117,9 @@ pub struct Layout {
     /// The nodes that the workload addresses. The client in slot `i` does the final reads on the
     /// `i`th of them.
     pub workload_nodes: Vec<usize>,
+    /// The addresses that the scenario has chosen for the first nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub addresses: Vec<Ipv4Addr>,
 }
 
 /// The `node` and `process` keys of a fault or a check.
@@ -269,6 +278,19 @@ impl Layout {
         }
     }
 
+    /// Returns the IPv4 address of an endpoint.
+    #[must_use]
+    pub fn ipv4_address(&self, endpoint: usize) -> Ipv4Addr {
+        if let Some(&chosen) = self.addresses.get(endpoint) {
+            return chosen;
+        }
+        let first_free = match self.addresses.iter().max() {
+            Some(highest) => highest.to_bits() + 1,
+            None => FIRST_IPV4.to_bits(),
+        };
+        Ipv4Addr::from_bits(first_free + (endpoint - self.addresses.len()) as u32)
+    }
+
     /// Returns the host that has the address `ip`.
     #[must_use]
     pub fn host_at(&self, ip: IpAddr) -> Option<usize> {
@@ -276,7 +298,7 @@ impl Layout {
             return None;
         }
         self.hosts()
-            .find(|host| ip == ipv4_address(*host) || ip == ipv6_address(*host))
+            .find(|host| ip == self.ipv4_address(*host) || ip == ipv6_address(*host))
     }
 
     /// Returns the hosts that `process` can connect to, under the names that it uses for them.
@@ -433,12 +455,6 @@ impl Layout {
             None => self.find_process(target),
         }
     }
-}
-
-/// Returns the IPv4 address of an endpoint.
-#[must_use]
-pub fn ipv4_address(endpoint: usize) -> Ipv4Addr {
-    Ipv4Addr::from_bits(FIRST_IPV4.to_bits() + endpoint as u32)
 }
 
 /// Returns the IPv6 address of an endpoint.

@@ -5,7 +5,7 @@
 //!
 //! - `parse`, `defaults`, `validate`: read a scenario file.
 //! - `tables`, `requests`, `faults`, `checks`: the tables of the file.
-//! - `placement`, `clients`: assign the processes and clients to nodes, which gives a [`Layout`].
+//! - `placement`, `clients`, `start_order`: turn the processes and clients into a [`Layout`].
 //! - `ignored_options`: the run options that have no effect on a scenario.
 //! - `shipped`: the read-only files that a scenario brings for its own processes.
 //! - `project_paths`: the files that it expects in the project.
@@ -26,6 +26,7 @@ mod placement;
 mod project_paths;
 mod requests;
 mod shipped;
+mod start_order;
 mod tables;
 mod target_error;
 mod template;
@@ -36,6 +37,7 @@ mod transport;
 mod validate;
 
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use checker::report::AnomalyKind;
@@ -52,9 +54,7 @@ pub use fault_kinds::{FaultEnd, FaultRequest, FaultStart, ResponseCount, Schedul
 pub(crate) use faults::RawFault;
 pub use ignored_options::IgnoredOption;
 pub(crate) use ignored_options::Scope;
-pub use layout::{
-    ClientSpec, Layout, PROBE_NAME, ProcessSpec, Role, Target, Victim, ipv4_address, ipv6_address,
-};
+pub use layout::{ClientSpec, Layout, PROBE_NAME, ProcessSpec, Role, Target, Victim, ipv6_address};
 pub(crate) use parse::parse;
 pub(crate) use requests::RawRequest;
 pub use requests::ScriptedRequest;
@@ -109,6 +109,8 @@ pub struct Scenario {
     pub(crate) explanations: Vec<(AnomalyKind, String)>,
     /// The names of the nodes. `None` if they are `n0`, `n1`, ..., and their number is an option.
     node_names: Option<Vec<String>>,
+    /// The addresses of the first nodes.
+    addresses: Vec<Ipv4Addr>,
     clients: Vec<Client>,
     requests: Vec<requests::RequestTable>,
     redirects: Vec<Redirect>,
@@ -161,6 +163,7 @@ impl Scenario {
             shipped_files: BTreeMap::new(),
             explanations: Vec::new(),
             node_names: None,
+            addresses: Vec::new(),
             clients: Vec::new(),
             requests: Vec::new(),
             redirects: Vec::new(),

@@ -1,6 +1,7 @@
 //! Parses a scenario from TOML.
 
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use checker::report::AnomalyKind;
@@ -103,6 +104,9 @@ struct RawOptions {
     /// The names of the nodes, in place of `node_count`.
     #[schemars(length(min = 1), inner(regex(pattern = NAME_PATTERN)))]
     nodes: Option<Vec<String>>,
+    /// The IPv4 addresses of the nodes, in their order. Further hosts follow the highest one.
+    #[serde(default)]
+    addresses: Vec<String>,
     #[serde(flatten)]
     run: RunOptions,
 }
@@ -149,6 +153,7 @@ pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
             clients: raw.client,
             redirects: raw.call,
             each: raw.each,
+            addresses: parse_addresses(&mut file.cursor("options"), &raw.options.addresses),
             original_workload: found.unwrap_or_else(|| Arc::new(Workload::without_operations())),
             ..Scenario::from_workload(Arc::new(workload))
         };
@@ -280,6 +285,27 @@ fn validate_without_workload(file: &mut TomlFile<'_>, raw: &ScenarioFile) {
     }
 }
 
+fn parse_addresses(cursor: &mut TableCursor<'_, '_>, texts: &[String]) -> Vec<Ipv4Addr> {
+    let mut addresses = Vec::new();
+    for text in texts {
+        match text.parse::<Ipv4Addr>() {
+            Ok(address) if addresses.contains(&address) => {
+                cursor.error("addresses", format!("two nodes have the address {address}"));
+            }
+            // The other networks are loopback, multicast or reserved.
+            Ok(address) if matches!(address.octets(), [1..=126 | 128..=223, ..]) => {
+                addresses.push(address)
+            }
+            _ => {
+                let message =
+                    format!("expected the address of a host, such as 10.10.0.2, not `{text}`");
+                cursor.error("addresses", message);
+            }
+        }
+    }
+    addresses
+}
+
 fn parse_explanations(
     cursor: &mut TableCursor<'_, '_>,
     texts: BTreeMap<String, String>,
@@ -364,7 +390,10 @@ fn validate_process(cursor: &mut TableCursor<'_, '_>, process: &Process) {
         let task_keys = ["timeout_s", "may_time_out", "randomize", "phase"];
         cursor.reject_keys(&task_keys, "a background process");
     } else {
-        cursor.reject_keys(&["on_exit"], "a foreground process");
+        cursor.reject_keys(
+            &["on_exit", "after", "sigterm_after_s"],
+            "a foreground process",
+        );
     }
 
     if process.phase.is_some() {

@@ -25,6 +25,12 @@ impl Scenario {
     pub fn layout(&self, options: &RunOptions) -> Result<Layout, ScenarioError> {
         let nodes = self.nodes(options)?;
         self.validate_filters(&nodes)?;
+        let host_count = if self.has_network() { nodes.len() } else { 0 };
+        if self.addresses.len() > host_count {
+            let message =
+                format!("there are more addresses than nodes on the network ({host_count})");
+            return Err(ScenarioError::new("options", "addresses", message));
+        }
         let mut layout = Layout {
             transport: self.transport,
             has_network: self.has_network(),
@@ -33,6 +39,7 @@ impl Scenario {
             processes: Vec::new(),
             clients: Vec::new(),
             workload_nodes: Vec::new(),
+            addresses: self.addresses.clone(),
         };
 
         // The order of the processes is described in the `layout` module.
@@ -61,6 +68,7 @@ impl Scenario {
         if layout.has_network || !self.clients.is_empty() {
             validate_ids(&layout)?;
         }
+        self.apply_start_order(&mut layout)?;
         self.apply_needs(&mut layout)?;
         for (index, call) in self.redirects.iter().enumerate() {
             apply_call(&mut layout, index, call)?;
@@ -185,6 +193,8 @@ impl Scenario {
             peers: None,
             timeout_ms,
             on_exit,
+            after: Vec::new(),
+            sigterm_after_ms: process.sigterm_after_s.map(to_ms),
         });
     }
 

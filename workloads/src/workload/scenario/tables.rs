@@ -79,10 +79,18 @@ pub struct Process {
     #[serde(default)]
     #[schemars(range(min = 0, max = MAX_PORTS))]
     pub(super) ports: usize,
-    /// The ports of a program that chooses its own. It is ready once it listens on all of them.
+    /// The TCP or UDP ports of a program that chooses its own. It is ready once all are open.
     #[serde(default)]
     #[schemars(length(max = MAX_PORTS), inner(range(min = 1, max = 65535)))]
     pub(super) listen: Vec<u16>,
+    /// The processes, nodes or setup tasks that must be ready, or have succeeded, before the first
+    /// start of this background process.
+    #[serde(default)]
+    pub(super) after: Vec<String>,
+    /// Sends SIGTERM to this background process, this many seconds after the workload and the faults
+    /// have ended. The final tasks and the checks then wait for its exit.
+    #[schemars(range(min = 0, max = MAX_DURATION_S))]
+    pub(super) sigterm_after_s: Option<f64>,
     /// Whether the process runs until the end of the run. Otherwise it runs once, after the
     /// background processes are ready and the previous foreground process has exited.
     #[serde(default, rename = "background")]

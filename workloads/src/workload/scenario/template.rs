@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
 
-use super::layout::{Layout, ipv4_address};
+use super::layout::Layout;
 use super::{FILES_VARIABLE, Scenario};
 
 /// The group of [`PLACEHOLDER`] that has an escaped name, with one pair of its braces.
@@ -50,13 +50,17 @@ impl Variables {
     /// Returns the variables that do not come from `[each]`.
     pub(super) fn built_in(layout: &Layout, host: usize, project: &str) -> Self {
         let mut variables = Self::of_host(&layout.ids[host], host)
-            .with("address", &ipv4_address(host).to_string())
+            .with("address", &layout.ipv4_address(host).to_string())
             .with("project", project);
+
+        if let Some(port) = layout.ports_on(host).next() {
+            variables = variables.with("port", &port.to_string());
+        }
 
         // The name of a node stands for its address, unless it is one of the names above.
         for node in 0..layout.node_count {
             let name = layout.ids[node].clone();
-            let address = ipv4_address(node).to_string();
+            let address = layout.ipv4_address(node).to_string();
             variables.0.entry(name).or_insert(address);
         }
         variables

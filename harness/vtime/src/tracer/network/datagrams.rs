@@ -155,11 +155,44 @@ impl Network {
             return Ok(());
         }
 
+        if let Some(receiver) = self.find_peer_on_localhost(node, to) {
+            self.report(node, SocketEvent::LoopbackDatagram(receiver, datagram));
+            return Ok(());
+        }
+
         let is_delivered = self.deliver_datagram(node, datagram);
         if !is_delivered && peer == Some(to) && self.mailboxes[index].front().is_none() {
             self.push_to_mailbox(index, Err(libc::ECONNREFUSED));
         }
         Ok(())
+    }
+
+    /// Records that a UDP port belongs to the host of `node`, even while its socket is closed.
+    pub(crate) fn on_udp_bind(&mut self, node: usize, port: u16) {
+        self.udp_ports.insert((self.host_index(node), port));
+    }
+
+    /// Returns the node that a program for a single machine means by a loopback address: the only one
+    /// with a socket there, if the port does not belong to the sender's own host.
+    fn find_peer_on_localhost(&self, node: usize, to: SocketAddr) -> Option<usize> {
+        let own_host = self.host_index(node);
+        let is_own_port = self.host(node)?.forwarded_ports.contains(&to.port())
+            || self.udp_ports.contains(&(own_host, to.port()));
+        if !to.ip().is_loopback() || is_own_port {
+            return None;
+        }
+
+        let mut receivers = self.mailboxes.iter().filter(|mailbox| {
+            let socket = &self.sockets[&mailbox.inode];
+            socket.protocol == Protocol::Udp
+                && socket
+                    .local
+                    .is_some_and(|local| socket.binding(local).accepts(to))
+        });
+        let receiver = receivers.next()?.node;
+        let host = self.host_index(receiver);
+        let is_unique = receivers.all(|mailbox| self.host_index(mailbox.node) == host);
+        (is_unique && host != own_host).then_some(receiver)
     }
 
     fn answer_netlink(&mut self, index: usize, family: i32, to: SocketAddr, request: &[u8]) {
@@ -194,11 +227,20 @@ impl Network {
 
     /// Gives a datagram to a socket on the host of `node`. Returns `false` if none accepts it.
     pub(super) fn deliver_datagram(&mut self, node: usize, datagram: Datagram) -> bool {
+        // A forwarded port also reaches a socket on a loopback address.
+        let port = datagram.to.port();
+        let is_forwarded = self
+            .host(node)
+            .is_some_and(|host| host.forwarded_ports.contains(&port));
+        let on_loopback = SocketAddr::new(addresses::loopback_like(datagram.to.ip()), port);
+
         let mut connected = Vec::new();
         let mut unconnected = Vec::new();
         for (index, binding) in self.bindings_near(node, Protocol::Udp) {
             let mailbox = &self.mailboxes[index];
-            if !binding.accepts(datagram.to) || mailbox.is_closed() {
+            let accepts =
+                binding.accepts(datagram.to) || (is_forwarded && binding.accepts(on_loopback));
+            if !accepts || mailbox.is_closed() {
                 continue;
             }
             match self.sockets[&mailbox.inode].peer {
@@ -216,6 +258,7 @@ impl Network {
         };
 
         let Some(index) = addresses::choose_socket(&candidates, datagram.from) else {
+            self.report(node, SocketEvent::Unreceived(datagram.to));
             return false;
         };
         self.push_to_mailbox(index, Ok(datagram));

@@ -69,6 +69,8 @@ pub(crate) struct Network {
     mailboxes: Vec<Mailbox>,
     /// The nodes that have had a connection time out. Only a trapped read can report that error.
     timed_out_nodes: BTreeSet<usize>,
+    /// The UDP ports that have ever been bound, each after the index of its host.
+    udp_ports: BTreeSet<(usize, u16)>,
     listeners: Vec<Listener>,
     ends: BTreeMap<End, TracerEnd>,
     /// The hosts of programs' own named Unix sockets.
@@ -87,7 +89,7 @@ pub(crate) struct Network {
     /// Events that have not been reported yet.
     events: Vec<Event>,
     connection_count: u64,
-    next_ports: BTreeMap<usize, u16>,
+    next_ports: BTreeMap<Option<usize>, u16>,
     actions: VecDeque<Action>,
     /// Scratch buffer for reading sockets.
     buffer: Box<[u8]>,
@@ -308,7 +310,8 @@ impl Network {
 
     /// Returns the next free ephemeral port on a node's host.
     pub(crate) fn allocate_port(&mut self, node: usize, protocol: Protocol) -> u16 {
-        let host = self.host_index(node);
+        // UDP ports are numbered across all hosts, so that a response to `localhost` finds its way.
+        let host = (protocol != Protocol::Udp).then(|| self.host_index(node));
         let bindings = self.bindings_near(node, protocol);
         let next = self.next_ports.entry(host).or_insert(FIRST_EPHEMERAL_PORT);
         loop {
@@ -454,7 +457,9 @@ fn end_to_key(end: End) -> u64 {
 impl Footprint for Network {
     fn footprint_bytes(&self) -> usize {
         let payload_bytes = |event: &Event| match &event.kind {
-            EventKind::Socket(SocketEvent::Datagram(datagram)) => datagram.bytes.len(),
+            EventKind::Socket(
+                SocketEvent::Datagram(datagram) | SocketEvent::LoopbackDatagram(_, datagram),
+            ) => datagram.bytes.len(),
             _ => 0,
         };
 

@@ -10,7 +10,7 @@ use crate::client::generator::{
 };
 use crate::client::operations::exchange::ResponseKind;
 use crate::random::RandomStream;
-use crate::syntax::pattern::{OwnedBindings, to_plain_string};
+use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
 
 /// Returns the error for a response that matches a pattern other than `ok`.
 fn refusal(reply: &Reply) -> OpError {
@@ -20,6 +20,17 @@ fn refusal(reply: &Reply) -> OpError {
         text: reply.get("text").map(to_plain_string).unwrap_or_default(),
         cause: None,
     }
+}
+
+/// Builds a further request of a pending operation, whose bindings lack the client's `session`.
+fn build_with_session(
+    template: &Pattern,
+    bindings: &OwnedBindings,
+    session: &OwnedBindings,
+) -> Request {
+    let mut complete = bindings.clone();
+    complete.inherit(session.clone());
+    build_request(template, &complete)
 }
 
 impl Generator for TemplateGenerator<'_> {
@@ -114,12 +125,16 @@ impl Generator for TemplateGenerator<'_> {
                 let poll = op.poll.as_ref().unwrap_or(&op.exchange.invoke);
                 captured.retain(|name, _| poll.variables().contains(name));
                 bindings.inherit(captured);
-                Some(build_request(poll, bindings))
+                Some(build_with_session(poll, bindings, &client.session))
             }
             (ResponseKind::Ok, _) if client.should_resend => {
                 client.should_resend = false;
                 client.has_resent = true;
-                Some(build_request(&op.exchange.invoke, bindings))
+                Some(build_with_session(
+                    &op.exchange.invoke,
+                    bindings,
+                    &client.session,
+                ))
             }
             _ => None,
         }

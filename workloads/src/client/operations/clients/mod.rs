@@ -67,6 +67,8 @@ struct ClientState {
     has_resent: bool,
     /// The variables inherited from the operations that the pending one follows.
     inherited: OwnedBindings,
+    /// The latest value of each variable whose source is "last".
+    session: OwnedBindings,
     /// The last successful operation, which may have a follow-up operation.
     last_ok: Option<BoundOp>,
     /// The remaining operations of the current final pass. `None` before the final phase.
@@ -157,6 +159,11 @@ impl<'a> TemplateGenerator<'a> {
         };
 
         let client = &mut self.slots[process.slot];
+        // Unbound, these variables capture the next value instead of requiring the same one.
+        for name in op.session_variables() {
+            client.session.set(name, bindings.get_or_null(name).clone());
+            bindings.retain(|other, _| other != name);
+        }
         client.should_resend = op.resend > 0.0 && random.random_bool(op.resend);
         client.has_resent = false;
         client.pending = Some(bound_op);
@@ -185,6 +192,10 @@ impl<'a> TemplateGenerator<'a> {
         let mut names_to_recall = Vec::new();
         for (name, source) in &op.variables.sources {
             if bindings.contains(name) {
+                continue;
+            }
+            if let ValueSource::Last = source {
+                bindings.set(name, self.slots[slot].session.get_or_null(name).clone());
                 continue;
             }
             if let ValueSource::Inherited = source {
@@ -290,6 +301,18 @@ impl<'a> TemplateGenerator<'a> {
     /// Records a successful operation and returns its outcome.
     fn complete_op(&mut self, slot: usize, index: usize, mut bindings: OwnedBindings) -> OpOutcome {
         let op = &self.operations.ops[index];
+        let session = &mut self.slots[slot].session;
+        for name in self
+            .operations
+            .ops
+            .iter()
+            .flat_map(OpDef::session_variables)
+        {
+            if let Some(value) = bindings.get(name) {
+                session.set(name, value.clone());
+            }
+        }
+
         let result = match op.completion_value(&bindings, &self.node_ids) {
             Ok(result) => result,
             Err(expected) => return OpOutcome::Malformed(expected),

@@ -32,6 +32,12 @@ pub(super) fn bind(world: &mut World, call: &Syscall, mut target: Target) -> Net
     let binding = claim(world, &target, address)?;
     target.socket.local = Some(binding.address);
     target.socket.bound = target.socket.local;
+    if target.socket.protocol == Protocol::Udp {
+        world
+            .network
+            .on_udp_bind(target.node, binding.address.port());
+        world.report_socket_event(target.node, SocketEvent::Bound(binding.address));
+    }
     target.save(world);
     Ok(SyscallAction::Return(0))
 }
