@@ -26,6 +26,8 @@ pub(super) struct ProgressCheck {
     problems: ProblemLog,
     /// Returns whether the program under test responded to an operation.
     is_answered: fn(&Operation) -> bool,
+    /// The error codes that are regular answers, such as "key does not exist", by function.
+    refusals: BTreeMap<String, Vec<i64>>,
     /// Whether any node has responded to `init`.
     any_ready: bool,
     /// Whether the run was interrupted. Nodes are then not blamed for missing responses.
@@ -85,6 +87,7 @@ impl ProgressCheck {
     pub(super) fn new(scenario: &Scenario, options: &RunOptions) -> Self {
         Self {
             required: scenario.required_functions(),
+            refusals: scenario.workload.availability.refusals.clone(),
             is_scripted: scenario.is_scripted(),
             problems: ProblemLog::new(ProblemCategory::Progress),
             is_answered: match scenario.adapter {
@@ -122,7 +125,14 @@ impl ProgressCheck {
             String::new()
         };
         let is_answered = (self.is_answered)(op);
-        let counts_refusals = self.liveness.is_some() && invocation.f == "read";
+        let is_regular_refusal = error
+            .and_then(|error| error.code)
+            .zip(self.refusals.get(&invocation.f))
+            .is_some_and(|(code, regular_codes)| regular_codes.contains(&code));
+        let counts_refusals = match self.liveness {
+            Some(_) => invocation.f == "read",
+            None => is_regular_refusal,
+        };
         self.final_by_node
             .entry((invocation.node.clone(), function))
             .or_default()

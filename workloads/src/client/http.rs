@@ -65,6 +65,15 @@ pub fn encode_request(request: &Body, host: &str) -> String {
     text + "Connection: close\r\n\r\n" + &body
 }
 
+/// Gives the `headers` of a pattern for responses the spelling of [`decode_response`].
+pub(crate) fn lowercase_header_names(pattern: &mut Body) {
+    if let Some(Value::Object(headers)) = pattern.get_mut("headers") {
+        for (name, value) in std::mem::take(headers) {
+            headers.insert(name.to_lowercase(), value);
+        }
+    }
+}
+
 /// Converts a response to the form that patterns match. Header names are lowercased, and a body
 /// that is not JSON becomes a trimmed string.
 #[must_use]

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | unordered, sparse numbers | keep the maximum instead of the last value, or index by value |
 //! | the same numbers | rely on hash table order, or compare boxed integers by identity |
+//! | some numbers above 2^24 | round to a few digits, or use 16-bit or single-precision numbers |
+//! | some strings of over 1 KiB | truncate values, or use a small fixed buffer |
 //! | 0 and `""` | test for truthiness with `if value` |
 //! | strings of digits | convert strings to numbers |
 //! | `ä`, `😀`, quotes, spaces | write JSON by hand, count bytes as characters, or trim strings |
@@ -19,6 +21,15 @@ use crate::random::RandomStream;
 /// Generated numbers are permuted within blocks of `2^BLOCK_BITS` consecutive values.
 const BLOCK_BITS: u32 = 16;
 const BLOCK_MASK: u64 = (1 << BLOCK_BITS) - 1;
+
+/// Every `LARGE_PERIOD`th number has `LARGE_BIT` flipped. The period is prime, so that all clients
+/// get some.
+const LARGE_PERIOD: u64 = 13;
+const LARGE_BIT: u64 = 1 << 27;
+
+/// Every `LONG_PERIOD`th string of a client is padded to `LONG_CHARS`.
+const LONG_PERIOD: u64 = 16;
+const LONG_CHARS: usize = 1100;
 
 /// Permutes the low 16 bits of `n`, and maps 0 to 0. Multiplication by an odd number and xorshift
 /// are both invertible, so the function is a bijection. The constants are those of Chris Wellons'
@@ -79,6 +90,7 @@ impl ValueGenerator {
         let kind = self.counts[slot] + slot as u64;
         let number = self.next_number(slot);
         match kind % 8 {
+            _ if kind % LONG_PERIOD == LONG_PERIOD - 1 => format!("v{number:.<LONG_CHARS$}"),
             1 | 3 => format!("{number}"),
             2 => format!("ä{number}"),
             4 => format!("\"{number}\""),
@@ -89,7 +101,14 @@ impl ValueGenerator {
     }
 
     fn nth(&self, slot: usize, n: u64) -> u64 {
-        permute(n * self.counts.len() as u64 + slot as u64)
+        let position = n * self.counts.len() as u64 + slot as u64;
+        // The choice depends only on the low bits, so the numbers stay unique.
+        let is_large = (position & BLOCK_MASK) % LARGE_PERIOD == LARGE_PERIOD - 1;
+        if is_large {
+            permute(position) ^ LARGE_BIT
+        } else {
+            permute(position)
+        }
     }
 }
 

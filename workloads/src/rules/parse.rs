@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::field_coverage::{ALTERNATIVES_HINT, is_typo_of};
 use super::rule::{ENVELOPE_VARIABLES, MessagePattern, Quorum, Rule, RuleCondition};
+use crate::client::http::lowercase_header_names;
 use crate::options::{MAX_DURATION_S, MIN_POSITIVE};
 use crate::syntax::pattern::raw::{one_or_many, parse_message, parse_pattern, validate_operands};
 use crate::syntax::pattern::{Pattern, VarName, to_plain_string};
@@ -351,7 +352,11 @@ fn parse_patterns(cursor: &mut TableCursor<'_, '_>, key: &str, raw: &Value) -> V
 
     let mut patterns = Vec::new();
     for value in one_or_many(raw) {
-        let fields = parse_message(cursor, key, value);
+        let mut fields = parse_message(cursor, key, value);
+        // Only HTTP responses have headers in the journal.
+        if fields.get("type").is_none_or(|kind| kind == "response") {
+            lowercase_header_names(&mut fields);
+        }
         let pattern = MessagePattern::new(parse_pattern(cursor, key, fields));
         validate_pattern(cursor, key, &pattern);
         patterns.push(pattern);

@@ -8,6 +8,7 @@
 
 mod built_in;
 mod challenge;
+mod long_outage;
 mod parse;
 mod run_item;
 #[cfg(test)]
@@ -243,18 +244,32 @@ impl Suite {
             ));
         }
 
+        let long_outage = long_outage::options_for(workload);
+        if long_outage.is_some() {
+            checks.push((long_outage::ITEM, long_outage::TITLE));
+        }
+
         let defaults = scenario_of(workload).run_options();
         let item_count = checks.len() as u32;
         let mut items = Vec::new();
         for (index, &(name, doc)) in (0..).zip(&checks) {
             let mut options = defaults.clone();
-            options.without = checks
+            options.without = workload
+                .checks
                 .iter()
-                .map(|&(other, _)| other.to_owned())
-                .filter(|other| other != name && other != FAULT_FREE_ITEM)
+                .map(|check| check.name.clone())
+                .filter(|other| other != name)
                 .collect();
             if name == FAULT_FREE_ITEM {
                 options.nemesis.clear();
+            }
+
+            let mut run_count = RUNS_PER_ITEM;
+            if name == long_outage::ITEM
+                && let Some(outage) = &long_outage
+            {
+                options = outage.clone();
+                run_count = 1;
             }
 
             // The remainder of the division goes to the first items.
@@ -271,7 +286,7 @@ impl Suite {
                 visibility: None,
                 kind: ItemKind::Run(Box::new(RunItem {
                     options,
-                    seeds: Seeds::Count(RUNS_PER_ITEM),
+                    seeds: Seeds::Count(run_count),
                     expect: Verdict::Valid,
                 })),
             });

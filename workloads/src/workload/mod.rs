@@ -218,6 +218,16 @@ impl Workload {
         })
     }
 
+    /// Returns whether "key does not exist" is a regular answer to the function `f`.
+    #[must_use]
+    pub fn allows_missing_key(&self, f: &str) -> bool {
+        const KEY_DOES_NOT_EXIST: i64 = 20;
+        self.availability
+            .refusals
+            .get(f)
+            .is_some_and(|codes| codes.contains(&KEY_DOES_NOT_EXIST))
+    }
+
     /// Returns whether the workload requires a counter or set to converge over time, even without
     /// reads.
     #[must_use]

@@ -57,6 +57,12 @@ pub enum Variant {
     DuplicatePeerMessages,
     /// Adds an unknown field to every message to a client or a peer.
     ExtraFields,
+    /// Responds to a read of a missing key with error 20, if the workload allows that.
+    MissingKeyError,
+    /// Returns the elements of a replicated set in reverse order.
+    ReverseSets,
+    /// Gives its responses other values of `msg_id`.
+    RenumberResponses,
 }
 
 impl Variant {
@@ -99,7 +105,10 @@ impl Variant {
             | Self::SlowResponses
             | Self::SlowStart
             | Self::DuplicatePeerMessages
-            | Self::ExtraFields => true,
+            | Self::ExtraFields
+            | Self::MissingKeyError
+            | Self::ReverseSets
+            | Self::RenumberResponses => true,
         }
     }
 }

@@ -64,7 +64,9 @@ fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Opt
         Variant::RefuseRequests
         | Variant::DropUpdates
         | Variant::DropLastUpdate
-        | Variant::StaleReads => !requests.is_empty(),
+        | Variant::StaleReads
+        | Variant::MissingKeyError
+        | Variant::ReverseSets => !requests.is_empty(),
         Variant::ForgetOnRestart => baseline.has_restart && baseline.writes_files,
         Variant::NoResend => baseline.has_peer_messages && needs_retransmission(target),
         Variant::SingleNode | Variant::UseService => target.node_count() > 1,
@@ -72,7 +74,10 @@ fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Opt
         | Variant::SlowPeerMessages
         | Variant::BatchPeerMessages
         | Variant::DuplicatePeerMessages => baseline.has_peer_messages,
-        Variant::SlowResponses | Variant::SlowStart | Variant::ExtraFields => true,
+        Variant::SlowResponses
+        | Variant::SlowStart
+        | Variant::ExtraFields
+        | Variant::RenumberResponses => true,
     };
     if !is_affected {
         return Ok(None);
@@ -133,6 +138,8 @@ fn untested_reason(variant: Variant, baselines: &[Baseline]) -> UntestedReason {
         | Variant::DropUpdates
         | Variant::DropLastUpdate
         | Variant::StaleReads => CoverageGap("No item sends a request."),
+        Variant::MissingKeyError => NotApplicable("No read may fail with error 20."),
+        Variant::ReverseSets => NotApplicable("The workload has no replicated set."),
         Variant::NoResend if !targets().any(needs_retransmission) => {
             NotApplicable("Requests may fail if a message is lost.")
         }
@@ -148,7 +155,12 @@ fn untested_reason(variant: Variant, baselines: &[Baseline]) -> UntestedReason {
 /// Without a workload, each request of a transcript counts as both a read and an update.
 fn affected_request_types(variant: Variant, target: &MutationTarget) -> Vec<String> {
     let Some(workload) = &target.workload else {
-        return transcript_request_types(target);
+        // Only a workload can tell that a change is harmless.
+        return if variant.is_correct() {
+            Vec::new()
+        } else {
+            transcript_request_types(target)
+        };
     };
 
     let reads = workload.request_types(true);
@@ -161,6 +173,11 @@ fn affected_request_types(variant: Variant, target: &MutationTarget) -> Vec<Stri
         Variant::DropUpdates | Variant::DropLastUpdate => updates.into_iter().take(1).collect(),
         Variant::StaleReads if reads.is_empty() => updates,
         Variant::StaleReads => reads.into_iter().take(1).collect(),
+        Variant::MissingKeyError => reads
+            .into_iter()
+            .filter(|read| workload.allows_missing_key(read))
+            .collect(),
+        Variant::ReverseSets if workload.converges_without_reads() => reads,
         _ => Vec::new(),
     };
     types.into_iter().map(str::to_owned).collect()

@@ -123,6 +123,18 @@ impl<'a> FinalChecks<'a> {
         index: usize,
     ) -> Option<Probe> {
         let watch = &mut self.watches[index];
+        match self.traffic.observe(cx, nodes, true, &watch.check.premises) {
+            Observation::True => {}
+            Observation::False(_) => {
+                watch.outcome = Some(CheckOutcome::Passed(1));
+                return None;
+            }
+            Observation::Unobserved(obstacle) => {
+                watch.outcome = Some(CheckOutcome::Unobserved(obstacle));
+                return None;
+            }
+        }
+
         let observation = match &watch.check.target {
             CheckTarget::File { path, .. } => {
                 let host = cx.plan.layout.processes[watch.subject].host;
@@ -144,7 +156,8 @@ impl<'a> FinalChecks<'a> {
             }
             CheckTarget::Exit(code) => watch.observe_exit(&cx.plan.layout, nodes, *code),
             CheckTarget::Traffic(conditions) => {
-                self.traffic.observe(cx, nodes, watch.check, conditions)
+                self.traffic
+                    .observe(cx, nodes, watch.check.is_negated, conditions)
             }
         };
 

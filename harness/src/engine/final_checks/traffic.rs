@@ -33,11 +33,12 @@ impl<'a> TrafficLog<'a> {
     pub(super) fn new(checks: &'a [Check]) -> Self {
         let mut log = Self::default();
         for check in checks {
-            let CheckTarget::Traffic(conditions) = &check.target else {
-                continue;
+            let conditions: &[_] = match &check.target {
+                CheckTarget::Traffic(conditions) => conditions,
+                _ => &[],
             };
-            log.has_conditions = true;
-            for condition in conditions {
+            for condition in conditions.iter().chain(&check.premises) {
+                log.has_conditions = true;
                 if condition.request.is_some() {
                     log.awaited.push(AwaitedRequest {
                         condition,
@@ -83,13 +84,13 @@ impl<'a> TrafficLog<'a> {
         });
     }
 
-    /// Observes whether all `conditions` of `check` are met. A false one outranks an unobserved
-    /// one.
+    /// Observes whether all `conditions` are met. A false one outranks an unobserved one. If it
+    /// would let a check pass, it `needs_senders` that were active.
     pub(super) fn observe(
         &self,
         cx: &Context<'_>,
         nodes: &[Node],
-        check: &Check,
+        needs_senders: bool,
         conditions: &[TrafficCondition],
     ) -> Observation {
         let mut observation = Observation::True;
@@ -104,7 +105,7 @@ impl<'a> TrafficLog<'a> {
 
             let obstacle = if awaited.is_some_and(|awaited| awaited.has_unreadable) {
                 Obstacle::UnreadableBody
-            } else if check.is_negated && !self.has_active_sender(cx, nodes, condition) {
+            } else if needs_senders && !self.has_active_sender(cx, nodes, condition) {
                 Obstacle::SilentSenders
             } else {
                 return Observation::False(CheckFailure::NoTraffic(index));

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use strum::IntoStaticStr;
 
+use crate::client::http::lowercase_header_names;
 use crate::options::unknown_name_message;
 use crate::syntax::pattern::raw::{one_or_many, parse_message, parse_pattern, parse_template};
 use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
@@ -239,11 +240,7 @@ fn normalize_http_response(
         &["status", "headers", "body"],
     );
 
-    if let Some(Value::Object(headers)) = response.get_mut("headers") {
-        for (name, value) in std::mem::take(headers) {
-            headers.insert(name.to_lowercase(), value);
-        }
-    }
+    lowercase_header_names(response);
 
     match kind {
         ResponseKind::Ok => {

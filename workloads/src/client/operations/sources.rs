@@ -11,6 +11,11 @@ use crate::syntax::pattern::{OwnedBindings, VarName, to_plain_string};
 
 /// The number of keys if `--key-count` is not set.
 const DEFAULT_KEY_COUNT: usize = 5;
+/// Without `--key-count`, every `FRESH_KEY_PERIOD`th string key of a client is one of up to
+/// `MAX_FRESH_KEYS` others. This finds stores that hold only a few keys.
+const FRESH_KEY_PERIOD: u64 = 8;
+const MAX_FRESH_KEYS: u64 = 300;
+
 /// The number of responses to remember for each key and operation.
 const MAX_RECORDS: usize = 32;
 /// The example of a unique integer in documentation.
@@ -202,6 +207,7 @@ impl ValueSource {
 /// The state of all value sources in a run.
 pub(super) struct ValueSampler {
     key_count: u64,
+    has_fresh_keys: bool,
     values: ValueGenerator,
     /// The number of values sampled, by client and variable.
     counts: BTreeMap<(usize, VarName), u64>,
@@ -224,6 +230,7 @@ impl ValueSampler {
     pub(super) fn new(clients: usize, keys: Option<usize>) -> Self {
         Self {
             key_count: keys.unwrap_or(DEFAULT_KEY_COUNT).max(1) as u64,
+            has_fresh_keys: keys.is_none(),
             values: ValueGenerator::new(clients),
             counts: BTreeMap::new(),
             seen: BTreeMap::new(),
@@ -251,7 +258,7 @@ impl ValueSampler {
                 let round = (self.next_count(slot, name) - 1) / repeat;
                 values[(round % values.len() as u64) as usize].clone()
             }
-            ValueSource::Key => nth_key(random.below(self.key_count) as usize).into(),
+            ValueSource::Key => self.sample_key(slot, name, random).into(),
             ValueSource::Index => random.below(self.key_count).into(),
             ValueSource::Range(low, high) => {
                 let width = high.abs_diff(*low).saturating_add(1);
@@ -265,6 +272,17 @@ impl ValueSampler {
                 self.sample(choice, slot, name, bindings, random)?
             }
         })
+    }
+
+    fn sample_key(&mut self, slot: usize, name: &VarName, random: &mut RandomStream) -> String {
+        let count = self.next_count(slot, name);
+        let is_fresh = self.has_fresh_keys && count.is_multiple_of(FRESH_KEY_PERIOD);
+        let key_count = if is_fresh {
+            MAX_FRESH_KEYS
+        } else {
+            self.key_count
+        };
+        nth_key(random.below(key_count) as usize)
     }
 
     /// Increments and returns the counter of a client's variable. The first result is 1.

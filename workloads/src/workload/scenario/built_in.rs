@@ -28,6 +28,7 @@ built_in! {
     "" "quorum-kv",
     "" "quorum-kv-http",
     "" "quorum-kv-http-split",
+    "" "quorum-kv-lost-copy",
     "" "quorum-kv-no-quorum",
     "" "quorum-kv-open",
     "" "quorum-kv-overwrite",

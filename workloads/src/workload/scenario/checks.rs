@@ -28,6 +28,8 @@ pub struct Check {
     pub target: CheckTarget,
     /// The node or process that the condition is about. See [`Self::subject`].
     on: Target,
+    /// The traffic that obliges the programs to meet the condition. If empty, they always must.
+    pub premises: Vec<TrafficCondition>,
     /// The time for which the condition is watched after the last foreground process exits, in
     /// seconds.
     pub within_s: f64,
@@ -81,6 +83,7 @@ impl Check {
                 node: process.on.names().first().cloned(),
                 process: Some(process.name.clone()),
             },
+            premises: Vec::new(),
             within_s: 0.0,
             is_negated: false,
             may_be_missing: false,
@@ -95,6 +98,10 @@ impl Check {
     ///
     /// Fails if `layout` has no such process or link, or if the check is ambiguous.
     pub fn subject(&self, layout: &Layout) -> Result<usize, TargetError> {
+        for premise in &self.premises {
+            premise.validate(layout)?;
+        }
+
         match &self.target {
             CheckTarget::File { path, .. } => layout.find_file_owner(&self.on, path),
             CheckTarget::Exit(_) => {
@@ -170,6 +177,9 @@ pub(crate) struct RawCheck {
     /// Traffic conditions, all of which must be met.
     #[schemars(length(min = 1))]
     traffic: Option<Vec<RawTraffic>>,
+    /// Traffic conditions without which the check passes anyway, such as an acknowledged write.
+    #[serde(default)]
+    only_if: Vec<RawTraffic>,
     /// Inverts the check: it fails if the condition holds at any time in `within_s`.
     #[serde(default)]
     not: bool,
@@ -232,6 +242,11 @@ impl RawCheck {
                 node: self.node,
                 process: self.process,
             },
+            premises: self
+                .only_if
+                .into_iter()
+                .map(|raw| raw.resolve(cursor))
+                .collect(),
             within_s: self.within_s,
             is_negated: self.not,
             may_be_missing: self.may_be_missing,

@@ -10,6 +10,7 @@ mod message;
 mod node;
 mod primary;
 mod process;
+mod responses;
 #[cfg(test)]
 mod tests;
 mod traffic;
@@ -88,6 +89,9 @@ impl WrapperConfig {
             }
             Variant::DuplicatePeerMessages => Box::new(traffic::DuplicatePeerMessages),
             Variant::ExtraFields => Box::new(traffic::ExtraFields),
+            Variant::MissingKeyError => Box::new(responses::MissingKeyError(self.requests.clone())),
+            Variant::ReverseSets => Box::new(responses::ReverseSets(self.requests.clone())),
+            Variant::RenumberResponses => Box::new(responses::RenumberResponses::default()),
             Variant::ForgetOnRestart | Variant::SlowStart => return None,
         })
     }
