@@ -1,16 +1,21 @@
 #!/bin/sh
-# Submits a campaign as a job array, followed by a merge job, and prints both job IDs.
+# Submits a campaign or a class as a job array, followed by a merge job, and prints both job IDs.
 # A requeued shard resumes where it stopped. This directory must be shared by all machines.
 set -eu
-: "${3:?usage: slurm.sh CAMPAIGN.toml SHARDS OUT}"
-export CAMPAIGN="$1" OUT="$3"
-# Elsewhere in the project, the logs would count as inputs of the campaign.
+: "${4:?usage: slurm.sh SHARDS OUT (campaign FILE | grade SUITE --all DIR) [FLAGS]}"
+shards=$1
+export OUT="$2" COMMAND="$3"
+shift 2
+# Elsewhere in the project, the logs would count as inputs.
 mkdir -p runs/logs
 
-array=$(sbatch --parsable --array="1-$2" --requeue --open-mode=append --output="runs/logs/%a" --wrap '
-    exec splitbrain campaign "$CAMPAIGN" --shard auto --jobs "${SLURM_CPUS_PER_TASK:-1}" \
-        --out "$OUT/shards/$SLURM_ARRAY_TASK_ID"')
+array=$(sbatch --parsable --array="1-$shards" --requeue --open-mode=append --output="runs/logs/%a" \
+    /dev/stdin "$@" <<'END'
+#!/bin/sh
+exec splitbrain "$@" --shard auto --jobs "${SLURM_CPUS_PER_TASK:-1}" --out "$OUT/shards/$SLURM_ARRAY_TASK_ID"
+END
+)
 echo "$array"
 # A shard that finds a violation exits with 1, so the merge must run after any exit status.
 sbatch --parsable --dependency="afterany:${array%;*}" --output="runs/logs/merge" --wrap '
-    exec splitbrain campaign --merge "$OUT"/shards/* --out "$OUT/merged"'
+    exec splitbrain "$COMMAND" --merge "$OUT"/shards/* --out "$OUT/merged"'

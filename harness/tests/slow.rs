@@ -12,6 +12,7 @@ mod cli {
     mod signals;
     mod usage;
 }
+mod courses;
 mod docs {
     mod guides;
     pub(crate) mod language_table;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::loader::{extend_scenario, scenario_of};
+use crate::loader::scenarios::{extend_scenario, scenario_of};
 use crate::options::RunOptions;
 use crate::workload::Workload;
 

@@ -1,0 +1,77 @@
+//! The work that grading avoids, without a change of the result.
+
+use super::{list, set_up, text};
+
+#[test]
+fn items_with_the_same_events_share_a_recording() {
+    let Some(env) = set_up() else { return };
+    let items = "--item 5b --item 5c --item 5b-loose --item 5b-tight";
+    let grade = env.run_json(&format!("grade stages.toml --bin stages {items} --out out"));
+    let verdicts: Vec<_> = list(&grade["items"])
+        .iter()
+        .map(|item| text(&item["verdict"]))
+        .collect();
+    assert_eq!(verdicts, ["valid", "valid", "valid", "invalid"]);
+
+    for id in ["5c", "5b-loose"] {
+        env.assert_succeeds(&format!(
+            "test out/5b/history.jsonl -ef out/{id}/history.jsonl"
+        ));
+        env.assert_succeeds(&format!("splitbrain replay out/{id}"));
+    }
+    let alone = env.run_json("grade stages.toml --bin stages --item 5b-loose");
+    for field in ["checks", "journal_hash", "options"] {
+        assert_eq!(
+            alone["items"][0]["runs"][0][field],
+            grade["items"][2]["runs"][0][field]
+        );
+    }
+}
+
+#[test]
+fn lenient_item_stops_at_a_definite_violation() {
+    let Some(env) = set_up() else { return };
+    let class = env.run_json("grade gossip-glomers --all big-class --item 6a --out out");
+    let run = &class["submissions"][0]["grade"]["items"][0]["runs"][0];
+    assert_eq!(run["verdict"], "invalid");
+    assert!(run["stats"]["ops"]["invoked"].as_u64().expect("a count") < 200);
+    env.assert_prints(
+        "splitbrain log out/submissions/forgets.py/6a",
+        0,
+        "op 1 starts",
+    );
+}
+
+#[test]
+fn report_of_a_passing_run_is_rendered_on_demand() {
+    let Some(env) = set_up() else { return };
+    env.assert_succeeds(
+        "splitbrain grade arguments/suite.toml --dir arguments/class/ada --out out",
+    );
+    assert!(!env.file_path("out/run/report.html").exists());
+    env.assert_exits("grep -q run/report.html out/report.html", 1);
+
+    env.assert_succeeds("splitbrain report out");
+    assert!(env.file_path("out/run/report.html").exists());
+    env.assert_succeeds("grep -q run/report.html out/report.html");
+}
+
+#[test]
+fn node_starts_while_the_harness_holds_more_descriptors_than_it_may() {
+    let Some(env) = set_up() else { return };
+    let limit: u64 = env.stdout("ulimit -Hn").trim().parse().unwrap_or(u64::MAX);
+    if support::skip::unless(limit >= 5000, "the hard limit on open files is below 5000") {
+        return;
+    }
+
+    env.write(
+        "crowded.py",
+        "import os, resource, sys\n\
+         resource.setrlimit(resource.RLIMIT_NOFILE, (5000, 5000))\n\
+         for fd in range(3, 4200): os.dup2(2, fd)\n\
+         os.execvp(sys.argv[1], sys.argv[1:])",
+    );
+    env.assert_succeeds(
+        "python3 crowded.py splitbrain test -w echo --time-limit 2 --bin storm-class/floods.py",
+    );
+}
