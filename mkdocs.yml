@@ -37,6 +37,7 @@ nav:
       - how-to/write-a-node.md
       - how-to/debug-a-failure.md
       - how-to/grade-a-class.md
+      - how-to/bring-your-own-assignment.md
       - how-to/run-campaigns.md
       - how-to/check-a-history.md
       - how-to/write-a-model.md

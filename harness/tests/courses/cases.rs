@@ -13,7 +13,7 @@ fn replica_that_ignores_a_lost_copy_loses_points() {
         env.run_json("grade quorum-kv --item lost-copy --dir $FIXTURES/courses/quorum-ignores-ack");
     assert_eq!(grade["verdict"], "invalid", "{grade:#}");
     assert!(
-        text(&grade["items"][0]["note"]).contains("an acknowledged write"),
+        text(&grade["items"][0]["note"]).contains("peer0 acknowledged k1"),
         "{grade:#}"
     );
 }

@@ -61,3 +61,27 @@ fn files_of_another_program_are_not_passed_off_as_the_original() {
             .exists()
     );
 }
+
+#[test]
+fn log_shows_a_failure_that_is_too_large_to_keep() {
+    let Some(env) = set_up() else { return };
+    // The published item has 20,000 operations, which is slow without optimization. A large log
+    // has the same effect.
+    let (grade, run) = if support::is_nightly() {
+        (
+            "splitbrain grade gossip-glomers --all big-class --item 6a --out out",
+            "forgets.py/6a",
+        )
+    } else {
+        env.assert_succeeds("sed -i s/30_000/50_000/ chatty/class/ada.py");
+        (GRADE, "ada.py/fails")
+    };
+
+    env.assert_exits(grade, 1);
+    assert_eq!(follow_links(&env.file_path("out/report.html")), 3);
+    env.assert_prints(
+        &format!("splitbrain log out/submissions/{run} --type op"),
+        0,
+        "op 1 starts",
+    );
+}

@@ -151,3 +151,12 @@ fn header_names_in_rules_ignore_case() {
         run["summary"]
     );
 }
+
+#[test]
+fn guide_grades_both_examples() {
+    let Some(env) = set_up() else { return };
+    env.assert_succeeds(
+        "mkdir examples && cp -r $ROOT/examples/udp-broadcast $ROOT/examples/causal-store examples",
+    );
+    env.check_doc_page("how-to/bring-your-own-assignment.md");
+}
