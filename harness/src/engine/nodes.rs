@@ -45,7 +45,8 @@ impl Engine<'_> {
         }
     }
 
-    /// Returns whether a process in the `after` key of `index` has yet to become ready or to succeed.
+    /// Returns whether a process in the `after` key of `index` has yet to become ready or to
+    /// succeed.
     pub(super) fn waits_for_predecessor(&self, index: usize) -> bool {
         self.plan.layout.processes[index]
             .after

@@ -61,7 +61,8 @@ impl Engine<'_> {
         }
     }
 
-    /// Records an exit after SIGTERM. Even a failure is no crash, but it can explain a missing file.
+    /// Records an exit after SIGTERM. Even a failure is no crash, but it can explain a missing
+    /// file.
     pub(super) fn on_terminated(&mut self, index: usize, exit: ExitInfo) {
         let is_clean = matches!(
             exit.summary.status,

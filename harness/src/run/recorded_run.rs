@@ -139,8 +139,8 @@ impl RecordedRun {
         program
     }
 
-    /// Returns the new place of a missing `path` in the copy of a submission. A class keeps that copy
-    /// next to the runs, so both move together, for example when shards are merged.
+    /// Returns the new place of a missing `path` in the copy of a submission. A class keeps that
+    /// copy next to the runs, so both move together, for example when shards are merged.
     fn find_moved_submission(&self, path: &Path) -> Option<PathBuf> {
         let (file, _) = split_entry(path);
         if !self.plan.is_graded || file.exists() {

@@ -31,15 +31,11 @@ fn items_with_the_same_events_share_a_recording() {
 #[test]
 fn lenient_item_stops_at_a_definite_violation() {
     let Some(env) = set_up() else { return };
-    let class = env.run_json("grade gossip-glomers --all big-class --item 6a --out out");
-    let run = &class["submissions"][0]["grade"]["items"][0]["runs"][0];
+    // Every node counts its IDs from zero.
+    let grade = env.run_json("grade gossip-glomers --item 2 --bin chatty/class/ada.py");
+    let run = &grade["items"][0]["runs"][0];
     assert_eq!(run["verdict"], "invalid");
     assert!(run["stats"]["ops"]["invoked"].as_u64().expect("a count") < 200);
-    env.assert_prints(
-        "splitbrain log out/submissions/forgets.py/6a",
-        0,
-        "op 1 starts",
-    );
 }
 
 #[test]

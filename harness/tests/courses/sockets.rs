@@ -153,7 +153,7 @@ fn header_names_in_rules_ignore_case() {
 }
 
 #[test]
-fn guide_grades_both_examples() {
+fn guide_with_both_examples_is_true() {
     let Some(env) = set_up() else { return };
     env.assert_succeeds(
         "mkdir examples && cp -r $ROOT/examples/udp-broadcast $ROOT/examples/causal-store examples",

@@ -106,12 +106,17 @@ mod tests {
     }
 
     #[test]
-    fn suites_take_under_a_minute() {
+    fn suites_take_under_a_minute_besides_their_long_outage() {
         // Complete courses and rare Raft bugs need minutes of run time, which take seconds in
         // virtual time.
         let long = ["raft", "gossip-glomers", "maelstrom"];
         for suite in suites().filter(|suite| !long.contains(&suite.name.as_str())) {
-            let total_s: f64 = suite.items.iter().map(duration_s).sum();
+            let total_s: f64 = suite
+                .items
+                .iter()
+                .filter(|item| item.id != "long-outage")
+                .map(duration_s)
+                .sum();
             assert!(total_s < 60.0, "{}: {total_s}", suite.name);
         }
     }

@@ -24,8 +24,8 @@ struct ShardResult {
 }
 
 /// Combines the results in `dirs`, which must not be empty, with those that are already in `out`.
-/// Their files are linked. A submission whose shard is missing is listed as not graded. Also returns
-/// the lock on the output directory.
+/// Their files are linked. A submission whose shard is missing is listed as not graded. Also
+/// returns the lock on the output directory.
 pub(crate) fn merge(
     dirs: &[PathBuf],
     out: Option<PathBuf>,

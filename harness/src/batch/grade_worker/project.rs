@@ -65,7 +65,8 @@ impl Project<'_> {
         })
     }
 
-    /// Builds the only program. A script runs in `unchanged_dir`, so that errors name its own files.
+    /// Builds the only program. A script runs in `unchanged_dir`, so that errors name its own
+    /// files.
     async fn build_program(
         &self,
         exercise: &str,

@@ -46,8 +46,8 @@ pub(crate) struct RerunProgram {
 }
 
 impl RerunProgram {
-    /// Opens a run or a bundle. If files were deleted to save space, first recreates them by replay.
-    /// A command that runs no programs otherwise has no `limits`.
+    /// Opens a run or a bundle. If files were deleted to save space, first recreates them by
+    /// replay. A command that runs no programs otherwise has no `limits`.
     pub(crate) fn open_run(
         &self,
         run: &Path,

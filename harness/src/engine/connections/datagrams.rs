@@ -1,7 +1,7 @@
 //! Carries UDP datagrams between hosts, and records each as a message of the type `datagram`.
 
+use core::net::SocketAddr;
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 
 use vtime::{Datagram, SocketCommand};
 use workloads::event::{DropReason, MessageEventKind};

@@ -83,7 +83,8 @@ pub(crate) fn poll_events(fds: &[(Option<BorrowedFd<'_>>, c_short)]) -> Vec<c_sh
 
     // The kernel refuses more entries than the process may have descriptors.
     for chunk in entries.chunks_mut(MAX_POLL_ENTRIES) {
-        // SAFETY: the pointer refers to this many valid entries. The zero timeout prevents blocking.
+        // SAFETY: the pointer refers to this many valid entries. The zero timeout prevents
+        // blocking.
         unsafe { libc::poll(chunk.as_mut_ptr(), chunk.len() as libc::nfds_t, 0) };
     }
     entries.iter().map(|entry| entry.revents).collect()

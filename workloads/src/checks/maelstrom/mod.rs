@@ -78,8 +78,8 @@ fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<Str
     Some(reason.to_owned())
 }
 
-/// Returns whether Maelstrom's verdict on a failure of this check can depend on the rest of the run.
-/// Keep it in line with [`pass_reason`].
+/// Returns whether Maelstrom's verdict on a failure of this check can depend on the rest of the
+/// run. Keep it in line with [`pass_reason`].
 pub(super) fn may_excuse_check(name: &str) -> bool {
     matches!(
         name,

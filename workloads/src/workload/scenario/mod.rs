@@ -36,8 +36,8 @@ mod traffic;
 mod transport;
 mod validate;
 
+use core::net::Ipv4Addr;
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use checker::report::AnomalyKind;

@@ -1,7 +1,7 @@
 //! Parses a scenario from TOML.
 
+use core::net::Ipv4Addr;
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use checker::report::AnomalyKind;

@@ -87,8 +87,8 @@ pub struct Process {
     /// start of this background process.
     #[serde(default)]
     pub(super) after: Vec<String>,
-    /// Sends SIGTERM to this background process, this many seconds after the workload and the faults
-    /// have ended. The final tasks and the checks then wait for its exit.
+    /// Sends SIGTERM to this background process, this many seconds after the workload and the
+    /// faults have ended. The final tasks and the checks then wait for its exit.
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     pub(super) sigterm_after_s: Option<f64>,
     /// Whether the process runs until the end of the run. Otherwise it runs once, after the

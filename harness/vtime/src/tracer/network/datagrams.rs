@@ -172,8 +172,8 @@ impl Network {
         self.udp_ports.insert((self.host_index(node), port));
     }
 
-    /// Returns the node that a program for a single machine means by a loopback address: the only one
-    /// with a socket there, if the port does not belong to the sender's own host.
+    /// Returns the node that a program for a single machine means by a loopback address: the only
+    /// one with a socket there, if the port does not belong to the sender's own host.
     fn find_peer_on_localhost(&self, node: usize, to: SocketAddr) -> Option<usize> {
         let own_host = self.host_index(node);
         let is_own_port = self.host(node)?.forwarded_ports.contains(&to.port())
