@@ -116,9 +116,9 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         }
     }
 
-    /// Returns whether a request is waiting for a response from `node`.
-    pub(super) fn has_pending_request(&self, node: usize) -> bool {
-        self.engine.has_pending_request(node)
+    /// Returns for each node whether a request is waiting for its response.
+    pub(super) fn awaited_nodes(&self) -> Vec<bool> {
+        self.engine.awaited_nodes()
     }
 
     /// Returns whether a node is starting.

@@ -64,6 +64,13 @@ impl AdminClient {
         is_sole.then_some(*msg_id)
     }
 
+    /// Returns the node and its incarnation for each pending request.
+    pub(super) fn awaited_incarnations(&self) -> impl Iterator<Item = (usize, u32)> {
+        self.pending
+            .values()
+            .map(|request| (request.node, request.incarnation))
+    }
+
     /// Returns whether a request to this incarnation of a node is pending.
     pub(super) fn is_waiting_for(&self, node: usize, incarnation: u32) -> bool {
         self.pending

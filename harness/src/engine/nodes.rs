@@ -191,7 +191,7 @@ impl Engine<'_> {
         // The node may be busy-waiting for a message that a fault delays.
         let may_wait = !computation.is_self_contained && self.nemesis.is_active();
         let incarnation = self.nodes[node].incarnation;
-        let limit = if may_wait || !self.has_pending_request(node) {
+        let limit = if may_wait || !self.awaited_nodes()[node] {
             None
         } else if self.admin.is_waiting_for(node, incarnation) {
             Some(computation.limits.init)
@@ -201,16 +201,20 @@ impl Engine<'_> {
         infinite_loop::check(&mut self.cx, &mut self.nodes[node], computation.time, limit);
     }
 
-    /// Returns whether a client, a transcript or the harness is waiting for a response from `node`.
-    pub(crate) fn has_pending_request(&self, node: usize) -> bool {
-        let incarnation = self.nodes[node].incarnation;
+    /// Returns for each node whether a client, a transcript or the harness awaits its response.
+    pub(crate) fn awaited_nodes(&self) -> Vec<bool> {
         let is_script_waiting = self
             .script
             .as_ref()
             .is_some_and(|script| !script.is_complete);
-        self.admin.is_waiting_for(node, incarnation)
-            || self.clients.is_waiting_for(node)
-            || is_script_waiting
+        let mut is_awaited = vec![is_script_waiting; self.nodes.len()];
+        for (node, incarnation) in self.admin.awaited_incarnations() {
+            is_awaited[node] |= self.nodes[node].incarnation == incarnation;
+        }
+        for process in self.clients.awaited_processes() {
+            is_awaited[process] = true;
+        }
+        is_awaited
     }
 
     pub(super) fn on_node_stdin_full(&mut self, node: usize) {

@@ -235,7 +235,8 @@ impl Engine<'_> {
             return None;
         }
 
-        let have_tasks_ended = self.has_shutdown() || self.advance_tasks(TaskPhase::Final);
+        let have_tasks_ended =
+            self.plan.layout.has_shutdown() || self.advance_tasks(TaskPhase::Final);
         if !have_tasks_ended {
             return None;
         }
@@ -397,7 +398,7 @@ impl Engine<'_> {
             }
         }
         !self.cx.checks.is_awaiting_message()
-            && (self.has_shutdown() || self.have_final_tasks_succeeded())
+            && (self.plan.layout.has_shutdown() || self.have_final_tasks_succeeded())
     }
 
     fn phase_after_pass(&mut self, pass: FinalPass) -> Phase {
@@ -411,7 +412,7 @@ impl Engine<'_> {
             return self.start_recovery_period(1);
         }
         if pass.is_last || self.all_nodes_failed() || self.is_settled(pass) {
-            return if self.has_shutdown() {
+            return if self.plan.layout.has_shutdown() {
                 Phase::Shutdown
             } else {
                 self.phase_after_workload()
@@ -449,7 +450,7 @@ impl Engine<'_> {
             .abandon_all_ops(&mut self.cx, &self.nodes, reason);
         self.apply_client_actions();
         debug_assert!(
-            (0..self.nodes.len()).all(|node| !self.clients.is_waiting_for(node)),
+            self.clients.awaited_processes().next().is_none(),
             "an operation is pending after the end of the run"
         );
 

@@ -16,15 +16,6 @@ const GRACE_NS: TimeNs = 10_000 * NS_PER_MS;
 const TERMINATED_CODE: i32 = 128 + SIGTERM;
 
 impl Engine<'_> {
-    /// Returns whether any process gets SIGTERM.
-    pub(super) fn has_shutdown(&self) -> bool {
-        self.plan
-            .layout
-            .processes
-            .iter()
-            .any(|process| process.sigterm_after_ms.is_some())
-    }
-
     pub(super) fn start_shutdown(&mut self) {
         for (index, process) in self.plan.layout.processes.iter().enumerate() {
             if let Some(delay_ms) = process.sigterm_after_ms {

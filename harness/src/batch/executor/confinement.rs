@@ -32,8 +32,8 @@ use crate::supervisor::{ProcessTable, kill_descendants};
 
 /// The interval at which deadlines and memory are checked.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// The number of polls between two measurements of the disk usage.
-const POLLS_PER_DISK_CHECK: u32 = 8;
+/// The number of polls between two measurements of all files and processes.
+const POLLS_PER_FULL_CHECK: u32 = 8;
 /// The time that a worker has to announce its first step.
 const STARTUP_LIMIT: Duration = Duration::from_secs(60);
 /// The time that a worker has to wrap up a step, in addition to half of the step's limit.
@@ -216,23 +216,28 @@ impl Confinement {
         if self.remaining_time.is_zero() {
             return Some(WorkerLimit::Deadline);
         }
-        if self.cgroup.is_none() && total_resident_bytes(worker, processes) > self.max_memory_bytes
+        // Listing the processes is costly, so it is done at every poll only if memory is vanishing.
+        let headroom = Headroom::measure(&self.own_dirs);
+        let is_due = self.poll_count.is_multiple_of(POLLS_PER_FULL_CHECK);
+        let is_growing = headroom.memory_lost_since(&self.headroom) > self.max_memory_bytes / 4;
+        if self.cgroup.is_none()
+            && (is_due || is_growing)
+            && total_resident_bytes(worker, processes) > self.max_memory_bytes
         {
             return Some(WorkerLimit::Memory(self.max_memory_bytes));
         }
-        let is_due = self.poll_count.is_multiple_of(POLLS_PER_DISK_CHECK);
+
         if is_due && self.exceeds_disk_limit() {
             return Some(WorkerLimit::Disk(self.max_disk_bytes));
         }
-        if self.has_lost_headroom(worker_count) {
+        if self.has_lost_headroom(&headroom, worker_count) {
             return Some(WorkerLimit::Headroom);
         }
         None
     }
 
     /// Returns whether more has vanished during this step than all workers together may use.
-    fn has_lost_headroom(&self, worker_count: u64) -> bool {
-        let now = Headroom::measure(&self.own_dirs);
+    fn has_lost_headroom(&self, now: &Headroom, worker_count: u64) -> bool {
         now.memory_lost_since(&self.headroom) / worker_count > self.max_memory_bytes
             || now.disk_lost_since(&self.headroom) / worker_count > self.max_disk_bytes
     }

@@ -190,7 +190,7 @@ impl WorkerPool {
     }
 
     fn enforce_limits(&mut self) {
-        // A worker in a cgroup needs no list of its processes.
+        // Most polls need no list of the processes.
         let processes: LazyCell<_> = LazyCell::new(ProcessTable::read);
         let worker_count = self.workers.len() as u64;
         for worker in self.workers.values_mut() {

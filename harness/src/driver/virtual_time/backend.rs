@@ -36,10 +36,15 @@ pub(super) struct VirtualBackend<'a> {
     nodes: Vec<Node>,
     pub(super) layout: &'a Layout,
     poll_count: u32,
+    /// The node whose limits are checked next.
+    next_checked_node: usize,
 }
 
 /// Number of polls between checks of the limits, each of which reads a few files per process.
 const LIMIT_CHECK_INTERVAL: u32 = 5;
+
+/// The nodes of a larger cluster take turns, so that the checks leave time for the run.
+const MAX_NODES_PER_CHECK: usize = 32;
 
 struct Node {
     lines: LineSplitter,
@@ -108,6 +113,7 @@ impl<'a> VirtualBackend<'a> {
             sandboxes,
             pending_starts: VecDeque::new(),
             poll_count: 0,
+            next_checked_node: 0,
             probes,
             work_dirs,
             layout,
@@ -141,10 +147,6 @@ impl<'a> VirtualBackend<'a> {
         true
     }
 
-    pub(super) fn node_count(&self) -> usize {
-        self.nodes.len()
-    }
-
     /// Returns a stop reason if a node has reached its CPU time limit or its disk limit. Only
     /// checks on every `LIMIT_CHECK_INTERVAL`th call.
     pub(super) fn poll_limits(&mut self) -> Option<StopReason> {
@@ -152,7 +154,15 @@ impl<'a> VirtualBackend<'a> {
         if !self.poll_count.is_multiple_of(LIMIT_CHECK_INTERVAL) {
             return None;
         }
-        (0..self.nodes.len()).find_map(|node| self.check_limits(node))
+
+        for _ in 0..self.nodes.len().min(MAX_NODES_PER_CHECK) {
+            let node = self.next_checked_node;
+            self.next_checked_node = (node + 1) % self.nodes.len();
+            if let Some(reason) = self.check_limits(node) {
+                return Some(reason);
+            }
+        }
+        None
     }
 
     /// Returns a stop reason if `node` has reached its CPU time limit or its disk limit.

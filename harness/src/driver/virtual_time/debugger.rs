@@ -248,7 +248,7 @@ impl Session {
     fn collect_stacks(&mut self, request: &Request, cluster: &mut VirtualBackend<'_>) {
         let mut nodes = vec![request.node];
         if !request.is_node_chosen {
-            nodes.extend((0..cluster.node_count()).filter(|node| *node != request.node));
+            nodes.extend((0..cluster.layout.ids.len()).filter(|node| *node != request.node));
         }
 
         for node in nodes {

@@ -194,9 +194,8 @@ impl Driver<'_, VirtualBackend<'_>> {
     }
 
     fn check_for_infinite_loops(&mut self, limits: ComputeLimits) {
-        for node in 0..self.backend.node_count() {
-            let has_pending_request = self.has_pending_request(node);
-            self.backend.world.set_awaited(node, has_pending_request);
+        for (node, is_awaited) in self.awaited_nodes().into_iter().enumerate() {
+            self.backend.world.set_awaited(node, is_awaited);
             let time = self.backend.world.take_compute_time(node);
             if !time.is_zero() {
                 let computation = Computation {

@@ -224,12 +224,12 @@ impl<'a> Clients<'a> {
         self.all.iter().all(Client::is_idle)
     }
 
-    /// Returns whether a client has a pending request to `process`, or through it.
-    pub(super) fn is_waiting_for(&self, process: usize) -> bool {
+    /// Returns the processes to which, or through which, clients have pending requests.
+    pub(super) fn awaited_processes(&self) -> impl Iterator<Item = usize> {
         self.all
             .iter()
             .filter(|client| client.pending.is_some())
-            .any(|client| client.node == process || client.adapter == Some(process))
+            .flat_map(|client| std::iter::once(client.node).chain(client.adapter))
     }
 
     /// Schedules each client's first operation after a random delay.

@@ -245,6 +245,14 @@ impl Layout {
             .any(|process| self.processes[process].dir.is_some())
     }
 
+    /// Returns whether any process gets SIGTERM at the end of the run.
+    #[must_use]
+    pub fn has_shutdown(&self) -> bool {
+        self.processes
+            .iter()
+            .any(|process| process.sigterm_after_ms.is_some())
+    }
+
     /// Returns the IDs of [`Self::workload_nodes`].
     #[must_use]
     pub fn workload_node_ids(&self) -> Vec<String> {
