@@ -152,6 +152,8 @@ impl Exchange {
 
         let has_failed = match self.match_response(&response, bindings) {
             Some((ResponseKind::Ok, captured)) => return Ok(captured),
+            // A server error means that the node is unavailable, even if it is definite.
+            Some((ResponseKind::Fail, _)) if error.is_temporary() => true,
             Some((ResponseKind::Fail, _)) => {
                 "refused".clone_into(&mut error.name);
                 true

@@ -242,6 +242,14 @@ fn normalize_http_response(
 
     lowercase_header_names(response);
 
+    if response.get("status").is_some_and(Value::is_array) {
+        cursor.error(
+            kind.as_str(),
+            "`status` cannot be a list: write a range, such as \"{_: 200..201}\", or one pattern \
+             for each status",
+        );
+    }
+
     match kind {
         ResponseKind::Ok => {
             response.entry("status").or_insert("{_: 200..299}".into());
