@@ -98,7 +98,7 @@ pub(crate) fn current_environment() -> RecordedVariables {
 }
 
 /// Returns the names that `--env` passes on, in this command or in the restored run.
-fn passthrough_names() -> Vec<&'static str> {
+pub(crate) fn passthrough_names() -> Vec<&'static str> {
     let mut names: Vec<_> = super::env_flag_names().iter().map(String::as_str).collect();
     if let Some(values) = own_recorded_values() {
         for (name, value) in values {

@@ -9,6 +9,7 @@ use workloads::event::{BuildFailure, ExitStatus, StartError};
 use super::error::{CommandError, CommandFailure};
 use crate::diagnose::StopReason;
 use crate::program::Program;
+use crate::sandbox_policy::passthrough_names;
 use crate::supervisor::{NodeLimits, StderrLog};
 
 /// A command that runs to completion.
@@ -34,6 +35,26 @@ impl BuildCommand<'_> {
     /// Returns the log of `stream`, which is `stdout` or `stderr`.
     pub(crate) fn log_path(&self, stream: &str) -> PathBuf {
         self.logs_dir.join(format!("{}.{stream}.log", self.name))
+    }
+
+    /// Gives Maven and Gradle a directory in the command's home, and returns it. Java ignores
+    /// `HOME`, and a sandbox hides the user's real one.
+    pub(super) fn redirect_java_caches(&mut self) -> PathBuf {
+        let dir = self.logs_dir.join(self.name).join("java-caches");
+        let defaults = [
+            (
+                "MAVEN_OPTS",
+                format!("-Dmaven.repo.local={}/maven", dir.display()),
+            ),
+            ("GRADLE_USER_HOME", format!("{}/gradle", dir.display())),
+        ];
+        for (name, value) in defaults {
+            // Later entries take precedence.
+            if !passthrough_names().contains(&name) {
+                self.program.env.insert(0, (name.to_owned(), value));
+            }
+        }
+        dir
     }
 
     /// Opens the log of `stream` for appending.

@@ -72,7 +72,11 @@ impl Builder {
         }
         let download_error = build.download_error;
 
-        let Err(mut error) = real_time::run(&command).await else {
+        let java_caches = command.redirect_java_caches();
+        let result = real_time::run(&command).await;
+        // Files that cannot be deleted only waste space.
+        let _ = remove_tree(&java_caches);
+        let Err(mut error) = result else {
             return Ok(());
         };
 
