@@ -68,6 +68,12 @@ impl Plan {
                 return Some(need);
             }
         }
+        if self.layout.has_shutdown() {
+            return Some(VirtualTimeNeed {
+                feature: "`sigterm_after_s`",
+                remedy: "Remove it",
+            });
+        }
         if self.options.explore.is_some() {
             return Some(VirtualTimeNeed {
                 feature: "--explore",

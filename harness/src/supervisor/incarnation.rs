@@ -82,7 +82,6 @@ impl Incarnation {
             match step {
                 Transition::Pause => tree.signal_group(Signal::SIGSTOP),
                 Transition::Resume => tree.signal_group(Signal::SIGCONT),
-                Transition::Terminate => tree.signal_group(Signal::SIGTERM),
                 Transition::Exit => tree.mark_leader_reaped(),
                 // Killing needs a process table: see `kill`.
                 Transition::Kill | Transition::Spawned | Transition::SpawnFailed => {}

@@ -24,8 +24,6 @@ pub enum Transition {
     SpawnFailed,
     /// The harness pauses the process.
     Pause,
-    /// The process is asked to exit.
-    Terminate,
     /// The harness resumes the process.
     Resume,
     /// The harness kills the process.
@@ -40,9 +38,7 @@ impl ProcessState {
     pub fn next_state(self, step: Transition) -> Option<Self> {
         use ProcessState::{Exited, Killed, Paused, Running, Starting};
         match (self, step) {
-            (Starting, Transition::Spawned)
-            | (Paused, Transition::Resume)
-            | (Running, Transition::Terminate) => Some(Running),
+            (Starting, Transition::Spawned) | (Paused, Transition::Resume) => Some(Running),
             (Running, Transition::Pause) => Some(Paused),
             (Starting | Running | Paused, Transition::Kill) => Some(Killed),
             // Killing a process in `Starting` also leads to `Killed`, and from there to `Exited`.

@@ -196,11 +196,6 @@ impl Supervisor {
         self.nodes[node].kill(&table)
     }
 
-    /// Sends SIGTERM to the node's process group. Returns false if the node is not running.
-    pub fn terminate(&mut self, node: usize) -> bool {
-        self.transition(node, Transition::Terminate)
-    }
-
     /// Sends SIGSTOP to the node's process group. Returns false if the node is not running.
     pub fn pause(&mut self, node: usize) -> bool {
         self.transition(node, Transition::Pause)

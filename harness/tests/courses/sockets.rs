@@ -56,6 +56,30 @@ fn summary_names_datagrams_that_reached_nobody() {
 }
 
 #[test]
+fn udp_in_real_time_is_not_the_fault_of_the_program() {
+    let Some(env) = set_up() else { return };
+    env.write(
+        "real/main.py",
+        "import os, socket\n\
+         peer = socket.socket(type=socket.SOCK_DGRAM)\n\
+         peer.bind(('127.0.0.1', int(os.environ['PORT'])))\n\
+         peer.recv(1)\n",
+    );
+    env.write(
+        "real/scenario.toml",
+        "scenario.name = 'udp'
+        options = { node_count = 1, init_timeout = 4000 }
+        process = [{ name = 'peer', command = ['python3', 'main.py'], ports = 1 }]
+        check = [{ name = 'saved', node = 'n0', file = 'result', equals = 'saved' }]",
+    );
+
+    let run = env.run_json("test real/scenario.toml --time real");
+
+    assert_eq!(run["verdict"], "unknown", "{}", run["summary"]);
+    assert!(text(&run["summary"]).contains("needs virtual time"));
+}
+
+#[test]
 fn sigterm_comes_before_the_checks() {
     let Some(env) = set_up() else { return };
     let test = "splitbrain test udp/sigterm.toml --seed 1";
@@ -75,6 +99,61 @@ fn sigterm_comes_before_the_checks() {
         0,
         "killed, because it ignored SIGTERM",
     );
+}
+
+#[test]
+fn program_behind_a_wrapper_has_time_to_save_its_results() {
+    let Some(env) = set_up() else { return };
+    env.write("wrapper/run.sh", "python3 main.py\nexit $?\n");
+    env.write(
+        "wrapper/main.py",
+        "import os, signal, socket, time\n\
+         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])\n\
+         server = socket.create_server(('', int(os.environ['PORT'])))\n\
+         signal.sigwait([signal.SIGTERM])\n\
+         time.sleep(0.3)\n\
+         open('result', 'w').write('saved')\n",
+    );
+    env.write(
+        "wrapper/scenario.toml",
+        "scenario.name = 'wrapper'
+        options.node_count = 1
+        check = [{ name = 'saved', node = 'n0', file = 'result', equals = 'saved' }]
+        [[process]]
+        name = 'peer'
+        dir = '.'
+        command = ['sh', 'run.sh']
+        ports = 1
+        sigterm_after_s = 0.1",
+    );
+
+    env.assert_succeeds("splitbrain test wrapper/scenario.toml --seed 1 --verify");
+    env.assert_prints(
+        "splitbrain test wrapper/scenario.toml --time real",
+        2,
+        "sigterm_after_s",
+    );
+}
+
+#[test]
+fn definite_server_error_is_retried_but_counts_as_unavailable() {
+    let Some(env) = set_up() else { return };
+    env.assert_succeeds("cp -r $ROOT/examples/causal-store store");
+    let server = "store/class/correct/server.py";
+    edit(&env, server, "GOSSIP_S = 0.2", "GOSSIP_S = 2");
+    edit(&env, server, "WAIT_S = 2", "WAIT_S = 0");
+
+    let grade = "splitbrain grade store/suite.toml --dir store/class/correct";
+    env.assert_succeeds(&format!("{grade} --item partition"));
+    env.assert_prints(&format!("{grade} --item own-writes"), 1, "Unavailable");
+}
+
+#[test]
+fn list_of_statuses_is_refused() {
+    let Some(env) = set_up() else { return };
+    env.assert_succeeds("cp -r $ROOT/examples/causal-store store");
+    edit(&env, "store/workload.toml", "200", "[200, 201]");
+    env.assert_prints("splitbrain test store/store.toml", 78, "cannot be a list");
 }
 
 #[test]

@@ -120,7 +120,7 @@ fn grace_period_is_bounded_and_does_not_affect_verdict() {
 fn grading_waits_out_endless_loop_only_once() {
     let Some(env) = TestEnv::new() else { return };
     let mut suite = "[suite]\nname = 'loops'\ntitle = 'Loops'\n".to_owned();
-    for (id, node_count) in [("first", 3), ("second", 3), ("spared", 1)] {
+    for (id, node_count) in [("first", 3), ("second", 2), ("spared", 1)] {
         suite += &format!(
             "[[item]]
             id = '{id}'

@@ -113,7 +113,7 @@ def on(m):
         reply(m, dict(extra, type=body['type'] + '_ok'))";
 
 #[test]
-fn storm_gives_unknown_verdict_when_lenient() {
+fn storm_fails_even_when_lenient() {
     let Some(node) = python_node(FLOODING_NODE) else {
         return;
     };
@@ -123,7 +123,7 @@ fn storm_gives_unknown_verdict_when_lenient() {
 
     if host::require_virtual_time() {
         let outcome = run.switch("--lenient").output();
-        assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
+        assert_eq!(outcome.document["verdict"], "invalid", "{outcome}");
     }
 }
 

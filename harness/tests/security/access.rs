@@ -104,10 +104,12 @@ fn scenario_follows_no_link_of_a_submission(course: &Course) {
         "class/name/splitbrain.toml",
         "program.hw = 'a=@TOP@/private'",
     );
-    course.write(
-        "class/name/a=@TOP@/private/node.py",
-        "raise Exception(open('@TOP@/private/secret').read())",
-    );
+    for path in ["node.py", "a=@TOP@/private/node.py"] {
+        course.write(
+            &format!("class/name/{path}"),
+            "raise Exception(open('@TOP@/private/secret').read())",
+        );
+    }
 
     let class = course.grade_class("");
 

@@ -121,7 +121,7 @@ fn exposes_bug(
     let may_overlap =
         OVERLAPPING_REQUIREMENTS.contains(&(workload.name.as_str(), requirement.name.as_str()));
     let run = RunOptions {
-        stop_on_violation: run.stop_on_violation && !may_overlap,
+        stop_on_violation: !may_overlap,
         lenient: false,
         ..run.clone()
     };

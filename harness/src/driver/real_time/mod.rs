@@ -92,6 +92,9 @@ pub(crate) async fn run(
         }
     }
 
+    if let Some(reason) = driver.backend.unsupported_transport() {
+        stop.record(reason);
+    }
     let is_graceful = stop.reason.is_none() && driver.ends_gracefully();
     let (mut processes, checked_run) = driver.finish();
     let reports = processes.reports();
@@ -195,6 +198,14 @@ impl ProcessBackend<'_> {
         }
     }
 
+    /// Returns a stop reason if a node serves a protocol that the proxy cannot route.
+    fn unsupported_transport(&self) -> Option<StopReason> {
+        let id = &self.ids[self.proxy.find_udp_server()?];
+        Some(StopReason::HostFailure(format!(
+            "{id} listens on UDP, which needs virtual time"
+        )))
+    }
+
     /// Closes every node's stdin, and discards events until all nodes have exited.
     async fn wait_for_exits(&mut self, events: &mut mpsc::Receiver<NodeEvent>) {
         for node in 0..self.nodes.len() {
@@ -271,9 +282,8 @@ impl NodeBackend for ProcessBackend<'_> {
         self.supervisor.kill(node);
     }
 
-    fn terminate(&mut self, node: usize) {
-        self.supervisor.terminate(node);
-    }
+    /// Does nothing, because `run::clock` rejects plans with SIGTERM in real time.
+    fn terminate(&mut self, _node: usize) {}
 
     fn pause(&mut self, node: usize) {
         self.supervisor.pause(node);

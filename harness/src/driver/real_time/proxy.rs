@@ -196,6 +196,19 @@ impl Proxy {
         self.port_watchers.insert(node, watcher);
     }
 
+    /// Returns a node that never became ready, because it has opened a port only for UDP.
+    pub(super) fn find_udp_server(&self) -> Option<usize> {
+        let is_bound = |port: &PortMapping| {
+            std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, port.real))
+                .is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
+        };
+        self.port_watchers
+            .iter()
+            .filter(|(_, watcher)| !watcher.is_finished())
+            .map(|(&node, _)| node)
+            .find(|&node| self.ports[node].iter().any(is_bound))
+    }
+
     /// Stops watching the ports of a node that is killed.
     pub(super) fn stop_watching(&mut self, node: usize) {
         if let Some(watcher) = self.port_watchers.remove(&node) {

@@ -172,10 +172,10 @@ impl Connections {
             }
             SocketEvent::Bound(address) => self.on_udp_bind(cx, process.index, address),
             SocketEvent::Datagram(datagram) => {
-                self.send_datagram(cx, router, process.index, None, &datagram)
+                self.send_datagram(cx, router, process.index, None, &datagram);
             }
             SocketEvent::LoopbackDatagram(peer, datagram) => {
-                self.send_datagram(cx, router, process.index, Some(peer), &datagram)
+                self.send_datagram(cx, router, process.index, Some(peer), &datagram);
             }
             SocketEvent::Unreceived(address) => self.counts.record_unreceived(address),
             SocketEvent::Congested(end, is_on) => {

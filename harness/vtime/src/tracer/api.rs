@@ -49,8 +49,10 @@ impl World {
         node.paused = false;
     }
 
-    /// Sends `SIGTERM` to all processes of a node.
+    /// Sends `SIGTERM` to all processes of a node. Its exit is that of the last one, because a
+    /// wrapper script dies before the program that it started has saved its results.
     pub fn terminate(&mut self, node: usize) {
+        self.nodes[node].is_terminating = true;
         for process in self.tasks.node_process_ids(node).clone() {
             self.signal_process(process, libc::SIGTERM);
         }

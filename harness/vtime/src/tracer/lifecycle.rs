@@ -303,16 +303,27 @@ impl World {
         }
 
         if self.nodes[node].main == Some(id) {
-            self.nodes.drain_output(node);
-            self.kill_process_tree(node);
-            self.nodes[node].exit_status = Some(exit);
-            self.nodes[node].main = None;
+            self.on_main_process_exit(node, exit);
         }
+    }
+
+    fn on_main_process_exit(&mut self, node: usize, exit: ExitStatus) {
+        if self.nodes[node].is_terminating
+            && let Some(survivor) = self.tasks.first_live_process(node)
+        {
+            self.nodes[node].main = Some(survivor);
+            return;
+        }
+
+        self.nodes.drain_output(node);
+        self.kill_process_tree(node);
+        self.nodes[node].exit_status = Some(exit);
     }
 
     /// Kills and reaps all processes of a node.
     pub(super) fn kill_process_tree(&mut self, node: usize) {
         self.nodes[node].main = None;
+        self.nodes[node].is_terminating = false;
         while let Some(id) = self.tasks.first_live_process(node) {
             self.tasks.send_sigkill(id);
             self.reap(id);

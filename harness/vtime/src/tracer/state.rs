@@ -382,4 +382,6 @@ pub(crate) struct Node {
     pub(crate) stderr_readable: bool,
     /// Exit status of the main process, until it is reported.
     pub(crate) exit_status: Option<ExitStatus>,
+    /// Whether its processes were asked to exit. The node then ends with the last of them.
+    pub(crate) is_terminating: bool,
 }

@@ -183,9 +183,14 @@ fn render_cause_section(index: usize, cause: &ItemGroup<'_>, style: Style) -> St
 /// first failed run.
 pub(in crate::render) fn item_details(item: &ItemResult, style: Style) -> String {
     let cause = item.failed_run().map(|run| render_cause(run, style));
+    let unreceived = item
+        .failed_run()
+        .and_then(|run| run.stats.links.as_ref()?.describe_unreceived())
+        .map(|line| format_paragraph(&line, 0, style.columns()));
     join_sections(vec![
         render_transcript_diff(item, style),
         cause.unwrap_or_default(),
+        unreceived.unwrap_or_default(),
     ])
 }
 

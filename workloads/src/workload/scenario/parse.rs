@@ -294,7 +294,7 @@ fn parse_addresses(cursor: &mut TableCursor<'_, '_>, texts: &[String]) -> Vec<Ip
             }
             // The other networks are loopback, multicast or reserved.
             Ok(address) if matches!(address.octets(), [1..=126 | 128..=223, ..]) => {
-                addresses.push(address)
+                addresses.push(address);
             }
             _ => {
                 let message =

@@ -119,7 +119,8 @@ impl<'a> FileUser<'a> {
 
         if let Some(word) = compiled.iter().find(|word| self.lists(word)) {
             let message = format!(
-                "a build cannot use {word}: build the program yourself, and give its absolute path"
+                "a build cannot use {word}: give the absolute path of a build script, or of a \
+                 program that you have built"
             );
             cursor.error("files", message);
         }
