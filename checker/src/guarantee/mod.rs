@@ -25,7 +25,7 @@ use crate::history::{History, Val};
 use crate::level::Level;
 use crate::models::set::eventual::ConflictPolicy;
 use crate::models::{ModelKind, Settings, container, counter, grow_set, register, set};
-use crate::report::{Anomaly, LevelReport, LevelResult, Report, UnsupportedOp};
+use crate::report::{Anomaly, AnomalyKind, LevelReport, LevelResult, Report, UnsupportedOp};
 use crate::txn;
 
 /// Maximum number of steps for one convergence check. The limit is low because callers poll for
@@ -161,6 +161,38 @@ impl Guarantee {
 
         let report = self.check_weaker_level(settings, history, budget)?;
         Ok(Report { level, ..report }.with_interface(model.interface(), history))
+    }
+
+    /// Returns the kinds of the violations in a growing history that no later event can undo.
+    ///
+    /// A level that promises convergence or delivery judges the end of a history, so it yields only
+    /// reads of values that nobody wrote. An unsupported operation yields nothing.
+    #[must_use]
+    pub fn definite_violations(
+        self,
+        settings: &Settings,
+        history: &History,
+        budget: &Budget<'_>,
+    ) -> Vec<AnomalyKind> {
+        let violations = if self.model == ModelKind::Log {
+            self.model
+                .check_prefix(settings, history, budget)
+                .map(Vec::from_iter)
+        } else {
+            self.check(settings, history, budget)
+                .map(|report| report.violations)
+        };
+        let judges_the_end = matches!(
+            self.level,
+            Level::Eventual | Level::AtLeastOnce | Level::Ordered
+        );
+
+        violations
+            .unwrap_or_default()
+            .iter()
+            .map(|violation| violation.kind)
+            .filter(|&kind| !judges_the_end || kind == AnomalyKind::ThinAirRead)
+            .collect()
     }
 
     /// Checks a supported level that is neither linearizability nor an isolation level.

@@ -241,3 +241,32 @@ fn suites_catch_every_requirement_bug() {
 
     assert_eq!(undetected, []);
 }
+
+/// `grade` checks the history while it grows, and must not take a pause for the end of the run.
+#[test]
+fn no_reference_node_is_stopped_early() {
+    let seed_count = if support::is_nightly() { 20 } else { 2 };
+    for workload in built_in_workloads() {
+        if !nodes::NODES.iter().any(|node| node.name == workload.name) {
+            continue;
+        }
+
+        for seed in 1..=seed_count {
+            let options = RunOptions {
+                stop_on_violation: true,
+                ..trial_options(&workload.name, 3, &[])
+            };
+            let report = simulate(&workload.name, None, Seed(seed), options, &mut |_| {})
+                .expect("the run starts");
+            for check in &report.checks {
+                let name = &workload.name;
+                assert_ne!(
+                    check.verdict(),
+                    Verdict::Invalid,
+                    "{name}, {seed}: {}",
+                    check.summary
+                );
+            }
+        }
+    }
+}

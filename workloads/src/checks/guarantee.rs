@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use checker::history::{HistoryBuilder, Invocation, Operation};
 use checker::report::CheckResult;
-use checker::{Budget, Guarantee, Level, Settings, Verdict};
+use checker::{Anomaly, AnomalyKind, Budget, Guarantee, Level, Settings, Verdict};
 
 use crate::checks::custom_model::ModelLauncher;
 use crate::checks::maelstrom;
@@ -40,6 +40,7 @@ pub(crate) struct GuaranteeMonitor<'a> {
     /// Whether only the violations that Maelstrom would report stop the run.
     is_lenient: bool,
     is_violated: bool,
+    is_interrupted: bool,
 }
 
 /// The message IDs of the request and the response of an operation.
@@ -129,6 +130,7 @@ impl<'a> GuaranteeMonitor<'a> {
             next_check_ops: options.stop_on_violation.then_some(FIRST_CHECK_OPS),
             is_lenient: false,
             is_violated: false,
+            is_interrupted: false,
         }
     }
 
@@ -191,6 +193,33 @@ impl<'a> GuaranteeMonitor<'a> {
                 worst
             }
         }
+    }
+
+    /// Returns whether the check must fail, however the run continues.
+    fn has_definite_violation(&self) -> bool {
+        let Subject::BuiltIn {
+            guarantee,
+            extra_levels,
+            settings,
+            ..
+        } = &self.subject
+        else {
+            return self.check().verdict() == Verdict::Invalid;
+        };
+
+        let mut kinds = Vec::new();
+        for &level in [guarantee.level].iter().chain(extra_levels) {
+            let guarantee = Guarantee {
+                level,
+                ..*guarantee
+            };
+            kinds.extend(Budget::DEFAULT.with_step_limit(MAX_STEPS, |budget| {
+                guarantee.definite_violations(settings, self.history.history(), budget)
+            }));
+        }
+        kinds
+            .into_iter()
+            .any(|kind| !self.is_lenient || !maelstrom::may_excuse_anomaly(kind))
     }
 
     fn check_guarantee(&self, guarantee: Guarantee, settings: &Settings) -> CheckResult {
@@ -264,15 +293,16 @@ impl Monitor for GuaranteeMonitor<'_> {
             };
             self.next_check_ops = Some(count + growth);
 
-            let result = self.check();
-            let may_be_excused =
-                self.is_lenient && result.anomalies.iter().all(maelstrom::may_excuse_anomaly);
-            self.is_violated |= result.verdict() == Verdict::Invalid && !may_be_excused;
+            self.is_violated |= self.has_definite_violation();
         }
     }
 
     fn is_violated(&self) -> bool {
         self.is_violated
+    }
+
+    fn on_interrupt(&mut self) {
+        self.is_interrupted = true;
     }
 
     fn has_converged(&self) -> bool {
@@ -288,6 +318,15 @@ impl Monitor for GuaranteeMonitor<'_> {
 
     fn finish(&mut self) -> CheckResult {
         let mut result = self.check();
+        let is_divergence = |anomaly: &Anomaly| anomaly.kind == AnomalyKind::Diverged;
+        if self.is_interrupted
+            && result.verdict() == Verdict::Invalid
+            && result.anomalies.iter().all(is_divergence)
+        {
+            let reason = "The run was stopped before the nodes had to converge.";
+            return CheckResult::unknown(self.name, reason);
+        }
+
         if result.verdict() == Verdict::Invalid
             && let Some(reason) = self.maelstrom_pass_reason()
         {

@@ -9,7 +9,7 @@ mod histories;
 mod tests;
 
 use checker::history::History;
-use checker::report::{Anomaly, AnomalyKind, CheckCategory, CheckResult};
+use checker::report::{AnomalyKind, CheckCategory, CheckResult};
 use checker::{Guarantee, ModelKind, Settings, Verdict};
 
 use crate::checks::Stats;
@@ -93,8 +93,8 @@ pub(super) fn may_excuse_model(model: ModelKind) -> bool {
 }
 
 /// Like [`may_excuse_check`], for an anomaly in the history of any other model.
-pub(super) fn may_excuse_anomaly(anomaly: &Anomaly) -> bool {
-    anomaly.kind == AnomalyKind::ThinAirRead
+pub(super) fn may_excuse_anomaly(kind: AnomalyKind) -> bool {
+    kind == AnomalyKind::ThinAirRead
 }
 
 /// Marks the failed checks that Maelstrom would pass.
