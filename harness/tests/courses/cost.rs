@@ -76,6 +76,7 @@ fn node_starts_while_the_harness_holds_more_descriptors_than_it_may() {
 fn replicas_that_have_yet_to_converge_are_no_definite_violation() {
     let Some(env) = set_up() else { return };
     env.assert_succeeds(
-        "splitbrain grade lww-kv-service --item convergence --bin splitbrain -- node lww-kv-service",
+        "splitbrain grade lww-kv-service --item convergence \
+         --bin splitbrain -- node lww-kv-service",
     );
 }

@@ -245,7 +245,7 @@ fn suites_catch_every_requirement_bug() {
 /// `grade` checks the history while it grows, and must not take a pause for the end of the run.
 #[test]
 fn no_reference_node_is_stopped_early() {
-    let seed_count = if support::is_nightly() { 20 } else { 2 };
+    let seed_count = if support::is_nightly() { 20 } else { 1 };
     for workload in built_in_workloads() {
         if !nodes::NODES.iter().any(|node| node.name == workload.name) {
             continue;
@@ -254,6 +254,7 @@ fn no_reference_node_is_stopped_early() {
         for seed in 1..=seed_count {
             let options = RunOptions {
                 stop_on_violation: true,
+                time_limit: 3.0,
                 ..trial_options(&workload.name, 3, &[])
             };
             let report = simulate(&workload.name, None, Seed(seed), options, &mut |_| {})

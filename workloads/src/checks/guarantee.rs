@@ -318,7 +318,7 @@ impl Monitor for GuaranteeMonitor<'_> {
 
     fn finish(&mut self) -> CheckResult {
         let mut result = self.check();
-        let is_divergence = |anomaly: &Anomaly| anomaly.kind == AnomalyKind::Diverged;
+        let is_divergence = |anomaly: &Anomaly| anomaly.kind == AnomalyKind::Disagreement;
         if self.is_interrupted
             && result.verdict() == Verdict::Invalid
             && result.anomalies.iter().all(is_divergence)
