@@ -52,7 +52,9 @@ pub(super) fn write_verdict(
     let is_complete = base.is_complete() && base.error.is_none();
     let replayable = run.reproducibility.level == DeterminismLevel::Exact && is_complete;
     let has_network = plan.layout.has_network && run.reproducibility.mode == TimeMode::Real;
-    let suffix = early_stop_suffix(plan, run.outcome.milestones.violation_ns);
+    // A failed start ends every run.
+    let milestones = &run.outcome.milestones;
+    let suffix = early_stop_suffix(plan, milestones.main_phase_ns.and(milestones.violation_ns));
     let mut document = VerdictDocument {
         summary: format!("{}{suffix}", base.summary),
         workload: match scenario.text {

@@ -26,11 +26,11 @@ fn each_mistake_fails_its_own_items() {
     let Some(env) = TestEnv::new() else { return };
 
     for (suite, program, expected) in [
-        ("counter", "counter_no_retry", "partition"),
+        ("counter", "counter_no_retry", "partition long-outage"),
         (
             "counter",
             "counter_one_gossip",
-            "cluster unreliable reordered partition isolated",
+            "cluster unreliable reordered partition long-outage isolated",
         ),
         ("vector-kv", "vector_no_prune", "dominates-some alone"),
         ("vector-kv", "vector_resolve_replaces", "resolve-concurrent"),
@@ -99,7 +99,7 @@ fn graded_submission_keeps_at_most_5_mb() {
     let kilobytes: u32 = disk_usage.trim().parse().unwrap();
     assert!(kilobytes < 5000, "{kilobytes}");
     let removed_files = env.stdout("find runs -name removed.txt | xargs cat");
-    assert!(removed_files.contains(".log"));
+    assert!(removed_files.contains("cluster/nodes"), "{removed_files}");
 }
 
 #[test]
