@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use protocol::error_code::KEY_DOES_NOT_EXIST;
 use protocol::{RawValue, Service};
 use serde_json::{Map, Value, json};
 
@@ -9,9 +10,6 @@ use crate::bugs::{Bug, InjectedBug};
 use crate::runtime::context::Context;
 use crate::runtime::message::Message;
 use crate::runtime::node::{HandlerResult, Node};
-
-/// The code of the error `key-does-not-exist`.
-const KEY_DOES_NOT_EXIST: i64 = 20;
 
 /// A node that forwards each request to a service once and relays the reply, so it is as consistent
 /// as the service.

@@ -1,5 +1,7 @@
 //! The error codes of the protocol. The reference documentation is generated from this table.
 
+use crate::error_code;
+
 /// The definition of a protocol error code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ErrorDef {
@@ -30,7 +32,7 @@ pub const ERROR_CODES: &[ErrorDef] = &[
         doc: "The request names a node that does not exist.",
     },
     ErrorDef {
-        code: 10,
+        code: error_code::NOT_SUPPORTED,
         name: "not-supported",
         definite: true,
         doc: "The node does not support this request type.",
@@ -60,25 +62,25 @@ pub const ERROR_CODES: &[ErrorDef] = &[
         doc: "The node aborted the request, which had no effect.",
     },
     ErrorDef {
-        code: 20,
+        code: error_code::KEY_DOES_NOT_EXIST,
         name: "key-does-not-exist",
         definite: true,
         doc: "The requested key does not exist.",
     },
     ErrorDef {
-        code: 21,
+        code: error_code::KEY_ALREADY_EXISTS,
         name: "key-already-exists",
         definite: true,
         doc: "The request tried to create a key that already exists.",
     },
     ErrorDef {
-        code: 22,
+        code: error_code::PRECONDITION_FAILED,
         name: "precondition-failed",
         definite: true,
         doc: "A precondition did not hold, such as the comparison in a compare-and-set.",
     },
     ErrorDef {
-        code: 30,
+        code: error_code::TXN_CONFLICT,
         name: "txn-conflict",
         definite: true,
         doc: "The transaction was aborted because of a conflict.",

@@ -19,6 +19,7 @@
 mod body;
 mod envelope;
 mod error;
+pub mod error_code;
 mod expected;
 pub mod number;
 mod reply;

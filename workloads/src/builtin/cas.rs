@@ -7,9 +7,10 @@
 use checker::canonical_json;
 use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
+use protocol::error_code::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
 use rustc_hash::FxHashMap;
 
-use super::op_fields::{KEY_DOES_NOT_EXIST, error_code};
+use super::op_fields::error_code;
 use crate::checks::CAS_CHECK_NAME;
 use crate::monitor::{Monitor, MonitorFactory};
 
@@ -18,8 +19,6 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
     ("cas/linearizable", |_| CasMonitor::boxed(false)),
     ("cas/sequential", |_| CasMonitor::boxed(true)),
 ];
-
-const PRECONDITION_FAILED: i64 = 22;
 
 /// The fact that a key held a value. Both are canonical JSON.
 #[derive(PartialEq, Eq, Hash)]

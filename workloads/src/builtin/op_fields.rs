@@ -3,9 +3,6 @@
 use checker::history::{Invocation, Operation};
 use serde_json::Value;
 
-/// Maelstrom's error code for a missing key.
-pub(super) const KEY_DOES_NOT_EXIST: i64 = 20;
-
 /// Returns the items of a JSON array. Any other value has none.
 pub(super) fn array_items(value: &Value) -> &[Value] {
     match value {

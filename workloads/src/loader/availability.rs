@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 
 use checker::interface::Function;
+use protocol::error_code::{
+    KEY_ALREADY_EXISTS, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, TXN_CONFLICT,
+};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::client::operations::{OpDef, Operations};
 use crate::options::unknown_name_message;
 use crate::syntax::toml_file::TableCursor;
-use crate::workload::{AvailabilityRule, TXN_CONFLICT};
+use crate::workload::AvailabilityRule;
 
 /// Default fraction of the requests of each kind that a node must complete.
 const DEFAULT_THRESHOLD: f64 = 0.9;
@@ -77,11 +80,6 @@ pub(super) fn default_rule(operations: &Operations) -> AvailabilityRule {
 
 /// Returns the error codes with which a correct node may refuse an operation.
 fn default_refusals(op: &OpDef) -> Vec<i64> {
-    // Maelstrom's error codes.
-    const KEY_DOES_NOT_EXIST: i64 = 20;
-    const KEY_ALREADY_EXISTS: i64 = 21;
-    const PRECONDITION_FAILED: i64 = 22;
-
     match op.meaning() {
         // Unconditional updates cannot be refused.
         Some(Function::Add | Function::Write | Function::Append) => Vec::new(),

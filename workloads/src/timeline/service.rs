@@ -1,9 +1,10 @@
 //! Tells from an operation whether its node is in service.
 
 use checker::history::Operation;
+use protocol::error_code::{KEY_ALREADY_EXISTS, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
 
-/// The codes of `key-does-not-exist`, `key-already-exists` and `precondition-failed`.
-const REFUSAL_CODES: [i64; 3] = [20, 21, 22];
+/// The errors with which a working server refuses a request.
+const REFUSAL_CODES: [i64; 3] = [KEY_DOES_NOT_EXIST, KEY_ALREADY_EXISTS, PRECONDITION_FAILED];
 
 /// Returns whether an operation that went through an adapter shows that the server works: it
 /// succeeded, or was refused because of the data. Any other error may be the driver's own.

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use checker::history::{Operation, ValueTable};
 use checker::{Guarantee, Level, Settings};
+use protocol::error_code::KEY_DOES_NOT_EXIST;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -221,7 +222,6 @@ impl Workload {
     /// Returns whether "key does not exist" is a regular answer to the function `f`.
     #[must_use]
     pub fn allows_missing_key(&self, f: &str) -> bool {
-        const KEY_DOES_NOT_EXIST: i64 = 20;
         self.availability
             .refusals
             .get(f)
@@ -277,12 +277,6 @@ pub struct Requirement {
     /// the extended workload.
     pub bug: Option<Bug>,
 }
-
-/// The error code of a transaction that was aborted because of a conflict.
-pub(crate) const TXN_CONFLICT: i64 = 30;
-
-/// The error code with which a program declines an optional request.
-pub(crate) const NOT_SUPPORTED: i64 = 10;
 
 /// The requests that nodes must complete, as set by `[availability]` in a workload file.
 #[derive(Debug, Clone, Default, PartialEq)]

@@ -4,6 +4,7 @@
 //! last. The request is optional. An adapter that does not understand the first one is not asked
 //! again, unless a fault is aimed at the leader.
 
+use protocol::error_code::NOT_SUPPORTED;
 use protocol::{Reply, Request};
 use serde_json::Value;
 use workloads::event::{Excerpt, NodeEventKind, Problem, Symptom};
@@ -18,8 +19,6 @@ use crate::plan::Plan;
 pub(super) const REPLY_KIND: &str = "leader_ok";
 /// The minimum time between a response about a node and the next request about it.
 const QUERY_INTERVAL_NS: TimeNs = 500 * NS_PER_MS;
-/// The error code of an adapter that has no `leader` request.
-const NOT_SUPPORTED: i64 = 10;
 
 /// The leader, as far as the adapters have reported it.
 pub(in crate::engine) struct LeaderTracker {

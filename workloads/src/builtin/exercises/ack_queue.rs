@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::json_integer;
+use protocol::error_code::KEY_DOES_NOT_EXIST;
 
 use super::{CheckContext, CompletedOp, ExerciseCheck, NANOS_PER_MILLI, TOLERANCE_NS, ns_to_secs};
-use crate::builtin::op_fields::KEY_DOES_NOT_EXIST;
 
 /// Checks that `receive` returns null only if every job is hidden, and that `ack` fails only for a
 /// job that is no longer queued.

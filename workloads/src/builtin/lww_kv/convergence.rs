@@ -7,13 +7,14 @@ use std::ops::Range;
 use checker::ModelKind;
 use checker::history::Operation;
 use checker::report::{AnomalyKind, CheckResult, Evidence};
+use protocol::error_code::KEY_DOES_NOT_EXIST;
 use serde_json::json;
 
 use super::entry::Entry;
 use super::keys::is_tie_key;
 use super::write_tracker::{merge_entries, response_entry};
 use crate::builtin::final_state::{FinalState, Findings, Version};
-use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, error_code, op_key};
+use crate::builtin::op_fields::{error_code, op_key};
 use crate::monitor::Monitor;
 
 /// Checks each key that has an acknowledged entry as an eventually consistent `lww-register`.

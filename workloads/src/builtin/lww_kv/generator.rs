@@ -4,13 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use checker::history::OpError;
+use protocol::error_code::KEY_DOES_NOT_EXIST;
 use protocol::{Expected, Reply, Request, Shape, number};
 use serde_json::{Map, Value, json};
 
 use super::entry::{Entry, Timestamp};
 use super::keys::{Keys, MAIN_PHASE_TIE_KEY_COUNT, TIE_KEY_COUNT};
 use super::pool::EntryPool;
-use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, key_str};
+use crate::builtin::op_fields::key_str;
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
 use crate::client::rounds::{ClientQueues, RoundScheduler};
 use crate::client::values::ValueGenerator;

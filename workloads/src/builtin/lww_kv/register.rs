@@ -4,12 +4,13 @@
 use checker::history::{Invocation, Operation};
 use checker::models::LwwReadError;
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
+use protocol::error_code::KEY_DOES_NOT_EXIST;
 use serde_json::Value;
 
 use super::entry::{Entry, Timestamp};
 use super::overwrites::OverwriteChecker;
 use super::write_tracker::{LowerBound, WriteTracker, response_entry};
-use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, error_code, op_key};
+use crate::builtin::op_fields::{error_code, op_key};
 use crate::builtin::restarts::Restarts;
 use crate::event::Event;
 use crate::monitor::Monitor;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use checker::history::OpError;
 use checker::models::VectorClock;
+use protocol::error_code::KEY_DOES_NOT_EXIST;
 use protocol::{Expected, Reply, Request};
 use serde_json::{Value, json};
 
@@ -13,7 +14,7 @@ use super::keys::{KeySpace, KeyState, is_shared};
 use super::requests::{expected_status, get_op, parse_get_response, parse_put_response, write_op};
 use super::siblings::RESOLVE_CHECK;
 use super::wire::{Sibling, is_rejection_code};
-use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, key_str};
+use crate::builtin::op_fields::key_str;
 use crate::client::generator::{
     ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, ScriptError,
     default_interpret_response,

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use checker::formatting::format_list;
 use checker::history::Operation;
 use checker::models::{MvResponse, VectorClock};
+use protocol::error_code::KEY_DOES_NOT_EXIST;
 use protocol::number;
 use serde_json::{Value, json};
 
-use crate::builtin::op_fields::{KEY_DOES_NOT_EXIST, error_code};
+use crate::builtin::op_fields::error_code;
 
 /// The error codes that do not mean that a put was rejected as stale: timeout (0), node not found
 /// (1), not supported (10), temporarily unavailable (11) and crash (13).

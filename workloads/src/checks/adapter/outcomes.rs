@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::formatting::format_list;
 use checker::history::{OpError, Operation};
+use protocol::error_code::NOT_SUPPORTED;
 use serde_json::Value;
 
 use crate::client::operations::RequiredOp;
 use crate::timeline::has_server_response;
-use crate::workload::NOT_SUPPORTED;
 use crate::workload::scenario::Scenario;
 
 /// The number of operations from which a pattern in their outcomes counts.

@@ -13,13 +13,14 @@ use std::collections::BTreeMap;
 
 use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult, Evidence};
+use protocol::error_code::TXN_CONFLICT;
 
 use crate::checks::maelstrom;
 use crate::event::Event;
 use crate::monitor::Monitor;
 use crate::options::{Availability, RunOptions};
 use crate::timeline::FaultTimeline;
-use crate::workload::{AvailabilityRule, TXN_CONFLICT, Workload};
+use crate::workload::{AvailabilityRule, Workload};
 use scope::{AvailabilityScope, FaultState};
 use tally::RequestTally;
 

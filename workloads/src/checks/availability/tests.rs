@@ -4,6 +4,9 @@ use std::sync::Arc;
 
 use checker::history::{Completion, Invocation, OpError};
 use checker::{EventKind, Verdict};
+use protocol::error_code::{
+    KEY_ALREADY_EXISTS, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, TXN_CONFLICT,
+};
 use serde_json::Value;
 
 use super::*;
@@ -16,9 +19,6 @@ const STEP_NS: u64 = 10_000_000;
 const TIMEOUT: i64 = -1;
 /// The code of `temporarily-unavailable`.
 const UNAVAILABLE: i64 = 11;
-const KEY_DOES_NOT_EXIST: i64 = 20;
-const KEY_ALREADY_EXISTS: i64 = 21;
-const PRECONDITION_FAILED: i64 = 22;
 
 struct TestRun {
     workload: Arc<Workload>,

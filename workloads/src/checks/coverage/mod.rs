@@ -13,13 +13,13 @@ use checker::formatting::format_list;
 use checker::history::Operation;
 use checker::report::{CheckCategory, CheckResult, Evidence};
 use protocol::Service;
+use protocol::error_code::{NOT_SUPPORTED, TXN_CONFLICT};
 
 use super::Stats;
 use crate::event::{Event, NodeEventKind};
 use crate::options::RunOptions;
 use crate::timeline::{FaultTimeline, PermanentFaults};
 use crate::workload::scenario::{Layout, Scenario};
-use crate::workload::{NOT_SUPPORTED, TXN_CONFLICT};
 use faults::FaultCoverage;
 
 const NAME: &str = "coverage";

@@ -1,12 +1,10 @@
 //! Harmless variants, which say the same to clients in another way.
 
+use protocol::error_code::KEY_DOES_NOT_EXIST;
 use serde_json::Value;
 
 use super::message::Message;
 use super::node::{Behavior, Node};
-
-/// Maelstrom's code for a key that does not exist.
-const KEY_DOES_NOT_EXIST: u64 = 20;
 
 /// The first `msg_id` of [`RenumberResponses`], which no usual program chooses.
 const FIRST_MSG_ID: u64 = 70_001;
