@@ -101,11 +101,17 @@ impl OpError {
         }
     }
 
+    /// Returns whether `code` is the status of an HTTP response. The message then includes it.
+    #[must_use]
+    pub fn is_http_status(&self) -> bool {
+        self.name == "status"
+    }
+
     /// Returns whether the error code is 0 (`timeout`) or 11 (`temporarily-unavailable`), or an
     /// HTTP status of 500 or more.
     #[must_use]
     pub fn is_temporary(&self) -> bool {
-        let is_server_error = self.name == "status" && matches!(self.code, Some(500..));
+        let is_server_error = self.is_http_status() && matches!(self.code, Some(500..));
         matches!(self.code, Some(0 | 11)) || is_server_error
     }
 

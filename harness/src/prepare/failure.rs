@@ -1,7 +1,7 @@
 //! Decides whether a failed build is the fault of the submission or of the machine.
 
 use results::quote::escape_and_truncate_end;
-use workloads::event::ResourceLimit;
+use workloads::event::{ResourceLimit, is_compiler_error};
 
 use super::build::{CommandError, CommandFailure, find_excuse};
 use super::error::{PrepareError, PrepareErrorKind};
@@ -89,8 +89,6 @@ fn significant_lines(output: &str) -> impl Iterator<Item = &str> {
 /// Returns the first line that is marked as an error, or else the first significant one.
 fn find_first_error(output: &str) -> Option<&str> {
     significant_lines(output)
-        .find(|line| {
-            line.contains("error:") || line.contains(": error ") || line.starts_with("error")
-        })
+        .find(|line| is_compiler_error(line))
         .or_else(|| significant_lines(output).next())
 }

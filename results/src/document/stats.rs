@@ -60,7 +60,7 @@ impl TrafficCounts {
     /// The number of destinations that are counted separately.
     const MAX_DESTINATIONS: usize = 8;
 
-    /// Counts a datagram that reached nobody.
+    /// Counts a datagram that no socket received.
     pub fn record_unreceived(&mut self, destination: SocketAddr) {
         let counts = &mut self.unreceived_datagrams;
         let mut name = destination.to_string();
@@ -70,7 +70,7 @@ impl TrafficCounts {
         *counts.entry(name).or_default() += 1;
     }
 
-    /// Names the destinations of the datagrams that reached nobody, if there were any.
+    /// Names the destinations of the datagrams that no socket received, if there were any.
     #[must_use]
     pub fn describe_unreceived(&self) -> Option<String> {
         let parts: Vec<_> = self
@@ -78,6 +78,7 @@ impl TrafficCounts {
             .iter()
             .map(|(destination, count)| format!("{count} to {destination}"))
             .collect();
-        (!parts.is_empty()).then(|| format!("Datagrams that reached nobody: {}", parts.join(", ")))
+        (!parts.is_empty())
+            .then(|| format!("Datagrams that no socket received: {}", parts.join(", ")))
     }
 }

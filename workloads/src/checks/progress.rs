@@ -381,14 +381,16 @@ impl FinalTally {
         if let Some(error) = self.unanswered.values().find_map(|op| op.error.as_ref()) {
             let name = &error.name;
             let message = error.message();
-            let text = if message.is_empty() {
-                String::new()
+            let response = if message.is_empty() {
+                name.clone()
+            } else if error.is_http_status() {
+                message
             } else {
-                format!(": {message:?}")
+                format!("{name}: {message:?}")
             };
             let requests = pluralize(self.completed, &format!("final {request}"));
             let description =
-                format!("{node} is stuck: after {requests}, it still returned {name}{text}");
+                format!("{node} is stuck: after {requests}, it still returned {response}");
             return Some((AnomalyKind::Stuck, description));
         }
 

@@ -56,6 +56,15 @@ const KNOWN_ERRORS: &[(&str, &str)] = &[
     ("panic: ", "the program panicked"),
 ];
 
+/// Returns whether a compiler or Maven has marked `line` as an error.
+#[must_use]
+pub fn is_compiler_error(line: &str) -> bool {
+    line.contains("error:")
+        || line.contains(": error ")
+        || line.starts_with("error")
+        || line.starts_with("[ERROR] /")
+}
+
 /// The last lines that a program wrote. They are displayed with a hint if one applies.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutputTail {
@@ -63,6 +72,9 @@ pub struct OutputTail {
     /// The part of the output that matched a common error, which may precede `lines`.
     #[serde(skip_serializing_if = "Option::is_none")]
     known_error: Option<String>,
+    /// The first error of a compiler, if it precedes `lines`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_error: Option<String>,
 }
 
 impl OutputTail {
@@ -77,6 +89,18 @@ impl OutputTail {
         Self {
             lines: output[tail_start..].to_vec(),
             known_error: known_error.map(str::to_owned),
+            first_error: None,
+        }
+    }
+
+    /// Like [`Self::new`], but also keeps the first error, because build tools end with a summary.
+    #[must_use]
+    pub fn of_build(output: &[String]) -> Self {
+        let before_tail = &output[..output.len().saturating_sub(MAX_LINES)];
+        let first_error = before_tail.iter().find(|line| is_compiler_error(line));
+        Self {
+            first_error: first_error.cloned(),
+            ..Self::new(output)
         }
     }
 
@@ -89,6 +113,9 @@ impl OutputTail {
 
 impl fmt::Display for OutputTail {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(error) = &self.first_error {
+            write!(f, "First error: {error}. ")?;
+        }
         match &self.lines[..] {
             [] => f.write_str("It produced no output.")?,
             lines => write!(f, "Last output: {}.", lines.join(" | "))?,
@@ -103,6 +130,18 @@ impl fmt::Display for OutputTail {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn build_keeps_its_first_error() {
+        let mut output = vec!["cc -c a.c".to_owned(), "a.c:3: error: no x".to_owned()];
+        assert_eq!(OutputTail::of_build(&output).first_error, None);
+
+        output.extend(vec!["a.c:9: error: no y".to_owned(); 2 * MAX_LINES]);
+        assert_eq!(
+            OutputTail::of_build(&output).first_error.as_ref(),
+            Some(&output[1])
+        );
+    }
 
     #[test]
     fn recognizes_common_errors() {

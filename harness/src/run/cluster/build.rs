@@ -215,7 +215,7 @@ impl BuildError {
                     is_preparation,
                     command,
                     failure,
-                    output: OutputTail::new(&error.output),
+                    output: OutputTail::of_build(&error.output),
                 }));
             }
         };

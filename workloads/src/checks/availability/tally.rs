@@ -130,6 +130,7 @@ fn describe_error(error: &OpError) -> String {
     let text: String = error.message().chars().take(MAX_ERROR_CHARS).collect();
     match code {
         Some(code) if text.is_empty() => format!("error {code} ({name})"),
+        Some(_) if error.is_http_status() => text,
         Some(code) => format!("error {code} ({name}) {text:?}"),
         None if text.is_empty() => name.clone(),
         None => format!("{name} ({text})"),
