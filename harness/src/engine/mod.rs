@@ -387,6 +387,13 @@ impl<'a> Engine<'a> {
             Input::NotReading(node) => self.on_node_stdin_full(node),
             Input::Computing(node, computation) => self.on_node_computing(node, computation),
             Input::Socket(node, event) => {
+                if let SocketEvent::Datagram(datagram)
+                | SocketEvent::LoopbackDatagram(_, datagram) = &event
+                {
+                    let ops = self.clients.op_count();
+                    self.storm
+                        .check_datagram(cx, &self.router, node, datagram, ops);
+                }
                 self.connections
                     .on_socket_event(cx, &mut self.router, &nodes[node], event);
             }

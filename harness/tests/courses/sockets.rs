@@ -56,6 +56,33 @@ fn summary_names_datagrams_that_reached_nobody() {
 }
 
 #[test]
+fn retransmission_in_a_tight_loop_is_a_message_storm() {
+    let Some(env) = set_up() else { return };
+    env.write(
+        "udp/peer.py",
+        "import socket\n\
+         peer = socket.socket(type=socket.SOCK_DGRAM)\n\
+         while socket.gethostname() == 'n1':\n\
+         \tpeer.sendto(b'hello', ('10.0.0.1', 11001))\n\
+         peer.recv(1)\n",
+    );
+    env.assert_prints(
+        "splitbrain test udp/addresses.toml --seed 1",
+        1,
+        "Message storm: n1 sent",
+    );
+}
+
+#[test]
+fn token_that_no_response_can_start_suggests_last() {
+    let Some(env) = set_up() else { return };
+    env.assert_prints("splitbrain explain session/token.toml", 78, "\"last\"");
+
+    env.assert_succeeds("sed -i s/seen/last/ session/token.toml");
+    env.assert_succeeds("splitbrain explain session/token.toml");
+}
+
+#[test]
 fn udp_in_real_time_is_not_the_fault_of_the_program() {
     let Some(env) = set_up() else { return };
     env.write(

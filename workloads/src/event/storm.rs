@@ -31,6 +31,8 @@ pub enum StormCriterion {
     Amplification(usize),
     /// Too many messages in flight throughout a window. Holds the minimum over the window.
     Sustained(usize),
+    /// The reported node sent `total` datagrams in one second, of which `distinct` differed.
+    RepeatedDatagrams { total: u64, distinct: u64 },
 }
 
 /// The most frequent kind of line among those that were sampled.
@@ -69,6 +71,11 @@ impl Storm {
                 "the traffic never dies down. After {at_s:.1} s ({ops}), the number of messages \
                  in flight between nodes had stayed at or above {count}"
             ),
+            StormCriterion::RepeatedDatagrams { total, distinct } => format!(
+                "{node} sent {total} datagrams between {second} s and {at_s:.2} s, all of them \
+                 copies of {}",
+                pluralize(distinct, "message")
+            ),
         };
 
         let mut sentences = vec![format!("Message storm: {measurement}.")];
@@ -83,6 +90,10 @@ impl Storm {
 
     /// Returns a specific hint for this storm, or `None` if the general hint applies.
     pub(super) fn hint(&self) -> Option<&'static str> {
+        if matches!(self.criterion, StormCriterion::RepeatedDatagrams { .. }) {
+            return Some("Wait at least a millisecond before you send a datagram again.");
+        }
+
         let sample = self.sample.as_ref()?;
         let Some((_, src, dest)) = &sample.kind else {
             return Some("Look for a print statement in an infinite loop.");

@@ -70,6 +70,8 @@ impl BuildCommand<'_> {
     /// Returns the limits of the command's process.
     pub(super) fn limits(&self) -> NodeLimits {
         NodeLimits {
+            // The first error of a compiler can be far from the end.
+            stderr_tail_lines: 500,
             max_cpu_time: self.cpu_limit,
             ..NodeLimits::default()
         }

@@ -1,18 +1,21 @@
 //! Detects message storms: far more traffic than the client operations can explain.
 //!
 //! In virtual time a storm can make one second of the run take arbitrarily long, so it ends the
-//! run. There are three criteria. None is met by a program that sends on a timer, retries, or
+//! run. There are four criteria. None is met by a program that sends on a timer, retries, or
 //! replies to every reply:
 //!
 //! - `LineRate`: tens of thousands of lines in one second, and thousands per operation.
 //! - `Amplification`: thousands of messages in flight at once, and many per operation and link.
 //! - `Sustained`: several messages per link in flight throughout a 100 ms window, although latency
 //!   is a few milliseconds and few operations started.
+//! - `RepeatedDatagrams`: tens of thousands of datagrams in one second, nearly all of them copies.
 
+mod datagrams;
 mod sample;
 
 use checker::history::EndReason;
 use protocol::Envelope;
+use vtime::Datagram;
 use workloads::event::{Excerpt, Problem, Storm, StormCriterion, Symptom};
 
 use crate::engine::context::Context;
@@ -20,6 +23,7 @@ use crate::engine::recorder::ProblemDetails;
 use crate::engine::router::Router;
 use crate::engine::{NS_PER_MS, TimeNs};
 use crate::plan::Plan;
+use datagrams::DatagramCounter;
 use sample::{MessageKind, Sample};
 
 /// Storm threshold in virtual time, in lines per second from all nodes. It only applies if the
@@ -36,6 +40,12 @@ const MAX_LINES_PER_LINK: u64 = 1_000;
 /// Allowed lines per client operation. A naive broadcast among 25 nodes needs a few thousand if it
 /// acknowledges every message and retries during partitions.
 const MAX_LINES_PER_OP: u64 = 5_000;
+
+/// Datagrams that a process may send in one second, even if they are all alike.
+const MAX_DATAGRAMS_PER_SECOND: u64 = 20_000;
+
+/// The same limit for each client operation so far.
+const MAX_DATAGRAMS_PER_OP: u64 = 100;
 
 /// Number of lines to sample before reporting a storm, in order to describe its contents.
 const SAMPLE_SIZE: u64 = 1_000;
@@ -74,6 +84,7 @@ pub(in crate::engine) struct StormDetector {
     second: u64,
     lines_this_second: u64,
     lines_by_node: Vec<u64>,
+    datagrams_by_node: Vec<DatagramCounter>,
     sample: Sample,
     links: usize,
     /// Whether the run uses the default latency, under which few messages are in flight.
@@ -99,6 +110,7 @@ impl StormDetector {
             second: 0,
             lines_this_second: 0,
             lines_by_node: vec![0; nodes],
+            datagrams_by_node: vec![DatagramCounter::default(); nodes],
             sample: Sample::default(),
             // A single node can still send messages to itself.
             links: links.max(1),
@@ -226,7 +238,27 @@ impl StormDetector {
             self.check_in_flight(cx.now_ns, count, ops)
         };
         if let Some(criterion) = criterion {
-            self.report_storm(cx, router, criterion, ops);
+            self.report_storm(cx, router, self.busiest_node(), criterion, ops);
+        }
+    }
+
+    /// Like [`Self::check_line`], for a datagram to another host.
+    pub(in crate::engine) fn check_datagram(
+        &mut self,
+        cx: &mut Context<'_>,
+        router: &Router,
+        from: usize,
+        datagram: &Datagram,
+        ops: u64,
+    ) {
+        if self.is_reported {
+            return;
+        }
+
+        let limit = MAX_DATAGRAMS_PER_SECOND.max(ops * MAX_DATAGRAMS_PER_OP);
+        let criterion = self.datagrams_by_node[from].count(cx.now_ns, datagram, limit);
+        if let Some(criterion) = criterion {
+            self.report_storm(cx, router, from, criterion, ops);
         }
     }
 
@@ -263,6 +295,7 @@ impl StormDetector {
         &mut self,
         cx: &mut Context<'_>,
         router: &Router,
+        busiest: usize,
         criterion: StormCriterion,
         ops: u64,
     ) {
@@ -285,7 +318,6 @@ impl StormDetector {
         });
         let most_frequent = self.sample.most_frequent();
         let details = ProblemDetails::message(most_frequent.and_then(|(_, entry)| entry.message));
-        let busiest = self.busiest_node();
         self.is_reported = true;
         if stops_run {
             cx.abort_reason = Some(EndReason::MessageStorm);
