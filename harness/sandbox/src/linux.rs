@@ -2,7 +2,7 @@
 
 use std::ffi::{CStr, CString};
 use std::io;
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -164,14 +164,21 @@ impl Sandbox {
     /// Fails if a process or namespace cannot be created.
     ///
     /// # Safety
-    /// The child may only make raw system calls until it execs or exits.
-    pub unsafe fn fork(sandbox: Option<&Self>) -> io::Result<ForkResult> {
+    /// The child may only make raw system calls until it execs or exits. It must not use or drop
+    /// any descriptors but `kept_fds` and the standard streams.
+    pub unsafe fn fork(
+        sandbox: Option<&Self>,
+        kept_fds: &[BorrowedFd<'_>],
+    ) -> io::Result<ForkResult> {
         if let Some(sandbox) = sandbox
             && let Some(namespaces) = &sandbox.namespaces
         {
+            let mut raw_fds: Vec<_> = kept_fds.iter().map(AsRawFd::as_raw_fd).collect();
+            raw_fds.extend(sandbox.ruleset.as_ref().map(AsRawFd::as_raw_fd));
+
             // SAFETY: our caller guarantees that the child makes only raw system calls until it
-            // execs or exits.
-            return unsafe { namespaces.fork() };
+            // execs or exits, and uses no other descriptors.
+            return unsafe { namespaces.fork(raw_fds) };
         }
 
         // SAFETY: `flags` is 0, and our caller guarantees that the child makes only raw system
@@ -270,7 +277,7 @@ impl Layers {
         };
 
         // SAFETY: the child only makes raw system calls to confine itself, then exits.
-        match unsafe { Sandbox::fork(Some(&sandbox)) } {
+        match unsafe { Sandbox::fork(Some(&sandbox), &[]) } {
             Ok(ForkResult::Child) => match sandbox.confine() {
                 Ok(()) => sys::exit(0),
                 Err(_) => sys::exit(1),

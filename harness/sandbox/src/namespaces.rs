@@ -5,7 +5,7 @@
 //! an idle init and the program. When init exits, the kernel kills every process in the namespace.
 
 use std::io::{self, Read};
-use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 
 use libc::{
     CLONE_NEWIPC, CLONE_NEWNET, CLONE_NEWNS, CLONE_NEWPID, CLONE_NEWUSER, CLONE_PARENT, SIGCHLD,
@@ -104,7 +104,7 @@ impl Namespaces {
         sys::set_signal_mask(u64::MAX);
         // SAFETY: this process has one thread and exits at the end of this function, so no code
         // uses or drops the closed descriptors.
-        unsafe { sys::close_all_except(None) };
+        unsafe { sys::close_all_except(&[]) };
         let status = sys::wait(child, 0);
         drop(init);
         if libc::WIFSIGNALED(status) {
@@ -122,13 +122,29 @@ impl Namespaces {
     /// caller.
     ///
     /// # Safety
-    /// The child may make only async-signal-safe calls until it execs or exits.
-    pub(crate) unsafe fn fork(&self) -> io::Result<ForkResult> {
+    /// The child may make only async-signal-safe calls until it execs or exits. It must not use or
+    /// drop any descriptors but `kept_fds` and the standard streams.
+    pub(crate) unsafe fn fork(&self, mut kept_fds: Vec<RawFd>) -> io::Result<ForkResult> {
         let (mut reader, writer) = io::pipe()?;
         let owner = sys::pidfd_open(sys::getpid())?;
+        kept_fds.extend([
+            0,
+            1,
+            2,
+            reader.as_raw_fd(),
+            writer.as_raw_fd(),
+            owner.as_raw_fd(),
+        ]);
+        kept_fds.sort_unstable();
         // SAFETY: `flags` is 0. The helper makes only raw system calls, and then exits.
         let helper = unsafe { sys::fork(0) }?;
         if helper == 0 {
+            // Both further forks would copy the descriptors of all other nodes.
+            //
+            // SAFETY: the helper's own descriptors are kept, and our caller's guarantee covers the
+            // program.
+            unsafe { sys::close_all_except(&kept_fds) };
+
             // SAFETY: this is the helper, and our caller's guarantee covers the program.
             match unsafe { self.fork_from_helper(&owner, writer.as_fd()) } {
                 Ok(0) => return Ok(ForkResult::Child),
@@ -196,7 +212,7 @@ unsafe fn fork_init(flags: c_int, owner: &OwnedFd) -> io::Result<pid_t> {
         sys::set_signal_mask(u64::MAX);
         // SAFETY: this process has one thread and exits below, so no code uses or drops the closed
         // descriptors.
-        unsafe { sys::close_all_except(Some(owner.as_fd())) };
+        unsafe { sys::close_all_except(&[owner.as_raw_fd()]) };
         sys::wait_for_exit(owner.as_fd(), i64::MAX);
         sys::exit(0);
     }

@@ -173,18 +173,21 @@ pub(crate) fn write(fd: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<()> {
     unsafe { syscall!(SYS_write, fd.as_raw_fd(), bytes.as_ptr(), bytes.len()) }.map(drop)
 }
 
-/// Closes all descriptors except `kept`.
+/// Closes all descriptors except `kept`, which must be sorted.
 ///
 /// # Safety
 /// The owners of the closed descriptors must never use or drop them.
-pub(crate) unsafe fn close_all_except(kept: Option<BorrowedFd<'_>>) {
-    let kept = kept.map_or(-1, |fd| fd.as_raw_fd());
-    for (first, last) in [(0, kept - 1), (kept + 1, c_int::MAX)] {
+pub(crate) unsafe fn close_all_except(kept: &[c_int]) {
+    debug_assert!(kept.is_sorted());
+    let mut first = 0;
+    for next_kept in kept.iter().copied().chain([c_int::MAX]) {
+        let last = next_kept - 1;
         if first <= last {
             // SAFETY: the call takes no pointers. Our caller guarantees that the closed descriptors
             // are never used or dropped.
             let _ = unsafe { syscall!(SYS_close_range, first, last, 0) };
         }
+        first = next_kept.saturating_add(1);
     }
 }
 

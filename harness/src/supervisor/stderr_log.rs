@@ -19,7 +19,10 @@ const MAX_TIMESTAMPS: u32 = 200_000;
 
 /// The stderr log of one node. Restarts of the node append to it.
 pub(crate) struct StderrLog {
-    file: BufWriter<File>,
+    file: File,
+    /// The output that has not been written yet. Unlike a `BufWriter`, it takes no memory for a
+    /// silent node, which every later `fork` would have to map.
+    unwritten: Vec<u8>,
     /// The start of a real-time run. If set, `append` timestamps output relative to it.
     pub(super) start_time: Option<Instant>,
     times_path: PathBuf,
@@ -45,7 +48,8 @@ impl StderrLog {
         let file = OpenOptions::new().create(true).append(true).open(path)?;
         Ok(Self {
             written_bytes: file.metadata()?.len(),
-            file: BufWriter::new(file),
+            file,
+            unwritten: Vec::new(),
             start_time: None,
             times_path: path.with_extension("times"),
             times: None,
@@ -102,7 +106,8 @@ impl StderrLog {
 
     /// Writes the buffered output to the files.
     pub(crate) fn flush(&mut self) {
-        self.truncated |= self.file.flush().is_err();
+        self.truncated |= self.file.write_all(&self.unwritten).is_err();
+        self.unwritten = Vec::new();
         if let Some(times) = &mut self.times {
             let _ = times.flush();
         }
@@ -138,8 +143,7 @@ impl StderrLog {
         let write_len = bytes
             .len()
             .min(usize::try_from(remaining).unwrap_or(usize::MAX));
-        let result = self.file.write_all(&bytes[..write_len]);
-        self.truncated = result.is_err();
+        self.unwritten.extend_from_slice(&bytes[..write_len]);
         self.written_bytes += write_len as u64;
 
         if write_len < bytes.len() {
@@ -147,7 +151,7 @@ impl StderrLog {
                 "\n[truncated: the log is limited to {} bytes]\n",
                 self.limit_bytes
             );
-            let _ = self.file.write_all(note.as_bytes());
+            self.unwritten.extend_from_slice(note.as_bytes());
             self.truncated = true;
         }
     }

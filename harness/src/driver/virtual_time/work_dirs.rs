@@ -166,6 +166,11 @@ fn lock_free_slot(root: &Path) -> io::Result<Slot> {
 /// Replaces the symlink `to` with the directory `from`.
 fn move_dir(from: &Path, to: &Path) -> io::Result<()> {
     fs::remove_file(to)?;
+    // In a large cluster, trimming removes whole directories.
+    if !lookup::exists(from) {
+        return Ok(());
+    }
+
     // The programs of a cluster are evidence for its checks, and are usually larger than the limit.
     if !to.ends_with(PROGRAMS_DIR) && discard_large_dir(from) {
         return Ok(());

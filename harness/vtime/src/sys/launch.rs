@@ -7,7 +7,7 @@
 use std::ffi::{CStr, CString, c_char};
 use std::fs::File;
 use std::io::{self, Read};
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 
 use libc::{c_ulong, pid_t, sock_filter};
 use nix::errno::Errno;
@@ -132,9 +132,11 @@ pub(crate) fn launch(launch: &LaunchConfig<'_>) -> Result<Tracee, LaunchError> {
     let (report_reader, report_writer) = super::fd::pipe().map_err(step_error(LaunchStep::Fork))?;
     let args = null_terminated_pointers(launch.args);
     let env = null_terminated_pointers(launch.env);
+    let kept_fds = [launch.stdin, launch.stdout, launch.stderr, &report_writer].map(AsFd::as_fd);
 
-    // SAFETY: the child makes only async-signal-safe calls until it execs or exits.
-    let fork_result = unsafe { Sandbox::fork(launch.sandbox) };
+    // SAFETY: the child makes only async-signal-safe calls until it execs or exits, and uses no
+    // other descriptors.
+    let fork_result = unsafe { Sandbox::fork(launch.sandbox, &kept_fds) };
     let (tid, init) = match fork_result.map_err(step_error(LaunchStep::Fork))? {
         // SAFETY: this is the child. `args` and `env` are null-terminated, and point to the
         // strings in `launch`, which outlives the call.

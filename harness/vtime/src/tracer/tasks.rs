@@ -186,11 +186,13 @@ impl Tasks {
 
     /// Returns the thread that waits in `vfork` for `child`.
     pub(crate) fn find_vfork_parent(&self, child: ProcessId) -> Option<ThreadId> {
-        let parent_state = ThreadState::Parked(WaitReason::Vfork(child));
-        self.threads
+        let parent = self.processes.get(&self.processes.get(&child)?.parent?)?;
+        let wait = Some(WaitReason::Vfork(child));
+        parent
+            .threads
             .iter()
-            .find(|(_, thread)| thread.state == parent_state)
-            .map(|(id, _)| *id)
+            .copied()
+            .find(|&id| self.wait_reason(id) == wait)
     }
 
     /// Returns the PID of a process as tracees see it.
